@@ -14,6 +14,7 @@ tests:
       - { series: 'roundtable_heartbeat_lateness_seconds{job="roundtable", instance="n1"}', values: "0.1x60" }
       - { series: 'roundtable_clients_refused_total{job="roundtable", instance="n1"}', values: "7x60" }
       - { series: 'roundtable_log_committed_index{job="roundtable", instance="n1"}', values: "0+100000x60" }
+      - { series: 'roundtable_log_last_index{job="roundtable", instance="n1"}', values: "50+100000x60" }
       # Scraped a minute later than n1.
       - { series: 'roundtable_log_applied_index{job="roundtable", instance="n2"}', values: "0 0+100000x59" }
       - { series: 'roundtable_certificate_expiry_timestamp_seconds{job="roundtable", instance="n1"}', values: "8000000x60" }
@@ -55,6 +56,21 @@ tests:
           - { labels: '{alertname="RoundtableDiskFull", instance="n1"}', value: 1 }
           - { labels: '{alertname="RoundtableServerLags", instance="n2"}', value: 1 }
           - { labels: '{alertname="RoundtableTwoLeaders"}', value: 1 }
+
+  - name: the leader n1 commits nothing; n2 led before, and still has entries that were never committed
+    interval: 1m
+    input_series:
+      - { series: 'roundtable_ready{job="roundtable", instance="n1"}', values: "1x5" }
+      - { series: 'roundtable_leader{job="roundtable", instance="n1"}', values: "1x5" }
+      - { series: 'roundtable_log_committed_index{job="roundtable", instance="n1"}', values: "8x5" }
+      - { series: 'roundtable_log_last_index{job="roundtable", instance="n1"}', values: "9x5" }
+      - { series: 'roundtable_leader{job="roundtable", instance="n2"}', values: "0x5" }
+      - { series: 'roundtable_log_committed_index{job="roundtable", instance="n2"}', values: "5x5" }
+      - { series: 'roundtable_log_last_index{job="roundtable", instance="n2"}', values: "20x5" }
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="RoundtableWritesStall", instance="n1"}', value: 1 }]
 
   - name: n1 is slow, refuses clients, and its certificate expires in a day; the leader changes each minute
     interval: 1m

@@ -1,5 +1,5 @@
 # Alerts for Prometheus. Each has a remedy. `job` is the name of the job in prometheus.yml; one job watches one cluster.
-# alerts-test.yml tests them: make deploy-check
+# alerts-test.yml tests them: make deploy-check. test-alerts.py provokes each by a real fault: make alerts-test
 groups:
   - name: roundtable
     rules:
@@ -10,6 +10,17 @@ groups:
         annotations:
           summary: No server takes clients.
           remedy: Start the missing servers. `roundtable explain` names them, and says what else is wrong.
+
+      - alert: RoundtableWritesStall
+        # The leader stays ready when the disks of the others are full or hang. It has not committed what it had a minute ago.
+        expr: >-
+          roundtable_log_committed_index{job="roundtable"} < roundtable_log_last_index{job="roundtable"} offset 1m
+          and roundtable_leader{job="roundtable"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} leads, but no message is acknowledged: most servers do not store them."
+          remedy: Look at the disks of all servers. `roundtable explain` names those that are full. On a disk that hangs, `roundtable_log_syncs_total` does not grow.
 
       - alert: RoundtableServerDown
         expr: up{job="roundtable"} == 0
@@ -50,7 +61,10 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} servers lead at the same time: they do not form one cluster."
-          remedy: "`roundtable explain` says which server is alone. Stop it, correct its `--peers`, and start it with an empty data folder."
+          remedy: >-
+            With `ring`, repair the network and keep all data folders: the parts merge by themselves.
+            With `raft` and `sequencer`, `roundtable member list` on each machine shows which server is alone.
+            Stop it, correct its `--peers`, and start it with an empty data folder. Keep the old folder: only it has what was written there.
 
       - alert: RoundtableLeaderChangesOften
         expr: max(increase(roundtable_leader_changes_total{job="roundtable"}[15m])) > 5
