@@ -35,7 +35,7 @@ SERVER = exec $(PROGRAM) server --peers '$(ADDRESSES)' $(SERVER_OPTIONS)
 
 .PHONY: help demo classroom cluster node1 node2 node3 client status explain build test sim planted scale elections soak torture
 .PHONY: bench fuzz pages growth check build-tests test-units test-processes lint-last compare compare-ack
-.PHONY: package package-test deploy-test deploy-check lint docs clean
+.PHONY: package package-test deploy-test deploy-check alerts-test lint docs clean
 
 help: ## print this list
 	@echo 'make TARGET [VARIABLE=VALUE ...]'
@@ -155,6 +155,9 @@ deploy-test: build ## containers: cut one off, kill another, compare (Docker); D
 
 deploy-check: ## check the files in deploy/ and test the alerts (pip, and promtool from Debian's package prometheus)
 	@deploy/check.sh
+
+alerts-test: build ## provoke each alert by a real fault, for some five minutes (root, and Debian's prometheus and nftables)
+	@exec deploy/test-alerts.py "$(PROGRAM)"
 
 lint: ## check format, lints, documentation and dependencies; warnings are errors
 	cargo fmt --check
