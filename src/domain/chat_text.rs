@@ -16,6 +16,8 @@ use std::fmt;
 const SPECIAL: char = '\u{1}';
 /// The longest tags that are passed on, in bytes. IRC allows no more.
 const TAGS_BYTES_MAX: usize = 4094;
+/// The most tags that are passed on. Clients send one or two.
+const TAGS_MAX: usize = 32;
 
 /// What a text is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -91,7 +93,7 @@ impl<'a> ChatText<'a> {
         let is_valid = |text: &str| !text.chars().any(|c| c == ' ' || c.is_control());
         let tags = Some(self.tags).filter(|tags| tags.len() <= TAGS_BYTES_MAX).unwrap_or_default();
         let tags = tags.split(';').filter(move |tag| tag.starts_with('+') && is_valid(tag));
-        tags.map(|tag| tag.split_once('=').unwrap_or((tag, "")))
+        tags.take(TAGS_MAX).map(|tag| tag.split_once('=').unwrap_or((tag, "")))
     }
 
     /// What the sender does, if it says nothing.

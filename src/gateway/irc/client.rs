@@ -222,7 +222,9 @@ impl Client {
             return is_answer;
         };
         if !is_answer {
-            said.lines = self.names.lines(&msg, state.capabilities);
+            if state.capabilities.has("echo-message") {
+                said.lines = self.names.lines(&msg, state.capabilities);
+            }
             return true;
         }
         said.is_done = true;
@@ -230,8 +232,6 @@ impl Client {
             let refusal = format!("{} :{}", said.refusal, error.reason);
             let is_told = !said.refusal.is_empty();
             said.lines = is_told.then(|| Reply::new(refusal)).into_iter().collect();
-        } else if !state.capabilities.has("echo-message") {
-            said.lines.clear();
         }
         while state.said.front().is_some_and(|said| said.is_done) {
             let done = state.said.pop_front();
@@ -261,9 +261,14 @@ impl Translator for Client {
         let lines = blocks.converted(capabilities.bits(), |message| {
             let msg = Message::decode(message).ok();
             let lines = msg.iter().flat_map(|msg| self.names.lines(msg, capabilities));
-            lines.flat_map(|line| [line.to_line(), b"\n".to_vec()].concat()).collect()
+            lines.fold(Vec::new(), |mut bytes, line| {
+                line.write_to(&mut bytes);
+                bytes.push(b'\n');
+                bytes
+            })
         });
-        if !blocks.bodies().any(is_own) {
+        let waits = state.asked.is_some() || !state.said.is_empty();
+        if !waits || !blocks.bodies().any(is_own) {
             send(Translated::All(&lines));
             return false;
         }

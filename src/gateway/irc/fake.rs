@@ -79,6 +79,14 @@ impl Fake {
                         "members": members, "moderators": ["bob"]}],
                 }))]
             }
+            History if request.room_id == "long" => {
+                let text = "a".repeat(40_000);
+                let said = serde_json::json!({"type": "CHAT", "room_id": "long", "content": text});
+                vec![
+                    answer(History)
+                        .with_content(&serde_json::json!({"messages": [said], "next": 1})),
+                ]
+            }
             History | Stats | Users => vec![answer(request.message_type)],
             ClientLeave => vec![],
             _ => vec![answer(MessageType::Ack)],

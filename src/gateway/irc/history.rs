@@ -17,6 +17,8 @@ use crate::domain::content::{
 use crate::domain::ids::partner;
 use crate::domain::{ChatText, Content, Message, MessageType, TextKind};
 
+/// With this many bytes of messages, the answer to a command gets no further page. It is in memory, and has to fit in the client's queue.
+const HISTORY_BYTES_MAX: usize = 2 << 20;
 /// The most messages in one answer.
 pub(super) const MESSAGES_MAX: usize = 100;
 
@@ -190,6 +192,13 @@ impl Session<'_> {
         }
         let mut messages = Vec::new();
         loop {
+            if self.history_bytes >= HISTORY_BYTES_MAX {
+                self.reply(
+                    "416",
+                    format_args!("{} :The history is too long; its end is missing", word(target)),
+                );
+                break;
+            }
             let page = match self.history_page(&room_id, &asked)? {
                 Ok(page) => page,
                 Err(fault) => return Ok(Err(fault)),
@@ -203,7 +212,9 @@ impl Session<'_> {
                     self.names.lines(&told, self.capabilities)
                 }
             };
-            messages.extend(page.messages.iter().map(lines));
+            let rendered: Vec<Lines> = page.messages.iter().map(lines).collect();
+            self.history_bytes += rendered.iter().flatten().map(Reply::bytes).sum::<usize>();
+            messages.extend(rendered);
             match page.next.filter(|_| messages.len() < limit) {
                 Some(next) => (asked.after, asked.last) = (Some(next), None),
                 None => break,

@@ -1,5 +1,7 @@
 //! What a message of the server is in IRC, for every client with the same capabilities.
 
+use std::mem;
+
 use super::capabilities::Capabilities;
 use super::modes::change_text;
 use super::reply::{Reply, time_text};
@@ -143,27 +145,24 @@ impl Names {
             TextKind::Notice => ("NOTICE", said.text),
             TextKind::Topic => ("TOPIC", said.text),
         };
-        let tagged = |line: String| {
-            let mut line = tagged(line, msg, capabilities, true);
-            if capabilities.has("message-tags") {
-                for (name, value) in said.client_tags() {
-                    line = line.tagged(name, value);
-                }
-            }
-            line
+        let tagged = |line: String| tagged(line, msg, capabilities, true);
+        let has_tags = capabilities.has("message-tags");
+        let mut lines: Vec<Reply> = if said.kind == TextKind::Topic {
+            vec![tagged(format!(":{source} TOPIC {target} :{text}"))]
+        } else if text.is_empty() && !said.tags.is_empty() {
+            has_tags.then(|| tagged(format!(":{source} TAGMSG {target}"))).into_iter().collect()
+        } else {
+            let parts = text.split(['\r', '\n']).filter(|line| !line.is_empty()).flat_map(parts);
+            let parts = parts.take(LINES_MAX + 1).enumerate();
+            let parts = parts.map(|(at, part)| if at < LINES_MAX { part } else { REST });
+            parts.map(|part| tagged(format!(":{source} {command} {target} :{part}"))).collect()
         };
-        if said.kind == TextKind::Topic {
-            return vec![tagged(format!(":{source} TOPIC {target} :{text}"))];
+        // On each line, the tags of the sender would be a hundred times as long as the message.
+        if let Some(first) = lines.first_mut().filter(|_| has_tags) {
+            *first = said
+                .client_tags()
+                .fold(mem::take(first), |line, (name, value)| line.tagged(name, value));
         }
-        if text.is_empty() && !said.tags.is_empty() {
-            let is_told = capabilities.has("message-tags");
-            let line = is_told.then(|| tagged(format!(":{source} TAGMSG {target}")));
-            return line.into_iter().collect();
-        }
-        let mut parts = text.split(['\r', '\n']).filter(|line| !line.is_empty()).flat_map(parts);
-        let tagged = |part: &str| tagged(format!(":{source} {command} {target} :{part}"));
-        let mut lines: Vec<Reply> = parts.by_ref().take(LINES_MAX).map(tagged).collect();
-        lines.extend(parts.next().map(|_| tagged(REST)));
         lines
     }
 }
@@ -278,6 +277,14 @@ mod tests {
         let cut = lines(&json(LINES_MAX + 1), "");
         assert_eq!(cut.len(), LINES_MAX + 1);
         assert_eq!(cut[LINES_MAX], format!(":bob!bob@test PRIVMSG #lobby :{REST}\r"));
+    }
+
+    #[test]
+    fn the_tags_of_a_sender_do_not_multiply() {
+        let text = format!(r"\u0001TAGS {}\u0001{}", "+;".repeat(2000), "a\\n".repeat(LINES_MAX));
+        let json =
+            format!(r#"{{"type":"CHAT","sender_id":"bob","room_id":"lobby","content":"{text}"}}"#);
+        assert_eq!(lines(&json, "message-tags").concat().matches('+').count(), 32);
     }
 
     #[test]

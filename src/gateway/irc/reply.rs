@@ -16,7 +16,7 @@ impl Reply {
     /// A line without tags. Characters that would end it are removed.
     pub(super) fn new(text: impl Display) -> Self {
         let mut text = text.to_string();
-        text.retain(|c| !matches!(c, '\r' | '\n' | '\0'));
+        remove_line_ends(&mut text);
         Self { tags: String::new(), text }
     }
 
@@ -26,6 +26,7 @@ impl Reply {
         let separator = if self.tags.is_empty() { "" } else { ";" };
         // Writing to memory cannot fail.
         let _ = write!(self.tags, "{separator}{name}={value}");
+        remove_line_ends(&mut self.tags);
         self
     }
 
@@ -36,11 +37,32 @@ impl Reply {
         if tags.any(|(known, _)| known == name) { self } else { self.tagged(name, value) }
     }
 
+    /// Its length, in bytes.
+    pub(super) fn bytes(&self) -> usize {
+        self.tags.len() + self.text.len()
+    }
+
     /// The bytes to [queue](crate::network::TCPConnection::queue_line).
     pub(super) fn to_line(&self) -> Vec<u8> {
-        let Self { tags, text } = self;
-        let line = if tags.is_empty() { format!("{text}\r") } else { format!("@{tags} {text}\r") };
-        line.into_bytes()
+        let mut line = Vec::new();
+        self.write_to(&mut line);
+        line
+    }
+
+    /// Appends these bytes to `out`.
+    pub(super) fn write_to(&self, out: &mut Vec<u8>) {
+        out.reserve(self.bytes() + "@ \r\n".len());
+        let tags = if self.tags.is_empty() { ["", "", ""] } else { ["@", &self.tags, " "] };
+        tags.into_iter()
+            .chain([self.text.as_str(), "\r"])
+            .for_each(|part| out.extend_from_slice(part.as_bytes()));
+    }
+}
+
+/// Removes the characters at which a client would end the line.
+fn remove_line_ends(text: &mut String) {
+    if b"\r\n\0".iter().any(|byte| text.as_bytes().contains(byte)) {
+        text.retain(|c| !matches!(c, '\r' | '\n' | '\0'));
     }
 }
 
@@ -62,7 +84,7 @@ mod tests {
     #[test]
     fn a_line_ends_only_at_its_end() {
         let line =
-            Reply::new("PRIVMSG #a :b\r\nQUIT\0").tagged("time", time_text(1)).tagged("a", 1);
+            Reply::new("PRIVMSG #a :b\r\nQUIT\0").tagged("time", time_text(1)).tagged("a", "1\r\0");
         let expected = "@time=1970-01-01T00:00:00.001Z;a=1 PRIVMSG #a :bQUIT\r";
         assert_eq!(line.to_line(), expected.as_bytes());
         assert_eq!(parse_time(&time_text(1_795_236_122_952)), Some(1_795_236_122_952));

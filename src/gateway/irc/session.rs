@@ -43,6 +43,8 @@ pub(super) struct Session<'a> {
     chats: Batch,
     /// The answer to the current command.
     replies: Vec<Reply>,
+    /// The size of the earlier messages in it, in bytes.
+    pub(super) history_bytes: usize,
     /// Lines after the answer that do not belong to it.
     pub(super) others: Vec<Reply>,
     batches: u64,
@@ -75,6 +77,7 @@ impl<'a> Session<'a> {
             registration: Some(Box::default()),
             chats: Batch::default(),
             replies: Vec::new(),
+            history_bytes: 0,
             others: Vec::new(),
             batches: 0,
             monitored: Vec::new(),
@@ -213,6 +216,7 @@ impl<'a> Session<'a> {
     /// Sends the answer. With a label it is one line with the label, or a batch.
     pub(super) fn finish(&mut self, label: Option<&str>) {
         let mut replies = mem::take(&mut self.replies);
+        self.history_bytes = 0;
         if let Some(label) = label {
             let names = self.names;
             let server = &names.server;

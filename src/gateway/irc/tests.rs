@@ -144,3 +144,10 @@ fn a_short_line_gets_no_list_twice() {
     let modes = format!("MODE #lobby {}\n", "x".repeat(400));
     assert_eq!(play("batch", &modes).len(), super::modes::MODES_MAX);
 }
+
+#[test]
+fn the_history_in_one_answer_has_a_limit_in_bytes() {
+    let lines = play("draft/chathistory", "CHATHISTORY LATEST #long * 100\n");
+    assert!((2 << 20..3 << 20).contains(&lines.concat().len()), "{}", lines.concat().len());
+    assert!(lines[0].contains("416 alice #long :The history is too long"), "{}", lines[0]);
+}
