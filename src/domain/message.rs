@@ -62,8 +62,8 @@ pub fn without_secrets(frame: &str) -> &str {
     if has_secret(frame) { "(hidden: it may contain a password or a secret)" } else { frame }
 }
 
-/// The fields that have a password, a secret, or the hash of a password.
-const SECRETS: [&str; 4] = ["\"password\"", "\"new_password\"", "\"secret\"", "\"verifier\""];
+/// The fields that have a password, a secret, or the hash of a password. Without their closing quotes they also match inside a text.
+const SECRETS: [&str; 4] = ["\"password", "\"new_password", "\"secret", "\"verifier"];
 
 /// Whether a JSON object may contain one of [`SECRETS`], even if the name of the field has escaped letters.
 fn has_secret(object: &str) -> bool {

@@ -61,6 +61,11 @@ impl Share {
         }
     }
 
+    /// The budget of which it is a part.
+    pub fn budget(&self) -> &Arc<Budget> {
+        &self.budget
+    }
+
     /// The size of the share, in bytes.
     pub fn get(&self) -> usize {
         self.bytes.load(Ordering::Relaxed)

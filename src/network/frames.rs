@@ -76,7 +76,8 @@ impl Frames {
 }
 
 impl Block {
-    fn count(&mut self, budget: &Arc<Budget>) {
+    /// From now on the block counts against `budget`.
+    pub(super) fn count(&mut self, budget: &Arc<Budget>) {
         self.share = Some(Share::new(budget, self.bytes.len()));
     }
 

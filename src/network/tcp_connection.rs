@@ -37,7 +37,7 @@ pub(super) use opening::Opening;
 use opening::RECORDS_BYTES;
 pub use settings::{ConnectionSettings, TlsSettings};
 
-/// The most messages for which space is reserved after one read.
+/// The most frames of a client that are decoded at once. A short frame takes forty times its length in a [`Batch`].
 const BATCH_MAX: usize = 512;
 
 /// Unfinished frames count against the budget only from this size on, in bytes. Smaller ones are normal, and any
@@ -276,18 +276,24 @@ impl TCPConnection {
         })?
     }
 
-    /// Waits until at least one frame is whole, and returns all whole frames. Empty when the other side closed.
+    /// Waits until at least one frame is whole, and returns the whole frames: all of a server, [`BATCH_MAX`] of a client, and one of
+    /// a stranger. Empty when the other side closed.
     pub fn receive_batch(&self) -> io::Result<Batch> {
         self.with_decoder(|decoder| {
             let mut batch = Batch::new(self.party() == Some(Party::Server));
+            let frames_max = match self.party() {
+                Some(Party::Server) => usize::MAX,
+                Some(Party::Client) => BATCH_MAX,
+                None => 1,
+            };
             loop {
                 let before = decoder.buffered();
                 if decoder.next_into(&mut batch) {
                     let rest = decoder.buffered();
                     // The other frames have about the same size. Growing the list step by step was the costliest allocation.
                     let others = rest / (before - rest).max(1);
-                    batch.reserve(others.min(BATCH_MAX), rest);
-                    while decoder.next_into(&mut batch) {}
+                    batch.reserve(others.min(BATCH_MAX).min(frames_max - 1), rest);
+                    while batch.len() < frames_max && decoder.next_into(&mut batch) {}
                     self.unfinished_bytes.store(0, Ordering::Relaxed);
                     return Ok(batch);
                 }

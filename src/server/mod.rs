@@ -6,7 +6,8 @@
 //!
 //! # Lock order
 //!
-//! 1. a queue of readers (`StepCombiner`): held by the reader that locks the node next, until it has unlocked it;
+//! 1. a queue of readers (`StepCombiner`): held by the reader that locks the node next, until it has unlocked it. The queue of TLS
+//!    handshakes (`HANDSHAKES`) has the same rank;
 //! 2. the node (`Shell::node`): held for one batch of steps, never across a blocking call;
 //! 3. leaf locks, one at a time and only briefly: the maps of `ConnectionManager`, the queue of each connection, the
 //!    buffer and the index of `FileLog`, the handles of `Threads`, the label of the log, the step of a

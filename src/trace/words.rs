@@ -32,6 +32,8 @@ pub struct Words {
 pub fn words(msg: &Message, user: Option<&str>) -> Words {
     let mut words = Words::default();
     match (&msg.content, msg.message_type) {
+        // A faulty client may send its password as a text.
+        (Content::Text(_), MessageType::ClientJoin) | (Content::Empty, _) => {}
         (Content::Text(text), _) => words.say = format!("“{}”", shortened(text)),
         (Content::Object(raw), MessageType::Error) => words.say = refusal(raw.get()),
         (Content::Object(raw), _) if raw.get().len() <= CONTENT_BYTES_MAX => {
@@ -42,7 +44,6 @@ pub fn words(msg: &Message, user: Option<&str>) -> Words {
             }
         }
         (Content::Object(raw), _) => words.say = format!("{} bytes", raw.get().len()),
-        (Content::Empty, _) => {}
     }
     let author = match msg.message_type {
         MessageType::Chat if !msg.sender_id.is_empty() => Some(msg.sender_id.as_str()),

@@ -79,6 +79,7 @@ fn reason(told: &Receiver<Received>) -> String {
 fn two_frames_in_one_read_are_one_batch_and_the_end_comes_last() {
     let server = server();
     let (conn, mut far) = server.accept();
+    server.manager.bind_client(conn.id(), "s");
     let told = server.listen(&conn);
     far.write_all(b"{\"type\":\"STATUS\"}\n{\"type\":\"SHOUT\"}\n").unwrap();
     let Received::Batch(batch) = told.recv_timeout(LONG).unwrap() else { panic!("closed") };
@@ -99,6 +100,7 @@ fn managers_talk_to_each_other_by_node_id() {
     let dialled = a.manager.connect_to("127.0.0.1", address.port()).unwrap();
     let (socket, _) = b.listener.accept().unwrap();
     let accepted = b.manager.wrap_socket(socket).unwrap();
+    b.manager.bind_peer(accepted.id(), &"n1".into());
     let told = b.listen(&accepted);
 
     a.manager.send_to_node(&"n2".into(), &status("lost"));

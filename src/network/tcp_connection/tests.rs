@@ -107,8 +107,40 @@ fn an_error_that_does_not_close_leaves_the_next_message_readable() {
 }
 
 #[test]
+fn a_batch_has_one_frame_of_a_stranger_and_not_too_many_of_a_client() {
+    let (conn, mut far) = pair(None);
+    far.write_all(&b"{}\n".repeat(4 * BATCH_MAX)).unwrap();
+    assert_eq!(conn.receive_batch().unwrap().len(), 1);
+    conn.set_party(Party::Client);
+    let mut left = 4 * BATCH_MAX - 1;
+    while left > 0 {
+        let frames = conn.receive_batch().unwrap().len();
+        assert!((1..=BATCH_MAX).contains(&frames), "{frames}");
+        left -= frames;
+    }
+}
+
+#[test]
+#[cfg(feature = "web")]
+fn pongs_that_nobody_reads_count_against_the_budget() {
+    let (conn, mut far) = pair(None);
+    conn.upgrade(false).unwrap();
+    let ping = [&[0x89, 0x80 + 125, 0, 0, 0, 0][..], &[b'a'; 125]].concat();
+    while conn.waiting() < 1 << 20 {
+        far.write_all(&ping.repeat(100)).unwrap();
+        conn.with_decoder(|decoder| conn.fill(decoder)).unwrap().unwrap();
+        conn.set_read_timeout(Some(Duration::from_millis(1))).unwrap();
+        assert!(conn.receive_batch().is_err(), "pings are no frames");
+        conn.set_read_timeout(None).unwrap();
+    }
+    assert!(conn.input.budget().used() >= 1 << 19);
+    conn.close();
+}
+
+#[test]
 fn two_frames_in_one_read_are_one_batch() {
     let (conn, mut far) = pair(None);
+    conn.set_party(Party::Client);
     far.write_all(b"{\"type\":\"STATUS\"}\n{\"type\":\"SHOUT\"}\n{\"type\":").unwrap();
     assert_eq!(conn.receive_batch().unwrap().len(), 2);
     far.write_all(b"\"STATUS\"}\n").unwrap();

@@ -22,7 +22,9 @@ impl TCPConnection {
         let pongs = decoder.take_pongs();
         if !pongs.is_empty() {
             // Lost when the queue is full: then the other side does not read anyway.
-            self.outgoing.queue_block(&Block::of_one(pongs).into());
+            let mut pongs = Block::of_one(pongs);
+            pongs.count(self.input.budget());
+            self.outgoing.queue_block(&pongs.into());
             self.flush();
         }
     }

@@ -11,7 +11,7 @@ use std::fmt;
 use std::io::{self, BufRead as _, ErrorKind, IoSlice, Write};
 use std::net::TcpStream;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use rustls::pki_types::ServerName;
@@ -25,6 +25,9 @@ use crate::network::send_queue::MSG_DONTWAIT;
 /// How much is encrypted at once, in bytes: one record.
 const RECORD_BYTES: usize = 16 * 1024;
 
+/// The most bytes that a client may send during the handshake. Browsers send about 2 KiB. No budget counts this memory.
+const HANDSHAKE_BYTES_MAX: usize = 16 * 1024;
+
 /// One TLS connection.
 pub(in crate::network) struct TlsSession {
     /// A leaf lock. Nothing blocks under it.
@@ -33,6 +36,8 @@ pub(in crate::network) struct TlsSession {
     is_open: AtomicBool,
     /// Whether the other side has said that it sends nothing more.
     has_ended: AtomicBool,
+    /// How many more bytes the other side may send during the handshake.
+    handshake_bytes: AtomicUsize,
 }
 
 enum State {
@@ -48,7 +53,10 @@ enum State {
 impl TlsSession {
     fn new(state: State) -> Self {
         let (is_open, has_ended) = (AtomicBool::new(false), AtomicBool::new(false));
-        Self { state: state.into(), is_open, has_ended }
+        // A server may have a long chain of certificates.
+        let bytes =
+            if matches!(state, State::Hello(..)) { HANDSHAKE_BYTES_MAX } else { usize::MAX };
+        Self { state: state.into(), is_open, has_ended, handshake_bytes: bytes.into() }
     }
 
     /// The session of a server, which has sent and received nothing.
@@ -87,7 +95,7 @@ impl TlsSession {
         mut records: &[u8],
         mut take: impl FnMut(&[u8]),
     ) -> io::Result<()> {
-        let mut state = self.state.lock();
+        let (mut state, bytes) = (self.state.lock(), records.len());
         while !records.is_empty() {
             let session = match &mut *state {
                 State::Hello(acceptor, tls) => {
@@ -133,6 +141,10 @@ impl TlsSession {
                 take(plain);
                 reader.consume(count);
             }
+        }
+        if !self.is_open() && self.handshake_bytes.fetch_sub(bytes, Ordering::Relaxed) < bytes {
+            *state = State::Closed;
+            return Err(io::Error::new(ErrorKind::InvalidData, "its TLS handshake is too long"));
         }
         Ok(())
     }
@@ -256,6 +268,16 @@ mod tests {
             pass(&server, b"", &client);
         }
         (client, server)
+    }
+
+    #[test]
+    fn a_hello_without_an_end_is_not_kept() {
+        let tls = ServerTls::new(&Key::new([1; 32]), "n1", &[], false).unwrap();
+        let server = TlsSession::accept(&tls.into());
+        // Records of 4 KiB, with the beginning of a ClientHello of 60 KiB.
+        let record = [&[0x16, 3, 1, 0x10, 0, 1, 0, 0xf0, 0][..], &[0; 4092]].concat();
+        let taken = (0..10).take_while(|_| server.receive(&record, |_| ()).is_ok()).count();
+        assert_eq!(taken, 3);
     }
 
     #[test]

@@ -91,8 +91,7 @@ impl Shell {
             #[cfg(feature = "irc")]
             Received::Irc => self.serve_irc(conn),
             Received::Closed { reason } => {
-                let _turn = self.combiner.line_up(conn.party(), false);
-                self.step(|node, step| node.handle_closed(conn.id(), &reason, step));
+                self.step_in_turn(conn, |node, step| node.handle_closed(conn.id(), &reason, step));
                 ControlFlow::Break(())
             }
         };
@@ -108,7 +107,7 @@ impl Shell {
         is_for_irc: bool,
     ) -> ControlFlow<()> {
         let (id, addr) = (conn.id(), conn.peer());
-        self.step(|node, step| node.handle_closed(id, "it speaks HTTP", step));
+        self.step_in_turn(conn, |node, step| node.handle_closed(id, "it speaks HTTP", step));
         if self.cm.must_encrypt(conn) {
             refuse_plain(conn);
             return ControlFlow::Break(());
@@ -116,8 +115,10 @@ impl Shell {
         let served = self.web.serve(
             conn,
             is_for_irc,
-            || self.step(|node, step| node.status_without_rooms(step)),
-            |is_stranger| self.step(|node, step| self.trace.watch(node, step.now, is_stranger)),
+            || self.step_in_turn(conn, |node, step| node.status_without_rooms(step)),
+            |is_stranger| {
+                self.step_in_turn(conn, |node, step| self.trace.watch(node, step.now, is_stranger))
+            },
         );
         match served {
             Served::Closed => return ControlFlow::Break(()),
@@ -127,8 +128,18 @@ impl Shell {
             Served::Irc => return ControlFlow::Break(()),
             Served::Messages => {}
         }
-        self.step(|node, step| node.handle_join(id, addr, None, step));
+        self.step_in_turn(conn, |node, step| node.handle_join(id, addr, None, step));
         ControlFlow::Continue(())
+    }
+
+    /// A step for the reader of `conn`, behind the other readers of its kind. Thousands of them must not get ahead of a heartbeat.
+    pub(super) fn step_in_turn<R>(
+        &self,
+        conn: &TCPConnection,
+        body: impl FnOnce(&mut ServerNode, &Step) -> R,
+    ) -> R {
+        let _turn = self.combiner.line_up(conn.party(), false);
+        self.step(body)
     }
 
     /// Passes the frames of one read to the node, in steps of about [`STEP_TIME`](super::stepping::STEP_TIME). Between
@@ -149,7 +160,7 @@ impl Shell {
                 Flow::Wait => {
                     // When the node stops, it closes the connection, which also ends this wait.
                     conn.wait_resumed();
-                    if self.threads.is_stopped() {
+                    if self.threads.is_stopped() || conn.party().is_none() && conn.is_closing() {
                         return ControlFlow::Break(());
                     }
                 }

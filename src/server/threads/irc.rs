@@ -24,7 +24,7 @@ impl Shell {
     /// Serves an IRC client until its connection ends.
     pub(super) fn serve_irc(self: &Arc<Self>, conn: &Arc<TCPConnection>) -> ControlFlow<()> {
         // The node gets to know the connection when its client has registered.
-        self.step(|node, step| node.handle_closed(conn.id(), "it speaks IRC", step));
+        self.step_in_turn(conn, |node, step| node.handle_closed(conn.id(), "it speaks IRC", step));
         if self.cm.must_encrypt(conn) {
             refuse_plain(conn);
         } else {
@@ -37,19 +37,16 @@ impl Shell {
 impl Link for IrcLink<'_> {
     fn open(&self) {
         let (id, addr) = (self.conn.id(), self.conn.peer());
-        let _turn = self.shell.combiner.line_up(self.conn.party(), false);
-        self.shell.step(|node, step| node.handle_join(id, addr, None, step));
+        self.shell.step_in_turn(self.conn, |node, step| node.handle_join(id, addr, None, step));
     }
 
     fn is_in_use(&self, name: &str) -> bool {
         let (ip, is_first) = (self.conn.peer().ip(), !self.has_asked.replace(true));
         loop {
-            let turn = self.shell.combiner.line_up(self.conn.party(), false);
-            let (answer, now) = self.shell.step(|node, step| {
+            let (answer, now) = self.shell.step_in_turn(self.conn, |node, step| {
                 let may_ask = node.core.may_stranger_ask(ip, is_first, step);
                 (may_ask.then(|| node.core.is_name_in_use(name, step)), step.now)
             });
-            drop(turn);
             if let Some(is_in_use) = answer {
                 return is_in_use;
             }
