@@ -109,8 +109,9 @@ page!(
 page!(trace, [include_str!("guide/trace.md")], "scenarios", "exercises");
 page!(exercises, [include_str!("guide/exercises.md")], "trace", "three_machines");
 page!(three_machines, [include_str!("guide/three_machines.md")], "exercises", "operating");
-page!(operating, [include_str!("guide/operating.md")], "three_machines", "irc");
-page!(irc, [include_str!("guide/irc.md")], "operating", "settings");
+page!(operating, [include_str!("guide/operating.md")], "three_machines", "keeping_data");
+page!(keeping_data, [include_str!("guide/keeping_data.md")], "operating", "irc");
+page!(irc, [include_str!("guide/irc.md")], "keeping_data", "settings");
 page!(settings, [include_str!("guide/settings.md")], "irc", "troubleshooting");
 page!(troubleshooting, [include_str!("guide/troubleshooting.md")], "settings", "measurements");
 page!(measurements, [include_str!("guide/measurements.md")], "troubleshooting");

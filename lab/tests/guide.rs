@@ -160,5 +160,5 @@ fn the_pages_follow_one_another() {
         assert!(place > last, "{name} stands elsewhere in the reading order");
         last = place;
     }
-    assert_eq!(pages.len(), 19);
+    assert_eq!(pages.len(), 20);
 }

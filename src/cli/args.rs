@@ -152,6 +152,13 @@ pub enum Subcommand {
     /// Copy the data folder of a server while it runs
     #[command(after_help = BACKUP_EXAMPLES)]
     Backup(BackupArgs),
+    /// Make a new data folder from a backup, as the cluster was at some time
+    #[cfg(feature = "replicated-log")]
+    #[command(after_help = super::restore::RESTORE_EXAMPLES)]
+    Restore(super::restore::RestoreArgs),
+    /// Print everything that a data folder has about one account, as JSON lines
+    #[cfg(feature = "replicated-log")]
+    Export(super::restore::ExportArgs),
     /// Check that a data folder is as its server wrote it
     ///
     /// The server may be running. With the key of the cluster, changes on purpose are found too. Lines that are missing at the end are
@@ -452,10 +459,13 @@ pub enum UserCommand {
         /// The user name
         name: Name,
     },
-    /// Delete an account, and end its sessions; its messages stay
+    /// Delete an account, and end its sessions
     Remove {
         /// The user name
         name: Name,
+        /// Also delete all messages that the account has sent
+        #[arg(long)]
+        messages: bool,
     },
     /// Print a new token that logs in like the password, for a bot
     Token {

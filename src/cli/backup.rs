@@ -6,23 +6,28 @@ use super::output::say;
 use super::render::local;
 use crate::config::key_file::given_key;
 use crate::error::StartError;
+#[cfg(feature = "replicated-log")]
+use crate::server::replicated_log::offline::Replay;
 use crate::storage::{Verified, back_up, verify};
 
+/// Without the replicated log there is nothing to check besides the lines.
+#[cfg(not(feature = "replicated-log"))]
+type Replay = ();
+
 pub(super) fn run(args: &BackupArgs) -> Result<Outcome, StartError> {
-    let backup = back_up(&args.from, &args.to, given_key(args.key_file.as_deref())?.as_ref())?;
+    let backup =
+        back_up::<Replay>(&args.from, &args.to, given_key(args.key_file.as_deref())?.as_ref())?;
     say!("{} has {} verified records", args.to.display(), backup.records);
     say_last(&backup);
-    if let Some(cluster_id) = backup.cluster_id {
-        say!(
-            "to restore the cluster from it: copy it to a new --data, and start that server with --recover {cluster_id}"
-        );
+    if backup.cluster_id.is_some() {
+        say!("to restore the cluster from it: roundtable restore {} DATA", args.to.display());
     }
     Ok(Outcome::Done)
 }
 
 pub(super) fn run_verify(args: &VerifyArgs) -> Result<Outcome, StartError> {
     let key = given_key(args.key_file.as_deref())?;
-    let verified = verify(&args.folder, key.as_ref())?;
+    let (verified, _) = verify::<Replay>(&args.folder, key.as_ref())?;
     let records = verified.records;
     if key.is_some() {
         say!("a server with this key wrote all {records} records and snapshots");
@@ -33,7 +38,7 @@ pub(super) fn run_verify(args: &VerifyArgs) -> Result<Outcome, StartError> {
     Ok(Outcome::Done)
 }
 
-fn say_last(folder: &Verified) {
+pub(super) fn say_last(folder: &Verified) {
     if let Some(ms) = folder.last_ms {
         say!("the last message is from {}", local(ms).strftime("%Y-%m-%d %H:%M:%S"));
     }

@@ -33,6 +33,8 @@ mod editor;
 #[cfg(feature = "tls")]
 mod invite;
 mod password;
+#[cfg(feature = "replicated-log")]
+pub mod restore;
 mod server;
 mod top;
 mod window;
@@ -198,6 +200,10 @@ pub fn dispatch(command: Subcommand) -> Result<Outcome, StartError> {
         #[cfg(feature = "tls")]
         Subcommand::Invite(args) => invite::run(&args),
         Subcommand::Backup(args) => backup::run(&args),
+        #[cfg(feature = "replicated-log")]
+        Subcommand::Restore(args) => restore::run(&args),
+        #[cfg(feature = "replicated-log")]
+        Subcommand::Export(args) => restore::run_export(&args),
         Subcommand::Verify(args) => backup::run_verify(&args),
         Subcommand::Key { what: KeyCommand::Create { file } } => create_key(file.as_deref()),
         Subcommand::Key {

@@ -21,7 +21,7 @@ use crate::open_files;
 use crate::server::core::health_checks::HealthTiming;
 use crate::server::core::limits::ClientLimits;
 use crate::server::recovery::LogOpening;
-use crate::server::settings::{Admission, NodeConfig, Timing, UNCOMMITTED_BYTES_MAX};
+use crate::server::settings::{Admission, ERASE_WITHIN, NodeConfig, Timing, UNCOMMITTED_BYTES_MAX};
 use crate::server::threads::ServerIo;
 use crate::server::{Failover, ServerNode};
 use crate::storage::{DataFolder, LogOptions, Seal};
@@ -168,6 +168,8 @@ fn node_config(config: &Settings, folder: &DataFolder, address: &Address) -> Nod
         ack: config.ack,
         compact_after: tuning.compact_after,
         retain: tuning.retain,
+        retain_rooms: tuning.retain_room.clone(),
+        erase_within: tuning.erase_within.unwrap_or(ERASE_WITHIN),
         log_tail_bytes: tuning.log_tail_bytes,
         uncommitted_bytes_max: UNCOMMITTED_BYTES_MAX,
         limits: ClientLimits {

@@ -122,7 +122,8 @@ fn order(
         UserCommand::Role { name, role } => AccountContent::Role { name, role },
         UserCommand::Disable { name } => AccountContent::Disable { name, disabled: true },
         UserCommand::Enable { name } => AccountContent::Disable { name, disabled: false },
-        UserCommand::Remove { name } => AccountContent::Remove { name },
+        UserCommand::Remove { name, messages: false } => AccountContent::Remove { name },
+        UserCommand::Remove { name, messages: true } => AccountContent::Erase { name },
         UserCommand::Token { name, lasts_ms } => {
             AccountContent::Token { name, token: token(lasts_ms) }
         }

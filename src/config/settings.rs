@@ -14,6 +14,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::str::FromStr;
+use std::time::Duration;
 
 use clap::Args;
 use clap::builder::{
@@ -30,7 +31,7 @@ use crate::network::budget::BUFFER_BYTES_MAX;
 use crate::server::Design;
 use crate::server::core::limits::ClientLimits;
 use crate::server::election::ElectionKind;
-use crate::server::settings::{AckRule, COMPACT_AFTER, Retain, TAIL_BYTES};
+use crate::server::settings::{AckRule, COMPACT_AFTER, Retain, RoomAge, TAIL_BYTES, parse_age};
 
 /// The settings of a server, from flags, the [environment](crate::cli::run), a file or the defaults. The last four fields follow from the
 /// others; [`resolve`](Self::resolve) sets them.
@@ -198,6 +199,12 @@ pub struct Tuning {
     /// History to keep: a size (1GiB), an age (30d) or everything; the design ring always keeps everything
     #[arg(long, value_name = "HOW_MUCH", default_value = "everything", value_parser = retain)]
     pub retain: Retain,
+    /// Rooms that keep their messages for a shorter time, such as lobby=7d (designs sequencer and raft)
+    #[arg(long, value_name = "ROOM=AGE,…", value_delimiter = ',')]
+    pub retain_room: Vec<RoomAge>,
+    /// Maximum time for which deleted texts stay on the disk (designs sequencer and raft) [default: 7d]
+    #[arg(long, value_name = "AGE", value_parser = parse_age)]
+    pub erase_within: Option<Duration>,
     /// Approximate maximum size of the trace; FILE.old has the older part [default: no limit]
     #[arg(long, value_name = "BYTES")]
     pub trace_bytes_max: Option<u64>,

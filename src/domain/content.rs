@@ -37,7 +37,7 @@ pub use chat_store::{
     Connection, Deletion, HistoryPage, HistoryRequest, HistoryStart, Registration, RoomStatistics,
     Statistics, StorageStatus, TermStart,
 };
-pub use cluster::{DiskMark, Join, JoinAck, Member, Members, MembersContent, OrderStatus};
+pub use cluster::{DiskMark, Join, JoinAck, Member, Members, MembersContent, OrderStatus, Release};
 pub use election::{Coordinator, ElectionContent, ElectionOk, Question, Side};
 pub use held_back::HeldBack;
 pub use limits::{Limit, Limits};
@@ -46,7 +46,7 @@ pub use room::{
     Away, Entrance, JoinRoom, Joined, Kick, Mode, ModeChange, NewName, ReadMarker, Rename, Topic,
     TopicChange,
 };
-pub use rule::{Rule, matches_mask};
+pub use rule::{RULE_BYTES_MAX, Rule, matches_mask};
 pub(in crate::domain) use status::is_zero;
 pub use status::{
     Lateness, Liveness, LoginStatus, RoomStatus, ServerStatus, Status, StatusRequest, TimeState,
@@ -233,7 +233,7 @@ pub struct Hello {
     pub incarnation: Incarnation,
     /// Where it can be dialled, `host:port`.
     pub address: Address,
-    /// The program's version, for the log.
+    /// The program's version. It decides which types of entries the others may use.
     pub version: String,
     /// The last election that the sender knows.
     pub term: Option<Term>,
@@ -282,6 +282,9 @@ pub struct Heartbeat {
     /// How far the sender has applied the log; absent in the design `ring`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<StorageStatus>,
+    /// The time by the sender's clock, in milliseconds since 1970; absent in the design `ring`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock_ms: Option<u64>,
     /// The sender's disk is full: it stores no messages now.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub disk_full: bool,

@@ -71,6 +71,9 @@ pub enum AppendEntries {
         prev_log_index: u64,
         /// The term of the leader's entry there, 0 before the first entry.
         prev_log_term: u64,
+        /// The leader of that term, if it is an earlier one. A server that was restored from an old copy can use a term's number again.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        prev_log_leader: Option<Incarnation>,
         /// The entries, in order.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         entries: Vec<Entry>,
@@ -185,6 +188,18 @@ pub struct Forget {
     pub up_to: u64,
     /// Its time, in milliseconds since 1970.
     pub until_ms: u64,
+}
+
+/// `ERASE` as an entry of the log. The leader appends it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Erase {
+    /// Drops the old messages of the entry's room (`--retain-room`).
+    Old(Forget),
+    /// Deletes the message at this index of the entry's room, because its account was removed.
+    Message(u64),
+    /// All messages are deleted of the account that the entry at this index has removed.
+    Finished(u64),
 }
 
 /// `READ_INDEX` (thesis 6.4): how far must I be to read?

@@ -1,4 +1,4 @@
-//! Findings about servers: missing ones, lost connections between them, full disks.
+//! Findings about servers: missing ones, lost connections between them, full and slow disks, wrong clocks.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +6,20 @@ use super::{Answer, Finding, names};
 use crate::domain::NodeId;
 use crate::domain::content::{Liveness, ServerStatus, Status, TimeState};
 
+/// A disk is slow if a record has waited this long for it, in milliseconds.
+pub(super) const SLOW_DISK_MS: u64 = 1000;
+/// The smallest difference between two clocks that is reported, in milliseconds. Asking all servers takes a few seconds, too.
+const CLOCKS_DIFFER_MS: u64 = 60_000;
+
 /// All findings about servers.
 pub(super) fn findings(answers: &[Answer], said: &[&Status]) -> Vec<Finding> {
     let mut all = silent(answers, said);
     all.extend(unhealthy(said));
+    all.extend(wrong_clocks(said));
     for status in said {
         all.extend(deaf(status, said));
         all.extend(full_disk(status));
+        all.extend(slow_disk(status));
         all.extend(waits(status));
         all.extend(other_leader(status, said));
         all.extend(alone(status));
@@ -100,6 +107,27 @@ fn full_disk(status: &Status) -> Option<Finding> {
     ))
 }
 
+fn slow_disk(status: &Status) -> Option<Finding> {
+    let Status { node, disk_wait_ms, disk_fault, .. } = status;
+    (*disk_wait_ms >= SLOW_DISK_MS && disk_fault.is_none()).then(|| {
+        Finding::trouble(
+            format!("{node} has been waiting for its disk for {} s.", disk_wait_ms / 1000),
+            format!("Check the disk of {node}, and what else uses it. If it hangs, stop {node}."),
+        )
+    })
+}
+
+fn wrong_clocks(said: &[&Status]) -> Option<Finding> {
+    let clocks = || said.iter().filter_map(|status| Some((status.clock_ms?, &status.node)));
+    let ((early_ms, behind), (late_ms, ahead)) = clocks().min().zip(clocks().max())?;
+    (late_ms - early_ms >= CLOCKS_DIFFER_MS).then(|| {
+        Finding::trouble(
+            format!("The clock of {ahead} is {} min ahead of that of {behind}.", (late_ms - early_ms) / 60_000),
+            "Set the wrong clock. Messages get the time of the leader, and --retain and tokens depend on it.",
+        )
+    })
+}
+
 /// What a server itself says it waits for.
 fn waits(status: &Status) -> Option<Finding> {
     let order = status.order.as_ref()?;
@@ -111,7 +139,7 @@ fn waits(status: &Status) -> Option<Finding> {
     let remedy = if waits_for.contains("--recover") {
         "The messages of both are still there: nothing is deleted before you decide."
     } else {
-        "It resumes automatically when a leader is elected."
+        "It resumes when a leader is elected; the first line says what that needs."
     };
     Some(Finding::note(format!("{}: {waits_for}.", status.node), remedy))
 }

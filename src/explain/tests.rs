@@ -341,3 +341,32 @@ fn whoever_is_named_and_was_not_asked_is_asked_next() {
     ];
     assert_eq!(not_asked(&asked), ["h:2"]);
 }
+
+#[test]
+fn two_disks_of_three_take_no_messages() {
+    let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
+    said[0].disk_wait_ms = 7000;
+    assert!(lines(said.clone())[0].starts_with("✓ You can write"));
+    said[1].disk_fault = Some("no space".into());
+    let expected = [
+        "! Nobody can write now: all 3 voters are up, but n1 and n2 cannot store messages.",
+        "! n1 has been waiting for its disk for 7 s.",
+    ];
+    assert_eq!(lines(said)[..2], expected);
+}
+
+#[test]
+fn a_clock_is_wrong() {
+    let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
+    (said[0].clock_ms, said[1].clock_ms) = (Some(7_200_000), Some(0));
+    assert_eq!(lines(said)[1], "! The clock of n1 is 120 min ahead of that of n2.");
+}
+
+#[test]
+fn two_clusters_have_the_same_name() {
+    let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
+    for (status, digit) in said.iter_mut().zip(["a", "b"]) {
+        status.cluster_id = digit.repeat(16).parse().ok();
+    }
+    assert!(lines(said)[0].starts_with("! These servers are not one cluster, but have the same"));
+}

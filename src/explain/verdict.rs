@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::servers::SLOW_DISK_MS;
 use super::{Answer, Finding, names};
 use crate::domain::content::{Liveness, OrderStatus, Status};
 use crate::domain::{ClusterId, NodeId};
@@ -31,7 +32,7 @@ pub(super) fn of_different_clusters(said: &[&Status]) -> Option<Finding> {
         kinds.entry(kind).or_default().insert(&status.node);
     }
     if kinds.len() < 2 {
-        return None;
+        return of_same_name(said);
     }
     let parts = kinds.into_iter().map(|((cluster, design), nodes)| {
         format!("{}: cluster {cluster}, design {design}", names(nodes))
@@ -41,6 +42,25 @@ pub(super) fn of_different_clusters(said: &[&Status]) -> Option<Finding> {
         format!("These servers are not one cluster ({}).", parts.join("; ")),
         "Name the servers of one cluster only, or give them the same --cluster and --design.",
     ))
+}
+
+/// The servers belong to clusters with the same name that were founded separately. Only those of the design `ring` can merge.
+fn of_same_name(said: &[&Status]) -> Option<Finding> {
+    let mut clusters: BTreeMap<&ClusterId, BTreeSet<&NodeId>> = BTreeMap::new();
+    for status in said.iter().filter(|status| status.order.is_some()) {
+        if let Some(id) = &status.cluster_id {
+            clusters.entry(id).or_default().insert(&status.node);
+        }
+    }
+    let parts = clusters.into_iter().map(|(id, nodes)| format!("{}: id {id}", names(nodes)));
+    let parts: Vec<String> = parts.collect();
+    (parts.len() > 1).then(|| {
+        Finding::trouble(
+            format!("These servers are not one cluster, but have the same --cluster ({}).", parts.join("; ")),
+            "To move a server to the other cluster, start it with an empty data folder, and add it: roundtable member add. The \
+             messages of its own cluster stay behind.",
+        )
+    })
 }
 
 /// The servers that answered, and those that one of them hears.
@@ -85,6 +105,17 @@ pub(super) fn of_one_order(said: &[&Status]) -> Finding {
     let (Some(newest), true) = (newest, present.len() >= majority) else {
         return nobody_writes(said, &voters_here, majority, present.len(), &missing);
     };
+    let is_stuck =
+        |status: &&&Status| status.disk_fault.is_some() || status.disk_wait_ms >= SLOW_DISK_MS;
+    let stuck = said.iter().filter(is_stuck).map(|status| &status.node);
+    let stuck: Vec<&NodeId> = stuck.filter(|node| present.contains(node)).collect();
+    if present.len() - stuck.len() < majority {
+        let what = format!(
+            "Nobody can write now: {voters_here}, but {} cannot store messages.",
+            names(stuck)
+        );
+        return Finding::trouble(what, "Repair the disks that are named below.");
+    }
     let leader = names(&newest.leader);
     Finding::fine(format!("You can write: {leader} leads in term {}, {voters_here}.", newest.term))
 }

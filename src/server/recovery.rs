@@ -102,6 +102,7 @@ impl LogOpening {
 impl ServerNode {
     /// Recovers one message of the log. Call in log order, before the server is started.
     pub fn recover(&mut self, msg: Message) {
+        self.core.heartbeat_stats.synced += 1;
         self.engine.recover(&mut self.core, msg);
     }
 

@@ -96,6 +96,9 @@ impl ServerNode {
 
     /// Handles an event of the log. Each event gets a step of its own.
     pub fn on_log_event(&mut self, event: LogEvent) {
+        if let LogEvent::Synced(index) = event {
+            self.core.heartbeat_stats.synced = index;
+        }
         self.engine.on_log_event(&mut self.core, event);
     }
 
@@ -111,6 +114,7 @@ impl ServerNode {
         }
         let core = &mut self.core;
         core.heartbeat_stats.beat(step.now, core.config.timing.detector.heartbeat_interval);
+        core.heartbeat_stats.watch_disk(step.log.appended(), step.now);
         let is_full = !step.log.takes_more() || step.log.fault().is_some();
         if std::mem::replace(&mut core.failure_detector.own_status.is_full, is_full) != is_full {
             self.engine.on_event(core, CoreEvent::DisksChanged, step);

@@ -12,12 +12,15 @@ use crate::server::election::{ElectionKind, ElectionTiming};
 
 mod retain;
 
-pub use retain::Retain;
+pub use retain::{Retain, RoomAge, parse_age};
 
 /// The number of applied entries after which a snapshot replaces them. So a restart replays at most this many after the
 /// snapshot, in a fraction of a second. A follower that was offline only briefly still finds the missing entries in the
 /// log.
 pub const COMPACT_AFTER: u64 = 100_000;
+
+/// How long a deleted text may stay on a disk. A backup reaches back at least a quarter of this time, so daily backups leave no gap.
+pub const ERASE_WITHIN: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// The approximate size in bytes of the entries that stay in memory after they were committed, applied and synced. With
 /// them a server that was offline briefly can catch up without disk reads.
@@ -88,6 +91,10 @@ pub struct NodeConfig {
     pub compact_after: u64,
     /// Which messages are kept (designs `sequencer` and `raft`).
     pub retain: Retain,
+    /// The rooms that keep their messages for a shorter time (designs `sequencer` and `raft`).
+    pub retain_rooms: Vec<RoomAge>,
+    /// How long a deleted text may stay on the disk (designs `sequencer` and `raft`).
+    pub erase_within: Duration,
     /// How much of the log's end stays in memory, in bytes; see
     /// [`TAIL_BYTES`] (design `ring`).
     pub log_tail_bytes: usize,

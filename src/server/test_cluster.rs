@@ -99,6 +99,8 @@ pub(super) fn config(id: &str, peers: &[&str], start: u64) -> NodeConfig {
         ack: AckRule::default(),
         compact_after: 20_000,
         retain: Retain::Everything,
+        retain_rooms: Vec::new(),
+        erase_within: crate::server::settings::ERASE_WITHIN,
         log_tail_bytes: TAIL_BYTES,
         uncommitted_bytes_max: UNCOMMITTED_BYTES_MAX,
         limits: crate::server::core::limits::ClientLimits::default(),

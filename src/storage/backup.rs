@@ -10,21 +10,23 @@
 //! after some record. A copy is inconsistent only if the server removed files while others were copied. Then the copying
 //! starts again, and skips the files that are there already. So a second backup to the same folder is quick, too.
 //!
-//! At the end the copy is [verified](verify).
+//! The data folder is [verified](verify) before, and the copy at the end.
 
 use std::fs;
 use std::io::{self, ErrorKind, Seek, SeekFrom};
 use std::path::Path;
 
-use super::data_folder::{copy_identity, seal_of};
+use super::data_folder::{copy_identity, sealed_identity};
+use super::identity::Identity;
 use super::recovery::{self, unusable};
 use super::seal::Seal;
+use super::snapshot::Snapshot;
 use super::{LogOptions, files, segment, snapshot};
 use crate::domain::content::MembersContent;
-use crate::domain::{ClusterId, Key, MessageType};
+use crate::domain::{ClusterId, ClusterName, Key, Message, MessageType, NodeId};
 use crate::error::StartError;
 
-/// How often the copying starts again at most. A server removes files after thousands of entries.
+/// How often the copying or the verifying starts again at most. A server removes files after thousands of entries.
 const TRIES: usize = 100;
 
 /// What is in a data folder.
@@ -38,37 +40,94 @@ pub struct Verified {
     pub cluster_id: Option<ClusterId>,
 }
 
+/// Takes the contents of a data folder: first the snapshots, oldest first, then the records.
+pub trait Reader {
+    /// A reader for the folder of the server `node_id` in a cluster with this name and design.
+    fn new(node_id: &NodeId, cluster: &ClusterName, design: &str) -> Self;
+
+    /// Takes the next snapshot.
+    fn snapshot(&mut self, snapshot: Snapshot);
+
+    /// Takes the next record.
+    fn record(&mut self, record: Message);
+
+    /// There are no more records. The error says what a server would miss.
+    fn finish(&mut self) -> Result<(), String> {
+        Ok(())
+    }
+}
+
+/// Needs nothing.
+impl Reader for () {
+    fn new(_: &NodeId, _: &ClusterName, _: &str) {}
+
+    fn snapshot(&mut self, _: Snapshot) {}
+
+    fn record(&mut self, _: Message) {}
+}
+
 /// Copies the data folder `from` to `to`, which may hold an earlier backup of it, and verifies the copy. Works for a stopped
 /// server, too. `key` is that of its cluster. Refuses a folder that a server uses or has used: its log may have gone on without `from`.
-pub fn back_up(from: &Path, to: &Path, key: Option<&Key>) -> Result<Verified, StartError> {
-    let (_locks, seal) = copy_identity(from, to, key)?;
+/// An earlier backup is not changed if `from` is damaged, or has less than it.
+pub fn back_up<R: Reader>(
+    from: &Path,
+    to: &Path,
+    key: Option<&Key>,
+) -> Result<Verified, StartError> {
+    let (_locks, identity, seal) = copy_identity(from, to, key)?;
+    verify::<R>(from, key)?;
     let (log, copy) = (from.join("log"), to.join("log"));
     segment::create_folder(&copy).map_err(|error| unusable(&copy, "create", error))?;
+    cut_unfinished_line(&copy).map_err(|error| unusable(&copy, "cut", error))?;
+    if has_more(&copy, &log).map_err(|error| unusable(&log, "list", error))? {
+        let problem = "has more than the data folder, which was cut or is an old copy; keep it, and choose another folder for this backup".into();
+        return Err(StartError::Data { path: to.into(), problem, source: None });
+    }
     let copied = (0..TRIES).find_map(|_| copy_all(&log, &copy).transpose());
     let copied = copied.unwrap_or_else(|| Err(io::Error::other("its files change too fast")));
     copied.map_err(|error| unusable(&log, "copy", error))?;
-    let remedy =
-        "delete this backup and make a new one; if that fails too, verify the server's own folder";
-    verify_log(&copy, &seal, remedy)
+    let remedy = "delete this backup and make a new one";
+    verify_log::<R>(&copy, (&identity, &seal), remedy).map(|(verified, _)| verified)
 }
 
-/// Checks each line and each snapshot in the data folder `folder`, whose server may be running. Changes nothing. The error names the
-/// first line that no server with `key` has written.
+/// Checks each line and each snapshot in the data folder `folder`, whose server may be running, and passes them to a reader. Changes
+/// nothing. The error names the first line that no server with `key` has written, or says what the reader misses.
 ///
 /// Not detected: lines that are missing at the end. The other servers notice that when this one starts.
-pub fn verify(folder: &Path, key: Option<&Key>) -> Result<Verified, StartError> {
-    let (seal, log) = (seal_of(folder, key)?, folder.join("log"));
+pub fn verify<R: Reader>(folder: &Path, key: Option<&Key>) -> Result<(Verified, R), StartError> {
+    let (identity, seal) = sealed_identity(folder, key)?;
+    let log = folder.join("log");
     let names = || segment::names(&log).map_err(|error| unusable(&log, "list", error));
-    let mut before = names()?;
+    let (mut before, mut tries) = (names()?, 0);
     loop {
-        let verified = verify_log(&log, &seal, "the next start of its server says what to do");
+        tries += 1;
+        let verified =
+            verify_log(&log, (&identity, &seal), "the next start of its server says what to do");
         let now = names()?;
-        // A server removes files that it no longer needs.
-        if verified.is_ok() || before.is_subset(&now) {
+        // A server removes files that it no longer needs, and saves snapshots.
+        if verified.is_ok() || before == now || tries == TRIES {
             return verified;
         }
         before = now;
     }
+}
+
+/// Removes an unfinished last line from `copy`. If the server had crashed there, it has written other lines in its place since.
+fn cut_unfinished_line(copy: &Path) -> io::Result<()> {
+    let Some(last) = segment::list(copy)?.pop() else { return Ok(()) };
+    let path = copy.join(segment::file_name(last));
+    files::change(&path)?.set_len(segment::read(&path)?.len() as u64)
+}
+
+/// Whether `copy` has a later segment than `log`, or a longer one.
+fn has_more(copy: &Path, log: &Path) -> io::Result<bool> {
+    let numbers = segment::list(copy)?;
+    let len = |folder: &Path, number| {
+        Some(fs::metadata(folder.join(segment::file_name(number))).ok()?.len())
+    };
+    let is_longer =
+        |number: &u64| len(log, *number).is_some_and(|bytes| len(copy, *number) > Some(bytes));
+    Ok(numbers.last() > segment::list(log)?.last() || numbers.iter().any(is_longer))
 }
 
 /// Copies the files of a log, and removes those from the copy that the log no longer has. `None` if the server removed some
@@ -93,43 +152,57 @@ fn copy_all(log: &Path, copy: &Path) -> io::Result<Option<()>> {
 fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
     let mut from = files::read(from)?;
     let mut to = files::own(files::options().append(true).create(true).open(to)?)?;
-    let has = to.metadata()?.len();
-    if from.metadata()?.len() < has {
-        to.set_len(0)?;
-    }
     from.seek(SeekFrom::Start(to.metadata()?.len()))?;
     io::copy(&mut from, &mut to)?;
     to.sync_data()
 }
 
-fn verify_log(log: &Path, seal: &Seal, remedy: &str) -> Result<Verified, StartError> {
+fn verify_log<R: Reader>(
+    log: &Path,
+    (identity, seal): (&Identity, &Seal),
+    remedy: &str,
+) -> Result<(Verified, R), StartError> {
+    let Identity { node_id, cluster, design, .. } = identity;
+    let (mut verified, mut reader) = (Verified::default(), R::new(node_id, cluster, design));
+    let seal = identity.log_seal(seal);
     let damaged = |path: &Path, reason: &str| {
         let problem = format!("{reason}, so it was damaged or changed; {remedy}");
         StartError::Data { path: path.into(), problem, source: None }
     };
-    for seq in segment::list_kind(log, "snapshot").map_err(|error| unusable(log, "list", error))? {
-        let path = log.join(snapshot::file_name(seq));
-        let read = snapshot::read(&path, seq, seal);
-        let read = read.map_err(|error| unusable(&path, "read", error))?;
-        read.map_err(|reason| damaged(&path, &reason))?;
+    let list = |kind| segment::list_kind(log, kind).map_err(|error| unusable(log, "list", error));
+    if list("jsonl")?.is_empty() {
+        return Err(damaged(log, "it has no segment"));
     }
-    let mut verified = Verified::default();
-    let options = LogOptions { seal: seal.clone(), ..LogOptions::default() };
+    for seq in list("snapshot")? {
+        let path = log.join(snapshot::file_name(seq));
+        let read = snapshot::read(&path, seq, &seal);
+        let read = read.map_err(|error| unusable(&path, "read", error))?;
+        reader.snapshot(read.map_err(|reason| damaged(&path, &reason))?);
+    }
+    let options = LogOptions { seal, forgets: design != "ring", ..LogOptions::default() };
     let checked = recovery::check(log, &options, &mut |record| {
+        verified.count(&record);
+        reader.record(record);
+    });
+    if let Err(StartError::DamagedLog { path, line, reason }) = checked {
+        return Err(damaged(&path, &format!("line {line}: {reason}")));
+    }
+    checked?;
+    reader.finish().map_err(|reason| damaged(log, &reason))?;
+    Ok((verified, reader))
+}
+
+impl Verified {
+    fn count(&mut self, record: &Message) {
+        self.records += 1;
         if record.message_type == MessageType::Chat {
-            verified.last_ms = record.timestamp;
+            self.last_ms = record.timestamp;
         }
         if record.message_type == MessageType::Members
             && let Ok(MembersContent::Valid { members }) = record.content.parse()
         {
-            verified.cluster_id = Some(members.cluster_id);
+            self.cluster_id = Some(members.cluster_id);
         }
-    });
-    match checked {
-        Err(StartError::DamagedLog { path, line, reason }) => {
-            Err(damaged(&path, &format!("line {line}: {reason}")))
-        }
-        checked => checked.map(|records| Verified { records, ..verified }),
     }
 }
 
@@ -138,7 +211,6 @@ mod tests {
     use std::thread;
 
     use super::*;
-    use crate::domain::Message;
     use crate::storage::{DataFolder, LogEvent, OnDamage, Storage};
 
     fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
@@ -172,34 +244,40 @@ mod tests {
                 log.close();
             });
             while !server.is_finished() {
-                let copied = back_up(&from, &to, None).unwrap();
+                let copied = back_up::<()>(&from, &to, None).unwrap();
                 assert!(copied.records == 0 || copied.last_ms == Some(7), "{copied:?}");
             }
         });
-        let last = back_up(&from, &to, None).unwrap();
+        let last = back_up::<()>(&from, &to, None).unwrap();
         assert!((50..3000).contains(&last.records), "{last:?}");
         assert_eq!(contents(&to.join("log")), contents(&from.join("log")));
 
         // A server that used the backup may have written other records.
         let used = DataFolder::open(&to, &"n1".into(), &"c".into(), "raft", &mut rng).unwrap();
         assert!(
-            back_up(&from, &to, None).unwrap_err().to_string().contains("open in another process")
+            back_up::<()>(&from, &to, None)
+                .unwrap_err()
+                .to_string()
+                .contains("open in another process")
         );
         used.count_start().unwrap();
         drop(used);
         for (to, problem) in [(&to, "is the data folder of a server"), (&from, "is already open")] {
-            let refused = back_up(&from, to, None).unwrap_err().to_string();
+            let refused = back_up::<()>(&from, to, None).unwrap_err().to_string();
             assert!(refused.contains(problem), "{refused}");
         }
 
         let to = parent.path().join("second copy");
-        back_up(&from, &to, None).unwrap();
+        back_up::<()>(&from, &to, None).unwrap();
         let other = parent.path().join("n2");
         DataFolder::open(&other, &"n2".into(), &"c".into(), "raft", &mut rng).unwrap();
         assert!(
-            back_up(&other, &to, None).unwrap_err().to_string().contains("another data folder")
+            back_up::<()>(&other, &to, None)
+                .unwrap_err()
+                .to_string()
+                .contains("another data folder")
         );
-        assert!(back_up(&to.join("log"), &other, None).is_err());
+        assert!(back_up::<()>(&to.join("log"), &other, None).is_err());
     }
 
     #[test]
@@ -214,15 +292,36 @@ mod tests {
         }
         fs::create_dir(from.join("log")).unwrap();
         fs::write(from.join("log/00000001.jsonl"), &lines).unwrap();
-        assert_eq!(back_up(&from, &to, None).unwrap().records, 3);
+        assert_eq!(back_up::<()>(&from, &to, None).unwrap().records, 3);
         // An unfinished line of a running server is no damage, and stays.
         let unfinished = [&lines[..], b"{\"crc"].concat();
         fs::write(from.join("log/00000001.jsonl"), &unfinished).unwrap();
-        assert_eq!(verify(&from, None).unwrap().records, 3);
+        assert_eq!(verify::<()>(&from, None).unwrap().0.records, 3);
         assert_eq!(fs::read(from.join("log/00000001.jsonl")).unwrap(), unfinished);
+        // The backup stays as it is when the log is cut, damaged or gone.
+        let first = lines.split_inclusive(|byte| *byte == b'\n').next().unwrap();
+        let path = from.join("log/00000001.jsonl");
+        for (changed, problem) in [(first, "has more than"), (&lines[1..], "line 1: ")] {
+            fs::write(&path, changed).unwrap();
+            assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains(problem));
+        }
+        let next = from.join("log/00000002.jsonl");
+        fs::write(&path, first).and_then(|()| fs::write(&next, "")).unwrap();
+        assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains("has more than"));
+        fs::remove_file(&next).unwrap();
+        // After a crash the server writes another line in place of the unfinished one.
+        fs::write(&path, [&lines[..], b"{\"crc\":\"zz"].concat()).unwrap();
+        back_up::<()>(&from, &to, None).unwrap();
+        lines.extend(first.to_vec());
+        fs::write(&path, &lines).unwrap();
+        assert_eq!(back_up::<()>(&from, &to, None).unwrap().records, 4);
+        fs::remove_file(&path).unwrap();
+        assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains("no segment"));
+        assert_eq!(verify::<()>(&to, None).unwrap().0.records, 4);
+        fs::write(&path, &lines).unwrap();
         lines[12] ^= 1;
         fs::write(to.join("log/00000001.jsonl"), &lines).unwrap();
-        let error = back_up(&from, &to, None).unwrap_err().to_string();
+        let error = back_up::<()>(&from, &to, None).unwrap_err().to_string();
         assert!(error.contains("line 1: ") && error.contains("delete this backup"), "{error}");
     }
 }

@@ -135,8 +135,8 @@ fn without_a_crash_what_is_forgotten_is_gone() {
     let folder = before();
     let told = live(&Arc::new(CrashDisk::after(usize::MAX)), folder.path());
     check(folder.path(), &told, "no crash");
-    // Segments hold up to four records; record 22 is the second one in its segment.
-    assert_eq!(contents(folder.path())[0], chat(21));
+    // A segment begins after the snapshot of record 21.
+    assert_eq!(contents(folder.path())[0], chat(22));
     let found = snapshot::load(folder.path(), &small().seal).unwrap();
     assert_eq!(found.map(|snapshot| snapshot.seq), Some(21));
     assert!(folder.path().join(snapshot::file_name(15)).exists());

@@ -34,6 +34,8 @@ pub struct DataFolder {
     /// As `node.json` was before this start.
     found: Identity,
     identity: Identity,
+    /// Whether `identity` was made or checked by this process. Only then may it be signed.
+    is_trusted: bool,
     /// With the key of the cluster.
     seal: Seal,
     incarnation: Incarnation,
@@ -59,8 +61,11 @@ impl DataFolder {
         let locks = lock(path)?;
         check_log(path)?;
         let new = Identity::new(node_id, cluster, design, rng);
-        let found = match Identity::read(path)? {
-            Some(known) if path.join("log").exists() => known,
+        let known = Identity::read(path)?;
+        // Decided once: somebody may make or remove the log at any moment.
+        let is_trusted = known.is_none() || !path.join("log").exists();
+        let found = match known {
+            Some(known) if !is_trusted => known,
             // Without its log it is another disk. Nothing else may come from a file that anybody could have written.
             Some(Identity { node_id, cluster, design, starts, .. }) => {
                 Identity { node_id, cluster, design, starts, ..new }
@@ -87,7 +92,15 @@ impl DataFolder {
         let identity = Identity { starts, is_backup: false, ..found.clone() };
         let incarnation = Incarnation::new(node_id, starts, rng.u16(..));
         let seal = Seal::default();
-        Ok(Self { path: path.into(), found, identity, seal, incarnation, _locks: locks })
+        Ok(Self {
+            path: path.into(),
+            found,
+            identity,
+            is_trusted,
+            seal,
+            incarnation,
+            _locks: locks,
+        })
     }
 
     /// The incarnation of the server: it identifies this start, and is never reused.
@@ -115,8 +128,7 @@ impl DataFolder {
     /// read.
     pub fn check_seal(&mut self, seal: &Seal) -> Result<(), StartError> {
         self.seal = seal.clone();
-        if !self.log_path().exists() {
-            self.check_format()?;
+        if self.is_trusted {
             return self.identity.write(&self.path, seal);
         }
         let found = &self.found;
@@ -126,6 +138,7 @@ impl DataFolder {
                 finish(&self.path, found.clone(), seal)?;
                 self.identity.to_seal.clear();
             }
+            self.is_trusted = true;
             return Ok(());
         } else if !found.to_seal.is_empty() {
             "is getting another key; start with that one, which finishes the change"
@@ -306,12 +319,11 @@ fn check_log(path: &Path) -> Result<(), StartError> {
     Ok(())
 }
 
-/// Makes the checksums of the log in the data folder at `path`, which was written with `key`.
-pub(super) fn seal_of(path: &Path, key: Option<&Key>) -> Result<Seal, StartError> {
-    sealed_identity(path, key).map(|(identity, seal)| identity.log_seal(&seal))
-}
-
-fn sealed_identity(path: &Path, key: Option<&Key>) -> Result<(Identity, Seal), StartError> {
+/// The identity of the data folder at `path`, which was written with `key`, and the seal of its server.
+pub(super) fn sealed_identity(
+    path: &Path,
+    key: Option<&Key>,
+) -> Result<(Identity, Seal), StartError> {
     let refuse = |problem: &str| {
         Err(StartError::Data { path: path.into(), problem: problem.into(), source: None })
     };
@@ -333,7 +345,7 @@ pub(super) fn copy_identity(
     from: &Path,
     to: &Path,
     key: Option<&Key>,
-) -> Result<([File; 2], Seal), StartError> {
+) -> Result<([File; 2], Identity, Seal), StartError> {
     let refuse = |path: &Path, problem: &str| {
         Err(StartError::Data { path: path.into(), problem: problem.into(), source: None })
     };
@@ -354,17 +366,16 @@ pub(super) fn copy_identity(
                 "is the data folder of a server; choose another one for this backup",
             );
         }
-        Some(known) if known.disk_id != identity.disk_id => {
+        Some(known) if known.disk_id != identity.disk_id || known.log_id != identity.log_id => {
             return refuse(
                 to,
-                "is a copy of another data folder; choose another one for this backup",
+                "is a copy of another data folder, or from before a repair or a change of the key; choose another one for this backup",
             );
         }
         _ => {}
     }
-    let seal_of_log = identity.log_seal(&seal);
-    Identity { is_backup: true, ..identity }.write(to, &seal)?;
-    Ok((locks, seal_of_log))
+    Identity { is_backup: true, ..identity.clone() }.write(to, &seal)?;
+    Ok((locks, identity, seal))
 }
 
 pub(super) fn not_writable(path: &Path, source: io::Error) -> StartError {

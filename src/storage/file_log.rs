@@ -230,6 +230,8 @@ impl FileLog {
                         Task::Write(_) => {} // Above.
                         Task::Forget(index) => self.forget(index)?,
                         Task::Save(seq, contents) => {
+                            // So the records that the snapshot replaces can be removed without later ones.
+                            tail.is_finished = true;
                             match Saving::begin(
                                 &*self.disk,
                                 &self.folder,

@@ -11,7 +11,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{self, Read};
 use std::path::Path;
 
 use sha2::{Digest, Sha256};
@@ -21,17 +20,17 @@ use super::identity::Identity;
 use super::recovery::unusable;
 use super::seal::Seal;
 use super::segment::{self, SystemDisk};
-use super::snapshot::{self, Saving};
+use super::snapshot::{self, Contents, PIECE_BYTES, Saving};
 use super::{files, record};
 use crate::domain::Key;
 use crate::error::StartError;
 
-/// The longest file that is read, in bytes. A server begins a new segment long before.
-const FILE_BYTES_LIMIT: u64 = 4 << 30;
-
 /// The remedy if nobody can say any more what the log had.
 const BEGIN_ANEW: &str =
     "set this folder aside, and start with an empty one: the other servers have everything";
+
+/// The SHA-256 of the contents of each file, by its name.
+type Hashes = BTreeMap<String, String>;
 
 /// The key with which a log was written so far.
 #[derive(Clone, Copy, Debug)]
@@ -60,7 +59,7 @@ pub fn change_key(path: &Path, old: OldKey, new: Option<&Key>) -> Result<(), Sta
     if identity.is_of(&new) {
         let own = identity.log_seal(&new);
         let checked = if identity.to_seal.is_empty() {
-            renew(&path.join("log"), &|_| Ok(vec![own.clone()]), None).map(|_| ())
+            renew(&path.join("log"), &own, &BTreeMap::new(), None).map(|_| ())
         } else {
             finish(path, identity, &new).map(|_| ())
         };
@@ -104,7 +103,7 @@ pub(super) fn reseal(
     before: &Seal,
     seal: &Seal,
 ) -> Result<Identity, StartError> {
-    let to_seal = renew(&path.join("log"), &|_| Ok(vec![before.clone()]), None)?;
+    let to_seal = renew(&path.join("log"), before, &BTreeMap::new(), None)?;
     let next = Identity { to_seal, ..next };
     next.write(path, seal)?;
     finish(path, next, seal)
@@ -113,55 +112,39 @@ pub(super) fn reseal(
 /// Finishes a change of checksums.
 pub(super) fn finish(path: &Path, next: Identity, seal: &Seal) -> Result<Identity, StartError> {
     let own = next.log_seal(seal);
-    let seals = |file: &Path| {
-        let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let is_known = next.to_seal.get(&name) == Some(&hash(file)?);
-        // Its checksums, of whatever key, were checked before the hash was written.
-        let trusted = [Seal::default(), Seal::lost()].into_iter().filter(|_| is_known);
-        Ok(std::iter::once(own.clone()).chain(trusted).collect())
-    };
     if !next.to_seal.is_empty() {
-        renew(&path.join("log"), &seals, Some(&own))?;
+        renew(&path.join("log"), &own, &next.to_seal, Some(&own))?;
     }
     let done = Identity { to_seal: BTreeMap::new(), ..next };
     done.write(path, seal).map(|()| done)
 }
 
-/// The SHA-256 of a file.
-fn hash(path: &Path) -> io::Result<String> {
-    let (mut file, mut hasher) = (files::read(path)?.take(FILE_BYTES_LIMIT), Sha256::new());
-    let mut part = vec![0; 1 << 16];
-    loop {
-        match file.read(&mut part)? {
-            0 => return Ok(hex::encode(hasher.finalize())),
-            bytes => hasher.update(&part[..bytes]),
-        }
-    }
-}
-
-/// Checks that each file of the log in `folder` has the checksums of one of its `seals`, and returns the hashes of all files. If
-/// `new` is given, the files then have the checksums of `new`.
+/// Checks that each file of the log in `folder` has the checksums of `seal`, or a hash that is `known`. Returns the hashes of all files.
+/// If `new` is given, the files then have the checksums of `new`.
+///
+/// Somebody may change a file at any moment. So the bytes that are hashed and signed are those that were checked, in memory.
 fn renew(
     folder: &Path,
-    seals: &dyn Fn(&Path) -> io::Result<Vec<Seal>>,
+    seal: &Seal,
+    known: &Hashes,
     new: Option<&Seal>,
-) -> Result<BTreeMap<String, String>, StartError> {
+) -> Result<Hashes, StartError> {
     let mut hashes = BTreeMap::new();
     if !folder.exists() {
         return Ok(hashes);
     }
     let listed = |error| unusable(folder, "list", error);
     for number in segment::list(folder).map_err(listed)? {
-        let path = folder.join(segment::file_name(number));
-        let read = || Ok((seals(&path)?, hash(&path)?, read_segment(&path)?));
-        let (valid, found, mut lines) = read().map_err(|error| unusable(&path, "read", error))?;
-        hashes.insert(segment::file_name(number), found);
-        // A crash may have left an unfinished line.
-        lines.truncate(lines.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1));
-        let mut faults = valid.iter().map(|seal| find_false_line(&lines, seal, number));
-        if let Some((line, reason)) = faults.try_fold(None, |_, fault| fault.map(Some)).flatten() {
+        let name = segment::file_name(number);
+        let path = folder.join(&name);
+        let mut lines = segment::read(&path).map_err(|error| unusable(&path, "read", error))?;
+        let hash = hex::encode(Sha256::digest(&lines));
+        if known.get(&name) != Some(&hash)
+            && let Some((line, reason)) = find_false_line(&lines, seal, number)
+        {
             return Err(StartError::DamagedLog { path, line, reason });
         }
+        hashes.insert(name, hash);
         let Some(new) = new else { continue };
         record::seal_lines(&mut lines, new, (number, 0));
         let anew = path.with_extension("sealed");
@@ -174,25 +157,13 @@ fn renew(
         replace().map_err(|error| unusable(&path, "replace", error))?;
     }
     for seq in segment::list_kind(folder, "snapshot").map_err(listed)? {
-        let path = folder.join(snapshot::file_name(seq));
-        let valid = seals(&path).map_err(|error| unusable(&path, "read", error))?;
         let name = snapshot::file_name(seq);
-        hashes.insert(name, hash(&path).map_err(|error| unusable(&path, "read", error))?);
-        let mut found = Err(String::new());
-        for seal in &valid {
-            if found.is_err() {
-                let read = snapshot::read(&path, seq, seal);
-                found = read.map_err(|error| unusable(&path, "read", error))?;
-            }
-        }
-        let found = found.map_err(|reason| StartError::DamagedLog {
-            path: path.clone(),
-            line: 1,
-            reason,
-        })?;
+        let path = folder.join(&name);
+        let contents = read_snapshot(&path, seq, seal, known.get(&name))?;
+        hashes.insert(name, hash_of(&contents));
         let Some(new) = new else { continue };
         let save = || {
-            let mut saving = Saving::begin(&SystemDisk, folder, seq, found.contents, new)?;
+            let mut saving = Saving::begin(&SystemDisk, folder, seq, contents, new)?;
             while !saving.step(&SystemDisk)? {}
             Ok(())
         };
@@ -200,6 +171,37 @@ fn renew(
     }
     segment::sync_folder(folder).map_err(|error| unusable(folder, "sync", error))?;
     Ok(hashes)
+}
+
+/// Reads snapshot `seq`, which must have `seal`, or contents with the `known` hash.
+fn read_snapshot(
+    path: &Path,
+    seq: u64,
+    seal: &Seal,
+    known: Option<&String>,
+) -> Result<Contents, StartError> {
+    let read = |seal: &Seal| {
+        snapshot::read(path, seq, seal).map_err(|error| unusable(path, "read", error))
+    };
+    let reason = match read(seal)? {
+        Ok(found) => return Ok(found.contents),
+        Err(reason) => reason,
+    };
+    // It was written without a key, or with another one.
+    for other in &[Seal::default(), Seal::lost()] {
+        if let Ok(found) = read(other)?
+            && known == Some(&hash_of(&found.contents))
+        {
+            return Ok(found.contents);
+        }
+    }
+    Err(StartError::DamagedLog { path: path.into(), line: 1, reason })
+}
+
+fn hash_of(Contents { head, state }: &Contents) -> String {
+    let mut hasher = Sha256::new().chain_update(head).chain_update(b"\n");
+    (0..state.len()).step_by(PIECE_BYTES).for_each(|at| hasher.update(state.get(at, PIECE_BYTES)));
+    hex::encode(hasher.finalize())
 }
 
 /// The first of `lines`, which are segment `number`, without the right checksum, and what is wrong with it.
@@ -210,13 +212,6 @@ fn find_false_line(lines: &[u8], seal: &Seal, number: u64) -> Option<(u64, Strin
         offset += line.len() as u64;
         checked.err().map(|reason| (count, reason))
     })
-}
-
-fn read_segment(path: &Path) -> io::Result<Vec<u8>> {
-    let mut lines = Vec::new();
-    files::read(path)?.take(FILE_BYTES_LIMIT + 1).read_to_end(&mut lines)?;
-    let is_too_long = lines.len() as u64 > FILE_BYTES_LIMIT;
-    if is_too_long { Err(io::Error::other("it is too long")) } else { Ok(lines) }
 }
 
 #[cfg(test)]
@@ -365,6 +360,47 @@ mod tests {
         fs::create_dir(path.join("log")).unwrap();
         fs::write(path.join("log").join(segment::file_name(1)), log).unwrap();
         assert_eq!(read(&path, Some(&own)), (0, true));
+    }
+
+    #[test]
+    fn nothing_of_a_forged_file_is_signed_when_the_log_goes_during_the_start() {
+        let parent = tempfile::tempdir().unwrap();
+        let path = parent.path().join("n1");
+        filled("c", &path, None);
+        let rng = &mut fastrand::Rng::new();
+        let mut folder = DataFolder::open(&path, &"n1".into(), &"c".into(), "raft", rng).unwrap();
+        fs::remove_dir_all(path.join("log")).unwrap();
+        assert!(folder.check_seal(&Seal::new(Some(&key(1)), &"n1".into())).is_err());
+        assert!(!Identity::read(&path).unwrap().unwrap().is_sealed());
+    }
+
+    #[test]
+    fn a_file_that_is_exchanged_during_a_change_of_the_key_is_not_signed() {
+        let parent = tempfile::tempdir().unwrap();
+        let keys = [key(1), key(2)];
+        let path = parent.path().join("n1");
+        for _ in 0..20 {
+            fs::remove_dir_all(&path).ok();
+            filled("c", &path, Some(&keys[0]));
+            let (file, spare) = (last_segment(&path), parent.path().join("spare"));
+            let genuine = fs::read_to_string(&file).unwrap();
+            std::thread::scope(|scope| {
+                let change = scope
+                    .spawn(|| change_key(&path, OldKey::Known(Some(&keys[0])), Some(&keys[1])));
+                let forged = genuine.replace("a-9", "a-0");
+                for text in [&forged, &genuine].into_iter().cycle() {
+                    // The segment with the new checksums stays.
+                    let found = fs::read_to_string(&file).unwrap();
+                    if change.is_finished() || found != forged && found != genuine {
+                        break;
+                    }
+                    fs::write(&spare, text).unwrap();
+                    fs::rename(&spare, &file).unwrap();
+                }
+            });
+            let is_signed = super::super::verify::<()>(&path, Some(&keys[1])).is_ok();
+            assert!(!is_signed || !fs::read_to_string(&file).unwrap().contains("a-0"));
+        }
     }
 
     #[test]

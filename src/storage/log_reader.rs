@@ -15,12 +15,13 @@
 //! the damage and handles it.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, ErrorKind, Seek, SeekFrom};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use crossbeam_channel::{Receiver, select};
 
 use super::places::Place;
+use super::scan::LINE_BYTES_MAX;
 use super::seal::Seal;
 use super::{FileLog, LogEvent, LogIndex, MakeSnapshot, Storage, files, record, segment};
 use crate::domain::Message;
@@ -122,22 +123,22 @@ impl Picker {
         self.segment == place.segment && (place.index..=index).contains(&self.next)
     }
 
-    /// Reads the record `index`, and returns the length of its line.
+    /// Reads the record `index`, and returns the length of its line. The lines before it are checked, too: after a changed newline,
+    /// another record would pass for this one.
     fn read(&mut self, index: LogIndex, seal: &Seal) -> io::Result<(Message, usize)> {
-        while self.next < index {
-            self.offset += self.file.skip_until(b'\n')? as u64;
+        let damaged =
+            |reason| io::Error::new(ErrorKind::InvalidData, format!("a line is damaged: {reason}"));
+        loop {
+            self.line.clear();
+            self.file.by_ref().take(LINE_BYTES_MAX as u64).read_until(b'\n', &mut self.line)?;
+            let text = self.line.strip_suffix(b"\n").unwrap_or(&self.line);
+            record::check(text, seal, (self.segment, self.offset)).map_err(damaged)?;
+            self.offset += self.line.len() as u64;
             self.next += 1;
+            if self.next > index {
+                return Ok((record::message(text).map_err(damaged)?, self.line.len()));
+            }
         }
-        self.line.clear();
-        self.file.read_until(b'\n', &mut self.line)?;
-        self.next += 1;
-        let text = self.line.strip_suffix(b"\n").unwrap_or(&self.line);
-        let place = (self.segment, self.offset);
-        self.offset += self.line.len() as u64;
-        let message = record::decode_sealed(text, seal, place).map_err(|reason| {
-            io::Error::new(ErrorKind::InvalidData, format!("a line is damaged: {reason}"))
-        })?;
-        Ok((message, self.line.len()))
     }
 }
 

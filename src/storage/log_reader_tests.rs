@@ -130,6 +130,15 @@ fn a_damaged_line_ends_the_reader_and_is_named() {
 }
 
 #[test]
+fn a_changed_newline_lets_no_record_pass_for_another() {
+    let folder = filled();
+    let (log, _) = reopen(folder.path(), OnDamage::Refuse).unwrap();
+    let path = segment_path(folder.path(), 2);
+    fs::write(&path, fs::read_to_string(&path).unwrap().replacen('\n', " ", 1)).unwrap();
+    assert_eq!(log.pick(&[6], usize::MAX).unwrap_err().kind(), ErrorKind::InvalidData);
+}
+
+#[test]
 fn the_reader_answers_in_order_beside_the_writer_until_the_stop() {
     let folder = tempfile::tempdir().unwrap();
     let (log, _) = reopen(folder.path(), OnDamage::Refuse).unwrap();

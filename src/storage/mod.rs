@@ -6,7 +6,7 @@
 //! Reading order: [`record`] (a line), [`seal`] (who wrote it), `files` (how files are opened), [`segment`] (a file), `scan` (reading it), [`recovery`] (after a
 //! crash), `places` (the position of each record), [`packed_bytes`] (compressed memory), [`snapshot`] (the state instead of the history),
 //! [`file_log`] (the log and its writer), [`log_reader`] (reading back), [`memory_log`] (without a disk), [`data_folder`] (everything under
-//! `--data`), `identity` (whose it is), [`key_change`] (another key), [`backup`] (a copy of that).
+//! `--data`), `identity` (whose it is), [`key_change`] (another key), [`backup`] (a copy of that), [`stored`] (all of it in memory).
 
 use std::fmt::Debug;
 
@@ -42,13 +42,14 @@ mod identity;
 pub mod key_change;
 
 pub mod backup;
+pub mod stored;
 
 #[cfg(test)]
 mod crash_tests;
 #[cfg(test)]
 mod test_disk;
 
-pub use backup::{Verified, back_up, verify};
+pub use backup::{Reader, Verified, back_up, verify};
 pub use data_folder::DataFolder;
 pub use file_log::{FileLog, LogOptions};
 pub use key_change::{OldKey, change_key};
@@ -56,6 +57,7 @@ pub use memory_log::MemoryLog;
 pub use packed_bytes::PackedBytes;
 pub use recovery::OnDamage;
 pub use seal::Seal;
+pub use stored::Stored;
 
 /// Builds the contents of a snapshot. Called later, on a thread that may take its time.
 pub type MakeSnapshot = Box<dyn FnOnce() -> Contents + Send>;

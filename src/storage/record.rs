@@ -88,12 +88,7 @@ pub(super) fn seal_lines(lines: &mut [u8], seal: &Seal, (segment, mut offset): L
 
 /// Decodes a line of a cluster without a key, given without its newline. The error says what is wrong with it.
 pub fn decode(line: &[u8]) -> Result<Message, String> {
-    decode_sealed(line, &Seal::default(), (0, 0))
-}
-
-/// Decodes the line at `place`, given without its newline.
-pub(super) fn decode_sealed(line: &[u8], seal: &Seal, place: LinePlace) -> Result<Message, String> {
-    check(line, seal, place)?;
+    check(line, &Seal::default(), (0, 0))?;
     message(line)
 }
 

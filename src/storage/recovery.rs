@@ -93,15 +93,15 @@ pub(super) fn recover(
     Ok(recovered)
 }
 
-/// Like [`recover`], but changes nothing, so a server may use the log. Returns the number of records. Damage is an error.
+/// Like [`recover`], but changes nothing, so a server may use the log. Damage is an error.
 pub(super) fn check(
     folder: &Path,
     options: &LogOptions,
     take: &mut dyn FnMut(Message),
-) -> Result<u64, StartError> {
-    let (recovered, damage) = read(folder, options, take)?;
+) -> Result<(), StartError> {
+    let (_, damage) = read(folder, options, take)?;
     let refuse = |(first, damage)| settle(folder, &damage, OnDamage::Refuse, first);
-    damage.map_or(Ok(()), refuse).map(|()| recovered.records)
+    damage.map_or(Ok(()), refuse)
 }
 
 /// Reads the log in `folder` up to its end or the first damage, which it returns with the number of the first segment.

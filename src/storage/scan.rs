@@ -9,7 +9,7 @@ use crate::domain::Message;
 use crate::domain::checked::MESSAGE_BYTES_LIMIT;
 
 /// The limit on the length of a line, in bytes. Longer data without a newline was not written by a server, and may fill the disk.
-const LINE_BYTES_MAX: usize = 2 * MESSAGE_BYTES_LIMIT;
+pub(super) const LINE_BYTES_MAX: usize = 2 * MESSAGE_BYTES_LIMIT;
 /// The size of the reads, in bytes.
 const READ_BYTES: usize = 256 * 1024;
 

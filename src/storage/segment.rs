@@ -20,7 +20,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -28,6 +28,9 @@ use std::sync::Arc;
 use super::seal::Seal;
 use super::{LogOptions, files, record};
 use crate::domain::checked::NUMBER_MAX;
+
+/// The longest segment that is [`read`] as a whole, in bytes. A server begins a new one long before.
+const FILE_BYTES_LIMIT: u64 = 4 << 30;
 
 /// The name of segment `number`, such as `00000001.jsonl`.
 pub fn file_name(number: u64) -> String {
@@ -104,6 +107,17 @@ pub(super) fn list_before(folder: &Path, first: u64) -> io::Result<Vec<String>> 
     };
     let old = numbered(folder)?.into_iter().filter(is_old);
     Ok(old.map(|(number, kind)| format!("{number:08}.{kind}")).collect())
+}
+
+/// The whole lines of the segment at `path`. A crash may have left an unfinished one behind them.
+pub(super) fn read(path: &Path) -> io::Result<Vec<u8>> {
+    let mut lines = Vec::new();
+    files::read(path)?.take(FILE_BYTES_LIMIT + 1).read_to_end(&mut lines)?;
+    if lines.len() as u64 > FILE_BYTES_LIMIT {
+        return Err(io::Error::other("it is too long"));
+    }
+    lines.truncate(lines.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1));
+    Ok(lines)
 }
 
 /// Makes created, renamed and removed files in `folder` durable.
@@ -217,6 +231,8 @@ pub(super) struct Tail {
     /// The length of the complete batches in the file, in bytes.
     good_bytes: u64,
     segment_bytes: u64,
+    /// Whether the next batch begins a new segment, however small this one is.
+    pub(super) is_finished: bool,
     seal: Seal,
 }
 
@@ -235,7 +251,16 @@ impl Tail {
         sync_folder(folder)?;
         let good_bytes = file.metadata()?.len();
         let (segment_bytes, seal) = (options.segment_bytes, options.seal.clone());
-        Ok(Self { disk, folder: folder.into(), number, file, good_bytes, segment_bytes, seal })
+        Ok(Self {
+            disk,
+            folder: folder.into(),
+            number,
+            file,
+            good_bytes,
+            segment_bytes,
+            is_finished: false,
+            seal,
+        })
     }
 
     /// The number of the current segment.
@@ -250,9 +275,11 @@ impl Tail {
     /// of the file are unknown.
     pub(super) fn write(&mut self, batch: &mut [u8]) -> io::Result<()> {
         let bytes = batch.len() as u64;
-        if self.good_bytes > 0 && self.good_bytes + bytes > self.segment_bytes {
+        if self.good_bytes > 0 && (self.is_finished || self.good_bytes + bytes > self.segment_bytes)
+        {
             self.rotate()?;
         }
+        self.is_finished = false;
         if self.seal.has_key() {
             record::seal_lines(batch, &self.seal, (self.number, self.good_bytes));
         }

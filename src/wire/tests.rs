@@ -96,6 +96,7 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "raft_content::TimeoutNow" => rewrite::<raft_content::TimeoutNow>(content),
         "raft_content::NewLeader" => rewrite::<raft_content::NewLeader>(content),
         "raft_content::Forget" => rewrite::<raft_content::Forget>(content),
+        "raft_content::Erase" => rewrite::<raft_content::Erase>(content),
         "raft_content::ReadIndex" => rewrite::<raft_content::ReadIndex>(content),
         "raft_content::Configuration" => rewrite::<raft_content::Configuration>(content),
         other => panic!("{other} is no content"),
@@ -243,7 +244,7 @@ fn every_kind_of_content_has_an_example() {
         "SessionPresence",
         "TimeState",
     ];
-    let cluster = ["Connection", "DiskMark", "Member", "Members"];
+    let cluster = ["Connection", "DiskMark", "Member", "Members", "Release"];
     let kept = [
         "HistoryStart",
         "RoomStatistics",

@@ -27,14 +27,14 @@ fn user(
 }
 
 /// The same; panics unless the command succeeds. Returns standard output.
-fn done(cluster: &Cluster, index: usize, words: &[&str], typed: &str) -> String {
+pub(crate) fn done(cluster: &Cluster, index: usize, words: &[&str], typed: &str) -> String {
     let (code, out, err) = user(cluster, index, words, typed);
     assert_eq!(code, Some(0), "{words:?}: {out}{err}");
     out
 }
 
 /// Connects as `alice` with a session of her device. Returns the error code if the server refuses.
-fn log_in(
+pub(crate) fn log_in(
     cluster: &Cluster,
     index: usize,
     device: &str,

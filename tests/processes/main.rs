@@ -8,12 +8,14 @@ mod bad_input;
 mod bad_starts_and_disks;
 mod catch_up;
 mod cluster;
+mod erasure;
 #[cfg(feature = "irc")]
 mod irc;
 mod limits;
 mod old_names;
 mod raft_mishaps;
 mod raft_snapshots;
+mod restore;
 mod sequencer_bad_input;
 #[path = "../support/mod.rs"]
 mod support;
@@ -22,5 +24,6 @@ mod terminal;
 mod time_sync;
 #[cfg(feature = "tls")]
 mod tls;
+mod upgrade;
 #[cfg(feature = "web")]
 mod web;

@@ -81,7 +81,9 @@ fn users_and_rooms_get_valid_names_and_keep_their_messages() {
                 r#"the room "Lobby" is called lobby"#,
                 r#"the user "Bob Smith" is called bob-smith-"#,
             ] {
-                assert_eq!(log.matches(told).count(), 1, "{told}\n{log}");
+                // At the second start, a snapshot may have the new names already.
+                let count = log.matches(told).count();
+                assert!(count == 1 || (start, count) == (2, 0), "{told}\n{log}");
             }
             server.signal("TERM");
             assert!(

@@ -8,11 +8,12 @@ use std::thread::sleep;
 use crate::support::cluster::{Cluster, Server};
 use crate::support::disks::{flip_a_bit, room_on, write_some};
 use crate::support::wire::RawClient;
-use crate::support::{QUIET, ROOM, run, wait_until};
+use crate::support::{QUIET, ROOM, wait_until};
 use roundtable::domain::MessageType;
 use roundtable::domain::content::StorageStatus;
 
-const FLAGS: [&str; 6] = ["--design", "raft", "--server-timeout-ms", "800", "--rooms", ROOM];
+pub(crate) const FLAGS: [&str; 6] =
+    ["--design", "raft", "--server-timeout-ms", "800", "--rooms", ROOM];
 
 /// Waits until all servers have applied the same entries.
 fn wait_equal(cluster: &Cluster) {
@@ -25,7 +26,7 @@ fn wait_equal(cluster: &Cluster) {
 }
 
 /// Waits until the configuration has the servers' current disks as those of voters.
-fn wait_voters(cluster: &Cluster) {
+pub(crate) fn wait_voters(cluster: &Cluster) {
     wait_until("three servers vote", || {
         let order = cluster.servers[cluster.leader_index()].status()?.order?;
         (order.voters.len() == 3).then_some(())
@@ -195,35 +196,4 @@ fn who_was_away_is_sent_all_it_lacks_however_short_the_clients_frames_are() {
     cluster.wait_ready();
     wait_equal(&cluster);
     assert_eq!(room_on(&cluster, away).len(), 100);
-}
-
-#[test]
-fn a_backup_of_one_server_restores_the_cluster() {
-    let mut cluster = Cluster::start(3, &FLAGS);
-    write_some(&cluster, 0, "before", 20);
-    let backup = cluster.folder.path().join("backup");
-    let [data, copy] = [&cluster.servers[0].data, &backup].map(|path| path.to_str().unwrap());
-    let done = run(&["backup", data, copy], "");
-    let text = String::from_utf8(done.stdout).unwrap();
-    let cluster_id = text.trim_end().rsplit(' ').next().unwrap().to_string();
-    write_some(&cluster, 0, "after", 5);
-    for server in &mut cluster.servers {
-        server.kill();
-        fs::remove_dir_all(&server.data).unwrap();
-    }
-
-    fs::rename(&backup, &cluster.servers[0].data).unwrap();
-    cluster.servers[0].args.extend(["--recover".into(), cluster_id]);
-    cluster.restart(0);
-    assert_eq!(room_on(&cluster, 0).len(), 20, "{text}");
-    let address = cluster.address(0).to_string();
-    for index in [1, 2] {
-        cluster.restart(index);
-        let added = run(&["member", "add", &cluster.servers[index].id, "--connect", &address], "");
-        assert!(added.status.success(), "{added:?}");
-    }
-    wait_voters(&cluster);
-    assert_eq!(room_on(&cluster, 2).len(), 20);
-    cluster.restart(0);
-    wait_voters(&cluster);
 }

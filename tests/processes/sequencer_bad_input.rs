@@ -155,6 +155,7 @@ fn a_term_from_the_future_does_not_stick() {
         leader: "n9.1-0000".into(),
         prev_log_index: 0,
         prev_log_term: 0,
+        prev_log_leader: None,
         entries: vec![entry.into()],
         leader_commit: 1,
         round: 1,

@@ -38,6 +38,8 @@ pub(crate) struct Server {
     pub(crate) data: PathBuf,
     /// Its flags, besides the id, the address and the data folder.
     pub(crate) args: Vec<String>,
+    /// The program that it runs.
+    pub(crate) program: String,
     /// The limit of its files' size, in KiB.
     pub(crate) file_kib_max: Option<u32>,
     /// The folder of its logs, one for each start.
@@ -54,6 +56,7 @@ impl Server {
             address,
             data: folder.join(format!("data-{id}-{}", address.port())),
             args: args.iter().map(ToString::to_string).collect(),
+            program: PROGRAM.into(),
             file_kib_max: None,
             folder: folder.into(),
             starts: 0,
@@ -66,10 +69,10 @@ impl Server {
         assert!(self.child.is_none(), "{} runs already", self.id);
         self.starts += 1;
         let mut command = match self.file_kib_max {
-            None => Command::new(PROGRAM),
+            None => Command::new(&self.program),
             Some(kib) => {
                 let mut shell = Command::new("bash");
-                shell.args(["-c", &format!("ulimit -f {kib}; exec \"$0\" \"$@\""), PROGRAM]);
+                shell.args(["-c", &format!("ulimit -f {kib}; exec \"$0\" \"$@\""), &self.program]);
                 shell
             }
         };

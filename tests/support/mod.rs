@@ -70,6 +70,13 @@ pub(crate) fn run(words: &[&str], input: &str) -> Output {
     child.wait_with_output().unwrap()
 }
 
+/// Runs the program with `words` and no input. Panics unless it succeeds. Returns its standard output.
+pub(crate) fn output_of(words: &[&str]) -> String {
+    let output = run(words, "");
+    assert!(output.status.success(), "{words:?}: {output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
 /// `command` without the variables that set the program's options.
 pub(crate) fn clean(mut command: std::process::Command) -> std::process::Command {
     for (name, _) in std::env::vars_os() {

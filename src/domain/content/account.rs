@@ -57,6 +57,11 @@ pub enum AccountContent {
         /// The account.
         name: Name,
     },
+    /// Like `remove`, and deletes its messages, too. Since version 0.2: earlier ones refuse it.
+    Erase {
+        /// The account.
+        name: Name,
+    },
     /// Adds a token that logs in like the password.
     Token {
         /// The account.

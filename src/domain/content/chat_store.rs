@@ -113,7 +113,7 @@ pub struct RoomStatistics {
 pub struct StorageStatus {
     /// The index of the last applied entry.
     pub applied: u64,
-    /// A digest of all applied entries: eight hexadecimal digits.
+    /// A digest of all applied entries: eight hexadecimal digits. Only servers and operators get it; for others it is empty.
     pub digest: String,
 }
 

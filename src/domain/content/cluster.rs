@@ -122,6 +122,12 @@ pub enum MembersContent {
         /// The commit index that the server knew then.
         #[serde(default)]
         committed: u64,
+        /// The index of the last entry in its log then.
+        #[serde(default, skip_serializing_if = "super::is_zero")]
+        last: u64,
+        /// Its term then.
+        #[serde(default, skip_serializing_if = "super::is_zero")]
+        term: u64,
     },
 }
 
@@ -134,4 +140,32 @@ pub struct DiskMark {
     pub incarnation: Incarnation,
     /// How many records it had synced since it was made.
     pub synced: u64,
+    /// The release that the server ran on it.
+    #[serde(default)]
+    pub release: Release,
+    /// The server's earlier disk, as long as that one has its vote.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub voting: Option<Box<Self>>,
+}
+
+impl DiskMark {
+    /// This mark or that of the earlier disk, whichever is of `disk_id`.
+    pub fn of_disk(&self, disk_id: &str) -> Option<&Self> {
+        [Some(self), self.voting.as_deref()].into_iter().flatten().find(|it| it.disk_id == disk_id)
+    }
+}
+
+/// The first two numbers of a version. Later releases know more types of entries. The default is older than all releases.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Release(pub u16, pub u16);
+
+impl Release {
+    /// The release of a version such as `0.2.1`; the default if `version` is something else.
+    pub fn of(version: &str) -> Self {
+        let mut numbers = version.split('.').map_while(|number| number.parse().ok());
+        numbers
+            .next()
+            .zip(numbers.next())
+            .map_or_else(Self::default, |(major, minor)| Self(major, minor))
+    }
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::domain::ids::Name;
 
 /// The longest text in a rule, in bytes.
-const TEXT_BYTES_MAX: usize = 100;
+pub const RULE_BYTES_MAX: usize = 100;
 
 /// A rule of a room. Without any, every user may join and write.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -74,7 +74,7 @@ impl Rule {
             _ => return None,
         };
         let is_separator = |c: char| c.is_control() || [' ', ',', ':'].contains(&c);
-        if text.is_empty() || text.len() > TEXT_BYTES_MAX {
+        if text.is_empty() || text.len() > RULE_BYTES_MAX {
             Some("a key or a mask has 1 to 100 bytes")
         } else if text.contains(is_separator) {
             Some("a key or a mask has no spaces, commas and colons")

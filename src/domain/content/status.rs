@@ -53,6 +53,12 @@ pub struct Status {
     /// Why the log cannot be written now, in the operating system's words; absent if it can.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_fault: Option<String>,
+    /// For how long a record has been waiting for the disk, in milliseconds.
+    #[serde(default, skip_serializing_if = "super::is_zero")]
+    pub disk_wait_ms: u64,
+    /// The time by this server's clock, in milliseconds since 1970; absent from older servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock_ms: Option<u64>,
     /// How often the log was synced (`fdatasync`) since the server started.
     #[serde(default)]
     pub syncs: u64,

@@ -78,6 +78,8 @@ pub enum MessageType {
     Delete,
     /// An entry of the log: all servers drop the messages up to an index (`--retain`).
     Forget,
+    /// An entry of the log: all servers drop old messages of one room, or a message of a removed account. Since version 0.2.
+    Erase,
     /// A client asks for what was said in a room since a time, and the answer.
     History,
     /// A client asks for statistics of the stored data, and the answer.

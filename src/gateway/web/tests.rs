@@ -178,7 +178,11 @@ fn the_page_of_the_cluster_finds_all_servers_and_no_other_page_may_watch() {
 fn metrics_have_a_help_a_type_and_a_unit() {
     let text = metrics::text(&status());
     for line in [
-        "roundtable_info{node=\"n1\",design=\"raft\",version=\"0.1.0\"} 1",
+        concat!(
+            "roundtable_info{node=\"n1\",design=\"raft\",version=\"",
+            env!("CARGO_PKG_VERSION"),
+            "\"} 1"
+        ),
         "roundtable_known_servers{state=\"dead\"} 1",
         "# TYPE roundtable_clients_refused_total counter",
         "roundtable_clients_refused_total 2",

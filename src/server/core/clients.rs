@@ -108,17 +108,11 @@ impl ServerNode {
         step: &Step,
     ) -> Result<(), Blocked> {
         use MessageType::{Account, Delete, History, Rename, Stats, Users};
+        let has_session = self.core.is_connection_of(conn, session);
         match msg.message_type {
-            MessageType::Chat => {
-                let field = if msg.message_id.is_empty() { "message_id" } else { "content" };
-                let chat = Chat::of(msg).ok_or_else(|| missing(msg, field))?;
-                self.handle_chats(session, &[chat], step)?;
-            }
-            MessageType::JoinRoom => self.handle_join_room(conn, session, msg, step)?,
-            MessageType::LeaveRoom => self.handle_leave_room(conn, session, msg, step)?,
             MessageType::ClientLeave => {
                 let leave: Leave = parse(msg)?;
-                if self.core.clients.contains_key(&**session) {
+                if has_session {
                     self.core.presence.set_reason(session, leave.told());
                     self.core.session_left(session, step);
                 }
@@ -128,6 +122,15 @@ impl ServerNode {
                 step.cm.send_to_conn(conn, &self.core.ack(msg).to_frame());
                 self.core.close(conn, "the client left", step);
             }
+            // Its CLIENT_LEAVE got an error. Another connection may have the session by now.
+            _ if !has_session => self.core.close(conn, "the client left", step),
+            MessageType::Chat => {
+                let field = if msg.message_id.is_empty() { "message_id" } else { "content" };
+                let chat = Chat::of(msg).ok_or_else(|| missing(msg, field))?;
+                self.handle_chats(session, &[chat], step)?;
+            }
+            MessageType::JoinRoom => self.handle_join_room(conn, session, msg, step)?,
+            MessageType::LeaveRoom => self.handle_leave_room(conn, session, msg, step)?,
             MessageType::Status => {
                 self.answer_status(conn, msg, Some(Reader::Session(session)), step)?;
             }
@@ -136,7 +139,7 @@ impl ServerNode {
             }
             MessageType::Heartbeat => {
                 if msg.content != Content::Empty && parse::<ClientHeartbeat>(msg)?.latest {
-                    self.engine.request(&mut self.core, conn, session, msg, true, step)?;
+                    self.engine.request(&mut self.core, conn, session, msg, false, step)?;
                 }
                 // A HEARTBEAT without an id is itself an answer.
                 if !msg.message_id.is_empty() {
@@ -151,7 +154,7 @@ impl ServerNode {
                         Users | Delete | History | Stats | Account | Rename
                     ) =>
             {
-                self.engine.request(&mut self.core, conn, session, msg, true, step)?;
+                self.engine.request(&mut self.core, conn, session, msg, false, step)?;
             }
             message_type => {
                 let message_id = msg.message_id.clone();
@@ -161,7 +164,7 @@ impl ServerNode {
         Ok(())
     }
 
-    /// Checks CHATs of a client in one room and passes them to the engine. The check of the first one applies to all.
+    /// Checks CHATs of a client in one room and passes them to the engine. The rights of the first one apply to all.
     /// Returns how many were accepted.
     pub(crate) fn handle_chats(
         &mut self,
@@ -171,6 +174,7 @@ impl ServerNode {
     ) -> Result<usize, Blocked> {
         let Some(first) = chats.first() else { return Ok(0) };
         self.check_chat(session, first, step)?;
+        let chats = &chats[..chats.iter().position(is_topic).unwrap_or(chats.len())];
         let count = self.engine.publish(&mut self.core, session, chats, step)?;
         let bytes = chats[..count].iter().map(|chat| chat.text.len()).sum();
         self.core.note_written(session, count, bytes, step);
@@ -193,7 +197,7 @@ impl ServerNode {
             let message_id = chat.message_id.into();
             return Err(RequestError::StorageFull { message_id, reason }.into());
         }
-        if ChatText::parse(chat.text).kind == TextKind::Topic {
+        if is_topic(chat) {
             return Err(invalid(&chat.to_message(), "only a TOPIC sets the topic").into());
         }
         self.core.may_write(session, chat.message_id, step)?;
@@ -248,7 +252,11 @@ impl ServerNode {
         }
         step.cm.send_to_conn(conn, &self.core.ack(msg).in_room(&msg.room_id).to_frame());
         self.core.charge_notices(conn, &msg.room_id, step);
-        self.core.presence.set_reason(session, leave.told());
+        // Anybody may leave, but the reason is a text in the log like any other.
+        let may_write = self.core.may_write(session, &msg.message_id, step).is_ok();
+        let reason = if may_write { leave.told() } else { String::new() };
+        self.core.note_written(session, 0, reason.len(), step);
+        self.core.presence.set_reason(session, reason);
         if self.core.announce(MessageType::LeaveRoom, session, &msg.room_id, step) {
             self.core.left_room(session, &msg.room_id, step);
         }
@@ -273,6 +281,11 @@ impl Core {
             let notice = Message::new(MessageType::JoinRoom, &*client.user).in_room(room_id);
             self.notify_members(&notice, session, step);
         }
+    }
+
+    /// Whether `session` is connected here by `conn`. No other connection may act for it.
+    pub(crate) fn is_connection_of(&self, conn: ConnId, session: &str) -> bool {
+        self.clients.get(session).is_some_and(|client| client.conn == conn)
     }
 
     pub(crate) fn is_member_here(&self, session: &str, room_id: &str) -> bool {
@@ -317,6 +330,11 @@ impl Core {
         let (message_id, design) = (msg.message_id.clone(), self.config.design.to_string());
         RequestError::Unsupported { message_id, what, design }
     }
+}
+
+/// Whether `chat` has the form in which servers tell of a new topic.
+fn is_topic(chat: &Chat) -> bool {
+    ChatText::parse(chat.text).kind == TextKind::Topic
 }
 
 /// The error for a request that cannot be handled yet. It is retried.

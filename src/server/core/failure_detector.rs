@@ -71,6 +71,8 @@ pub struct OwnStatus {
     pub synced: Option<u64>,
     /// See [`Heartbeat::storage`].
     pub storage: Option<StorageStatus>,
+    /// See [`Heartbeat::clock_ms`].
+    pub clock_ms: Option<u64>,
     /// Whether the disk is full.
     pub is_full: bool,
 }
@@ -194,9 +196,9 @@ impl FailureDetector {
         metadata: Option<MetadataVersion>,
         term: Option<&Term>,
     ) {
-        let OwnStatus { synced, storage, is_full } = self.own_status.clone();
+        let OwnStatus { synced, storage, clock_ms, is_full } = self.own_status.clone();
         let term = term.cloned();
-        let beat = Heartbeat { term, metadata, synced, storage, disk_full: is_full };
+        let beat = Heartbeat { term, metadata, synced, storage, clock_ms, disk_full: is_full };
         let msg = Message::new(MessageType::Heartbeat, self.node.as_str()).with_content(&beat);
         let everyone = self.beats.is_multiple_of(FAR);
         self.beats = self.beats.wrapping_add(1);

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use crate::domain::content::Lateness;
 use crate::domain::{NodeId, Term};
+use crate::storage::LogIndex;
 
 /// The length of the parts into which the last minute is divided.
 const PART: Duration = Duration::from_secs(10);
@@ -53,12 +54,28 @@ pub(crate) struct HeartbeatStats {
     lateness: Longest,
     /// How long steps took, if the shell reports it.
     pub(crate) steps: Longest,
+    /// The last record that is on disk.
+    pub(crate) synced: LogIndex,
+    /// A record that was not on disk at a heartbeat, and the time of that heartbeat.
+    unsynced: Option<(LogIndex, Instant)>,
     followed: Option<(Term, NodeId)>,
     /// How often the leader or its term changed, after the first leader.
     pub(crate) leader_changes: u64,
 }
 
 impl HeartbeatStats {
+    /// At a heartbeat: the last record in the log is `appended`.
+    pub(crate) fn watch_disk(&mut self, appended: LogIndex, now: Instant) {
+        let waiting = self.unsynced.filter(|(index, _)| *index > self.synced);
+        self.unsynced = waiting.or((appended > self.synced).then_some((appended, now)));
+    }
+
+    /// For how long a record has been waiting for the disk at least, in milliseconds.
+    pub(crate) fn disk_wait_ms(&self, now: Instant) -> u64 {
+        let waiting = self.unsynced.filter(|(index, _)| *index > self.synced);
+        waiting.map_or(0, |(_, since)| now.saturating_duration_since(since).as_millis() as u64)
+    }
+
     /// Records a heartbeat sent at `now`. One is due every `interval`.
     pub(crate) fn beat(&mut self, now: Instant, interval: Duration) {
         let late = self.last_beat.replace(now).map_or(Duration::ZERO, |last| {

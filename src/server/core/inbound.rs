@@ -109,7 +109,11 @@ impl ServerNode {
             return (0, Flow::Close);
         };
         let session = match role {
-            Role::Client(session) if !has_capitals(first.room_id) => session,
+            Role::Client(session)
+                if !has_capitals(first.room_id) && self.core.is_connection_of(conn, &session) =>
+            {
+                session
+            }
             _ => return (1, self.take_message(conn, &first.to_message(), step)),
         };
         let may_go_on = self.core.may_go_on(conn, first.message_id, step);

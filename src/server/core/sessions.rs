@@ -234,7 +234,7 @@ impl Core {
         heard_at: Instant,
         step: &Step,
     ) {
-        if self.clients.get(session).is_none_or(|client| client.conn != conn) {
+        if !self.is_connection_of(conn, session) {
             return;
         }
         let Some(client) = self.clients.swap_remove(session) else { return };
@@ -364,6 +364,10 @@ impl Core {
         epoch: u64,
         step: &Step,
     ) -> bool {
+        if self.presence.get(session).is_none() && self.clients.contains_key(session) {
+            // Its client here could only read. Presence does not know its rooms, so nothing would end these memberships later.
+            self.end_memberships(session);
+        }
         if !Name::is_valid(user) || !self.presence.join(session, user, node, epoch) {
             return false;
         }

@@ -28,6 +28,11 @@ const MEMBERS_TOLD: usize = 10;
 /// The most members listed if only one room was requested. The others are available on request.
 const MEMBERS_TOLD_ALONE: usize = 500;
 
+/// Removes the digest of the applied entries. Two consecutive digests are enough to find a short private message by guessing.
+fn hide_digest(status: &mut Status) {
+    status.storage.iter_mut().for_each(|storage| storage.digest.clear());
+}
+
 impl ServerNode {
     /// A summary of this server's state, for its trace.
     pub fn standing(&self) -> Standing {
@@ -64,11 +69,14 @@ impl ServerNode {
         step: &Step,
     ) -> Result<(), RequestError> {
         let after = rooms_after(msg)?;
-        let status = match (reader, msg.room_id.as_str()) {
+        let mut status = match (reader, msg.room_id.as_str()) {
             (None, _) => self.status_without_rooms(step),
             (Some(reader), "") => self.status_for(reader, &after, step),
             (Some(reader), room_id) => self.status_of_room(reader, room_id, &after, step),
         };
+        if matches!(reader, Some(Reader::Session(_))) {
+            hide_digest(&mut status);
+        }
         let answer = Message::new(MessageType::Status, self.core.server_id.as_str())
             .with_id(&msg.message_id)
             .in_room(&msg.room_id)
@@ -98,7 +106,9 @@ impl ServerNode {
     /// The status for readers that may not see rooms and their members.
     pub(crate) fn status_without_rooms(&self, step: &Step) -> Status {
         let hidden_rooms = Some(self.count_rooms() as u64);
-        Status { hidden_rooms, ..self.status_with(Vec::new(), step) }
+        let mut status = Status { hidden_rooms, ..self.status_with(Vec::new(), step) };
+        hide_digest(&mut status);
+        status
     }
 
     /// The status, with the room `room_id` if it exists, and its first members after the session `after`.
@@ -137,6 +147,8 @@ impl ServerNode {
             time: self.core.time_sync.state(step.now),
             order: None,
             disk_fault: step.log.fault(),
+            disk_wait_ms: self.core.heartbeat_stats.disk_wait_ms(step.now),
+            clock_ms: Some(step.wall_ms),
             syncs: step.log.syncs(),
             heartbeat_lateness: Some(self.core.heartbeat_stats.lateness(step.now)),
             longest_step: Some(self.core.heartbeat_stats.steps.told(step.now)),

@@ -12,12 +12,13 @@
 //! change that was committed before counts.
 //!
 //! Promise: a session whose password or token no longer counts is closed by its server as soon as that server has applied
-//! the change: normally a few milliseconds after its commit. A token that has expired may be used for another minute.
+//! the change: normally a few milliseconds after its commit. A token expires by log time. So the leader of a quiet cluster appends a
+//! NOOP within a second after the expiry.
 
 use super::LogEngine;
 use super::forwarding::Outgoing;
 use super::password::is_verifier;
-use crate::domain::content::{AccountContent, AccountStatus, NewLogin};
+use crate::domain::content::{AccessChange, AccountContent, AccountStatus, NewLogin};
 use crate::domain::ids::Name;
 use crate::domain::timestamp::not_before;
 use crate::domain::{Message, MessageType, Secret};
@@ -26,7 +27,7 @@ use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::clients::{check_id, invalid};
 use crate::server::core::connections::Blocked;
-use crate::server::core::limits::REQUEST_WORK;
+use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
 use crate::server::core::peers::parse;
 use crate::server::step::Step;
 
@@ -61,12 +62,18 @@ impl LogEngine {
             return Ok(());
         }
         self.check_change(core, msg, &asked)?;
+        // Others at the same address can use up the allowance. That must not stop an admin, or the closing of a room.
+        if let AccountContent::Access { change: AccessChange::Invite(_), .. } = asked {
+            core.may_write(&session, &message_id, step)?;
+        }
         self.may_forward(&session, &message_id)?;
+        core.note_written(&session, 1, 0, step);
         let mut entry =
             Message::new(MessageType::Account, user).with_id(message_id).with_content(&asked);
         entry.session = Some(session.clone());
         self.forwards.push(&session, Outgoing { conn, since: step.now, msg: entry });
-        core.charge(conn, REQUEST_WORK, step);
+        // Each server then checks all its clients.
+        core.charge(conn, REQUEST_WORK + core.presence.count_users() as u64 * TELL_WORK, step);
         Ok(())
     }
 
@@ -74,7 +81,8 @@ impl LogEngine {
     pub(super) fn change_accounts(&mut self, change: &AccountContent, step: &Step) {
         let mut entry = Message::new(MessageType::Account, "").with_content(change);
         entry.session = Some("operator".into());
-        entry.timestamp = Some(not_before(self.storage.log_time_ms(), step.wall_ms));
+        entry.timestamp =
+            Some(not_before(self.storage.log_time_ms(), self.clocks.corrected(step).wall_ms));
         self.log.propose(entry, step);
     }
 
@@ -91,14 +99,27 @@ impl LogEngine {
         {
             return Err(invalid(msg, "the verifier is not an Argon2id hash of the usual cost"));
         }
-        let accounts_max = core.config.limits.accounts_max;
+        let ClientLimits { accounts_max, rooms_max, .. } = core.config.limits;
         match change {
             AccountContent::Add { .. } if self.storage.count_accounts() >= accounts_max => {
                 let reason = format!("there are {accounts_max} accounts (--accounts-max)");
                 Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason })
             }
+            AccountContent::Access { room, .. }
+                if !self.storage.has_space_for_access_list(room, rooms_max) =>
+            {
+                let reason = format!("{rooms_max} rooms have an access list (--rooms-max)");
+                Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason })
+            }
             AccountContent::Revoke { token: Some(digits), .. } if digits.len() > 32 => {
                 Err(invalid(msg, "the id of a token has 32 digits"))
+            }
+            AccountContent::Add { name, .. } if self.storage.is_erasing(name) => Err(invalid(
+                msg,
+                "the messages of this name are still being deleted; try again soon",
+            )),
+            AccountContent::Erase { .. } => {
+                self.why_not_erase().map_or(Ok(()), |reason| Err(invalid(msg, &reason)))
             }
             AccountContent::Listed { .. } | AccountContent::Done => {
                 Err(invalid(msg, "this is an answer, and nothing was asked"))
@@ -128,14 +149,18 @@ impl LogEngine {
 
     /// After a change of accounts or access lists: ends the sessions here that may no longer use their name.
     /// Disconnects clients that are in a room which they may no longer read. They reconnect without it.
-    pub(super) fn end_invalid_sessions(&self, core: &mut Core, step: &Step) {
+    pub(super) fn end_invalid_sessions(&mut self, core: &mut Core, step: &Step) {
+        self.next_expiry_ms = self.storage.next_expiry_ms();
         let clients: Vec<(String, ConnId, String)> = core
             .clients
             .iter()
             .map(|(session, client)| (session.clone(), client.conn, client.user.to_string()))
             .collect();
-        Self::end_unseen_sessions(core, step);
+        self.end_unseen_sessions(core, step);
         for (session, conn, name) in clients {
+            if self.storage.account(&name).is_none() {
+                self.end_former_owners(core, &name, step);
+            }
             if !core.clients.contains_key(&session) {
                 continue;
             }
@@ -155,7 +180,10 @@ impl LogEngine {
 
     /// Disconnects clients that can only read, because the entry of their login could not be written. Nobody sees them or can remove
     /// them from a room. When they return, their rights are checked again.
-    pub(super) fn end_unseen_sessions(core: &mut Core, step: &Step) {
+    pub(super) fn end_unseen_sessions(&mut self, core: &mut Core, step: &Step) {
+        if !std::mem::take(&mut self.has_unseen) {
+            return;
+        }
         let is_unseen = |session: &String| core.presence.get(session).is_none();
         let clients = core.clients.iter().filter(|(session, _)| is_unseen(session));
         let unseen: Vec<ConnId> = clients.map(|(_, client)| client.conn).collect();

@@ -12,8 +12,8 @@ use super::accounts::{answer_change, not_allowed};
 use super::compaction::PendingAck;
 use super::forwarding::Outgoing;
 use super::history::deleted;
-use super::replicated::{Applied, Refusal};
-use super::{Entry, LogEngine};
+use super::replicated::{Applied, Refusal, dropped_by};
+use super::{Entry, Index, LogEngine};
 use crate::domain::checked::message_id_fault;
 use crate::domain::content::{Deletion, Position};
 use crate::domain::ids::{Name, partners};
@@ -46,6 +46,20 @@ struct Unsent {
     frames: Frames,
     /// For the senders, after they have received their own messages.
     answers: Vec<PendingAck>,
+}
+
+/// The index of the entry that is being applied. If a fault of this program panics there, it does so on all servers and at each start.
+struct Applying(Index);
+
+impl Drop for Applying {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            log::error!(
+                "entry {0} cannot be applied; to go on without it: roundtable restore --skip {0}",
+                self.0
+            );
+        }
+    }
 }
 
 impl LogEngine {
@@ -166,6 +180,7 @@ impl LogEngine {
         core.progress |= !committed.is_empty() | self.take_reads();
         let mut unsent = Unsent::default();
         for entry in committed {
+            let _applying = Applying(entry.seq.unwrap_or_default());
             self.apply_entry(core, &entry, &mut unsent, step);
         }
         self.send_applied(core, &mut unsent, step);
@@ -173,7 +188,6 @@ impl LogEngine {
         self.pump_replays(core, step);
         self.send_pending_acks(core, step);
         self.compact_when_due(core, step);
-        self.forget_when_due(core, step);
         self.note_cluster(core);
         self.follow_leader(core, step);
     }
@@ -205,12 +219,11 @@ impl LogEngine {
             self.send_applied(core, unsent, step);
             unsent.room_id.clone_from(&entry.room_id);
         }
-        if entry.message_type == MessageType::Forget {
-            self.apply_forget(core, entry, step);
-            self.copies.applied(self.storage.applied(), self.storage.digest());
-            return;
+        if let Some((room_id, forget)) = dropped_by(entry) {
+            self.end_replays_that_lose(core, room_id, forget.up_to, step);
         }
         let applied = self.storage.apply(entry);
+        self.compacted_ms = self.compacted_ms.or(entry.timestamp);
         self.copies.applied(self.storage.applied(), self.storage.digest());
         if applied == Applied::Renamed {
             core.managed_rooms.retain(|room_id, _| Name::is_valid(room_id));
@@ -220,7 +233,7 @@ impl LogEngine {
         if applied == Applied::Managed {
             self.end_invalid_sessions(core, step);
         } else if matches!(entry.message_type, MessageType::Kick | MessageType::Mode) {
-            Self::end_unseen_sessions(core, step);
+            self.end_unseen_sessions(core, step);
         }
         let Some((session, message_id)) = entry.duplicate_key() else { return };
         self.intake.done(session, message_id);
@@ -338,7 +351,7 @@ impl LogEngine {
         if partners(room_id).is_none() {
             check_name(msg, "room name", room_id)?;
         }
-        core.must_be_in(session, msg)?;
+        self.must_be_in(core, session, msg)?;
         let Some(client) = core.clients.get(session) else { return Ok(()) };
         let (conn, user) = (client.conn, client.user.clone());
         let deletion: Deletion = parse(msg)?;

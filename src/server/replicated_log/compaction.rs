@@ -26,6 +26,7 @@
 
 use std::time::Duration;
 
+use super::erasure::period_of;
 use super::private::replay_of;
 use super::replicated::{Applied, ReplicatedStorage};
 use super::{Entry, Index, LogEngine};
@@ -83,7 +84,7 @@ impl LogEngine {
             }
         }
         log::info!("goes on from a snapshot of {} bytes, after entry {seq}", state.len());
-        self.compacted = seq;
+        (self.compacted, self.compacted_ms) = (seq, Some(self.storage.log_time_ms()));
         self.messages_then = self.storage.message_storage().len();
         self.snapshots.recovered += u64::from(recovers);
         self.snapshots.installed += u64::from(!recovers);
@@ -149,17 +150,20 @@ impl LogEngine {
         of_session.map(|(_, pending)| pending.len()).sum()
     }
 
-    /// Starts a snapshot if the log is long enough.
+    /// Starts a snapshot if the log is long enough, or if the log time is in a new [period](super::erasure).
     pub(super) fn compact_when_due(&mut self, core: &mut Core, step: &Step) {
         let applied: Index = self.storage.applied();
         let messages = self.storage.message_storage().len();
         let due = self.compacted + core.config.compact_after.max(2 * self.messages_then);
         let waits = self.no_snapshot_before.is_some_and(|at| step.now < at);
-        if applied < due || waits || !self.log.may_compact() {
+        let now_ms = self.storage.log_time_ms();
+        let period = |ms| period_of(ms, &core.config);
+        let is_new_period = self.compacted_ms.is_some_and(|ms| period(ms) != period(now_ms));
+        if applied < due && !is_new_period || waits || !self.log.may_compact() {
             return;
         }
         let frozen = self.storage.freeze().with_online(Self::online(core));
-        (self.compacted, self.messages_then) = (applied, messages);
+        (self.compacted, self.compacted_ms, self.messages_then) = (applied, Some(now_ms), messages);
         if self.log.compact(applied, Box::new(move || frozen.to_bytes()), step) {
             log::info!("makes a snapshot of {messages} messages, after entry {applied}");
             self.no_snapshot_before = Some(step.now + SNAPSHOT_AGAIN);
@@ -175,7 +179,9 @@ impl LogEngine {
                 self.snapshots.made += 1;
             }
             // The next one is due as soon as it may begin.
-            LogEvent::SnapshotNotSaved { seq, .. } if *seq == self.compacted => self.compacted = 0,
+            LogEvent::SnapshotNotSaved { seq, .. } if *seq == self.compacted => {
+                (self.compacted, self.compacted_ms) = (0, Some(0));
+            }
             _ => {}
         }
     }

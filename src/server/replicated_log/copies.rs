@@ -91,7 +91,8 @@ impl Copies {
         }
         let voters = voters();
         let differs = |voter: &&NodeId| self.differing.contains(*voter) && is_checked(voter);
-        self.is_outvoted = voters.iter().filter(differs).count() > voters.len() / 2;
+        // One server is never enough: its own log may have made it the only voter.
+        self.is_outvoted = voters.iter().filter(differs).count() > (voters.len() / 2).max(1);
         self.is_outvoted.then(|| format!("most servers have applied other entries up to {seq}"))
     }
 }

@@ -9,7 +9,7 @@ use super::chat::is_passed_on;
 use super::private::replay_of;
 use crate::domain::content::{
     ClientJoin, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit, Position, Presence,
-    Rule, Status, UserStatus, UsersRequest, Welcome,
+    Release, Rule, Status, UserStatus, UsersRequest, Welcome,
 };
 use crate::domain::ids::partners;
 use crate::domain::{Chat, Message, MessageType, NodeId};
@@ -47,7 +47,7 @@ impl Engine for LogEngine {
         session: &str,
         step: &Step,
     ) -> Result<bool, Blocked> {
-        self.check_login(core, conn, msg, join, session, step)
+        self.check_login(core, conn, msg, join, session, &self.clocks.corrected(step))
     }
 
     fn welcome(&mut self, core: &Core, session: &str, join: &ClientJoin, welcome: &mut Welcome) {
@@ -153,6 +153,7 @@ impl Engine for LogEngine {
         msg: &Message,
         step: &Step,
     ) -> Result<bool, RequestError> {
+        let step = &self.clocks.corrected(step);
         match msg.message_type {
             // Another server may know that this disk is an old copy, and gets a moment to say so before this server
             // votes. Candidates repeat their requests.
@@ -164,6 +165,9 @@ impl Engine for LogEngine {
             }
             MessageType::Heartbeat => {
                 let beat: Heartbeat = parse(msg)?;
+                if let Some(clock_ms) = beat.clock_ms {
+                    self.clocks.note(from, clock_ms, step.now);
+                }
                 if let Some(synced) = beat.synced {
                     self.log.membership.disks.note_synced(from, synced, step.now);
                 }
@@ -225,7 +229,8 @@ impl Engine for LogEngine {
                 }
             }
             CoreEvent::ServerReady(hello) => {
-                self.log.membership.disks.note(&hello.id, mark_of(&hello), step);
+                let voting = self.log.configuration().voters.get(&hello.id).cloned();
+                self.log.membership.disks.note(&hello.id, mark_of(&hello), voting.as_deref(), step);
                 self.log.link_up(&hello.id, &hello.disk_id, step);
                 core.presence.follow_server(&hello.id, Some(&hello.incarnation), step.now);
                 // Messages forwarded over the previous connection may be lost.
@@ -258,6 +263,7 @@ impl Engine for LogEngine {
         let own = &mut core.failure_detector.own_status;
         own.synced = Some(self.log.membership.disks.synced());
         own.storage = Some(self.storage_status());
+        own.clock_ms = Some(step.wall_ms);
         core.failure_detector.send_heartbeat(step.cm, None, None);
         self.log.membership.disks.write_when_due(step);
         self.log.heartbeat(step);
@@ -268,7 +274,7 @@ impl Engine for LogEngine {
     }
 
     fn settle(&mut self, core: &mut Core, step: &Step) -> bool {
-        self.settle_log(core, step);
+        self.settle_log(core, &self.clocks.corrected(step));
         if let Some(reason) = self.log.lost() {
             core.fatal = Some(reason.into());
         }
@@ -342,5 +348,7 @@ fn mark_of(hello: &Hello) -> DiskMark {
         disk_id: hello.disk_id.clone(),
         incarnation: hello.incarnation.clone(),
         synced: hello.synced.unwrap_or(0),
+        release: Release::of(&hello.version),
+        voting: None,
     }
 }

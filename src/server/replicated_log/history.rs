@@ -21,7 +21,8 @@ use super::private::PRIVATE;
 use super::replicated::{Applied, Refusal, Room, RoomEntry};
 use super::{Index, LogEngine};
 use crate::domain::content::{
-    Entrance, HistoryPage, HistoryRequest, JoinRoom, Joined, Position, RoomStatistics, Statistics,
+    Entrance, HistoryPage, HistoryRequest, JoinRoom, Joined, Position, RULE_BYTES_MAX,
+    RoomStatistics, Statistics,
 };
 use crate::domain::ids::{Name, partners};
 use crate::domain::stamped_chat::shown_entry;
@@ -131,7 +132,7 @@ impl LogEngine {
     /// everything that was committed when `msg` arrived.
     fn must_enter(
         &mut self,
-        core: &Core,
+        core: &mut Core,
         conn: ConnId,
         session: &str,
         msg: &Message,
@@ -152,7 +153,9 @@ impl LogEngine {
             if own.is_none() {
                 let is_used = self.is_used(core, room_id);
                 let unused_at = (!is_used).then_some(self.storage.applied());
-                let entrance = Entrance { unused_at, key: join.key.clone() };
+                // A longer key opens no room, and would only fill the log.
+                let key_given = join.key.clone().filter(|key| key.len() <= RULE_BYTES_MAX);
+                let entrance = Entrance { unused_at, key: key_given };
                 let entry = Message::new(MessageType::JoinRoom, user).in_room(&**room_id);
                 self.change_presence(core, conn, session, entry.with_content(&entrance), step);
                 self.own_entries.insert(key, None);
@@ -285,7 +288,7 @@ impl LogEngine {
     ) -> Result<(), Blocked> {
         // A member that is still sent the room's history is not in the list yet. This says nothing about conversations.
         if !(Name::is_valid(&msg.room_id) && self.is_replaying(session, &msg.room_id)) {
-            core.must_be_in(session, msg)?;
+            self.must_be_in(core, session, msg)?;
         }
         let asked: HistoryRequest = parse(msg)?;
         self.must_be_current(session, msg)?;

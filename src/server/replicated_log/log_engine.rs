@@ -6,8 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use super::clocks::Clocks;
 use super::compaction::{PendingAck, SnapshotCounts};
 use super::copies::Copies;
+use super::erasure::Erased;
 use super::forwarding::{ForwardQueue, ForwardReceiver};
 use super::history::OrderedReplay;
 use super::logins::Logins;
@@ -40,6 +42,8 @@ pub struct LogEngine {
     pub storage: ReplicatedStorage,
     /// Compares the applied entries with those of other servers.
     pub(in crate::server) copies: Copies,
+    /// The clocks of the other servers.
+    pub(super) clocks: Clocks,
     /// The uncommitted messages of this server's clients.
     pub(in crate::server) forwards: ForwardQueue,
     /// Leader: takes the messages that other servers forward.
@@ -48,6 +52,8 @@ pub struct LogEngine {
     pub(in crate::server) replays: BTreeMap<(String, String), OrderedReplay>,
     /// Passwords that are being checked.
     pub(super) logins: Logins,
+    /// Whether a client here may have logged in without an entry, so that others do not see it.
+    pub(super) has_unseen: bool,
     /// The number of the last change of [presence](super::presence) that this server requested.
     pub(super) last_change: u64,
     /// For each server that died: the log time up to which it had certainly applied the log.
@@ -56,6 +62,8 @@ pub struct LogEngine {
     pub(super) own_entries: BTreeMap<ReplayKey, Option<Applied>>,
     /// When to look for silent sessions next.
     pub(super) renew_at: Option<Instant>,
+    /// The log time at which the next token expires.
+    pub(super) next_expiry_ms: Option<u64>,
     /// When to compare the clients here with the log next.
     pub(super) correct_at: Option<Instant>,
     /// Joins that wait for a read index: (session, room) to the request's token and its answer.
@@ -71,6 +79,8 @@ pub struct LogEngine {
     pub(super) ended_replays: Vec<ReplayKey>,
     /// The index at which the log was last compacted, or could not be.
     pub(super) compacted: Index,
+    /// The log time at that index, or else that of the first entry that has a time.
+    pub(super) compacted_ms: Option<u64>,
     /// The number of messages at that index.
     pub(super) messages_then: u64,
     /// When the next snapshot may begin, if the last one is not saved by then.
@@ -79,6 +89,8 @@ pub struct LogEngine {
     pub snapshots: SnapshotCounts,
     /// When to look for old messages next (`--retain`).
     pub(super) forget_at: Option<Instant>,
+    /// Leader: how far it has deleted the messages of a removed account.
+    pub(super) erased: Erased,
     /// Entries up to here were acknowledged before they were committed (`--ack leader`).
     pub(super) acked_early: Index,
     /// Whether this incarnation has loaded its recovered snapshot.
@@ -102,14 +114,17 @@ impl LogEngine {
             log: LogReplica::new(policy, config),
             storage: ReplicatedStorage::new(),
             copies: Copies::default(),
+            clocks: Clocks::default(),
             forwards: ForwardQueue::default(),
             intake: ForwardReceiver::default(),
             replays: BTreeMap::new(),
             logins: Logins::default(),
+            has_unseen: false,
             last_change: 0,
             lost: BTreeMap::new(),
             own_entries: BTreeMap::new(),
             renew_at: None,
+            next_expiry_ms: None,
             correct_at: None,
             reads: BTreeMap::new(),
             last_token: 0,
@@ -117,10 +132,12 @@ impl LogEngine {
             pending_acks: BTreeMap::new(),
             ended_replays: Vec::new(),
             compacted: 0,
+            compacted_ms: None,
             messages_then: 0,
             no_snapshot_before: None,
             snapshots: SnapshotCounts::default(),
             forget_at: None,
+            erased: Erased::default(),
             acked_early: 0,
             has_begun: false,
             replay_turns: RoundRobin::default(),
@@ -177,6 +194,7 @@ impl LogEngine {
 
     /// The regular check of the log and of what waits for it.
     pub(super) fn check_log(&mut self, core: &mut Core, step: &Step) {
+        let step = &self.clocks.corrected(step);
         self.count_founders(core, step);
         self.note_signs_of_life(core, step);
         self.check_ready(core, step);
@@ -188,11 +206,18 @@ impl LogEngine {
             self.log.give_up_lead(step);
         }
         self.tell_what_is_missing(step.now);
+        if self.log.state() == ServerState::Leader {
+            self.forget_when_due(core, step);
+            self.erase_next(core, step);
+        }
         self.correct_presence(core, step);
         self.end_lost_sessions(core, step);
+        if self.next_expiry_ms.is_some_and(|ms| ms <= self.storage.log_time_ms()) {
+            self.end_invalid_sessions(core, step);
+        }
         if self.renew_at.is_none_or(|at| step.now >= at) {
             self.renew_at = Some(step.now + RENEW_INTERVAL);
-            // Their tokens may have expired.
+            // The replicated state forgets sessions that were silent for a day.
             self.end_invalid_sessions(core, step);
             self.renew_sessions(core, step);
         }
@@ -252,6 +277,8 @@ impl LogEngine {
         }
         core.heartbeat_stats.follow(now.0.as_ref(), now.1.as_ref());
         self.acted_term = now;
+        // Entries of the former term may be lost.
+        self.erased = Erased::default();
         core.watch_near_servers(self.acted_term.1.as_ref(), step);
         self.check_ready(core, step);
         core.progress = true;

@@ -36,11 +36,12 @@ use super::password::{HashJob, Hashed, Proof};
 use super::replicated::{Account, Applied, Refusal, SESSION_KEPT_MS};
 use crate::domain::content::{ClientJoin, Connection, LoginStatus, Registration};
 use crate::domain::secret::password_fault;
+use crate::domain::timestamp::not_before;
 use crate::domain::{Message, MessageType, Token, TokenId};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
-use crate::server::core::clients::invalid;
+use crate::server::core::clients::{invalid, not_ready};
 use crate::server::core::connections::{Blocked, HASH_WAIT_MAX, WAIT_MAX};
 use crate::server::core::written::Writer;
 use crate::server::settings::Admission;
@@ -79,7 +80,7 @@ enum Login {
     Begun,
     /// It waits to be hashed, or is being hashed. It came from this source address.
     Hashing(IpAddr),
-    /// Its job was dropped in favour of others.
+    /// Its job was dropped in favour of others, or its result does not count.
     Displaced,
     /// It was hashed.
     Hashed(Option<Proof>),
@@ -163,6 +164,10 @@ impl LogEngine {
                         RequestError::PasswordNeeded { message_id, name: user.clone() }.into()
                     );
                 }
+                if !self.storage.has_name(session, user) {
+                    // A later entry has renamed the session, or has given its name to another guest.
+                    return Err(RequestError::SessionExpired { message_id }.into());
+                }
                 self.logins.by_conn.remove(&conn);
                 return Ok(is_known);
             }
@@ -185,6 +190,7 @@ impl LogEngine {
         let writer = Writer::new(session, user, is_known || proof.is_some());
         if step.log.fault().is_some() || is_new && !core.may_log_in(conn, writer, step) {
             // The client can still read. Others do not see it.
+            self.has_unseen = true;
             return Ok(is_known || proof.is_some());
         }
         core.check_session(session, msg, join.connection)?;
@@ -224,6 +230,9 @@ impl LogEngine {
         step: &Step,
     ) -> Result<(), Blocked> {
         let (message_id, user) = (msg.message_id.clone(), &msg.sender_id);
+        if self.storage.is_erasing(user) && core.config.admission == Admission::Everyone {
+            return Err(not_ready(&message_id, "this name is not free yet"));
+        }
         let known = self.storage.session(session);
         if core.config.admission == Admission::Everyone && self.storage.account(user).is_none() {
             if known.is_some_and(|known| known.login.is_some()) {
@@ -370,12 +379,19 @@ impl LogEngine {
     pub fn hashed(&mut self, core: &mut Core, hashed: Hashed, step: &Step) {
         let Hashed { conn, attempt, source, name, proof } = hashed;
         let logins = &mut self.logins;
-        logins.wrong += u64::from(proof.is_none());
-        logins.guesses.note(source, name, proof.is_some(), step.now);
+        // Guesses that were queued at the same time must not pass the pause that the first ones have earned.
+        let is_invited = proof.as_ref().is_some_and(|proof| proof.token.is_some());
+        let login = if !is_invited && logins.guesses.pause(source, &name, step.now).is_some() {
+            Login::Displaced
+        } else {
+            logins.wrong += u64::from(proof.is_none());
+            logins.guesses.note(source, name, proof.is_some(), step.now);
+            Login::Hashed(proof)
+        };
         let known = logins.by_conn.get_mut(&conn);
         // The connection may have gone on to another name.
         if let Some(known) = known.filter(|known| known.number == attempt) {
-            known.login = Login::Hashed(proof);
+            known.login = login;
             // It now waits for the log, with a new timeout.
             let known = core.conns.get_mut(&conn);
             if let Some(waiting) = known.and_then(|conn| conn.waiting.as_mut()) {
@@ -460,7 +476,10 @@ impl LogEngine {
         let epoch = core.presence.next_epoch(session, join.connection);
         let profile = join.profile.clone().filter(|profile| profile.is_valid_for(user));
         let content = Registration {
-            since: join.since.unwrap_or_else(|| self.storage.log_time_ms()),
+            // Not the log time: after a quiet day, any entry before this one would make the new session look a day old.
+            since: join
+                .since
+                .unwrap_or_else(|| not_before(self.storage.log_time_ms(), step.wall_ms)),
             authenticated,
             checked: proof.checked,
             token: proof.token,

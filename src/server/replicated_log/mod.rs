@@ -19,7 +19,9 @@
 //! | [`logins`], `accounts`, `rename` | who may use a name |
 //! | `presence` | who is online, and in which rooms |
 //! | `notes`, `private`, `missed` | topics, rules of rooms, absence, read markers; private messages; what users have missed |
-//! | `compaction`, `retention` | snapshots; which messages are dropped |
+//! | `compaction`, `retention`, `erasure` | snapshots; which messages are dropped; when they leave the disks |
+//! | `clocks`, `copies` | what the heartbeats of others reveal: a wrong clock, a changed log |
+//! | [`offline`] | reads a log without a server, to restore a cluster or to export an account |
 //!
 //! **Journal.** A server appends each entry that it accepts to its log on disk ([`Storage`](crate::storage::Storage)).
 //! Other records (promises, votes, members) stand between the entries. Records are never rewritten: a record with the
@@ -35,10 +37,12 @@ use crate::storage::PackedBytes;
 
 mod accounts;
 mod chat;
+mod clocks;
 mod compaction;
 mod copies;
 mod engine;
 mod entry_log;
+mod erasure;
 pub mod forwarding;
 mod history;
 mod log_engine;
@@ -49,6 +53,7 @@ pub mod membership;
 mod missed;
 mod node;
 mod notes;
+pub mod offline;
 mod packed;
 pub mod password;
 mod presence;

@@ -11,8 +11,9 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::chat::refused;
 use super::history::as_shown;
-use super::replicated::Applied;
+use super::replicated::{Applied, Refusal};
 use super::{Index, LogEngine};
 use crate::domain::content::{
     Away, Kick, Mode, ModeChange, Position, ReadMarker, RoomStatus, Rule, TopicChange,
@@ -28,6 +29,8 @@ use crate::server::core::peers::parse;
 use crate::server::engine::CoreEvent;
 use crate::server::step::Step;
 
+/// A room with this many moderators gets no further one. Each STATUS lists them.
+const MODERATORS_MAX: usize = 50;
 /// The longest topic, in bytes.
 const TOPIC_BYTES_MAX: usize = 1000;
 /// The longest reason of a KICK, and the longest text of an AWAY, in bytes.
@@ -76,7 +79,15 @@ impl LogEngine {
     ) -> Result<(), Blocked> {
         let message_id = &msg.message_id;
         check_id(msg)?;
+        if msg.message_type == MessageType::Read {
+            self.must_be_in(core, session, msg)?;
+        }
         let content = check_note(core, session, msg)?;
+        if let Ok(Mode { change: ModeChange::Moderator(_) }) = content.parse()
+            && self.storage.moderators(&msg.room_id).nth(MODERATORS_MAX - 1).is_some()
+        {
+            return Err(refused(Refusal::TooManyRules, message_id, msg).into());
+        }
         core.may_write(session, message_id, step)?;
         self.may_forward(session, message_id)?;
         let Some(client) = core.clients.get(session) else { return Ok(()) };
@@ -165,7 +176,8 @@ impl LogEngine {
         }
     }
 
-    fn remove_from_room(&mut self, core: &mut Core, session: &str, room_id: &str) {
+    /// Ends the membership of `session` in `room_id`, without a notice.
+    pub(super) fn remove_from_room(&mut self, core: &mut Core, session: &str, room_id: &str) {
         self.end_replays(session, Some(room_id));
         if let Some(room) = core.managed_rooms.get_mut(room_id) {
             room.remove_client(session);
@@ -213,9 +225,7 @@ impl LogEngine {
 /// Checks a request as far as this server can. Returns its content.
 fn check_note(core: &Core, session: &str, msg: &Message) -> Result<Content, Blocked> {
     let room_id = &msg.room_id;
-    if msg.message_type == MessageType::Read {
-        core.must_be_in(session, msg)?;
-    } else if msg.message_type != MessageType::Away {
+    if !matches!(msg.message_type, MessageType::Read | MessageType::Away) {
         check_name(msg, "room name", room_id)?;
         core.must_be_member(session, msg)?;
     }

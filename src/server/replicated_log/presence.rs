@@ -65,12 +65,14 @@ impl LogEngine {
     /// Queues `entry` for the leader: a change of `session`, which `conn` waits for. Returns its id.
     pub(super) fn change_presence(
         &mut self,
-        core: &Core,
+        core: &mut Core,
         conn: ConnId,
         session: &str,
         mut entry: Message,
         step: &Step,
     ) -> String {
+        // It must not overtake earlier changes: a LEAVE_ROOM after it would hide a member.
+        self.write_presence(core, step);
         self.last_change += 1;
         // Never used twice, by any server.
         let id = format!("{}.{}", core.config.incarnation, self.last_change);
@@ -134,6 +136,19 @@ impl LogEngine {
             MessageType::LeaveRoom => {
                 core.presence.set_reason(session, said.reason);
                 core.left_room(session, &entry.room_id, step);
+                if core.is_member_here(session, &entry.room_id)
+                    || self.is_replaying(session, &entry.room_id)
+                {
+                    // Nobody could see this member, or remove it.
+                    self.remove_from_room(core, session, &entry.room_id);
+                    let conn = core.clients.get(session).map(|client| client.conn);
+                    refuse_all(
+                        core,
+                        conn,
+                        "others do not see you in one of your rooms; connect again",
+                        step,
+                    );
+                }
             }
             // The session has connected again since.
             MessageType::ClientLeave if said.epoch < epoch => {}
@@ -167,6 +182,7 @@ impl LogEngine {
         if !core.joined(&node, session, (user, logged_in), connection.epoch, step) {
             return Applied::Refused(Refusal::Moved);
         }
+        self.end_former_owners(core, user, step);
         core.note_profile(session, connection.profile, step);
         core.presence.set_server(session, Some(origin.clone()), number_of(entry));
         let is_here = *origin == core.config.incarnation;

@@ -13,6 +13,7 @@
 //! Price: each step that sends a session earlier private messages looks at all its conversations that have more for it. The
 //! client pays for that.
 
+use super::accounts::not_allowed;
 use super::history::OrderedReplay;
 use super::replicated::Room;
 use super::{Index, LogEngine};
@@ -70,7 +71,10 @@ impl LogEngine {
             return core.conns_in(room_id);
         };
         let users = if first == last { vec![first] } else { vec![first, last] };
-        let sessions = users.into_iter().flat_map(|user| core.presence.sessions_of(user));
+        let sessions = users.into_iter().flat_map(|user| {
+            let sessions = core.presence.sessions_of(user).iter();
+            sessions.filter(move |session| self.storage.has_name(session, user))
+        });
         let ready = sessions.filter(|session| !self.is_replaying(session, PRIVATE));
         ready.filter_map(|session| core.clients.get(session)).map(|client| client.conn).collect()
     }
@@ -100,15 +104,20 @@ impl LogEngine {
         let private = private.into_iter().flatten().map(|(_, room)| room);
         self.storage.room(room_id).into_iter().chain(private)
     }
-}
 
-impl Core {
-    /// Refuses `msg` unless the client `session` is in the room, or has a part in the conversation.
-    pub(super) fn must_be_in(&self, session: &str, msg: &Message) -> Result<(), RequestError> {
-        let user = self.clients.get(session).map(|client| &*client.user);
-        if user.is_some_and(|user| partner(&msg.room_id, user).is_some()) {
+    /// Refuses `msg` unless the client `session` is in the room and may read it, or has a part in the conversation.
+    pub(super) fn must_be_in(
+        &self,
+        core: &Core,
+        session: &str,
+        msg: &Message,
+    ) -> Result<(), RequestError> {
+        let user = core.clients.get(session).map_or("", |client| &client.user);
+        if partner(&msg.room_id, user).is_some() && self.storage.has_name(session, user) {
             return Ok(());
         }
-        self.must_be_member(session, msg)
+        core.must_be_member(session, msg)?;
+        let may_read = self.storage.may_read(session, &msg.room_id);
+        may_read.then_some(()).ok_or_else(|| not_allowed(msg.message_id.clone()))
     }
 }

@@ -57,7 +57,10 @@ impl LogEngine {
         }
         let rename: Rename = parse(msg)?;
         let is_used = core.presence.holder_of_name(&rename.name, session, step.now).is_some();
-        if is_used || self.storage.account(&rename.name).is_some() {
+        if is_used
+            || self.storage.account(&rename.name).is_some()
+            || self.storage.is_erasing(&rename.name)
+        {
             return Err(taken(msg).into());
         }
         core.may_write(session, message_id, step)?;
@@ -79,6 +82,20 @@ impl LogEngine {
     pub(super) fn renamed(&self, core: &mut Core, entry: &Message, step: &Step) {
         if let (Some(session), Ok(rename)) = (&entry.session, entry.content.parse::<Rename>()) {
             core.rename(session, &self.notice_of(entry).with_content(&rename), &rename.name, step);
+            self.end_former_owners(core, &rename.name, step);
+        }
+    }
+
+    /// A guest may have taken the name `user`: ends the sessions here that had it before. One of them may have returned while the entry
+    /// was on its way.
+    pub(super) fn end_former_owners(&self, core: &mut Core, user: &str, step: &Step) {
+        let sessions = core.presence.sessions_of(user).iter();
+        let former = sessions.filter(|session| !self.storage.has_name(session, user));
+        let here =
+            former.filter_map(|session| Some((session.clone(), core.clients.get(session)?.conn)));
+        for (session, conn) in here.collect::<Vec<_>>() {
+            core.session_left(&session, step);
+            core.refuse(conn, &RequestError::SessionExpired { message_id: String::new() }, step);
         }
     }
 

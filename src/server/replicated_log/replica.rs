@@ -12,7 +12,9 @@
 use std::ops::{Deref, DerefMut};
 
 use super::{Index, MemberView, ReplicatedStorage};
-use crate::domain::content::{Join, JoinAck, Member, MemberRole, OrderStatus, ServerAddress};
+use crate::domain::content::{
+    Join, JoinAck, Member, MemberRole, OrderStatus, Release, ServerAddress,
+};
 use crate::domain::raft_content::Configuration;
 use crate::domain::{ClusterId, Message, MessageType, NodeId};
 use crate::error::RequestError;
@@ -143,9 +145,16 @@ impl LogReplica {
     /// Ends the replay. The error says what is missing of the data that this server has acknowledged to others. It must
     /// then start empty, as a wiped server.
     pub(super) fn recovered(&mut self) -> Result<(), String> {
-        self.node.recovered()?;
-        self.node.recover_commit_index(self.membership.disks.committed);
+        self.membership.disks.recovered(&mut self.node)?;
+        self.note_log_end();
         Ok(())
+    }
+
+    /// Updates what the next note about disks says of this log. Call it whenever the log may have become shorter.
+    fn note_log_end(&mut self) {
+        let disks = &mut self.membership.disks;
+        (disks.committed, disks.log_end) =
+            (self.node.committed(), (self.node.last(), self.node.current_term()));
     }
 
     /// Handles another server's message about the log or its members.
@@ -167,6 +176,7 @@ impl LogReplica {
             }
             _ => self.node.handle_message(from, msg, step)?,
         }
+        self.note_log_end();
         Ok(())
     }
 
@@ -237,7 +247,7 @@ impl LogReplica {
             self.node.set_first_members(&disks.collect(), step);
         }
         self.node.settle(step);
-        self.membership.disks.committed = self.node.committed();
+        self.note_log_end();
         // A snapshot was saved: old records are removed, after fresh copies of those that must survive were appended.
         if let Some(first) = self.node.renew_journal(step) {
             self.membership.write_again(step);
@@ -296,6 +306,14 @@ impl LogReplica {
     /// Whether `node_id` is connected, and its disk is the one that votes and no old copy, as far as is known.
     pub(super) fn has_checked(&self, node_id: &NodeId) -> bool {
         self.node.has_checked(node_id)
+    }
+
+    /// A voter or learner that is not known to run `release` or a later one. While there is one, the leader appends no entry of a
+    /// type that came with `release`. The releases are in the notes about disks, so a server that is down stops nothing.
+    pub(super) fn member_before(&self, release: Release) -> Option<&NodeId> {
+        let MembershipManager { node_id: me, disks, .. } = &self.membership;
+        let Configuration { voters, learners, .. } = self.node.configuration();
+        voters.keys().chain(learners.keys()).find(|id| *id != me && disks.release_of(id) < release)
     }
 
     /// The voters, according to the latest configuration.

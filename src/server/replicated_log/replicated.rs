@@ -4,6 +4,7 @@
 //!   entries in order ─▶ apply ─┬─ CHAT ────────▶ MessageStorage: rooms, their messages by index and by id
 //!                              ├─ DELETE ──────▶ the message becomes a tombstone without text
 //!                              ├─ FORGET ──────▶ the messages up to an index are dropped
+//!                              ├─ ERASE ───────▶ like FORGET for one room, or like DELETE for a removed account
 //!                              ├─ CLIENT_JOIN ─▶ Sessions: the last 1,024 ids of each, for a day of log time
 //!                              ├─ ACCOUNT ─────▶ Accounts: roles, passwords and tokens
 //!                              └─ TOPIC, MODE, KICK, AWAY, READ ─▶ [`rooms`]: topics, moderators, absence, read markers
@@ -40,12 +41,13 @@ use std::sync::Arc;
 use super::{Entry, Index};
 use crate::domain::content::{Deletion, Registration, Statistics};
 use crate::domain::ids::partners;
-use crate::domain::raft_content::Forget;
 use crate::domain::{Content, Message, MessageType, timestamp};
 use crate::server::planted;
 
 mod access;
 pub mod accounts;
+mod dropped;
+mod export;
 pub mod messages;
 mod names;
 mod removals;
@@ -58,6 +60,7 @@ pub use access::Access;
 use access::AccessLists;
 use accounts::accepts;
 pub use accounts::{Account, Login};
+pub use dropped::{Erasure, dropped_by};
 pub use messages::{MessageStorage, Room, RoomEntry};
 use rooms::{ALL_ROOMS, Notes};
 pub use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS, Session, Sessions};
@@ -148,6 +151,8 @@ pub struct ReplicatedStorage {
     log_time_ms: u64,
     /// The time of the last message that was dropped, in milliseconds since 1970.
     forgotten_ms: u64,
+    /// The removed accounts whose messages are not all deleted yet, oldest first.
+    erasures: Vec<Erasure>,
     digest: u32,
     /// The online sessions in the snapshot from which this state was loaded. The server takes them.
     pub(super) online: BTreeMap<String, Online>,
@@ -172,7 +177,7 @@ impl ReplicatedStorage {
         self.update_digest(entry);
         let applied = match (entry.message_type, entry.duplicate_key()) {
             (MessageType::Noop, _) => self.begin_term(entry),
-            (MessageType::Forget, _) => self.forget(entry),
+            (MessageType::Forget | MessageType::Erase, _) => self.drop_messages(entry, seq),
             (MessageType::Account, _) => self.manage(entry),
             (MessageType::Chat, Some((id, message_id))) => self.say(entry, seq, id, message_id),
             (MessageType::Delete, Some((id, _))) => self.delete(entry, seq, id),
@@ -291,17 +296,9 @@ impl ReplicatedStorage {
         Applied::Registered
     }
 
-    fn forget(&mut self, entry: &Entry) -> Applied {
-        if let Ok(Forget { up_to, until_ms }) = entry.content.parse() {
-            self.forget_up_to(up_to.min(self.applied));
-            self.forgotten_ms = self.forgotten_ms.max(until_ms);
-        }
-        Applied::Nothing
-    }
-
     /// Drops the messages up to `seq`. Sessions, accounts and the digest stay.
     pub fn forget_up_to(&mut self, seq: Index) {
-        self.messages.forget_up_to(seq);
+        self.messages.forget_up_to(None, seq);
     }
 
     /// Updates the digest with an entry.

@@ -9,28 +9,28 @@
 //! So the messages that are kept are a part of the replicated state, and equal on all servers. Sessions and accounts
 //! stay. The limit of the current leader counts.
 //!
-//! The age of a message depends on the log alone: the greatest timestamp in the log minus its own. A cluster without new
-//! messages drops nothing.
+//! `--retain-room` gives a room a shorter age. The leader then appends an ERASE, which is a FORGET for one room.
+//!
+//! The age of a message depends on the log alone: the greatest timestamp in the log minus its own. In a quiet cluster the leader
+//! appends a NOOP in each [period](super::erasure), so that messages grow old there, too.
 //!
 //! Price: dropping takes time proportional to the messages that are kept. So it waits until it is worth the cost: up to
-//! an eighth more is kept than requested. The texts leave a disk when the second snapshot after that is saved.
-//!
-//! Leaves out: retention per room.
+//! an eighth more is kept than requested, but no message for more than a period beyond its age.
 
 use std::time::Duration;
 
+use super::erasure::{period_ms, period_of};
 use super::history::OrderedReplay;
-use super::replicated::{ReplicatedStorage, Room};
-use super::{Entry, Index, LogEngine};
+use super::replicated::Room;
+use super::{Index, LogEngine};
 use crate::domain::content::HistoryStart;
-use crate::domain::raft_content::Forget;
+use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
-use crate::server::ServerState;
 use crate::server::core::Core;
 use crate::server::core::replays::ReplayKey;
-use crate::server::settings::Retain;
+use crate::server::settings::{NodeConfig, Retain, RoomAge};
 use crate::server::step::Step;
 
 /// How often to check whether there is something to drop.
@@ -50,33 +50,85 @@ impl LogEngine {
         Some(HistoryStart { after, until: self.storage.forgotten_ms() })
     }
 
-    /// Leader: appends FORGET if `--retain` allows to drop enough.
+    /// Leader: lets the log time pass in a quiet cluster, and lets the servers drop old messages if there are enough of them.
     pub(super) fn forget_when_due(&mut self, core: &Core, step: &Step) {
-        let waits = self.forget_at.is_some_and(|at| step.now < at);
-        let leads = self.log.state() == ServerState::Leader;
-        if core.config.retain == Retain::Everything || waits || !leads {
+        if self.forget_at.is_some_and(|at| step.now < at) {
             return;
         }
         self.forget_at = Some(step.now + LOOK_INTERVAL);
-        if let Some(forget) = to_forget(&self.storage, core.config.retain, step.wall_ms) {
-            let entry = Message::new(MessageType::Forget, core.server_id.as_str());
-            // If the log cannot take it now, the next look finds the same.
-            _ = self.log.propose(entry.with_content(&forget), step);
+        let (config, me) = (&core.config, core.server_id.as_str());
+        // If the log cannot take an entry now, the next look finds the same.
+        let is_quiet = self.storage.applied() == self.log.last();
+        let is_new_period =
+            period_of(step.wall_ms, config) > period_of(self.storage.log_time_ms(), config);
+        if is_quiet && (is_new_period || self.next_expiry_ms.is_some_and(|ms| ms <= step.wall_ms)) {
+            let timestamp = Some(step.wall_ms);
+            self.log.propose(Message { timestamp, ..Message::new(MessageType::Noop, me) }, step);
+        }
+        if let Some(forget) = self.to_forget(config, step) {
+            self.log.propose(Message::new(MessageType::Forget, me).with_content(&forget), step);
+        }
+        for RoomAge { room_id, age } in &config.retain_rooms {
+            if let Some(forget) = self.to_forget_in(room_id, *age, config, step) {
+                self.propose_erase(core, room_id, &Erase::Old(forget), step);
+            }
         }
     }
 
-    /// Applies FORGET. Sessions that are still being sent some of these messages are disconnected. They learn on return
-    /// where the history begins.
-    pub(super) fn apply_forget(&mut self, core: &mut Core, entry: &Entry, step: &Step) {
-        let up_to = entry.content.parse().map_or(0, |forget: Forget| forget.up_to);
+    /// What `--retain` allows to drop, if that is worth it.
+    fn to_forget(&self, config: &NodeConfig, step: &Step) -> Option<Forget> {
+        let messages = self.storage.message_storage();
+        let (up_to, overdue) = match config.retain {
+            Retain::Everything => return None,
+            Retain::Bytes(bytes) => (messages.last_before_newest(bytes), 0),
+            Retain::Age(age) => self.last_older_than(age, config, step),
+        };
+        let (gone, all) = (messages.bytes_up_to(up_to), messages.bytes_up_to(u64::MAX));
+        let is_due = gone > 0 && (gone >= all / 8 || overdue > 0);
+        is_due.then(|| Forget { up_to, until_ms: messages.time_of(up_to) })
+    }
+
+    /// The messages of `room_id` that are older than `age`, if it is worth it to drop them.
+    fn to_forget_in(
+        &self,
+        room_id: &str,
+        age: Duration,
+        config: &NodeConfig,
+        step: &Step,
+    ) -> Option<Forget> {
+        let room = self.storage.room(room_id)?;
+        let (up_to, overdue) = self.last_older_than(age, config, step);
+        let is_due = room.first_after(up_to) > room.len() / 8 || room.first_after(overdue) > 0;
+        is_due.then(|| Forget { up_to, until_ms: self.storage.message_storage().time_of(up_to) })
+    }
+
+    /// The index of the last message that is older than `age`, and of the last one that is a period older still; 0 if there is none.
+    fn last_older_than(&self, age: Duration, config: &NodeConfig, step: &Step) -> (Index, Index) {
+        let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
+        // A clock that is ahead must not make the servers drop too much.
+        let limit_ms =
+            self.storage.log_time_ms().min(self.clocks.earliest_ms(step)).saturating_sub(age_ms);
+        let last_before = |ms| self.storage.message_storage().last_before(ms);
+        (last_before(limit_ms), last_before(limit_ms.saturating_sub(period_ms(config))))
+    }
+
+    /// The messages up to `up_to` are about to be dropped, in the room `only` or in all rooms. Sessions that are still being sent
+    /// some of them are disconnected. They learn on return where the history begins.
+    pub(super) fn end_replays_that_lose(
+        &mut self,
+        core: &mut Core,
+        only: Option<&str>,
+        up_to: Index,
+        step: &Step,
+    ) {
         let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
             let mut rooms = self.rooms_to_replay(session, room_id, replay.read);
-            rooms.any(|room| room.would_lose(replay.read, up_to))
+            only.is_none_or(|only| only == room_id)
+                && rooms.any(|room| room.would_lose(replay.read, up_to))
         };
         let behind = self.replays.iter().filter(loses);
         let behind = behind.filter_map(|((session, _), _)| Some(core.clients.get(session)?.conn));
         let behind: Vec<ConnId> = behind.collect();
-        self.storage.apply(entry);
         self.snapshots.forgot += 1;
         refuse_all(core, behind, DROPPED, step);
     }
@@ -111,20 +163,4 @@ pub(super) fn refuse_all(
     for conn in conns {
         core.refuse(conn, &error, step);
     }
-}
-
-/// What `retain` allows to drop, if it is at least an eighth of what is stored.
-fn to_forget(storage: &ReplicatedStorage, retain: Retain, wall_ms: u64) -> Option<Forget> {
-    let messages = storage.message_storage();
-    let up_to = match retain {
-        Retain::Everything => return None,
-        Retain::Bytes(bytes) => messages.last_before_newest(bytes),
-        Retain::Age(age) => {
-            let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
-            // A leader whose clock is ahead must not make the servers drop too much.
-            messages.last_before(storage.log_time_ms().min(wall_ms).saturating_sub(age_ms))
-        }
-    };
-    let (gone, all) = (messages.bytes_up_to(up_to), messages.bytes_up_to(u64::MAX));
-    (gone > 0 && gone >= all / 8).then(|| Forget { up_to, until_ms: messages.time_of(up_to) })
 }

@@ -4,6 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use crate::domain::ids::Name;
+
 /// How much of its log a server of the designs `sequencer` and `raft` keeps besides what it needs. Only whole files are
 /// deleted, and only when that is worth it. So up to an eighth more may be kept, plus `--segment-bytes`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -50,6 +52,34 @@ impl FromStr for Retain {
             Some(bytes) if size.is_some() => Ok(Self::Bytes(bytes)),
             Some(seconds) => Ok(Self::Age(Duration::from_secs(seconds))),
         }
+    }
+}
+
+/// Parses an age such as `30d`. The error is a sentence for the operator.
+pub fn parse_age(text: &str) -> Result<Duration, String> {
+    match text.parse() {
+        Ok(Retain::Age(age)) => Ok(age),
+        _ => Err("give a time such as 30d (s, min, h, d)".into()),
+    }
+}
+
+/// How long one room keeps its messages: `--retain-room`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RoomAge {
+    /// The room.
+    pub room_id: Name,
+    /// Older messages are dropped.
+    pub age: Duration,
+}
+
+impl FromStr for RoomAge {
+    type Err = String;
+
+    /// Parses `lobby=7d`.
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (name, age) = text.split_once('=').ok_or("give a room and a time, such as lobby=7d")?;
+        let room_id = name.parse().map_err(|fault| format!("the name {name:?} {fault}"))?;
+        Ok(Self { room_id, age: parse_age(age)? })
     }
 }
 

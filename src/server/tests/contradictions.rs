@@ -83,6 +83,32 @@ fn a_server_that_was_once_alone_does_not_replace_the_log_of_the_others() {
 }
 
 #[test]
+fn a_server_that_was_once_alone_cannot_pass_for_the_others_by_using_their_terms_again() {
+    for design in ["raft", "sequencer"] {
+        let (mut cluster, mut records) = grown(design);
+        cluster.restart("n1");
+        cluster.advance(6000);
+        let term = |cluster: &TestCluster| cluster.node("n1").term().unwrap().counter;
+        let last_term = term(&cluster);
+        let [_, of_n2, of_n3] = IDS.map(|id| cluster.crash(id));
+        for count in 10.. {
+            cluster.start_with_log(start(design, "n1", count, 2), records);
+            cluster.advance(2000);
+            if term(&cluster) == last_term {
+                (0..30).for_each(|text| say(&mut cluster, "n1", &format!("FALSE-{text}")));
+            }
+            if term(&cluster) >= last_term + 2 {
+                break;
+            }
+            records = cluster.crash("n1");
+        }
+        cluster.start_with_log(start(design, "n2", 2, 1), of_n2);
+        cluster.start_with_log(start(design, "n3", 2, 1), of_n3);
+        assert_heals(&mut cluster, design);
+    }
+}
+
+#[test]
 fn a_server_whose_log_names_it_as_the_only_voter_does_not_replace_the_log_of_the_others() {
     for design in ["raft", "sequencer"] {
         let (mut cluster, mut records) = stopped(design);

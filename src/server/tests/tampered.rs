@@ -56,6 +56,22 @@ pub(super) fn assert_whole(cluster: &mut TestCluster, design: &str) {
 }
 
 #[test]
+fn a_log_that_is_cut_before_its_last_note_counts_as_lost() {
+    let (mut cluster, records) = stopped("raft");
+    cluster.start_with_log(start("raft", "n1", 2, 1), records);
+    cluster.advance(3000);
+    let records = cluster.crash("n1");
+    let is_note =
+        |record: &Message| matches!(record.content.parse(), Ok(MembersContent::Disks { .. }));
+    let last_note = records.iter().rposition(is_note).unwrap();
+    for kept in 0..=last_note {
+        let mut node = ServerNode::new(start("raft", "n1", 3, 1), cluster.now());
+        records[..kept].iter().chain([&records[last_note]]).for_each(|it| node.recover(it.clone()));
+        assert_eq!(node.recovered().is_ok(), kept == last_note, "{kept} of {last_note} records");
+    }
+}
+
+#[test]
 fn false_notes_about_the_disks_of_others_do_not_shut_them_out() {
     for design in ["raft", "sequencer"] {
         let (mut cluster, mut records) = stopped(design);
@@ -63,10 +79,12 @@ fn false_notes_about_the_disks_of_others_do_not_shut_them_out() {
             disk_id: start(design, id, 1, 1).disk_id,
             incarnation: Incarnation::new(&id.into(), 9000, 0),
             synced: 0,
+            release: crate::domain::content::Release::default(),
+            voting: None,
         };
         let known = ["n2", "n3"].map(|id| (id.into(), mark(id))).into();
         let number = records.len() as u64 + 1;
-        let note = MembersContent::Disks { number, known, committed: 0 };
+        let note = MembersContent::Disks { number, known, committed: 0, last: 0, term: 0 };
         records.push(Message::new(MessageType::Members, "").with_content(&note));
         let wiped = go_on(&mut cluster, design, records);
         assert!(wiped <= 1, "{design}: {wiped} count as wiped");
@@ -81,8 +99,7 @@ fn false_entries_of_a_later_term_do_not_make_others_give_up_what_a_majority_has(
         let is_one = |record: &Message| record.message_type == MessageType::Chat;
         let first = records.iter().find(|record| is_one(record)).unwrap().clone();
         let cut = first.seq.unwrap();
-        let mut records: Vec<Message> =
-            records.into_iter().filter(|record| record.seq.is_none_or(|seq| seq < cut)).collect();
+        let mut records: Vec<Message> = records.into_iter().take_while(|it| !is_one(it)).collect();
         for (count, seq) in (cut..cut + 3).enumerate() {
             let mut forged = first.clone().with_id(format!("forged-{count}"));
             forged.seq = Some(seq);

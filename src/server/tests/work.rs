@@ -141,6 +141,7 @@ fn requests(message_type: MessageType, number: usize, is_ring: bool) -> Vec<Mess
         | MessageType::Join
         | MessageType::Members
         | MessageType::Forget
+        | MessageType::Erase
         | MessageType::Noop
         | MessageType::RequestVote
         | MessageType::AppendEntries

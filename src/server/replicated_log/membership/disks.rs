@@ -15,20 +15,24 @@
 //!
 //! If the notes of a server contradict a majority of the voters, it discards the notes: see [`Disks::admit`].
 //!
+//! Each note has its own number, and says where the log ended. So a server finds out at its start if records before a note were removed.
+//!
 //! The notes themselves are not included in the record count that others see. Otherwise two servers would note each
 //! other's notes for ever.
 //!
 //! Not detected: a whole machine that is reset while the server runs; a copy that is newer than the last heartbeat; a
-//! copy if no reachable server knows of later records; copies of all servers from different times, which the operator
+//! copy if no reachable server knows of later records, also when that server returns after the copy has written as many and has
+//! restarted; copies of all servers from different times, which the operator
 //! accepts with `--repair`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use crate::domain::content::{DiskMark, MembersContent};
+use crate::domain::content::{DiskMark, MembersContent, Release};
 use crate::domain::{Message, MessageType, NodeId};
 use crate::server::planted;
 use crate::server::replicated_log::Index;
+use crate::server::replicated_log::raft::RaftNode;
 use crate::server::step::Step;
 use crate::storage::LogIndex;
 
@@ -53,6 +57,13 @@ pub struct Disks {
     pub(super) synced: LogIndex,
     /// The commit index, which is written with the notes.
     pub(in crate::server) committed: Index,
+    /// The index of the last entry, and the current term, which are written with the notes, too. During a replay the index is 0 once
+    /// a later record may have replaced that entry.
+    pub(in crate::server) log_end: (Index, u64),
+    /// Whether a replay found a note.
+    has_note: bool,
+    /// Whether a replay found two notes whose numbers differ by more than the records between them.
+    has_hole: bool,
     /// The value of [`synced`](Self::synced) when this incarnation of the server began. Other servers compare it with
     /// their notes: an old copy that has run for a while has written new records.
     pub at_start: u64,
@@ -60,18 +71,36 @@ pub struct Disks {
 
 impl Disks {
     /// Replays the next record of this server's journal.
-    pub(super) fn recover(&mut self, record: &Message) {
+    pub(in crate::server) fn recover(&mut self, record: &Message) {
         let index = self.synced + 1;
+        if record.seq.is_some() || record.message_type == MessageType::InstallSnapshot {
+            self.log_end.0 = 0;
+        }
         if record.message_type == MessageType::Members
             && record.seq.is_none()
-            && let Ok(MembersContent::Disks { number, known, committed }) = record.content.parse()
+            && let Ok(MembersContent::Disks { number, known, committed, last, term }) =
+                record.content.parse()
         {
-            (self.known, self.committed) = (known, committed);
-            self.before = number.saturating_sub(index);
+            (self.known, self.committed, self.log_end) = (known, committed, (last, term));
+            let before = number.saturating_sub(index);
+            self.has_hole |= self.has_note && before != self.before;
+            (self.before, self.has_note) = (before, true);
             self.note_at(index);
         }
         self.on_synced(index);
         self.at_start = self.synced();
+    }
+
+    /// Ends the replay of `node`, which has got the same records. The error says what is missing of the data that this server once had.
+    pub(in crate::server) fn recovered(&self, node: &mut RaftNode) -> Result<(), String> {
+        let ((last, term), replayed) = (self.log_end, node.last());
+        node.recovered()?;
+        if self.has_hole || replayed.max(node.last()) < last {
+            return Err("records are missing before the end of the log".into());
+        }
+        node.recover_term(term);
+        node.recover_commit_index(self.committed);
+        Ok(())
     }
 
     /// All records up to `index` are on this server's disk.
@@ -96,7 +125,7 @@ impl Disks {
 
     /// Checks the disk of `id` against the notes. The error says what it lacks of what it had confirmed.
     pub fn check(&self, id: &NodeId, now: &DiskMark) -> Result<(), String> {
-        let known = self.known.get(id).filter(|known| known.disk_id == now.disk_id);
+        let known = self.known.get(id).and_then(|known| known.of_disk(&now.disk_id));
         let Some(known) = known.filter(|_| !planted::trusts_old_copies()) else {
             return Ok(());
         };
@@ -136,10 +165,14 @@ impl Disks {
         Ok(())
     }
 
-    /// Notes the state of the disk of `id`, which was [checked](Self::check). A new start is written at once.
-    pub fn note(&mut self, id: &NodeId, mut now: DiskMark, step: &Step) {
+    /// Notes the state of the disk of `id`, which was [checked](Self::check). A new start is written at once. The note about the disk
+    /// that is `voting` stays: otherwise an old copy of it would pass at the second try.
+    pub fn note(&mut self, id: &NodeId, mut now: DiskMark, voting: Option<&str>, step: &Step) {
         let known = self.known.get(id);
-        if let Some(same) = known.filter(|known| known.disk_id == now.disk_id) {
+        let earlier =
+            voting.filter(|disk| *disk != now.disk_id).and_then(|disk| known?.of_disk(disk));
+        now.voting = earlier.map(|mark| DiskMark { voting: None, ..mark.clone() }.into());
+        if let Some(same) = known.and_then(|known| known.of_disk(&now.disk_id)) {
             now.synced = now.synced.max(same.synced);
         }
         if known == Some(&now) || known.is_none() && self.known.len() >= KNOWN_MAX {
@@ -161,6 +194,11 @@ impl Disks {
         }
     }
 
+    /// The release that `id` ran when it was last connected.
+    pub fn release_of(&self, id: &NodeId) -> Release {
+        self.known.get(id).map(|known| known.release).unwrap_or_default()
+    }
+
     /// Writes the notes if they changed a while ago.
     pub fn write_when_due(&mut self, step: &Step) {
         if self.unwritten_since.is_some_and(|since| step.now >= since + WRITE_AGAIN) {
@@ -173,7 +211,8 @@ impl Disks {
         self.unwritten_since = None;
         let index = step.log.appended() + 1;
         let (number, known) = (self.before.saturating_add(index), self.known.clone());
-        let note = MembersContent::Disks { number, known, committed: self.committed };
+        let (last, term) = self.log_end;
+        let note = MembersContent::Disks { number, known, committed: self.committed, last, term };
         step.log.append(&Message::new(MessageType::Members, "").with_content(&note));
         self.note_at(index);
     }
@@ -195,7 +234,13 @@ mod tests {
 
     fn mark(disk_id: &str, start: u64, random: u16, synced: u64) -> DiskMark {
         let incarnation = Incarnation::new(&"n1".into(), start, random);
-        DiskMark { disk_id: disk_id.into(), incarnation, synced }
+        DiskMark {
+            disk_id: disk_id.into(),
+            incarnation,
+            synced,
+            release: Release::default(),
+            voting: None,
+        }
     }
 
     fn recovered(records: &[Message]) -> Disks {
@@ -205,11 +250,24 @@ mod tests {
     }
 
     #[test]
+    fn an_old_copy_does_not_pass_after_other_disks() {
+        let (log, cm) = (MemoryLog::new(), Outbox::new());
+        let step = Step { now: start(), wall_ms: 0, cm: &cm, log: &log, trace: None };
+        let (n1, mut disks) = ("n1".into(), Disks::default());
+        for disk in ["a", "b", "c"] {
+            disks.note(&n1, mark(disk, 4, 7, 100), Some("a"), &step);
+        }
+        let disks = recovered(&log.records());
+        assert!(disks.check(&n1, &mark("a", 5, 8, 80)).is_err());
+        assert_eq!(disks.check(&n1, &mark("a", 5, 8, 100)), Ok(()));
+    }
+
+    #[test]
     fn a_disk_that_has_less_than_it_had_is_refused_also_after_a_restart() {
         let (log, cm) = (MemoryLog::new(), Outbox::new());
         let step = Step { now: start(), wall_ms: 0, cm: &cm, log: &log, trace: None };
         let (n1, mut disks) = ("n1".into(), Disks::default());
-        disks.note(&n1, mark("a", 4, 7, 100), &step);
+        disks.note(&n1, mark("a", 4, 7, 100), None, &step);
         disks.note_synced(&n1, 120, step.now);
         disks.write_when_due(&step);
         assert_eq!(log.appended(), 1, "a new start at once, the rest with others");

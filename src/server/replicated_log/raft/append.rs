@@ -16,6 +16,14 @@ use crate::error::RequestError;
 use crate::server::planted;
 use crate::server::replicated_log::{Entry, Index};
 
+/// The index of an entry, the number of its term, and the leader of that term if it is known.
+type EntryId<'a> = (Index, u64, Option<&'a Incarnation>);
+
+/// The id of the entry at `seq`, which is of `term`.
+pub(super) fn id_of(seq: Index, term: Option<&Term>) -> EntryId<'_> {
+    (seq, term.map_or(0, |term| term.counter), term.map(|term| &term.leader))
+}
+
 impl RaftNode {
     pub(super) fn handle_append_entries(
         &mut self,
@@ -28,6 +36,7 @@ impl RaftNode {
             leader,
             prev_log_index,
             prev_log_term,
+            prev_log_leader,
             entries,
             leader_commit,
             round,
@@ -39,10 +48,11 @@ impl RaftNode {
             return Ok(());
         };
         check_entries(prev_log_index, term, &entries)?;
-        let other = self.diverges_at((prev_log_index, prev_log_term), &entries);
+        let prev_leader = prev_log_leader.as_ref().or((prev_log_term == term).then_some(&leader));
+        let other = self.diverges_at((prev_log_index, prev_log_term, prev_leader), &entries);
         // The uncommitted entries of an earlier leader may have been replaced since.
         let other = other.filter(|seq| term >= self.current_term || *seq <= leader_commit);
-        if self.is_contradicted(from, other, (holders, leader_commit)) {
+        if self.is_contradicted(from, other, (holders, leader_commit, round)) {
             return Ok(());
         }
         if !self.hear_leader(from, term, &leader, step) {
@@ -53,6 +63,15 @@ impl RaftNode {
         self.following.round = self.following.round.max(round);
         if !self.matches(prev_log_index, prev_log_term) {
             self.reject(from, prev_log_index, self.term_number(prev_log_index));
+            return Ok(());
+        }
+        let known = self.log.term_at(prev_log_index).flatten();
+        if known
+            .zip(prev_leader)
+            .is_some_and(|(known, it)| known.counter == prev_log_term && known.leader != *it)
+        {
+            // Two leaders have used the number of this term. The leader steps back entry by entry.
+            self.reject(from, prev_log_index, None);
             return Ok(());
         }
         // A new round is answered at once. An answer to entries waits until they are synced.
@@ -107,18 +126,19 @@ impl RaftNode {
 
     /// The first index, among `prev` and those of `entries`, at which another entry is committed here. This only
     /// happens if a disk was restored from a copy while the other servers went on from an older one.
-    pub(super) fn diverges_at(&self, prev: (Index, u64), entries: &[Entry]) -> Option<Index> {
-        let number = |entry: &Entry| entry.term.as_ref().map_or(0, |term| term.counter);
-        let places = entries.iter().map(|e| (e.seq.unwrap_or(0), number(e), e.term.as_ref()));
-        let committed = [(prev.0, prev.1, None)].into_iter().chain(places);
-        let is_other = |(seq, number, term): &(Index, u64, Option<&Term>)| {
+    pub(super) fn diverges_at(&self, prev: EntryId, entries: &[Entry]) -> Option<Index> {
+        let ids = entries.iter().map(|entry| id_of(entry.seq.unwrap_or(0), entry.term.as_ref()));
+        let committed = [prev].into_iter().chain(ids);
+        let is_other = |(seq, number, leader): &EntryId| {
             let base = self.log.base();
             let known = self.log.term_at(base.max(*seq)).flatten();
             match number.cmp(&known.map_or(0, |known| known.counter)) {
                 Ordering::Greater => true,
                 // Discarded entries are of the base's term or an earlier one.
                 Ordering::Less => *seq >= base,
-                Ordering::Equal => term.is_some() && known.is_some() && *term != known,
+                Ordering::Equal => {
+                    known.zip(*leader).is_some_and(|(known, it)| known.leader != *it)
+                }
             }
         };
         let mut committed = committed.take_while(|(seq, ..)| *seq <= self.commit_index);

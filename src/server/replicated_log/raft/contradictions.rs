@@ -23,21 +23,26 @@
 //! * With two voters, or while others are down, no majority decides. The status says so to the operator.
 //! * A false snapshot that names several voters and ends later than all other logs wins an election.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use super::append::id_of;
 use super::progress::Progress;
 use super::{RaftNode, Role};
 use crate::domain::NodeId;
 use crate::domain::raft_content::SnapshotHead;
 use crate::server::replicated_log::Index;
 
+/// A voter counts for a leader if it has confirmed the leader's log in one of the last rounds. A leader that was suspended, or cut off,
+/// still remembers older confirmations.
+const RECENT_ROUNDS: u64 = 5;
+
 /// What this server knows of logs that contradict its own.
 #[derive(Debug, Default)]
 pub(super) struct Contradictions {
-    /// The leaders that it ignores, each with the first index at which it has another entry.
-    pub(super) leaders: BTreeMap<NodeId, Index>,
-    /// The connected servers. None of them has a disk that is known to be an old copy.
-    pub(super) checked: BTreeSet<NodeId>,
+    /// The leaders that it ignores, each with the first index at which it has another entry, and the round of its first request since.
+    pub(super) leaders: BTreeMap<NodeId, (Index, Option<u64>)>,
+    /// The connected servers and their disks. None of these is known to be an old copy.
+    pub(super) checked: BTreeMap<NodeId, String>,
 }
 
 impl RaftNode {
@@ -46,8 +51,10 @@ impl RaftNode {
         let Role::Leader(leading) = &self.role else { return 0 };
         let has_log = |node_id: &&NodeId| {
             // A server that returned with another disk no longer has what it had confirmed.
-            let holds =
-                |it: &Progress| it.match_index >= self.commit_index && it.other_disk.is_none();
+            let holds = |it: &Progress| {
+                let is_recent = it.matched_in + RECENT_ROUNDS >= leading.round;
+                is_recent && it.match_index >= self.commit_index && it.other_disk.is_none()
+            };
             **node_id == self.id || leading.progress.get(*node_id).is_some_and(holds)
         };
         self.configuration().voters.keys().filter(has_log).count() as u64
@@ -55,38 +62,39 @@ impl RaftNode {
 
     /// `node_id` is connected, and its disk `disk` is not known to be an old copy.
     pub(in crate::server::replicated_log) fn disk_checked(&mut self, node_id: &NodeId, disk: &str) {
-        let known = self.configurations.at(self.commit_index).voters.get(node_id);
-        // A voter with another disk has lost its log.
-        if known.is_none_or(|known| known == disk) {
-            self.contradictions.checked.insert(node_id.clone());
-        } else {
-            self.contradictions.checked.remove(node_id);
-        }
+        self.contradictions.checked.insert(node_id.clone(), disk.into());
     }
 
-    /// Whether `node_id` is connected, and its disk counts.
+    /// Whether `node_id` is connected, and its disk counts. A voter with another disk has lost its log, until it is a voter with that one.
     pub(in crate::server::replicated_log) fn has_checked(&self, node_id: &NodeId) -> bool {
-        self.contradictions.checked.contains(node_id)
+        let known = self.configurations.at(self.commit_index).voters.get(node_id);
+        self.contradictions
+            .checked
+            .get(node_id)
+            .is_some_and(|disk| known.is_none_or(|known| known == disk))
     }
 
     /// Whether to ignore a request of the leader `from`. Its log has another entry at `other` than was committed here,
-    /// if that is given. `holders` voters have its log up to the index `commit`.
+    /// if that is given. `holders` voters have its log up to the index `commit`, as it says in `round`.
     pub(super) fn is_contradicted(
         &mut self,
         from: &NodeId,
         other: Option<Index>,
-        (holders, commit): (u64, Index),
+        (holders, commit, round): (u64, Index, u64),
     ) -> bool {
         if let Some(seq) = other {
             self.ignore_leader(from, seq);
         }
-        let Some(seq) = self.contradictions.leaders.get(from).copied() else { return false };
+        let Some((seq, first)) = self.contradictions.leaders.get_mut(from) else { return false };
+        // Only now does the leader count confirmations that are younger than the contradiction.
+        let (seq, is_fresh) = (*seq, round.abs_diff(*first.get_or_insert(round)) > RECENT_ROUNDS);
         let voters = &self.configurations.at(self.commit_index).voters;
-        let checked = self.contradictions.checked.iter().filter(|id| {
+        let checked = self.contradictions.checked.keys().filter(|id| {
             // If this server knows no other voters, any server may be one.
-            voters.contains_key(*id) || voters.len() < 2
+            self.has_checked(id) && (voters.contains_key(*id) || voters.len() < 2)
         });
-        if seq <= commit && holders.min(checked.count() as u64) >= self.majority_here() {
+        if is_fresh && seq <= commit && holders.min(checked.count() as u64) >= self.majority_here()
+        {
             self.mark_log_lost(format!(
                 "the leader {from} and most voters have another entry {seq} than was committed here"
             ));
@@ -100,8 +108,8 @@ impl RaftNode {
         from: &NodeId,
         head: &SnapshotHead,
     ) -> bool {
-        let term = head.last_included_term.as_ref().map_or(0, |term| term.counter);
-        let other = self.diverges_at((head.last_included_index, term), &[]);
+        let other = self
+            .diverges_at(id_of(head.last_included_index, head.last_included_term.as_ref()), &[]);
         let replaces = head.last_included_index > self.commit_index && !self.has_last_of(head);
         let is_of_one = head.configuration.voters.len() < 2 && self.majority_here() > 1;
         if let Some(seq) = other.or((replaces && is_of_one).then_some(self.commit_index)) {
@@ -118,7 +126,8 @@ impl RaftNode {
     }
 
     fn ignore_leader(&mut self, from: &NodeId, seq: Index) {
-        if self.contradictions.leaders.insert(from.clone(), seq).is_none() {
+        let first = self.contradictions.leaders.get(from).and_then(|(_, first)| *first);
+        if self.contradictions.leaders.insert(from.clone(), (seq, first)).is_none() {
             log::warn!(
                 "{from} leads, but has another entry {seq} than was committed here: ignored unless a majority has it"
             );
@@ -130,7 +139,7 @@ impl RaftNode {
 
     /// What the operator has to know about a leader that this server ignores.
     pub(in crate::server::replicated_log) fn contradiction(&self) -> Option<String> {
-        let (leader, seq) = self.contradictions.leaders.first_key_value()?;
+        let (leader, (seq, _)) = self.contradictions.leaders.first_key_value()?;
         Some(format!(
             "{leader} has another entry {seq} than was committed here, so one of the two data folders was changed or is an old copy; \
              start the other voters, which know the right one, or stop the server with the wrong folder and set that folder aside; if \

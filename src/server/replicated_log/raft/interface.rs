@@ -27,7 +27,11 @@ fn effort_of(message_type: MessageType) -> usize {
     match message_type {
         // A deletion rewrites a block of 64 KiB, which takes a third of a millisecond. The others notify everybody who shares a
         // room with the user.
-        MessageType::Delete | MessageType::Away | MessageType::Rename => EFFORT_MAX / 8,
+        MessageType::Delete | MessageType::Erase | MessageType::Away | MessageType::Rename => {
+            EFFORT_MAX / 8
+        }
+        // The rights of all clients are checked.
+        MessageType::Account => EFFORT_MAX / 4,
         // They notify the members of one room. A CLIENT_JOIN seldom notifies more, with another real name.
         MessageType::JoinRoom
         | MessageType::LeaveRoom

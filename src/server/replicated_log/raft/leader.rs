@@ -255,6 +255,8 @@ impl RaftNode {
     /// `None` if the log does not begin before `prev`.
     fn request(&self, prev: Index, full: bool) -> Option<Request> {
         let prev_log_term = self.term_number(prev).or((prev == 0).then_some(0))?;
+        let earlier =
+            self.log.term_at(prev).flatten().filter(|term| term.counter < self.current_term);
         let last = if full { Index::MAX } else { prev };
         let entries = self.log.between(prev + 1, last, self.batch_bytes);
         let end = prev + entries.len() as Index;
@@ -265,6 +267,7 @@ impl RaftNode {
             leader: self.incarnation.clone(),
             prev_log_index: prev,
             prev_log_term,
+            prev_log_leader: earlier.map(|term| term.leader.clone()),
             entries,
             leader_commit,
             round: self.round(),

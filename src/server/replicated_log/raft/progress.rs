@@ -52,7 +52,7 @@ pub(super) struct Progress {
     /// Up to this index its log matches the leader's and is on its disk.
     pub(super) match_index: Index,
     /// The round that it had answered when it confirmed `match_index`.
-    matched_in: u64,
+    pub(super) matched_in: u64,
     /// How to send.
     pub(super) flow: Flow,
     /// The requests in flight: last index and bytes of each.

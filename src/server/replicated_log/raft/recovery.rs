@@ -149,13 +149,16 @@ impl RaftNode {
         if self.marker_due {
             self.journal.records.cut_after(0);
         }
-        let (last_term, _) = self.log_end();
-        if last_term > self.current_term {
-            // This folder was changed, since a term is journalled before its entries. No follower would accept an entry
-            // of a later term than its leader's. In that term this server may have voted, so it votes for nobody else.
-            (self.current_term, self.voted_for) = (last_term, Some(self.id.clone()));
-        }
+        self.recover_term(self.log_end().0);
         self.lost.clone().map_or(Ok(()), Err)
+    }
+
+    /// Another record shows that this server has been in `term`. If its record of term and vote is older, this folder was changed. The
+    /// server may have voted in that term, so it votes for nobody else.
+    pub fn recover_term(&mut self, term: u64) {
+        if term > self.current_term {
+            (self.current_term, self.voted_for) = (term, Some(self.id.clone()));
+        }
     }
 
     /// Restores the commit index from before the restart. In Figure 2 a server forgets it, and learns it again from the

@@ -35,7 +35,7 @@ pub struct Access {
     writers: Writers,
     /// The names of accounts.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    invited: BTreeSet<String>,
+    pub(super) invited: BTreeSet<String>,
 }
 
 /// The access lists by room.
@@ -89,6 +89,11 @@ impl ReplicatedStorage {
     /// Whether any room has an access list.
     pub fn has_access_lists(&self) -> bool {
         !self.access.is_empty()
+    }
+
+    /// Whether `room_id` has an access list, or fewer than `most` rooms have one.
+    pub fn has_space_for_access_list(&self, room_id: &str, most: usize) -> bool {
+        self.access.contains_key(room_id) || self.access.len() < most
     }
 
     /// Applies a change by `session`, or by an operator without one.

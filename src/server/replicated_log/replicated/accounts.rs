@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::sessions::Session;
-use super::{Applied, Refusal, ReplicatedStorage};
+use super::{Applied, Erasure, Refusal, ReplicatedStorage};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
     AccountContent, AccountStatus, NewLogin, NewToken, Registration, Role, TokenStatus,
@@ -269,10 +269,11 @@ impl ReplicatedStorage {
                 account.is_disabled = disabled;
                 account.password_since = seq;
             }),
-            AccountContent::Remove { name } => {
-                self.exclude(&name);
-                self.forget_notes(&name);
-                self.accounts.remove(&*name).map(drop).ok_or(Refusal::NoAccount)
+            AccountContent::Remove { name } => self.remove_account(&name).map(drop),
+            AccountContent::Erase { name } => {
+                let Account { since, .. } = self.remove_account(&name)?;
+                self.erasures.push(Erasure { user: name.into(), since, removed: seq });
+                Ok(())
             }
             AccountContent::Token { name, token } => {
                 let account = self.account_mut(&name)?;
@@ -297,8 +298,20 @@ impl ReplicatedStorage {
         }
     }
 
+    fn remove_account(&mut self, name: &str) -> Result<Account, Refusal> {
+        self.exclude(name);
+        self.forget_notes(name);
+        self.accounts.remove(name).ok_or(Refusal::NoAccount)
+    }
+
     fn account_mut(&mut self, name: &str) -> Result<&mut Account, Refusal> {
         self.accounts.get_mut(name).ok_or(Refusal::NoAccount)
+    }
+
+    /// The log time at which the next token expires, in milliseconds since 1970.
+    pub fn next_expiry_ms(&self) -> Option<u64> {
+        let tokens = self.accounts.values().flat_map(|account| account.tokens.values());
+        tokens.filter_map(|token| token.expires_ms).filter(|ms| *ms > self.log_time_ms).min()
     }
 
     /// The first `most` accounts after the name `after`.

@@ -103,14 +103,18 @@ impl MessageStorage {
         deleted
     }
 
-    /// Discards the entries up to `seq`, and later deletions of those messages.
-    pub(super) fn forget_up_to(&mut self, seq: Index) {
-        for room_id in self.rooms.keys().cloned().collect::<Vec<_>>() {
+    /// Discards the entries up to `seq`, and later deletions of those messages: in the room `only`, or in all rooms. The sizes of
+    /// messages that only one room has discarded still count in [`bytes_up_to`](Self::bytes_up_to), until a snapshot is loaded.
+    pub(super) fn forget_up_to(&mut self, only: Option<&str>, seq: Index) {
+        let rooms = self.rooms.keys().filter(|id| only.is_none_or(|only| only == *id));
+        for room_id in rooms.cloned().collect::<Vec<_>>() {
             let (messages, tombstones) = self.change(&room_id, |room| room.forget_up_to(seq));
             self.len -= messages + tombstones;
             self.deleted -= tombstones;
         }
-        self.times.forget_up_to(seq);
+        if only.is_none() {
+            self.times.forget_up_to(seq);
+        }
     }
 
     /// Loads from a snapshot that the entries of `room_id` up to `seq` were discarded.
@@ -295,6 +299,12 @@ impl MessageStorage {
     /// The rooms with messages, by name.
     pub fn rooms(&self) -> impl Iterator<Item = (&String, &Room)> {
         self.rooms.iter()
+    }
+
+    /// The first room or conversation with a message of `user`, among those whose names are not before `from`.
+    pub fn first_room_of(&self, user: &str, from: &str) -> Option<(&String, &Room)> {
+        let mut rooms = self.rooms.range::<str, _>((Bound::Included(from), Bound::Unbounded));
+        rooms.find(|(_, room)| room.has_sender(user))
     }
 
     /// The names of the rooms with messages that are in `names`, in order. Conversations are left out.

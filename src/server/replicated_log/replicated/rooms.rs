@@ -303,6 +303,13 @@ impl ReplicatedStorage {
         self.owner_since(user).is_none_or(|since| since <= free_at)
     }
 
+    /// Whether `user` is the name of `session`, and no other guest has taken it. A client chooses the name in its CLIENT_JOIN, but only
+    /// this says who it is.
+    pub fn has_name(&self, session: &str, user: &str) -> bool {
+        self.sessions.get(session).is_some_and(|known| known.user == user)
+            && self.sessions.guest(user).is_none_or(|owner| owner.id() == session)
+    }
+
     /// The index after which `session` may read the conversations of its user. `None` if the name is not its own.
     pub fn reads_since(&self, session: &str) -> Option<Index> {
         let known = self.sessions.get(session)?;

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use super::messages::{RoomEntry, RoomHistory, time_and_size};
 use super::rooms::{Notes, RoomRules, UserNotes};
 use super::sessions::{SavedSession, Session};
-use super::{Access, Account, ReplicatedStorage};
+use super::{Access, Account, Erasure, ReplicatedStorage};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
 use crate::domain::{Incarnation, Message};
@@ -67,6 +67,8 @@ struct Head {
     /// The time of the last message that was dropped.
     #[serde(default)]
     forgotten_ms: u64,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    erasures: Vec<Erasure>,
     /// The number of lines that follow, to detect a snapshot that was truncated between two lines.
     lines: usize,
 }
@@ -214,6 +216,7 @@ impl ReplicatedStorage {
             accounts: self.accounts.clone(),
             access: self.access.clone(),
             forgotten_ms: self.forgotten_ms,
+            erasures: self.erasures.clone(),
             lines: self.sessions.len() + notes + forgotten.len() + places,
         };
         FrozenStorage {
@@ -258,6 +261,7 @@ impl ReplicatedStorage {
             applied: head.applied,
             log_time_ms: head.log_time_ms,
             forgotten_ms: head.forgotten_ms,
+            erasures: head.erasures,
             digest: head.digest,
             accounts: head.accounts,
             access: head.access,

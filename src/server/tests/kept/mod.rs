@@ -2,11 +2,13 @@
 
 mod access;
 mod accounts;
+mod erased;
 mod forgotten;
 mod missed;
 mod notes;
 mod presence;
 mod private;
+mod races;
 mod raft;
 mod three;
 

@@ -98,6 +98,18 @@ impl Follower {
 
     /// The leader of `term` sends entries of these terms after `prev`, with the commit index `commit`.
     fn append(&mut self, term: u64, prev: (Index, u64), terms: &[u64], commit: Index) {
+        self.append_in(1, term, prev, terms, commit);
+    }
+
+    /// The same in this `round`.
+    fn append_in(
+        &mut self,
+        round: u64,
+        term: u64,
+        prev: (Index, u64),
+        terms: &[u64],
+        commit: Index,
+    ) {
         let entries = (prev.0 + 1..).zip(terms).map(|(seq, counter)| {
             let mut entry =
                 Message::new(MessageType::Chat, "alice").with_id(format!("{seq}@{counter}"));
@@ -110,9 +122,10 @@ impl Follower {
             leader: leader(term),
             prev_log_index: prev.0,
             prev_log_term: prev.1,
+            prev_log_leader: None,
             entries: entries.collect(),
             leader_commit: commit,
-            round: 1,
+            round,
             holders: 3,
             leader_synced: 0,
         };
@@ -270,6 +283,8 @@ fn a_leader_without_what_was_committed_here_ends_this_server() {
         assert_eq!(follower.node.lost(), None, "a leader that has the same");
         follower.said.clear();
         follower.append(2, prev, &terms, 20);
+        assert_eq!(follower.node.lost(), None, "the leader may count old confirmations");
+        follower.append_in(7, 2, prev, &terms, 20);
         assert!(follower.node.lost().is_some_and(|lost| lost.contains("n1")), "{prev:?} {terms:?}");
         assert_eq!(follower.accepted(), None);
     }

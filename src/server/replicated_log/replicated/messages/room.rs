@@ -152,6 +152,11 @@ impl Room {
         self.senders.keys().map(|name| &**name)
     }
 
+    /// Whether `user` is one of them.
+    pub(super) fn has_sender(&self, user: &str) -> bool {
+        self.senders.contains_key(user)
+    }
+
     /// The entry at this position in the room, from 0.
     pub fn place(&self, index: usize) -> Option<RoomEntry> {
         self.places.get(index).map(|seq| self.history.place(seq))

@@ -108,7 +108,7 @@ proptest! {
             seq = seq.max(1) + gap;
             match what {
                 0 => {
-                    storage.forget_up_to(about);
+                    storage.forget_up_to(None, about);
                     plain.forget_up_to(about);
                 }
                 1..8 => prop_assert_eq!(storage.delete("lobby", about, seq), plain.delete(about, seq)),
@@ -141,7 +141,7 @@ fn a_long_room_is_read_deleted_in_and_forgotten_block_by_block() {
     };
     assert!(texts(&storage).iter().eq(plain.texts.values()));
     assert_eq!(storage.last_before(2000), 1999);
-    storage.forget_up_to(4500);
+    storage.forget_up_to(None, 4500);
     plain.forget_up_to(4500);
     assert!(texts(&storage).iter().eq(plain.texts.values()));
     let room = storage.room("lobby").unwrap();
@@ -190,7 +190,7 @@ fn conversations_without_news_cost_nothing() {
     }
     let took = processor_time().saturating_sub(began);
     assert!(took < Duration::from_secs(1), "{took:?}");
-    storage.forget_up_to(count + 1);
+    storage.forget_up_to(None, count + 1);
     assert_eq!(news(&storage), ["alice+b7"], "this message was missed");
     assert_eq!(storage.conversations_of("alice", 0).count(), 5_000);
 }

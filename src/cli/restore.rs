@@ -1,0 +1,99 @@
+//! `roundtable restore` makes a new data folder from a backup. `roundtable export` prints what a data folder has about one account.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+
+use super::Outcome;
+use super::backup::say_last;
+use super::output::{json_line, say, show};
+use crate::config::key_file::given_key;
+use crate::domain::Key;
+use crate::domain::ids::Name;
+use crate::error::StartError;
+use crate::server::replicated_log::offline::{OfflineLog, Wanted};
+use crate::storage::{Stored, verify};
+
+pub(super) const RESTORE_EXAMPLES: &str = "\
+The new folder starts a new cluster. The servers of the old cluster cannot join it with their old folders.
+
+Examples:
+  roundtable restore /backup/n1 data/n1 --key-file cluster.key
+  roundtable restore /backup/n1 data/n1 --key-file cluster.key --until '2026-12-22 14:30'";
+
+/// The options of `roundtable restore`.
+#[derive(Args, Clone, Debug)]
+pub struct RestoreArgs {
+    /// A backup, or the data folder of a surviving server; it is not changed
+    pub from: PathBuf,
+    /// The new data folder
+    pub to: PathBuf,
+    /// Leave out what happened after this local time, such as '2026-12-22 14:30'
+    #[arg(long = "until", value_name = "TIME", value_parser = local_ms)]
+    pub until_ms: Option<u64>,
+    /// Leave out these entries, because the servers crash when they apply them; their log names the index
+    #[arg(long, value_name = "INDEX,…", value_delimiter = ',')]
+    pub skip: Vec<u64>,
+    /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
+    #[arg(long, value_name = "FILE")]
+    pub key_file: Option<PathBuf>,
+}
+
+/// The options of `roundtable export`.
+#[derive(Args, Clone, Debug)]
+pub struct ExportArgs {
+    /// Data folder of a server, which may be running, or a backup of it
+    pub folder: PathBuf,
+    /// The account
+    pub name: Name,
+    /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
+    #[arg(long, value_name = "FILE")]
+    pub key_file: Option<PathBuf>,
+}
+
+pub(super) fn run(args: &RestoreArgs) -> Result<Outcome, StartError> {
+    let key = given_key(args.key_file.as_deref())?;
+    let wanted = Wanted { until_ms: args.until_ms, skip: args.skip.clone() };
+    let (stored, log) = read(&args.from, key.as_ref(), &wanted)?;
+    let node_id = stored.node_id.clone();
+    let restored = log.replace_log_of(stored).write(&args.to, key.as_ref())?;
+    say!("{} is a new data folder of {node_id}", args.to.display());
+    say_last(&restored);
+    if let Some(cluster_id) = restored.cluster_id {
+        say!(
+            "stop all servers of the old cluster; start the others with empty data folders, and add them: roundtable member add"
+        );
+        say!("start {node_id} with this folder and --recover {cluster_id}");
+    }
+    Ok(Outcome::Done)
+}
+
+pub(super) fn run_export(args: &ExportArgs) -> Result<Outcome, StartError> {
+    let key = given_key(args.key_file.as_deref())?;
+    let (_, log) = read(&args.folder, key.as_ref(), &Wanted::default())?;
+    if !log.into_state().export(&args.name, |line| show!("{}", json_line(&line))) {
+        return Err(StartError::Other(format!("there is no account {}", args.name)));
+    }
+    Ok(Outcome::Done)
+}
+
+/// Reads the data folder at `path`, and the `wanted` part of its log.
+fn read(
+    path: &Path,
+    key: Option<&Key>,
+    wanted: &Wanted,
+) -> Result<(Stored, OfflineLog), StartError> {
+    let (_, stored) = verify::<Stored>(path, key)?;
+    let log = OfflineLog::read(&stored, wanted);
+    let log =
+        log.map_err(|problem| StartError::Data { path: path.into(), problem, source: None })?;
+    Ok((stored, log))
+}
+
+/// Parses a local time to milliseconds since 1970.
+fn local_ms(text: &str) -> Result<u64, String> {
+    let time = text.parse::<jiff::civil::DateTime>().ok();
+    let time = time.and_then(|time| time.to_zoned(jiff::tz::TimeZone::system()).ok());
+    let ms = time.and_then(|time| time.timestamp().as_millisecond().try_into().ok());
+    ms.ok_or_else(|| "give a time such as '2026-12-22 14:30'".into())
+}

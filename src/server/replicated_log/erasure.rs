@@ -1,0 +1,124 @@
+//! Removes what was deleted from the disks (`--erase-within`), and deletes the messages of removed accounts.
+//!
+//! **Disks.** A deleted text stays in old files of the log and in old snapshots. So time is divided into *periods*, each a quarter of
+//! `--erase-within`. A server makes a snapshot when it applies the first entry of a period, and then begins a new file of the log. In a
+//! quiet cluster the leader appends a NOOP as this entry.
+//!
+//! ```text
+//!   period     1             2            3            4
+//!   log        … text DELETE x │ …        y │ …        z │ …        │ a new file begins
+//!   snapshots                of x         of y         of z         the disk keeps the last two, and the log from y on
+//! ```
+//!
+//! Promise: a server that runs and reaches a leader removes the text after three periods at the latest. The fourth is a reserve for a
+//! restart. The same holds for topics, password hashes and all else that the state no longer has. Price: a snapshot in each period.
+//! Leaves out: backups, and damaged files that a server has set aside.
+//!
+//! **Accounts.** The leader reads the rooms in which a removed account has written, a part at each tick, and appends an ERASE for each
+//! of its messages. Members are told as after a DELETE. A new leader starts from the beginning, and finds only what is left.
+
+use super::{Index, LogEngine};
+use crate::domain::content::Release;
+use crate::domain::raft_content::Erase;
+use crate::domain::{Message, MessageType};
+use crate::server::core::Core;
+use crate::server::settings::NodeConfig;
+use crate::server::step::Step;
+
+/// The first release that knows ERASE.
+const ERASE_SINCE: Release = Release(0, 2);
+/// At most this many messages are read at a tick, which takes about 2 ms.
+const READ_MAX: usize = 1000;
+/// The same in bytes of text.
+const READ_BYTES_MAX: usize = 1 << 20;
+/// At most this many of them are deleted.
+const ERASED_MAX: usize = 64;
+
+/// How far the leader has got with a removed account.
+#[derive(Debug, Default)]
+pub(super) struct Erased {
+    /// All rooms before this one are done.
+    room_id: String,
+    /// In this room, the messages up to this index are done.
+    up_to: Index,
+    /// The index of the last ERASE. The leader goes on when it has applied it.
+    proposed: Index,
+    /// Whether the operator was told that a member does not know ERASE.
+    has_warned: bool,
+}
+
+/// The length of a period, in milliseconds.
+pub(super) fn period_ms(config: &NodeConfig) -> u64 {
+    u64::try_from(config.erase_within.as_millis() / 4).unwrap_or(u64::MAX).max(1)
+}
+
+/// The number of the period that contains the time `ms`.
+pub(super) fn period_of(ms: u64, config: &NodeConfig) -> u64 {
+    ms / period_ms(config)
+}
+
+impl LogEngine {
+    /// Why the cluster cannot use ERASE yet, if that is so.
+    pub(super) fn why_not_erase(&self) -> Option<String> {
+        let (old, Release(major, minor)) = (self.log.member_before(ERASE_SINCE)?, ERASE_SINCE);
+        Some(format!("this needs version {major}.{minor} on all servers; upgrade {old} first"))
+    }
+
+    /// Leader: appends an ERASE in `room_id`, if all servers know that type. Returns its index.
+    pub(super) fn propose_erase(
+        &mut self,
+        core: &Core,
+        room_id: &str,
+        erase: &Erase,
+        step: &Step,
+    ) -> Option<Index> {
+        if let Some(reason) = self.why_not_erase() {
+            if !std::mem::replace(&mut self.erased.has_warned, true) {
+                log::warn!(
+                    "cannot drop messages for --retain-room or of a removed account: {reason}"
+                );
+            }
+            return None;
+        }
+        let entry = Message::new(MessageType::Erase, core.server_id.as_str()).in_room(room_id);
+        let entry = Message { session: Some("operator".into()), ..entry.with_content(erase) };
+        self.log.propose(entry, step)
+    }
+
+    /// Leader: deletes the next messages of a removed account.
+    pub(super) fn erase_next(&mut self, core: &Core, step: &Step) {
+        let is_due = self.storage.applied() >= self.erased.proposed;
+        let Some(erasure) = self.storage.next_erasure().filter(|_| is_due) else { return };
+        let messages = self.storage.message_storage();
+        let Some((room_id, room)) = messages.first_room_of(&erasure.user, &self.erased.room_id)
+        else {
+            let finished = Erase::Finished(erasure.removed);
+            if let Some(proposed) = self.propose_erase(core, "", &finished, step) {
+                self.erased = Erased { proposed, ..Erased::default() };
+            }
+            return;
+        };
+        let after = if *room_id == self.erased.room_id { self.erased.up_to } else { 0 };
+        let (mut own, mut read, mut bytes, mut last) = (Vec::new(), 0, 0, None);
+        room.visit_after(after.max(erasure.since), |seq, msg| {
+            if seq > erasure.removed {
+                return false;
+            }
+            bytes += msg.as_ref().map_or(0, |msg| msg.content.text().len());
+            own.extend(msg.filter(|msg| msg.sender_id == erasure.user).map(|_| seq));
+            (read, last) = (read + 1, Some(seq));
+            read < READ_MAX && bytes < READ_BYTES_MAX && own.len() < ERASED_MAX
+        });
+        let room_id = room_id.clone();
+        for seq in own {
+            let erased = self.propose_erase(core, &room_id, &Erase::Message(seq), step);
+            let Some(proposed) = erased else { return };
+            self.erased.proposed = proposed;
+        }
+        (self.erased.room_id, self.erased.up_to) = match last {
+            Some(last) => (room_id, last),
+            // The least text that is greater than the name of this room.
+            None => (room_id + "\0", 0),
+        };
+    }
+}

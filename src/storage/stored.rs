@@ -1,0 +1,72 @@
+//! The contents of a data folder in memory, for commands that work without a server.
+
+use std::fs;
+use std::path::Path;
+
+use super::data_folder::not_writable;
+use super::snapshot::Snapshot;
+use super::{DataFolder, LogEvent, LogOptions, OnDamage, Reader, Seal, Storage, Verified, verify};
+use crate::domain::{ClusterName, Key, Message, NodeId};
+use crate::error::StartError;
+
+/// The contents of a data folder, as [`verify`] reads them.
+#[derive(Debug)]
+pub struct Stored {
+    /// Its server.
+    pub node_id: NodeId,
+    /// The name of its cluster.
+    pub cluster: ClusterName,
+    /// The design of its cluster.
+    pub design: String,
+    /// The snapshots, oldest first.
+    pub snapshots: Vec<Snapshot>,
+    /// The records of the log, in order.
+    pub records: Vec<Message>,
+}
+
+impl Stored {
+    /// Writes a new data folder at `path`, with a disk id of its own, and verifies it. Refuses a folder that is not empty.
+    pub fn write(self, path: &Path, key: Option<&Key>) -> Result<Verified, StartError> {
+        let refuse = |problem: &str| {
+            Err(StartError::Data { path: path.into(), problem: problem.into(), source: None })
+        };
+        if fs::read_dir(path).is_ok_and(|mut files| files.next().is_some()) {
+            return refuse("is not empty; move it away, or choose another folder");
+        }
+        let rng = &mut fastrand::Rng::new();
+        let mut folder = DataFolder::open(path, &self.node_id, &self.cluster, &self.design, rng)?;
+        folder.check_seal(&Seal::new(key, &self.node_id))?;
+        let options = LogOptions::default();
+        let (log, ()) =
+            folder.open_log(&options, |()| OnDamage::Refuse, rng, |_| (), |(), _| ())?;
+        self.snapshots.into_iter().for_each(|it| log.save_snapshot(it.seq, it.contents));
+        self.records.iter().for_each(|record| _ = log.append(record));
+        log.close();
+        let mut is_whole = true;
+        let written = log.run_writer(|event| {
+            is_whole &= !matches!(event, LogEvent::Full(_) | LogEvent::SnapshotNotSaved { .. });
+        });
+        written.map_err(|error| not_writable(path, error))?;
+        if !is_whole {
+            return refuse(
+                "is incomplete, because the disk is full; delete it, free space, and try again",
+            );
+        }
+        verify::<()>(path, key).map(|(verified, ())| verified)
+    }
+}
+
+impl Reader for Stored {
+    fn new(node_id: &NodeId, cluster: &ClusterName, design: &str) -> Self {
+        let (node_id, cluster, design) = (node_id.clone(), cluster.clone(), design.into());
+        Self { node_id, cluster, design, snapshots: Vec::new(), records: Vec::new() }
+    }
+
+    fn snapshot(&mut self, snapshot: Snapshot) {
+        self.snapshots.push(snapshot);
+    }
+
+    fn record(&mut self, record: Message) {
+        self.records.push(record);
+    }
+}

@@ -1,0 +1,61 @@
+//! What is kept about an account, and that what is deleted leaves every disk.
+
+use std::fs;
+
+use roundtable::domain::MessageType;
+use roundtable::domain::content::Deletion;
+
+use crate::accounts::{done, log_in};
+use crate::support::cluster::{Cluster, Server};
+use crate::support::disks::room_on;
+use crate::support::wire::RawClient;
+use crate::support::{ROOM, output_of, wait_until};
+
+/// Whether a file in the log of `server` contains `text`.
+fn has(server: &Server, text: &str) -> bool {
+    // The server may remove a file at this moment. Then look again, because a new one may have its contents.
+    wait_until("the files can be read", || {
+        let files: Vec<_> = fs::read_dir(server.data.join("log")).unwrap().flatten().collect();
+        let texts: Option<String> =
+            files.iter().map(|file| fs::read_to_string(file.path()).ok()).collect();
+        Some(texts?.contains(text))
+    })
+}
+
+#[test]
+fn an_account_is_exported_and_then_leaves_every_disk_of_a_quiet_cluster() {
+    let mut cluster = Cluster::start(3, &["--design", "raft", "--erase-within", "4s"]);
+    done(&cluster, 0, &["add", "alice"], "open sesame\n");
+    let mut alice = log_in(&cluster, 0, "laptop", Some("open sesame")).unwrap();
+    let mut bob = RawClient::join(cluster.address(1), "bob");
+    alice.join_room(ROOM, 0);
+    bob.join_room(ROOM, 0);
+    alice.chat_acked(ROOM, "a", "by alice");
+    bob.chat_acked("alice+bob", "b", "for alice");
+    bob.chat_acked(ROOM, "c", "a mistake");
+    bob.chat_acked(ROOM, "d", "it stays");
+
+    let texts = ["by alice", "a mistake", "$argon2id$"];
+    let all_have = |text| cluster.servers.iter().all(|server| has(server, text));
+    wait_until("all disks have it", || {
+        (texts.into_iter().all(all_have) && all_have("it stays")).then_some(())
+    });
+    let export = output_of(&["export", cluster.servers[2].data.to_str().unwrap(), "alice"]);
+    let kinds: Vec<&str> = export.lines().map(|line| line.split('"').nth(1).unwrap()).collect();
+    assert_eq!(kinds, ["account", "session", "room", "message", "message"], "{export}");
+    assert!(
+        export.contains("by alice") && export.contains("for alice") && !export.contains("argon2")
+    );
+
+    let deletion = Deletion { target: "c".into(), ..Deletion::default() };
+    bob.send(&bob.message(MessageType::Delete, "e").in_room(ROOM).with_content(&deletion));
+    bob.wait_ack("e");
+    done(&cluster, 2, &["remove", "alice", "--messages"], "");
+    drop(bob);
+    for server in &cluster.servers {
+        wait_until("it is erased", || (!texts.iter().any(|text| has(server, text))).then_some(()));
+    }
+    cluster.stop_all();
+    cluster.restart_all();
+    assert_eq!(room_on(&cluster, 1), ["it stays"]);
+}

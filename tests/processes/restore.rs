@@ -1,0 +1,119 @@
+//! Backups, and what an operator does when most disks are lost.
+
+use std::fs;
+use std::path::Path;
+
+use roundtable::cli::render::local;
+use roundtable::domain::Message;
+
+use crate::raft_mishaps::{FLAGS, wait_voters};
+use crate::support::cluster::{Cluster, Server};
+use crate::support::disks::{room_on, write_some};
+use crate::support::wire::RawClient;
+use crate::support::{ROOM, output_of, run, wait_until};
+
+fn text(path: &Path) -> &str {
+    path.to_str().unwrap()
+}
+
+/// Makes a backup of n1, and returns its path.
+fn back_up(cluster: &Cluster) -> String {
+    let backup = cluster.folder.path().join("backup");
+    output_of(&["backup", text(&cluster.servers[0].data), text(&backup)]);
+    text(&backup).into()
+}
+
+/// Kills all servers and deletes their folders. Then starts a new cluster from `backup`, restored with `options`.
+fn restore(cluster: &mut Cluster, backup: &str, options: &[&str]) {
+    for server in &mut cluster.servers {
+        server.kill();
+        fs::remove_dir_all(&server.data).unwrap();
+    }
+    let told = output_of(&[&["restore", backup, text(&cluster.servers[0].data)], options].concat());
+    recover(cluster, told.trim_end().rsplit(' ').next().unwrap());
+}
+
+/// Starts n1 with `--recover`, and adds the others, whose folders are empty.
+fn recover(cluster: &mut Cluster, cluster_id: &str) {
+    cluster.servers[0].args.extend(["--recover".into(), cluster_id.into()]);
+    cluster.restart(0);
+    let address = cluster.address(0).to_string();
+    for index in [1, 2] {
+        cluster.restart(index);
+        output_of(&["member", "add", &cluster.servers[index].id, "--connect", &address]);
+    }
+    wait_voters(cluster);
+}
+
+/// The messages of the room on n1.
+fn messages(cluster: &Cluster) -> Vec<Message> {
+    let mut reader = RawClient::join(cluster.address(0), "reader");
+    let joined = reader.join_room(ROOM, u32::MAX);
+    reader.chats(joined.history as usize)
+}
+
+#[test]
+fn a_backup_of_one_server_restores_the_cluster() {
+    let mut cluster = Cluster::start(3, &FLAGS);
+    write_some(&cluster, 0, "before", 20);
+    // n1 may have applied a message before it has written it.
+    let backup = wait_until("the backup has all messages", || {
+        let backup = back_up(&cluster);
+        let log = fs::read_to_string(format!("{backup}/log/00000001.jsonl")).unwrap();
+        log.contains("before-19").then_some(backup)
+    });
+    write_some(&cluster, 0, "after", 5);
+    restore(&mut cluster, &backup, &[]);
+    assert_eq!(room_on(&cluster, 2).len(), 20);
+    cluster.restart(0);
+    wait_voters(&cluster);
+}
+
+#[test]
+fn a_cluster_is_restored_as_it_was_at_a_time_and_without_an_entry() {
+    let mut cluster = Cluster::start(3, &[&FLAGS[..], &["--compact-after", "30"]].concat());
+    write_some(&cluster, 0, "alice", 260);
+    let all = messages(&cluster);
+    cluster.stop_all();
+    let backup = back_up(&cluster);
+    let time = |at: usize| local(all[at].timestamp.unwrap()).datetime().to_string();
+    let unused = cluster.folder.path().join("unused");
+    let too_early = run(&["restore", &backup, text(&unused), "--until", &time(0)], "");
+    assert!(String::from_utf8(too_early.stderr).unwrap().contains("use an older backup"));
+    assert!(!unused.exists());
+
+    let skipped = all[100].seq.unwrap().to_string();
+    restore(&mut cluster, &backup, &["--until", &time(110), "--skip", &skipped]);
+    let is_wanted = |msg: &&Message| msg.timestamp <= all[110].timestamp && msg.seq != all[100].seq;
+    let wanted: Vec<&str> = all.iter().filter(is_wanted).map(|msg| msg.content.text()).collect();
+    assert!((110..200).contains(&wanted.len()));
+    (0..3).for_each(|index| assert_eq!(room_on(&cluster, index), wanted));
+    cluster.assert_serves();
+}
+
+#[test]
+fn the_last_of_three_disks_goes_on_and_the_old_ones_are_locked_out() {
+    let mut cluster = Cluster::start(3, &FLAGS);
+    write_some(&cluster, 0, "before", 20);
+    wait_voters(&cluster);
+    let old = cluster.folder.path().join("old");
+    cluster.servers.iter_mut().for_each(Server::kill);
+    fs::remove_dir_all(&cluster.servers[1].data).unwrap();
+    fs::rename(&cluster.servers[2].data, &old).unwrap();
+    cluster.servers[0].start();
+    let address = cluster.address(0).to_string();
+    let cluster_id = wait_until("explain names the remedy", || {
+        let told = String::from_utf8(run(&["explain", "--connect", &address], "").stdout).unwrap();
+        Some(told.split_once("--recover ")?.1[..16].to_string())
+    });
+    recover(&mut cluster, &cluster_id);
+    assert_eq!(room_on(&cluster, 1).len(), 20);
+
+    cluster.servers[2].kill();
+    cluster.servers[2].data = old;
+    cluster.servers[2].start();
+    wait_until("the old folder is refused", || {
+        cluster.servers[2].log().contains("belongs to the cluster with id").then_some(())
+    });
+    write_some(&cluster, 0, "after", 1);
+}
