@@ -24,6 +24,8 @@ OPTIONS =
 # Who chats; empty: the login name, with the terminal's number.
 NAME =
 
+# The commit of version 0.1.0.
+PREVIOUS_RELEASE = 2a139b9
 TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
 # The laboratory: it shows, breaks, simulates and measures clusters.
 LAB = cargo run --release --quiet --locked --package roundtable-lab
@@ -33,9 +35,9 @@ PROGRAM = $${CARGO_TARGET_DIR:-target}/debug/roundtable
 SERVER_OPTIONS = --design '$(DESIGN)' --discovery-port '$(DISCOVERY)' $(OPTIONS)
 SERVER = exec $(PROGRAM) server --peers '$(ADDRESSES)' $(SERVER_OPTIONS)
 
-.PHONY: help demo classroom cluster node1 node2 node3 client status explain build test sim planted scale elections soak torture
+.PHONY: help demo classroom cluster node1 node2 node3 client status explain build test sim year planted scale elections soak torture
 .PHONY: bench fuzz pages growth check build-tests test-units test-processes lint-last compare compare-ack
-.PHONY: package package-test deploy-test deploy-check alerts-test lint docs clean
+.PHONY: package package-test upgrade-test deploy-test deploy-check alerts-test lint docs clean
 
 help: ## print this list
 	@echo 'make TARGET [VARIABLE=VALUE ...]'
@@ -101,6 +103,9 @@ lint-last: test-units
 sim: ## simulated clusters of NODES servers with every fault; SEEDS=100 is shorter
 	$(LAB) -- sim --design '$(DESIGN)' --nodes $(NODES) --seeds $(SEEDS)
 
+year: ## simulate 365 days of raft with faults, and check that memory and disks stay within --retain
+	$(LAB) -- sim --design raft --days 365 --seeds 4
+
 planted: ## check that the simulator and real servers detect each planted fault
 	cargo test --locked --release --package roundtable-lab --lib sim::planted -- --ignored --nocapture
 	cargo test --locked --package roundtable-lab --features planted-faults --test processes torture::a_planted
@@ -149,6 +154,12 @@ package: ## make a package for Debian in target/package, and an archive of its f
 
 package-test: ## follow the guide's page "Three machines" with the package, on three containers with systemd (root, Docker)
 	@exec deploy/test-package.sh
+
+upgrade-test: ## upgrade and downgrade a busy cluster ten times, between the previous release and this version
+	rm -rf target/previous && mkdir -p target/previous && git archive $(PREVIOUS_RELEASE) | tar -x -C target/previous
+	cargo build --locked --features deadlock-detection --manifest-path target/previous/Cargo.toml --target-dir "$${CARGO_TARGET_DIR:-target}"
+	mv $(PROGRAM) target/previous/roundtable
+	PREVIOUS_PROGRAM='$(CURDIR)/target/previous/roundtable' $(TEST) --test processes upgrade -- --ignored --nocapture
 
 deploy-test: build ## containers: cut one off, kill another, compare (Docker); DESIGN=ring is another design than raft
 	@DESIGN='$(if $(filter file,$(origin DESIGN)),raft,$(DESIGN))' exec deploy/test.sh "$(PROGRAM)"

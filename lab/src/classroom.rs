@@ -106,8 +106,12 @@ fn start_lesson(settings: &ClassroomSettings, stop: &Receiver<()>) -> Result<Les
         Fronts::open(settings.servers).map_err(|error| cannot("open the proxies", &error))?;
     // Allows the page, which has another port, to connect to the servers.
     let flags = ["--web-host", "127.0.0.1"].map(String::from).into();
-    let common =
-        ClusterSettings { servers: settings.servers, design: settings.design.clone(), flags };
+    let common = ClusterSettings {
+        servers: settings.servers,
+        design: settings.design.clone(),
+        flags,
+        has_key: false,
+    };
     let cluster = LocalCluster::start(&common, stop.clone(), |place| {
         fronts.set_target(place.place, place.addresses[place.place]);
         fronts.flags(place.place)

@@ -119,6 +119,7 @@ impl<'a> Trial<'a> {
             servers: settings.servers,
             design: design.to_string(),
             flags: vec!["--log".into(), "warn".into()],
+            has_key: false,
         };
         let cluster = LocalCluster::start(&common, stop.clone(), |place| {
             fronts.set_target(place.place, place.addresses[place.place]);

@@ -98,8 +98,12 @@ impl Play {
             "Three servers, design {}. Two clients chat. The leader crashes.\n",
             settings.design
         ));
-        let common =
-            ClusterSettings { servers: 3, design: settings.design.clone(), flags: Vec::new() };
+        let common = ClusterSettings {
+            servers: 3,
+            design: settings.design.clone(),
+            flags: Vec::new(),
+            has_key: false,
+        };
         let cluster = LocalCluster::start(&common, stop, |place| {
             let mut flags = place.peers();
             flags.extend(["--trace".into(), place.trace_path().to_string_lossy().into_owned()]);

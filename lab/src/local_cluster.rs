@@ -22,10 +22,13 @@ use crossbeam_channel::Receiver;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use roundtable::client::query_status;
+use roundtable::client::{AskError, ask_accounts, query_status};
+use roundtable::config::key_file::{create_key, given_key};
+use roundtable::domain::Key;
 use roundtable::domain::checked::NUMBER_MAX;
-use roundtable::domain::content::Status;
+use roundtable::domain::content::{AccountContent, Status};
 use roundtable::error::StartError;
+use roundtable::network::tls::ClientTls;
 
 /// How often to retry a start if another program has taken a port.
 const STARTS_MAX: usize = 5;
@@ -47,6 +50,8 @@ pub struct ClusterSettings {
     pub design: String,
     /// Additional flags for each server.
     pub flags: Vec<String>,
+    /// Whether the servers have a key, and so use TLS. It is in the file `cluster.key` of their folder.
+    pub has_key: bool,
 }
 
 /// The data of a server before its start.
@@ -85,6 +90,8 @@ pub struct ServerProcess {
     address: SocketAddr,
     flags: Vec<String>,
     folder: PathBuf,
+    /// Proves the cluster's key to it, if there is one.
+    tls: Option<ClientTls>,
     child: Option<Child>,
 }
 
@@ -192,7 +199,12 @@ impl ServerProcess {
 
     /// Its STATUS; `None` if it does not answer.
     pub fn status(&self) -> Option<Status> {
-        query_status(&self.address.to_string(), "", None).ok()
+        query_status(&self.address.to_string(), "", self.tls.as_ref()).ok()
+    }
+
+    /// Sends it an operator's request about accounts.
+    pub fn ask_accounts(&self, request: &AccountContent) -> Result<AccountContent, AskError> {
+        ask_accounts(&self.address.to_string(), request, self.tls.as_ref())
     }
 
     /// Whether it has ended by itself.
@@ -242,6 +254,7 @@ fn free_bytes(folder: &Path) -> io::Result<u64> {
 #[derive(Debug)]
 pub struct LocalCluster {
     name: String,
+    key: Option<Key>,
     servers: Vec<ServerProcess>,
     stop: Receiver<()>,
     /// Dropped last, since the servers write to it.
@@ -287,17 +300,23 @@ impl LocalCluster {
         let addresses: Vec<SocketAddr> =
             listeners.iter().map(TcpListener::local_addr).collect::<io::Result<_>>()?;
         let cluster = folder.path().file_name().unwrap_or_default().to_string_lossy().to_string();
+        let key_file = settings.has_key.then(|| folder.path().join("cluster.key"));
+        let key =
+            key_file.as_deref().map(|file| create_key(file).and_then(|()| given_key(Some(file))));
+        let key = key.transpose().map_err(io::Error::other)?.flatten();
+        let tls = key.as_ref().map(ClientTls::with_key).transpose()?;
         let servers = addresses.iter().enumerate().map(|(place, address)| {
             let place = Place { place, addresses: &addresses, folder: folder.path() };
             let common = ["--design", &settings.design, "--cluster", &cluster];
             let mut flags: Vec<String> = common.map(String::from).into();
             flags.extend(settings.flags.iter().cloned());
+            flags.extend(key_file.iter().map(|file| format!("--key-file={}", file.display())));
             flags.extend(flags_of(place));
-            let folder = folder.path().into();
-            ServerProcess { id: place.id(), address: *address, flags, folder, child: None }
+            let (folder, tls) = (folder.path().into(), tls.clone());
+            ServerProcess { id: place.id(), address: *address, flags, folder, tls, child: None }
         });
         let servers = servers.collect();
-        Ok(Self { name: cluster, servers, stop, folder })
+        Ok(Self { name: cluster, key, servers, stop, folder })
     }
 
     /// The servers, `n1` first.
@@ -308,6 +327,11 @@ impl LocalCluster {
     /// The name of the cluster.
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// The key of the cluster, if it has one.
+    pub fn key(&self) -> Option<&Key> {
+        self.key.as_ref()
     }
 
     /// A server that has ended by itself, with the last line of its output.

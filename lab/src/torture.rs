@@ -11,6 +11,10 @@
 //! threads. Both use the same [checker](crate::sim::checker), which only knows what users wrote, what was acknowledged, and what they
 //! received.
 //!
+//! The cluster is set up like that of a team. The servers have a key, so all connections use TLS. In the designs with accounts, each user
+//! logs in with a password, and guests are refused. The key is left out on other systems than Linux: there the proxies cannot find out
+//! which server dials with TLS.
+//!
 //! Guarantee: the seed determines the faults, with their order, place and duration. It cannot determine when a packet arrives, so a failing
 //! seed may succeed the next time. The evidence is in the folder that remains. Not covered: faults of two servers at a time, which no
 //! design with three servers guarantees to survive.
@@ -24,8 +28,8 @@
 //! one, because each side may have acknowledged messages that the other has not fetched yet. A full disk and a torn last record lose no
 //! synced data, and a killed server returns with its disk. These faults need no pause.
 //!
-//! Reading order: [`fault`] (the faults), [`proxies`] (the network), `people`, `convergence` (when the cluster has recovered),
-//! [`artifacts`], [`report`].
+//! Reading order: [`fault`] (the faults), [`proxies`] (the network), `access` (TLS and accounts), `people`, `convergence` (when the
+//! cluster has recovered), [`artifacts`], [`report`].
 
 #![expect(clippy::disallowed_methods, reason = "torture takes place in real time")]
 
@@ -44,6 +48,7 @@ use crate::sim::history::{Act, History, SessionHistory};
 use roundtable::error::StartError;
 use roundtable::server::Design;
 
+mod access;
 pub mod artifacts;
 pub(crate) mod convergence;
 pub mod fault;
@@ -140,7 +145,6 @@ struct Torture<'a> {
     tell: &'a mut dyn FnMut(Duration, Progress),
     cluster: LocalCluster,
     fronts: Fronts,
-    name: String,
     people: Vec<Person>,
     /// The records of users who left.
     left: Vec<SessionHistory>,
@@ -174,21 +178,20 @@ impl<'a> Torture<'a> {
         let common = ClusterSettings {
             servers: settings.servers,
             design: settings.design.to_string(),
-            flags: settings.flags.clone(),
+            flags: [settings.flags.clone(), access::flags(settings.design)].concat(),
+            has_key: cfg!(target_os = "linux"),
         };
         let cluster = LocalCluster::start(&common, stop, |place| {
             fronts.set_target(place.place, place.addresses[place.place]);
             [fronts.flags(place.place), artifacts::flags(&place)].concat()
         })?;
         let (writing, over) = bounded(0);
-        let name = cluster.name().to_string();
         let rng = fastrand::Rng::with_seed(settings.seed);
         let mut torture = Self {
             settings,
             tell,
             cluster,
             fronts,
-            name,
             people: Vec::new(),
             left: Vec::new(),
             suffered: Vec::new(),
@@ -221,7 +224,9 @@ impl<'a> Torture<'a> {
     }
 
     fn welcome(&mut self, user: &str, first: usize, all: bool) -> Result<(), StartError> {
-        let person = Person::start(user, &self.name, &self.addresses(first), all, self.epoch)?;
+        let place = first % self.settings.servers;
+        let client = access::admit(&mut self.cluster, self.settings.design, user, place)?;
+        let person = Person::start(client, &self.addresses(first), all, self.epoch)?;
         let manner = Manner {
             pause: self.settings.pause,
             over: self.over.clone(),
@@ -237,7 +242,7 @@ impl<'a> Torture<'a> {
 
     /// Injects one fault after the other until the time is over.
     fn all_faults(&mut self) -> Going {
-        let end = self.epoch + self.settings.lasts;
+        let end = Instant::now() + self.settings.lasts;
         while Instant::now() < end {
             let quiet = Duration::from_millis(self.rng.u64(300..1200));
             if !self.wait(quiet) {
@@ -357,6 +362,7 @@ impl<'a> Torture<'a> {
         let Some(readers) = self.read_everything()? else { return Ok(false) };
         let history = History { readers, ..self.history() };
         check(&history, self.promise()).and_then(|()| check_answered(&history))?;
+        access::check_logins(&history)?;
         Ok(true)
     }
 
@@ -383,7 +389,8 @@ impl<'a> Torture<'a> {
             let here = &self.addresses(place)[..1];
             let user = format!("r{}", self.readers);
             self.readers += 1;
-            let reader = Person::start(&user, &self.name, here, true, self.epoch);
+            let client = access::admit(&mut self.cluster, self.settings.design, &user, place);
+            let reader = client.and_then(|client| Person::start(client, here, true, self.epoch));
             let reader =
                 reader.map_err(|error| broken_rest(format!("{user} cannot read: {error}")))?;
             readers.push(reader);

@@ -3,12 +3,16 @@
 //! The normal tests run few seeds. `make soak` runs seeds until every fault has happened, and `make sim` runs thousands.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use roundtable::server::Design;
 use roundtable::server::election::ElectionKind;
+use roundtable::server::settings::Retain;
 use roundtable_lab::sim::coverage::Coverage;
+use roundtable_lab::sim::plan::Plan;
 use roundtable_lab::sim::trace::Detail;
-use roundtable_lab::sim::{Faults, Options, Report, run_seed};
+use roundtable_lab::sim::year::Year;
+use roundtable_lab::sim::{Faults, Options, Report, run_plan, run_seed};
 
 /// Runs seeds on all cores, and panics with those that violate a guarantee.
 fn run_seeds(seeds: std::ops::Range<u64>, options: &Options) -> Vec<Report> {
@@ -64,6 +68,30 @@ fn the_sequencer_keeps_its_promises() {
 #[test]
 fn raft_keeps_its_promises() {
     run_some(&raft());
+}
+
+/// Two weeks of a year, with `--retain 2d`.
+fn two_weeks() -> Options {
+    let retain = Retain::Age(Duration::from_secs(2 * 24 * 60 * 60));
+    Options { year: Some(Year { days: 14, retain, ..Year::default() }), ..raft() }
+}
+
+#[test]
+fn two_weeks_stay_within_what_is_retained() {
+    let report = run_seed(1, &two_weeks());
+    assert_eq!(report.violation, None, "{}", report.months);
+    for what in ["stop", "wrong clock", "full disk", "voter removed", "forgot", "snapshot"] {
+        assert!(report.counters.contains_key(what), "no {what}: {:?}", report.counters);
+    }
+}
+
+#[test]
+fn servers_that_keep_too_much_or_too_little_are_found() {
+    for (retain, invariant) in [(Retain::Everything, "bounded"), (Retain::Bytes(1), "retained")] {
+        let plan = Plan { retain, ..Plan::draw(1, &two_weeks()) };
+        let violation = run_plan(1, plan, &two_weeks()).violation;
+        assert_eq!(violation.map(|violation| violation.invariant), Some(invariant), "{retain}");
+    }
 }
 
 /// Runs enough seeds for every fault to happen, and checks that it did.

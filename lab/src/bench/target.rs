@@ -71,7 +71,7 @@ impl Target {
     ) -> Result<Self, Halt> {
         watch.begin("servers start")?;
         let flags = vec!["--log".into(), "warn".into()];
-        let common = ClusterSettings { servers, design: design.to_string(), flags };
+        let common = ClusterSettings { servers, design: design.to_string(), flags, has_key: false };
         let own = watch.unless_stopped(LocalCluster::start(&common, watch.stop(), flags_of))?;
         let addresses = own.servers().iter().map(ServerProcess::address).collect();
         Ok(Self::new(addresses, common.design, Some(own), Vec::new()))

@@ -12,12 +12,14 @@ use super::checker::Violation;
 use super::coverage::{BUSY, Coverage};
 use super::shrink::{Shrunk, run_guarded, shrink};
 use super::trace::Detail;
+use super::year::Year;
 use super::{Faults, Options, Report, run_seed};
 use roundtable::cli::Outcome;
 use roundtable::cli::output::note_down;
 use roundtable::error::StartError;
 use roundtable::server::Design;
 use roundtable::server::election::ElectionKind;
+use roundtable::server::settings::Retain;
 use roundtable::threads::Threads;
 use roundtable::{note, say};
 
@@ -58,6 +60,17 @@ pub struct SimArgs {
     /// Maximum duration of the faults, in milliseconds of virtual time
     #[arg(long, value_name = "N")]
     pub lasts_ms: Option<u64>,
+    /// Run this many days in fast motion, and check that memory and disks stay within what --retain says
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
+    #[arg(conflicts_with_all = ["nodes", "faults", "steps", "keep", "lasts_ms"])]
+    pub days: Option<u16>,
+    /// With --days: which messages the servers keep
+    #[arg(long, value_name = "LIMIT", requires = "days", default_value_t = Year::default().retain)]
+    pub retain: Retain,
+    /// With --days: average time between two messages of a user, in milliseconds of virtual time
+    #[arg(long, value_name = "MS", requires = "days", default_value_t = Year::default().pause / MS)]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..=10_000))]
+    pub pause_ms: u64,
     /// Fault to inject into the servers' code; see the documentation of `server::planted`
     #[cfg(feature = "planted-faults")]
     #[arg(long, value_name = "NAME")]
@@ -77,7 +90,8 @@ pub fn run(args: &SimArgs) -> Result<Outcome, StartError> {
     }
     let totals = run_all(args, &options)?;
     totals.print();
-    if let Some(seed) = totals.failed.first() {
+    // A year is not reduced: its faults and its nights are one list.
+    if let Some(seed) = totals.failed.first().filter(|_| options.year.is_none()) {
         explain(*seed, args, &options);
     }
     let complaint = complaint(&totals.coverage, &options);
@@ -104,8 +118,18 @@ fn options(args: &SimArgs) -> Result<Options, StartError> {
         let reason = format!("the design {design} has its own leader election; remove --election");
         return Err(StartError::Usage(reason));
     }
+    if design == Design::Ring && args.days.is_some() {
+        return Err(StartError::Usage(
+            "the design ring keeps all messages; use --days with --design raft".into(),
+        ));
+    }
     Ok(Options {
         design,
+        year: args.days.map(|days| Year {
+            days: days.into(),
+            retain: args.retain,
+            pause: args.pause_ms * MS,
+        }),
         election: args.election.unwrap_or_default(),
         nodes: args.nodes.map(usize::from),
         faults,
@@ -163,6 +187,7 @@ fn complaint(coverage: &Coverage, options: &Options) -> Option<String> {
         && options.steps == 0
         && options.keep.is_none()
         && options.lasts.is_none()
+        && options.year.is_none()
         && options.nodes != Some(1);
     coverage.complaint().filter(|_| everything && coverage.seeds >= SEEDS_COVER)
 }
@@ -259,6 +284,11 @@ fn run_all(args: &SimArgs, options: &Options) -> Result<Totals, StartError> {
     let bar = std::io::stderr().is_terminal();
     let mut totals = Totals::default();
     for report in reports {
+        if options.year.is_some() {
+            let verdict =
+                report.violation.as_ref().map_or("all guarantees hold", |broken| &broken.detail);
+            say!("\nseed {}: {verdict}\n{}", report.seed, report.months);
+        }
         totals.add(&report);
         totals.seconds = begun.elapsed().as_secs_f64();
         if bar {

@@ -169,8 +169,10 @@ pub(super) struct Machine {
     pub(super) rng: fastrand::Rng,
     /// How much its clock is too fast, in millionths.
     pub(super) drift: i64,
-    /// The error of its wall clock, in milliseconds.
+    /// How much its wall clock is ahead of virtual time, in milliseconds: a small error, and the nights of a year.
     pub(super) wall_offset: u64,
+    /// The error of its wall clock during a fault, in milliseconds.
+    pub(super) wall_error: i64,
 }
 
 impl Machine {
@@ -260,6 +262,22 @@ mod tests {
             found[usize::from(disk.snapshot().is_some())] = true;
         }
         assert_eq!(found, [true, true]);
+    }
+
+    #[test]
+    fn a_full_disk_keeps_records_waiting_and_gives_snapshots_up() {
+        use LogEvent::{Full, SnapshotNotSaved, Writable};
+        let mut disk = disk_with(1);
+        disk.set_full(true);
+        disk.save_snapshot(1, Contents::new("head", b"one"));
+        assert_eq!((disk.begin_sync(), disk.fault().is_some()), (None, true));
+        disk.set_full(false);
+        sync(&mut disk);
+        assert_eq!((disk.synced, disk.snapshot(), disk.fault()), (1, None, None));
+        assert!(matches!(
+            disk.take_events()[..],
+            [Full(_), SnapshotNotSaved { seq: 1, .. }, Writable]
+        ));
     }
 
     #[test]

@@ -16,7 +16,7 @@
 //! virtual time. Finally a new reader at each server reads everything, and the [`checker`] judges what users saw.
 //!
 //! Guarantee: the same seed gives the same run, byte for byte. Cost: a second of virtual time with five servers takes about a millisecond.
-//! Not covered: threads (tests of real processes look for races) and full disks.
+//! Not covered: threads (tests of real processes look for races). Full disks and wrong wall clocks happen only in a [`year`].
 //!
 //! # Proof that the checks can fail
 //!
@@ -69,7 +69,7 @@
 //! Must not know: the inside of a server, except to decide whether the next fault is due.
 //!
 //! Reading order: [`plan`], [`agenda`], [`links`], [`heard`], [`machine`], [`person`], [`tracing`], [`world`], [`history`], [`checker`], [`coverage`],
-//! [`shrink`].
+//! [`shrink`], [`year`].
 
 mod agenda;
 
@@ -96,6 +96,8 @@ mod world;
 pub mod coverage;
 
 pub mod shrink;
+
+pub mod year;
 
 pub mod command;
 
@@ -207,6 +209,8 @@ pub struct Options {
     pub keep: Option<Vec<usize>>,
     /// The longest time with faults; the plan decides if absent.
     pub lasts: Option<Micros>,
+    /// Makes the run one of many days, with a plan of its own.
+    pub year: Option<year::Year>,
     /// How much of the run is recorded.
     pub detail: Detail,
     /// Whether the servers write traces.
@@ -226,6 +230,7 @@ impl Default for Options {
             election: ElectionKind::default(),
             keep: None,
             lasts: None,
+            year: None,
             detail: Detail::Off,
             traced: false,
             #[cfg(any(test, feature = "planted-faults"))]
@@ -279,6 +284,8 @@ pub struct Report {
     pub events: u64,
     /// The virtual time at the end.
     pub lasted: Micros,
+    /// What the servers stored, by month; empty unless the run is a [`year`].
+    pub months: String,
     /// The recorded lines.
     pub trace: Vec<String>,
     /// The servers' traces, in the order of virtual time.

@@ -41,6 +41,14 @@ pub enum FaultKind {
     Restore(Host),
     /// The server is paused, and then continues as if no time had passed.
     Sleep(Host),
+    /// The server hands over leadership and stops. It restarts when the fault ends.
+    Stop(Host),
+    /// The server's disk is full.
+    Full(Host),
+    /// The server's wall clock is ahead by this many milliseconds.
+    Clock(Host, i64),
+    /// A day of a [year](super::year) ends.
+    Night,
     /// The network is cut from the first of each pair to the second.
     Cut {
         /// The name of the cut, for the counters.
@@ -161,7 +169,7 @@ impl Plan {
             _ => Class::OneAtATime,
         };
         let drawn = [1, 2, 3, 3, 4, 5, 5, 5][rng.usize(0..8)];
-        let nodes = options.nodes.unwrap_or(drawn);
+        let nodes = options.year.map(|_| 3).or(options.nodes).unwrap_or(drawn);
         let clients = rng.usize(2..=3 + 2 * nodes);
         let lasts = rng.u64(15..=45) * SECOND;
         let discovery = rng.bool();
@@ -195,6 +203,9 @@ impl Plan {
             Class::OneAtATime => plan.failures(&mut rng, options),
             Class::Partitions => plan.partitions(&mut rng, options),
         };
+        if let Some(year) = &options.year {
+            year.shape(&mut plan, seed);
+        }
         plan.cut_down(options);
         plan
     }
@@ -317,7 +328,8 @@ impl Plan {
         faults
     }
 
-    fn cut(&self, rng: &mut fastrand::Rng, node: Host) -> FaultKind {
+    /// A cut of a random shape at `node`.
+    pub(super) fn cut(&self, rng: &mut fastrand::Rng, node: Host) -> FaultKind {
         let hosts = self.nodes + self.clients;
         let with_clients = rng.bool();
         let other = (node + 1 + rng.usize(0..self.nodes.max(2) - 1)) % self.nodes;

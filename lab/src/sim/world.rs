@@ -2,11 +2,12 @@
 //!
 //! The methods are grouped in modules: [`servers`](self) (steps, ticks, disks, starts), `network` (packets, dials, datagrams, cuts),
 //! `people` (clients and their users), `operator` (cluster membership), `clerk` (accounts),
-//! `faults` (the plan, and the end of a run).
+//! `faults` (the plan, and the end of a run), `nights` (the days of a year).
 
 mod clerk;
 mod faults;
 mod network;
+mod nights;
 mod operator;
 mod people;
 mod servers;
@@ -65,6 +66,7 @@ pub(super) struct World {
     injector: faults::Injector,
     operator: operator::Operator,
     clerk: clerk::Clerk,
+    calendar: nights::Calendar,
     /// The random generators of the delays, one per direction.
     routes: Vec<fastrand::Rng>,
     /// The random generator for everything that concerns no single machine.
@@ -131,8 +133,9 @@ impl World {
             design: options.design,
             leaders: BTreeMap::new(),
             injector: faults::Injector::new(&plan),
-            operator: operator::Operator::new(seed, options.design, nodes, options.faults.member),
-            clerk: clerk::Clerk::new(seed, options.design),
+            operator: operator::Operator::new(seed, options, nodes),
+            clerk: clerk::Clerk::new(seed, options),
+            calendar: nights::Calendar::new(options.year),
             routes,
             rng: stream(seed, "world", 0),
             events: 0,
@@ -202,6 +205,7 @@ impl World {
             counters: self.counters,
             events: self.events,
             lasted: now,
+            months: self.calendar.table,
             trace: self.trace.into_lines(),
             traced: self.tracing.map(Tracing::into_events).unwrap_or_default(),
         }
@@ -286,6 +290,7 @@ fn machine(seed: u64, plan: &Plan, host: Host, address: &str) -> Machine {
         fated: false,
         drift: plan.drift[host],
         wall_offset: rng.u64(0..10_000),
+        wall_error: 0,
         copy: None,
         rng,
     }

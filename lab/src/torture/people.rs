@@ -73,17 +73,15 @@ pub(super) struct Person {
 }
 
 impl Person {
-    /// Connects `user` to the first of `servers` that answers, and enters all rooms; with `all`, to read their whole history.
+    /// Connects a client with `settings` to the first of `servers` that answers, and enters all rooms; with `all`, to read their whole history.
     pub(super) fn start(
-        user: &str,
-        cluster: &str,
+        settings: ClientSettings,
         servers: &[SocketAddr],
         all: bool,
         epoch: Instant,
     ) -> Result<Self, StartError> {
-        let mut settings = ClientSettings::new(user);
-        settings.cluster = cluster.into();
         let client = Arc::new(ChatClient::new(settings)?);
+        let user = client.username();
         let history =
             SessionHistory { session: client.client_id(), user: user.into(), acts: Vec::new() };
         let record = Record {
@@ -98,9 +96,9 @@ impl Person {
         };
         let person = Self {
             user: user.into(),
+            threads: Threads::new(user),
             client,
             record: Arc::new(Mutex::new(record)),
-            threads: Threads::new(user),
             epoch,
         };
         person.listen()?;

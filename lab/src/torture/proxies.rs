@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   n1 ── dials ──▶ [front of n2] ──▶ n2        n2 advertises the front, so everyone dials that
-//!                    reads the HELLO, so it knows that n1 is at the other end
+//!                    finds out that n1 is at the other end: see `hello`
 //! ```
 //!
 //! A cut direction drops everything silently, even the end of a connection. A new connection needs both directions. When the cut is healed,
@@ -65,6 +65,8 @@ struct Shared {
 
 #[derive(Debug, Default)]
 struct State {
+    /// The addresses of the proxies.
+    fronts: Vec<SocketAddr>,
     /// The address of the server behind each proxy.
     targets: BTreeMap<usize, SocketAddr>,
     /// The proxies that should refuse connections.
@@ -106,6 +108,7 @@ impl Fronts {
             let address = held.local_addr()?.as_socket().ok_or(ErrorKind::AddrNotAvailable)?;
             let listener = listen(address)?;
             fronts.addresses.push(address);
+            fronts.shared.state.lock().fronts.push(address);
             let shared = fronts.shared.clone();
             let turns = move || {
                 take_turns(listener, to, &shared);
@@ -152,7 +155,7 @@ impl Fronts {
         flags.map(str::to_string).to_vec()
     }
 
-    /// The traffic between servers so far.
+    /// The traffic between servers so far. Messages are counted correctly only without TLS.
     pub fn traffic(&self) -> Traffic {
         self.shared.state.lock().traffic
     }
@@ -352,7 +355,8 @@ fn accept(listener: &TcpListener, to: usize, shared: &Arc<Shared>) {
 /// Finds out who dials, connects to the server, and forwards all data until the end.
 fn serve(mut near: TcpStream, to: usize, shared: &Arc<Shared>) -> io::Result<()> {
     near.set_nodelay(true)?;
-    let (first, from) = read_first(&mut near)?;
+    let fronts = shared.state.lock().fronts.clone();
+    let (first, from) = read_first(&mut near, &fronts)?;
     let line = Line { from, to, ends: vec![near.try_clone()?] };
     let Some(id) = shared.add(line) else { return Ok(()) };
     let done = pass_on(near, (id, from, to), &first, shared);

@@ -10,6 +10,8 @@ use roundtable::storage::{LogEvent, LogIndex, Storage};
 
 /// Records are discarded in groups of this size, like segments.
 pub(in crate::sim) const SEGMENT_RECORDS: LogIndex = 16;
+/// The error of a full disk.
+const NO_SPACE: &str = "No space left on device";
 
 /// A disk: snapshots and records. The first `synced` records always survive a crash.
 #[derive(Clone, Debug, Default)]
@@ -29,6 +31,8 @@ pub(in crate::sim) struct Disk {
     pub(in crate::sim) events: RefCell<Vec<LogEvent>>,
     /// How often a server was started on this disk.
     pub(in crate::sim) starts: u64,
+    /// Whether it is full. Then records wait, and new snapshots are given up.
+    is_full: bool,
     /// Its random name.
     pub(in crate::sim) id: String,
 }
@@ -95,6 +99,20 @@ impl Disk {
         self.records.borrow().len()
     }
 
+    /// The size of its records and snapshots, in bytes.
+    pub(in crate::sim) fn bytes(&self) -> u64 {
+        let records: usize = self.records.borrow().iter().map(|record| record.len()).sum();
+        let snapshots = self.snapshots.iter().map(|(_, file)| file.head.len() + file.state.len());
+        (records + snapshots.sum::<usize>()) as u64
+    }
+
+    /// Fills the disk, or makes room on it.
+    pub(in crate::sim) fn set_full(&mut self, is_full: bool) {
+        self.is_full = is_full;
+        let event = self.fault().map_or(LogEvent::Writable, LogEvent::Full);
+        self.events.get_mut().push(event);
+    }
+
     /// Returns the events for the server, which handles them in a separate step.
     pub(in crate::sim) fn take_events(&self) -> Vec<LogEvent> {
         std::mem::take(&mut self.events.borrow_mut())
@@ -105,12 +123,12 @@ impl Disk {
         !self.events.borrow().is_empty()
     }
 
-    /// Starts to sync all appended records, and returns the index of the last one. Does nothing if a sync is running or if there are no new
-    /// records.
+    /// Starts to sync all appended records, and returns the index of the last one. Does nothing if a sync is running, if there are no new
+    /// records, or if the disk is full.
     pub(in crate::sim) fn begin_sync(&mut self) -> Option<LogIndex> {
         let appended = self.appended();
         let is_idle = appended == self.synced && self.tasks.borrow().is_empty();
-        if self.syncing.is_some() || is_idle {
+        if self.syncing.is_some() || is_idle || self.is_full {
             return None;
         }
         self.syncing = Some(appended);
@@ -201,7 +219,7 @@ impl Storage for Disk {
     }
 
     fn fault(&self) -> Option<String> {
-        None
+        self.is_full.then(|| NO_SPACE.into())
     }
 
     fn forget_before(&self, index: LogIndex) {
@@ -227,6 +245,9 @@ impl Storage for Disk {
     }
 
     fn save_snapshot(&self, seq: u64, contents: Contents) {
+        if let Some(reason) = self.fault() {
+            return self.events.borrow_mut().push(LogEvent::SnapshotNotSaved { seq, reason });
+        }
         self.tasks.borrow_mut().push_back((self.appended(), Task::Save(seq, contents)));
     }
 }

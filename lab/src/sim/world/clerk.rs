@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use super::super::Options;
 use super::super::agenda::{Host, MS, Micros, SECOND};
 use super::super::plan::stream;
 use super::{Stage, World};
@@ -43,10 +44,10 @@ impl Given {
 }
 
 impl Clerk {
-    /// The operator of a cluster of `design`. Every third run has no accounts.
-    pub(super) fn new(seed: u64, design: Design) -> Self {
+    /// The operator of a run with `options`. Every third run that is not a year has no accounts.
+    pub(super) fn new(seed: u64, options: &Options) -> Self {
         let mut rng = stream(seed, "clerk", 0);
-        let acts = design != Design::Ring && rng.u32(0..3) > 0;
+        let acts = options.design != Design::Ring && (rng.u32(0..3) > 0 || options.year.is_some());
         let next_at = acts.then(|| rng.u64(2 * SECOND..10 * SECOND));
         Self { rng, next_at, accounts: BTreeMap::new() }
     }

@@ -8,14 +8,16 @@ use super::super::person::Stay;
 use super::super::plan::{Class, Fault, FaultKind, Plan};
 use super::{Stage, World};
 use roundtable::domain::NodeId;
-use roundtable::server::Design;
 use roundtable::server::replicated_log::LogEngine;
 use roundtable::server::settings::Retain;
+use roundtable::server::{Design, ServerNode};
 
 /// How often to check whether the next fault is due, or whether the cluster has recovered.
 const LOOK: Micros = 100 * MS;
 /// How long all servers must have been connected before the next one fails.
 const REPAIR: Micros = 3 * SECOND;
+/// How long a server that is stopped may take to hand over leadership, as in production.
+const HAND_OVER: Micros = SECOND;
 /// How long users continue after everything works again.
 const TALK_ON: Micros = 2 * SECOND;
 /// How long a cluster without faults may take to recover.
@@ -54,6 +56,7 @@ impl World {
         let now = self.agenda.now();
         self.operate();
         self.manage_accounts();
+        self.check_day_ends();
         match self.stage {
             Stage::Faults if now >= self.plan.lasts || self.events >= self.steps_max => {
                 self.heal_all();
@@ -113,6 +116,13 @@ impl World {
             }
             FaultKind::Restore(host) => self.restore(*host),
             FaultKind::Sleep(host) => self.sleep(*host, fault.lasts),
+            FaultKind::Stop(host) => self.stop(*host),
+            FaultKind::Full(host) => self.set_full(*host, true),
+            FaultKind::Clock(host, error) => {
+                self.machines[*host].wall_error = *error;
+                self.count("wrong clock");
+            }
+            FaultKind::Night => self.pass_night(),
             FaultKind::Cut { shape, pairs, flaps } => {
                 self.tell(|| format!("{shape}: {pairs:?}"));
                 self.count(shape);
@@ -141,6 +151,27 @@ impl World {
             machine.disk = copy;
             self.tell(|| format!("n{} is put back to an older copy of its disk", host + 1));
             self.count("old copy");
+        }
+    }
+
+    /// The server hands over leadership, and its process ends.
+    fn stop(&mut self, host: Host) {
+        self.step(host, ServerNode::resign);
+        let machine = &mut self.machines[host];
+        let leads = machine.running.as_ref().is_some_and(|running| running.node.hands_over());
+        machine.fated = true;
+        let ends = Event::Crash { host, life: machine.life };
+        self.agenda.after(if leads { HAND_OVER } else { 0 }, ends);
+        self.count("stop");
+    }
+
+    /// Fills the disk of `host`, or makes room on it.
+    fn set_full(&mut self, host: Host, is_full: bool) {
+        self.machines[host].disk.set_full(is_full);
+        // After a step the disk reports its events, and syncs what waits.
+        self.step(host, |_, _| ());
+        if is_full {
+            self.count("full disk");
         }
     }
 
@@ -195,13 +226,18 @@ impl World {
             self.injector.active = None;
         }
         match &fault.kind {
-            FaultKind::Crash(host) | FaultKind::Wipe(host) | FaultKind::Restore(host) => {
+            FaultKind::Crash(host)
+            | FaultKind::Wipe(host)
+            | FaultKind::Restore(host)
+            | FaultKind::Stop(host) => {
                 // The server did not write anything in the meantime, so it does not crash.
                 (self.machines[*host].doomed, self.machines[*host].fated) = (false, false);
                 let life = self.machines[*host].life;
                 self.restart(*host, life);
             }
-            FaultKind::Sleep(_) => {}
+            FaultKind::Full(host) => self.set_full(*host, false),
+            FaultKind::Clock(host, _) => self.machines[*host].wall_error = 0,
+            FaultKind::Sleep(_) | FaultKind::Night => {}
             FaultKind::Cut { pairs, flaps, .. } => {
                 let on = turn > 0 && turn.is_multiple_of(2);
                 self.tell(|| format!("{} {pairs:?}", if on { "cut again" } else { "healed" }));
@@ -408,14 +444,19 @@ impl World {
         if self.violation.is_some() {
             return;
         }
+        let judged =
+            check(&self.history, self.promise()).and_then(|()| check_answered(&self.history));
+        self.violation = judged.err();
+    }
+
+    /// The guarantees that the plan leaves.
+    pub(super) fn promise(&self) -> Promise {
         let order = order_of(self.design);
         let one_at_a_time = self.plan.class == Class::OneAtATime && self.plan.nodes > 1;
         let strict = one_at_a_time || order == Order::Total;
         let whole = self.plan.class == Class::OneAtATime;
         // What was dropped cannot be read.
         let linearizable = self.design != Design::Ring && self.plan.retain == Retain::Everything;
-        let promise = Promise { order, shown_survives: strict, whole, linearizable };
-        let judged = check(&self.history, promise).and_then(|()| check_answered(&self.history));
-        self.violation = judged.err();
+        Promise { order, shown_survives: strict, whole, linearizable }
     }
 }

@@ -6,6 +6,7 @@
 //! The operator relies on the list of members, and reads it again before each act. A leader that has just woken up and has been replaced
 //! may show an old list for a moment.
 
+use super::super::Options;
 use super::super::agenda::{Host, MS, Micros, SECOND};
 use super::super::plan::stream;
 use super::{Stage, World};
@@ -26,11 +27,12 @@ pub(super) struct Operator {
 }
 
 impl Operator {
-    /// The operator of a cluster of `nodes` servers. It does nothing if `may_change` is false, and in every third run.
-    pub(super) fn new(seed: u64, design: Design, nodes: usize, may_change: bool) -> Self {
+    /// The operator of a cluster of `nodes` servers. It does nothing if `options` exclude it, and in every third run that is not a year.
+    pub(super) fn new(seed: u64, options: &Options, nodes: usize) -> Self {
         let mut rng = stream(seed, "operator", 0);
-        let acts = may_change && design != Design::Ring && nodes >= 3 && nodes % 2 == 1;
-        let acts = acts && rng.u32(0..3) > 0;
+        let acts =
+            options.faults.member && options.design != Design::Ring && nodes >= 3 && nodes % 2 == 1;
+        let acts = acts && (rng.u32(0..3) > 0 || options.year.is_some());
         let pause = rng.u64(500..8_000) * MS;
         let next_at = acts.then(|| rng.u64(3 * SECOND..15 * SECOND));
         Self { rng, next_at, pause, out: None }
@@ -148,8 +150,8 @@ impl World {
 
 #[cfg(test)]
 mod tests {
+    use super::super::super::Faults;
     use super::super::super::plan::Plan;
-    use super::super::super::{Faults, Options};
     use super::*;
 
     #[test]
@@ -157,7 +159,7 @@ mod tests {
         let faults = Faults { member: true, ..Faults::NONE };
         let nodes = Some(3);
         let options = Options { design: Design::Raft, nodes, faults, ..Options::default() };
-        let acts = |seed: &u64| Operator::new(*seed, Design::Raft, 3, true).next_at.is_some();
+        let acts = |seed: &u64| Operator::new(*seed, &options, 3).next_at.is_some();
         let seed = (1..100).find(acts).expect("an operator who acts");
         let mut world = World::new(seed, Plan::draw(seed, &options), &options);
         world.start_all();

@@ -477,6 +477,11 @@ impl World {
     /// The user ends the session, or the client crashes.
     fn quit(&mut self, host: Host) {
         let how = self.person(host).rng.u32(0..3);
+        self.end_session(host, how);
+    }
+
+    /// With `how` 0 the user leaves. Otherwise the client crashes, and with 1 its server notices that.
+    pub(super) fn end_session(&mut self, host: Host, how: u32) {
         if how == 0 {
             self.count("client quit");
             self.session(host, Session::leave);

@@ -44,7 +44,8 @@ impl World {
         });
         let step = Step {
             now: instant(local),
-            wall_ms: WALL_START_MS + machine.wall_offset + local / MS,
+            wall_ms: (WALL_START_MS + machine.wall_offset + local / MS)
+                .saturating_add_signed(machine.wall_error),
             cm: traced.as_ref().map_or(&running.cm, |traced| traced),
             log: &machine.disk,
             trace: running.tracer.as_ref(),
@@ -348,6 +349,8 @@ impl World {
             ack: AckRule::default(),
             compact_after: self.plan.compact_after,
             retain: self.plan.retain,
+            retain_rooms: Vec::new(),
+            erase_within: roundtable::server::settings::ERASE_WITHIN,
             log_tail_bytes: self.plan.log_tail_bytes,
             uncommitted_bytes_max: self.plan.uncommitted_bytes_max,
             limits: roundtable::server::core::limits::ClientLimits::default(),
