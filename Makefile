@@ -157,7 +157,8 @@ package-test: ## follow the guide's page "Three machines" with the package, on t
 
 upgrade-test: ## upgrade and downgrade a busy cluster ten times, between the previous release and this version
 	rm -rf target/previous && mkdir -p target/previous && git archive $(PREVIOUS_RELEASE) | tar -x -C target/previous
-	cargo build --locked --features deadlock-detection --manifest-path target/previous/Cargo.toml --target-dir "$${CARGO_TARGET_DIR:-target}"
+	@# Built as for a test, so that the dependencies need not be built again.
+	$(TEST) --no-run --test structure --manifest-path target/previous/Cargo.toml --target-dir "$${CARGO_TARGET_DIR:-target}"
 	mv $(PROGRAM) target/previous/roundtable
 	PREVIOUS_PROGRAM='$(CURDIR)/target/previous/roundtable' $(TEST) --test processes upgrade -- --ignored --nocapture
 
