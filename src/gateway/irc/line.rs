@@ -3,7 +3,7 @@
 /// The longest tags of a client, in bytes, with the `@` and the space.
 const TAGS_BYTES_MAX: usize = 4096;
 /// The longest rest of a line, in bytes, without the line end.
-const REST_BYTES_MAX: usize = 510;
+pub(super) const REST_BYTES_MAX: usize = 510;
 /// The longest line of a client, in bytes.
 pub(super) const LINE_BYTES_MAX: usize = TAGS_BYTES_MAX + REST_BYTES_MAX;
 

@@ -3,6 +3,7 @@
 use std::mem;
 
 use super::capabilities::Capabilities;
+use super::line::{Line, REST_BYTES_MAX};
 use super::modes::change_text;
 use super::reply::{Reply, time_text};
 use crate::domain::content::{
@@ -45,6 +46,16 @@ impl Names {
     /// The source of the lines about `user`.
     pub(super) fn source(&self, user: &str) -> String {
         format!("{user}!{user}@{}", self.network)
+    }
+
+    /// Whether `line` is a message of `user` that is too long for its receivers. They get it with its [source](Self::source), and would cut it.
+    pub(super) fn is_too_long_with_source(&self, user: &str, line: &Line) -> bool {
+        if !matches!(line.command.as_str(), "PRIVMSG" | "NOTICE") {
+            return false;
+        }
+        let source = 2 * user.len() + "!@".len() + self.network.len();
+        let rest = line.command.len() + line.param(0).len() + line.param(1).len();
+        ":   :".len() + source + rest > REST_BYTES_MAX
     }
 
     /// The lines about `msg`. None if the client is not told.

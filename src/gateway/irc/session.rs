@@ -111,11 +111,17 @@ impl<'a> Session<'a> {
         if line.command.is_empty() {
             return Ok(());
         }
-        if label.is_none() && self.say_quickly(&line) {
+        let fits = !self.names.is_too_long_with_source(&self.nick, &line);
+        if fits && label.is_none() && self.say_quickly(&line) {
             return Ok(());
         }
         self.pass_on_chats();
         self.wait_for_echoes()?;
+        if !fits {
+            self.reply("417", ":The message is too long");
+            self.finish(label);
+            return Ok(());
+        }
         let done = self.carry_out(&line);
         self.finish(label);
         done

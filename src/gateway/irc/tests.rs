@@ -107,6 +107,14 @@ fn lines_that_are_too_long_or_no_text_are_refused() {
 }
 
 #[test]
+fn a_message_that_its_receivers_would_cut_is_refused() {
+    let fits = 510 - ":alice!alice@test PRIVMSG #lobby :".len();
+    let say = |bytes| play("batch", &format!("PRIVMSG #lobby :{}\n", "x".repeat(bytes)));
+    assert!(!say(fits).concat().contains(" 417 "));
+    assert_eq!(say(fits + 1), [":n1.test 417 alice :The message is too long"]);
+}
+
+#[test]
 fn a_user_who_was_in_several_rooms_quits_once() {
     let fake = Fake::new();
     fake.client.set_user("alice");
