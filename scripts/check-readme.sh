@@ -13,12 +13,12 @@ stop() {
 }
 trap stop EXIT
 
-# Waits until a server takes clients.
+# Waits until a server takes clients. `make cluster` builds the program first, which takes minutes on a slow machine.
 wait_ready() {
     tries=0
     until target/debug/roundtable status --connect 127.0.0.1:7001 --check ready >/dev/null 2>&1; do
         tries=$((tries + 1))
-        if [ $tries -gt 600 ]; then
+        if [ $tries -gt 6000 ] || ! kill -0 "$cluster" 2>/dev/null; then
             cat "$log" >&2
             echo "README: the cluster does not start" >&2
             exit 1
