@@ -206,7 +206,8 @@ impl Session<'_> {
         let flags = [here, if user.profile.is_bot { "B" } else { "" }, sign].concat();
         let (shown, login, real_name) = shown(user);
         let network = &self.names.network;
-        let server = self.names.server_of(user.node.as_str());
+        // Users move between servers, and clients keep this answer. WHOIS names the server.
+        let server = "*";
         let Some(fields) = fields else {
             let text =
                 format!("{channel} {login} {network} {server} {shown} {flags} :0 {real_name}");
@@ -222,7 +223,7 @@ impl Session<'_> {
                 // The address of a user is private.
                 'i' => "255.255.255.255",
                 'h' => network,
-                's' => &server,
+                's' => server,
                 'n' => shown,
                 'f' => &flags,
                 'a' => account,
