@@ -50,9 +50,14 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
             for (index, program) in steps.cycle().take(6 * ROUNDS) {
                 let before = [0, 1, 2].map(|client| read(client, "err").len());
                 replace(&mut cluster, index, program);
+                // A slow client may only now report the stop of the server before.
+                let this_stop = format!("{} is stopping", cluster.address(index));
+                let is_late =
+                    |line: &str| line.ends_with(" is stopping") && !line.ends_with(&this_stop);
                 for (client, before) in before.into_iter().enumerate() {
                     let notices = &read(client, "err")[before..];
-                    assert!(notices.lines().count() <= 1, "c{client} noticed:\n{notices}");
+                    let lines = notices.lines().filter(|line| !is_late(line));
+                    assert!(lines.count() <= 1, "c{client} noticed:\n{notices}");
                 }
             }
         });
