@@ -334,6 +334,10 @@ pub struct BackupArgs {
 pub struct VerifyArgs {
     /// Data folder of the server (its --data), or a backup of it
     pub folder: PathBuf,
+    /// Also prove that it has the entries up to this head, which `status` or an earlier `verify` has printed
+    #[cfg(feature = "replicated-log")]
+    #[arg(long, value_name = "INDEX:HASH")]
+    pub head: Option<crate::domain::ChainHead>,
     /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
     #[arg(long, value_name = "FILE")]
     pub key_file: Option<PathBuf>,

@@ -7,7 +7,7 @@ use super::render::local;
 use crate::config::key_file::given_key;
 use crate::error::StartError;
 #[cfg(feature = "replicated-log")]
-use crate::server::replicated_log::offline::Replay;
+use crate::server::replicated_log::offline::{self, Replay};
 use crate::storage::{Verified, back_up, verify};
 
 /// Without the replicated log there is nothing to check besides the lines.
@@ -28,6 +28,10 @@ pub(super) fn run(args: &BackupArgs) -> Result<Outcome, StartError> {
 pub(super) fn run_verify(args: &VerifyArgs) -> Result<Outcome, StartError> {
     let key = given_key(args.key_file.as_deref())?;
     let (verified, _) = verify::<Replay>(&args.folder, key.as_ref())?;
+    #[cfg(feature = "replicated-log")]
+    if verified.cluster_id.is_some() || args.head.is_some() {
+        check_chain(args, key.as_ref())?;
+    }
     let records = verified.records;
     if key.is_some() {
         say!("a server with this key wrote all {records} records and snapshots");
@@ -36,6 +40,18 @@ pub(super) fn run_verify(args: &VerifyArgs) -> Result<Outcome, StartError> {
     }
     say_last(&verified);
     Ok(Outcome::Done)
+}
+
+/// Checks the hash chain of the folder, and prints its head.
+#[cfg(feature = "replicated-log")]
+fn check_chain(args: &VerifyArgs, key: Option<&crate::domain::Key>) -> Result<(), StartError> {
+    let (_, stored) = verify(&args.folder, key)?;
+    let head = offline::check_chain(&stored, args.head);
+    let failed = |problem| StartError::Data { path: args.folder.clone(), problem, source: None };
+    if let Some(head) = head.map_err(failed)? {
+        say!("the hash chain is intact up to its head {head}");
+    }
+    Ok(())
 }
 
 pub(super) fn say_last(folder: &Verified) {

@@ -75,12 +75,8 @@ pub fn table(status: &Status) -> String {
         ("design", Some(status.design.clone())),
         ("cluster", Some(status.cluster.to_string())),
         ("ring", Some(ring(&status.ring))),
-        (
-            "applied",
-            storage.map(|storage| {
-                format!("{} ({})", storage.applied, storage.digest).replace(" ()", "")
-            }),
-        ),
+        ("applied", storage.map(|storage| storage.applied.to_string())),
+        ("head", storage.and_then(|storage| storage.head).map(String::from)),
         ("beats", status.heartbeat_lateness.map(|times| late(times, " late"))),
         ("steps", status.longest_step.map(|times| late(times, ""))),
         ("leaders", status.leader_changes.map(|n| counted(n, "change") + " since the start")),

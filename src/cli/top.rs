@@ -77,7 +77,7 @@ mod tests {
     #[test]
     fn a_table_has_rates_and_what_a_server_lacks() {
         let server = |node: &str, applied, syncs| {
-            let storage = Some(StorageStatus { applied, digest: "0".into() });
+            let storage = Some(StorageStatus { applied, ..StorageStatus::default() });
             let limits = [("clients".to_string(), Limit { now: 2, most: 9, refused: 0 })].into();
             let state = "FOLLOWER".into();
             let status =

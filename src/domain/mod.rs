@@ -6,6 +6,7 @@
 //! Reading order: [`ids`], [`checked`], [`key`], [`secret`], [`vector_clock`], [`message`], [`content`], [`raft_content`], [`request_error`],
 //! [`hold_back`], [`timestamp`], [`history`], [`room`].
 
+mod chain_head;
 pub mod checked;
 pub mod cluster_id;
 pub mod ids;
@@ -37,6 +38,7 @@ pub mod room;
 
 pub mod stamped_chat;
 
+pub use chain_head::ChainHead;
 pub use chat::Chat;
 pub use chat_text::{ChatText, TextKind};
 pub use checked::{Address, ClusterName};

@@ -309,7 +309,7 @@ fn a_replica_of_a_room_lags() {
 fn two_states_differ() {
     let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n2", &ALL, &[], 90)).into();
     for (status, digest) in said.iter_mut().zip(["aa", "bb", "aa"]) {
-        status.storage = Some(StorageStatus { applied: 90, digest: digest.into() });
+        status.storage = Some(StorageStatus { applied: 90, digest: digest.into(), head: None });
     }
     assert_eq!(
         lines(said)[1..],

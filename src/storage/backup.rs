@@ -34,6 +34,8 @@ const TRIES: usize = 100;
 pub struct Verified {
     /// The number of records in the log.
     pub records: u64,
+    /// The index of the last entry, in the designs with a replicated log.
+    pub last_entry: Option<u64>,
     /// The time of the last message, in milliseconds since 1970.
     pub last_ms: Option<u64>,
     /// The cluster, in the designs with a replicated log.
@@ -185,7 +187,8 @@ fn verify_log<R: Reader>(
         reader.record(record);
     });
     if let Err(StartError::DamagedLog { path, line, reason }) = checked {
-        return Err(damaged(&path, &format!("line {line}: {reason}")));
+        let after = verified.last_entry.map(|index| format!(", after entry {index}"));
+        return Err(damaged(&path, &format!("line {line}{}: {reason}", after.unwrap_or_default())));
     }
     checked?;
     reader.finish().map_err(|reason| damaged(log, &reason))?;
@@ -195,6 +198,7 @@ fn verify_log<R: Reader>(
 impl Verified {
     fn count(&mut self, record: &Message) {
         self.records += 1;
+        self.last_entry = record.seq.or(self.last_entry);
         if record.message_type == MessageType::Chat {
             self.last_ms = record.timestamp;
         }

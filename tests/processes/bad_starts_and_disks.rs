@@ -164,6 +164,25 @@ fn a_full_disk_refuses_writes_and_serves_reads_and_loses_nothing_that_was_acknow
 }
 
 #[test]
+fn a_lone_server_that_starts_with_a_full_disk_serves_reads() {
+    for design in ["ring", "sequencer", "raft"] {
+        let mut cluster = Cluster::start(1, &["--design", design]);
+        let mut writer = RawClient::join(cluster.address(0), "writer");
+        writer.join_room("lobby", 0);
+        let text = "x".repeat(4000);
+        for n in 0..10 {
+            writer.chat_acked("lobby", &n.to_string(), &text);
+        }
+        cluster.servers[0].kill();
+        cluster.servers[0].file_kib_max = Some(16);
+        cluster.restart(0);
+        let mut reader = RawClient::join(cluster.address(0), "reader");
+        reader.join_room("lobby", 10);
+        assert_eq!(reader.texts(10), vec![text; 10], "{design}");
+    }
+}
+
+#[test]
 fn a_damaged_log_names_file_line_and_remedy_and_is_refilled_from_the_others() {
     let mut cluster = Cluster::start(3, &[]);
     let mut writer = RawClient::join(cluster.address(2), "writer");

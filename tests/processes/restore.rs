@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use roundtable::cli::render::local;
-use roundtable::domain::Message;
+use roundtable::domain::{ChainHead, Message};
+use roundtable::storage::record;
 
 use crate::raft_mishaps::{FLAGS, wait_voters};
 use crate::support::cluster::{Cluster, Server};
@@ -116,4 +117,60 @@ fn the_last_of_three_disks_goes_on_and_the_old_ones_are_locked_out() {
         cluster.servers[2].log().contains("belongs to the cluster with id").then_some(())
     });
     write_some(&cluster, 0, "after", 1);
+}
+
+/// The error of `roundtable verify` with `args`.
+fn refusal_of_verify(args: &[&str]) -> String {
+    let output = run(&[&["verify"], args].concat(), "");
+    assert!(!output.status.success(), "{output:?}");
+    String::from_utf8(output.stderr).unwrap()
+}
+
+#[test]
+fn the_hash_chain_reveals_a_changed_text_with_a_valid_checksum_and_a_missing_end() {
+    let cluster = Cluster::start(3, &FLAGS);
+    write_some(&cluster, 1, "alice", 20);
+    let head = cluster.servers[1].status().unwrap().storage.unwrap().head.unwrap();
+    let (index, head) = (head.index, head.to_string());
+    let (backup, lines) = wait_until("n1 has signed the head of n2", || {
+        let backup = back_up(&cluster);
+        let signed = output_of(&["verify", &backup]);
+        let signed = signed.split("its head ").nth(1)?.split(':').next()?.parse::<u64>().unwrap();
+        let lines = fs::read_to_string(format!("{backup}/log/00000001.jsonl")).unwrap();
+        (signed >= index).then_some((backup, lines))
+    });
+    output_of(&["verify", &backup, "--head", &head]);
+
+    let file = format!("{backup}/log/00000001.jsonl");
+    let mut forged = Vec::new();
+    for line in lines.lines() {
+        let message = Message::decode(line.replace("alice-7", "alice-x").as_bytes()).unwrap();
+        record::encode(&message, &mut forged);
+    }
+    fs::write(&file, forged).unwrap();
+    assert!(refusal_of_verify(&[&backup]).contains("the first changed entry is one of"));
+
+    let before = lines.split_inclusive('\n').take_while(|line| !line.contains("alice-19"));
+    fs::write(&file, before.collect::<String>()).unwrap();
+    output_of(&["verify", &backup]);
+    assert!(refusal_of_verify(&[&backup, "--head", &head]).contains("are missing at the end"));
+}
+
+#[test]
+fn the_hash_chain_continues_after_snapshots_and_a_restart() {
+    let mut cluster = Cluster::start(1, &["--design", "raft", "--compact-after", "30"]);
+    write_some(&cluster, 0, "alice", 5);
+    let head = |cluster: &Cluster| cluster.servers[0].status().unwrap().storage.unwrap().head;
+    write_some(&cluster, 0, "bob", 260);
+    let before = head(&cluster).unwrap().to_string();
+    cluster.servers[0].kill();
+    cluster.restart(0);
+    write_some(&cluster, 0, "carol", 1);
+    let after = head(&cluster).unwrap();
+    for known in [before, after.to_string()] {
+        output_of(&["verify", text(&cluster.servers[0].data), "--head", &known]);
+    }
+    let wrong = ChainHead { hash: [0; 16], ..after }.to_string();
+    let refusal = refusal_of_verify(&[text(&cluster.servers[0].data), "--head", &wrong]);
+    assert!(refusal.contains("do not give the head"), "{refusal}");
 }

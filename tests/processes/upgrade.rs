@@ -87,6 +87,15 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
             |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["content"].clone();
         assert!(read(index, "out").lines().map(text_of).eq(history.iter().map(String::as_str)));
     }
+    // Version 0.1 has dropped the hash chain from its snapshots.
+    wait_until("all servers have the same head", || {
+        let heads: Option<Vec<_>> =
+            cluster.servers.iter().map(|server| server.status()?.storage?.head).collect();
+        heads.filter(|heads| heads.iter().all(|head| *head == heads[0]))
+    });
+    for server in &cluster.servers {
+        output_of(&["verify", server.data.to_str().unwrap()]);
+    }
     println!("{} restarts, {} messages", 6 * ROUNDS, history.len());
 }
 

@@ -195,7 +195,7 @@ mod tests {
             status.rooms[0].host = None;
             status.rooms[0].replicas = ids(&["n1", "n2", "n3"]);
             status.rooms[0].messages = 70;
-            status.storage = Some(StorageStatus { applied: 80, digest: "aa".into() });
+            status.storage = Some(StorageStatus { applied: 80, digest: "aa".into(), head: None });
             status.order = Some(OrderStatus { committed: 80, ..OrderStatus::default() });
             status
         })

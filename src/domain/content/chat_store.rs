@@ -6,8 +6,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::Profile;
 use super::status::is_zero;
-use crate::domain::TokenId;
 use crate::domain::message::Message;
+use crate::domain::{ChainHead, TokenId};
 
 /// DELETE. From a client, and in the log: the client's own message to delete, or any message of a room that it moderates. To members: the message
 /// that was deleted.
@@ -113,8 +113,11 @@ pub struct RoomStatistics {
 pub struct StorageStatus {
     /// The index of the last applied entry.
     pub applied: u64,
-    /// A digest of all applied entries: eight hexadecimal digits. Only servers and operators get it; for others it is empty.
+    /// A checksum of all applied entries: eight hexadecimal digits. Only servers and operators get it; for others it is empty.
     pub digest: String,
+    /// The head of the hash chain after these entries. Only servers and operators get it. Version 0.1 has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub head: Option<ChainHead>,
 }
 
 /// CLIENT_JOIN as a log entry: registers a session, or renews it. It never contains a password or a secret.
@@ -170,13 +173,16 @@ pub(crate) fn is_authenticated<'de, D: Deserializer<'de>>(value: D) -> Result<bo
     })
 }
 
-/// NOOP, the first entry of a leader's term.
+/// NOOP: the first entry of a leader's term, or of a new hash chain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct TermStart {
     /// Whether this entry converts names of users and rooms that are older than the grammar of [`Name`](crate::domain::ids::Name). Entries
     /// of earlier versions lack the field.
     pub converts_names: bool,
+    /// Whether the hash chain begins again with this entry, because a server has lost it in version 0.1.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub starts_chain: bool,
 }
 
 #[cfg(test)]

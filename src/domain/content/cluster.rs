@@ -128,6 +128,9 @@ pub enum MembersContent {
         /// Its term then.
         #[serde(default, skip_serializing_if = "super::is_zero")]
         term: u64,
+        /// The head of its hash chain. With a key, the checksum of this record signs it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        head: Option<crate::domain::ChainHead>,
     },
 }
 

@@ -28,9 +28,11 @@ const MEMBERS_TOLD: usize = 10;
 /// The most members listed if only one room was requested. The others are available on request.
 const MEMBERS_TOLD_ALONE: usize = 500;
 
-/// Removes the digest of the applied entries. Two consecutive digests are enough to find a short private message by guessing.
+/// Removes the hashes of the applied entries. Two consecutive digests are enough to find a short private message by guessing.
 fn hide_digest(status: &mut Status) {
-    status.storage.iter_mut().for_each(|storage| storage.digest.clear());
+    if let Some(storage) = &mut status.storage {
+        (storage.digest, storage.head) = (String::new(), None);
+    }
 }
 
 impl ServerNode {

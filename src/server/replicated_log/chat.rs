@@ -10,6 +10,7 @@ use std::borrow::Cow;
 
 use super::accounts::{answer_change, not_allowed};
 use super::compaction::PendingAck;
+use super::copies::Hashes;
 use super::forwarding::Outgoing;
 use super::history::deleted;
 use super::replicated::{Applied, Refusal, dropped_by};
@@ -224,7 +225,7 @@ impl LogEngine {
         }
         let applied = self.storage.apply(entry);
         self.compacted_ms = self.compacted_ms.or(entry.timestamp);
-        self.copies.applied(self.storage.applied(), self.storage.digest());
+        self.copies.applied(self.storage.applied(), Hashes::of(&self.storage));
         if applied == Applied::Renamed {
             core.managed_rooms.retain(|room_id, _| Name::is_valid(room_id));
             self.create_rooms(core);

@@ -26,6 +26,7 @@
 
 use std::time::Duration;
 
+use super::copies::Hashes;
 use super::erasure::period_of;
 use super::private::replay_of;
 use super::replicated::{Applied, ReplicatedStorage};
@@ -75,7 +76,7 @@ impl LogEngine {
         }
         match ReplicatedStorage::from_snapshot(state.reader()) {
             Ok(storage) => {
-                self.copies.applied(storage.applied(), storage.digest());
+                self.copies.applied(storage.applied(), Hashes::of(&storage));
                 self.storage = storage;
             }
             Err(error) => {

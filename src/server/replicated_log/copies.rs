@@ -1,34 +1,52 @@
 //! Compares the applied entries with those of other servers, to detect a data folder that was changed.
 //!
 //! ```text
-//!   n1   … 118 119 120           digest after 119: 5f0c…        n1 differs from two of three voters: its log is not the cluster's
+//!   n1   … 118 119 120           head after 119: 5f0c…          n1 differs from two of three voters: its log is not the cluster's
 //!   n2   … 118 119               ── HEARTBEAT 119, 88a1… ──▶ n1
 //!   n3   … 118 119 120 121       ── HEARTBEAT 121, 07be… ──▶ n1, which compares once it has applied 121, too
 //! ```
 //!
 //! Raft compares the terms of entries, not their contents. So it does not notice a log with changed texts and valid
-//! checksums. Each server has a [digest](super::ReplicatedStorage::digest) of all applied entries, and sends it in its
-//! heartbeats. A server that differs from a majority of the voters discards its log and fetches theirs.
+//! checksums. Each server sends the [head](super::ReplicatedStorage::head) of its hash chain in its heartbeats; version 0.1 sends a CRC.
+//! A server that differs from a majority of the voters discards its log and fetches theirs.
 //!
-//! Price: 4 bytes and a few nanoseconds per entry, for the last [`KEPT`] entries.
+//! Price: 24 bytes per entry, for the last [`KEPT`] entries.
 //!
-//! Not detected: texts chosen so that the digest, a CRC, stays the same; and a changed snapshot, which contains its own
-//! digest.
+//! Not detected: a changed snapshot, which contains its own head. With a key, its [seal](crate::storage::seal) reveals that.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::Index;
-use crate::domain::NodeId;
-use crate::domain::content::StorageStatus;
+use super::{Index, LogEngine, ReplicatedStorage};
+use crate::domain::content::{Release, StorageStatus, TermStart};
+use crate::domain::{Message, MessageType, NodeId};
+use crate::server::core::Core;
+use crate::server::step::Step;
 
-/// The number of digests kept: a follower that lags by fewer entries can still be compared.
+/// The number of hashes kept: a follower that lags by fewer entries can still be compared.
 const KEPT: usize = 1 << 16;
 
-/// Compares digests with other servers; see the module.
+/// The first release that has the hash chain.
+const CHAIN_SINCE: Release = Release(0, 2);
+
+/// The hashes of the entries up to some index.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Hashes {
+    digest: u32,
+    head: Option<[u8; 16]>,
+}
+
+impl Hashes {
+    /// The hashes of the entries that `storage` has applied.
+    pub(super) fn of(storage: &ReplicatedStorage) -> Self {
+        Self { digest: storage.digest(), head: storage.head().map(|head| head.hash) }
+    }
+}
+
+/// Compares hashes with other servers; see the module.
 #[derive(Debug, Default)]
 pub(in crate::server) struct Copies {
-    /// The digests after each of the last entries, up to `last`.
-    digests: VecDeque<u32>,
+    /// The hashes after each of the last entries, up to `last`.
+    hashes: VecDeque<Hashes>,
     last: Index,
     /// The last report of each server.
     said: BTreeMap<NodeId, StorageStatus>,
@@ -36,21 +54,23 @@ pub(in crate::server) struct Copies {
     differing: BTreeSet<NodeId>,
     /// Whether they are a majority of the voters.
     pub(in crate::server) is_outvoted: bool,
+    /// Leader: the index of the last entry that it appended to start the chain again.
+    restarted: Index,
 }
 
 impl Copies {
-    /// The entry at `seq` was applied, or a snapshot up to it was loaded. `digest` covers everything up to `seq`.
-    pub(super) fn applied(&mut self, seq: Index, digest: u32) {
+    /// The entry at `seq` was applied, or a snapshot up to it was loaded. `hashes` cover everything up to `seq`.
+    pub(super) fn applied(&mut self, seq: Index, hashes: Hashes) {
         if seq == self.last {
             return;
         }
         if seq != self.last + 1 {
-            self.digests.clear();
+            self.hashes.clear();
         }
-        if self.digests.len() == KEPT {
-            self.digests.pop_front();
+        if self.hashes.len() == KEPT {
+            self.hashes.pop_front();
         }
-        self.digests.push_back(digest);
+        self.hashes.push_back(hashes);
         self.last = seq;
     }
 
@@ -62,8 +82,11 @@ impl Copies {
     /// Whether `said` matches what was applied here; `None` if that is not known.
     fn is_same(&self, said: &StorageStatus) -> Option<bool> {
         let back = usize::try_from(self.last.checked_sub(said.applied)?).ok()?;
-        let digest = self.digests.get(self.digests.len().checked_sub(back + 1)?)?;
-        Some(format!("{digest:08x}") == said.digest)
+        let own = self.hashes.get(self.hashes.len().checked_sub(back + 1)?)?;
+        Some(match own.head.zip(said.head) {
+            Some((own, other)) => own == other.hash,
+            None => format!("{:08x}", own.digest) == said.digest,
+        })
     }
 
     /// Compares with the report of `from`. If a majority of `voters` differs, returns why this server's log is not the
@@ -97,12 +120,48 @@ impl Copies {
     }
 }
 
+impl LogEngine {
+    /// Leader: starts the hash chain again if a server has lost it in version 0.1, once no member runs that version.
+    pub(super) fn start_chain_if_lost(&mut self, core: &Core, step: &Step) {
+        let is_lost = self.storage.chain_start().is_none_or(|since| {
+            self.copies.said.values().any(|said| said.head.is_none() && said.applied >= since)
+        });
+        let is_under_way =
+            (self.storage.applied() + 1..=self.log.last()).contains(&self.copies.restarted);
+        if !is_lost || is_under_way || self.log.member_before(CHAIN_SINCE).is_some() {
+            return;
+        }
+        let start = TermStart { starts_chain: true, ..TermStart::default() };
+        let entry = Message::new(MessageType::Noop, core.server_id.as_str()).with_content(&start);
+        if let Some(index) = self.log.propose(entry, step) {
+            self.copies.restarted = index;
+            log::info!("the hash chain starts at entry {index}: all servers have it now");
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::domain::ChainHead;
+
+    fn crc(digest: u32) -> Hashes {
+        Hashes { digest, head: None }
+    }
+
+    #[test]
+    fn a_forged_checksum_does_not_hide_another_head() {
+        let mut copies = Copies::default();
+        copies.applied(9, Hashes { digest: 7, head: Some([1; 16]) });
+        let said = |hash: Option<[u8; 16]>| {
+            let head = hash.map(|hash| ChainHead { index: 9, hash });
+            copies.is_same(&StorageStatus { applied: 9, digest: "00000007".into(), head })
+        };
+        assert_eq!([Some([1; 16]), Some([2; 16]), None].map(said), [true, false, true].map(Some));
+    }
 
     fn say(copies: &mut Copies, from: &str, applied: Index, digest: u32) -> bool {
-        let said = StorageStatus { applied, digest: format!("{digest:08x}") };
+        let said = StorageStatus { applied, digest: format!("{digest:08x}"), head: None };
         let voters = || ["n1", "n2", "n3"].map(Into::into).into();
         copies.compare(&from.into(), said, voters, |_| true).is_some()
     }
@@ -110,7 +169,7 @@ mod tests {
     #[test]
     fn who_differs_from_a_majority_is_told() {
         let mut copies = Copies::default();
-        (1..=9).for_each(|seq| copies.applied(seq, seq as u32 * 7));
+        (1..=9).for_each(|seq| copies.applied(seq, crc(seq as u32 * 7)));
         assert!(!say(&mut copies, "n2", 8, 1), "one of two is wrong, and nobody knows which");
         assert!(!say(&mut copies, "n4", 8, 1), "it has no vote");
         assert!(!say(&mut copies, "n3", 9, 63));
@@ -122,12 +181,12 @@ mod tests {
     #[test]
     fn what_is_not_applied_here_yet_is_compared_later() {
         let mut copies = Copies::default();
-        copies.applied(100, 1);
+        copies.applied(100, crc(1));
         assert!(!say(&mut copies, "n2", 99, 5), "not known here");
         assert!(!say(&mut copies, "n2", 101, 5) && !say(&mut copies, "n3", 101, 5));
-        copies.applied(101, 2);
+        copies.applied(101, crc(2));
         assert!(!say(&mut copies, "n2", 102, 6) && say(&mut copies, "n3", 102, 6));
-        (102..102 + KEPT as Index).for_each(|seq| copies.applied(seq, 3));
-        assert_eq!(copies.digests.len(), KEPT);
+        (102..102 + KEPT as Index).for_each(|seq| copies.applied(seq, crc(3)));
+        assert_eq!(copies.hashes.len(), KEPT);
     }
 }

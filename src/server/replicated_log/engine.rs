@@ -244,6 +244,7 @@ impl Engine for LogEngine {
             CoreEvent::Moved(address) => self.log.membership.moved(&address, step.cm),
             CoreEvent::Resigning => {
                 // With the notes it writes how far the log is committed.
+                self.log.membership.disks.note_head(self.storage.head(), step.now);
                 self.log.membership.disks.write(step);
                 self.log.resign(step);
             }
@@ -265,6 +266,7 @@ impl Engine for LogEngine {
         own.storage = Some(self.storage_status());
         own.clock_ms = Some(step.wall_ms);
         core.failure_detector.send_heartbeat(step.cm, None, None);
+        self.log.membership.disks.note_head(self.storage.head(), step.now);
         self.log.membership.disks.write_when_due(step);
         self.log.heartbeat(step);
     }

@@ -183,7 +183,7 @@ impl LogEngine {
     /// linearizable.
     pub(super) fn must_be_current(&mut self, session: &str, msg: &Message) -> Result<(), Blocked> {
         let key = (session.to_string(), msg.room_id.clone());
-        if self.log.leader().is_some() {
+        if self.log.leader().is_some() || self.log.reads_alone() {
             match self.reads.get(&key) {
                 Some((_, Some(index))) if self.storage.applied() >= *index => {
                     self.reads.remove(&key);

@@ -161,10 +161,10 @@ impl LogEngine {
         }
     }
 
-    /// The last applied index and the digest of this server's state.
+    /// The last applied index and the hashes of this server's state.
     pub(in crate::server) fn storage_status(&self) -> StorageStatus {
         let digest = format!("{:08x}", self.storage.digest());
-        StorageStatus { applied: self.storage.applied(), digest }
+        StorageStatus { applied: self.storage.applied(), digest, head: self.storage.head() }
     }
 
     /// Whether `session` has not been sent all of the history of `room_id` yet.
@@ -209,6 +209,7 @@ impl LogEngine {
         if self.log.state() == ServerState::Leader {
             self.forget_when_due(core, step);
             self.erase_next(core, step);
+            self.start_chain_if_lost(core, step);
         }
         self.correct_presence(core, step);
         self.end_lost_sessions(core, step);
@@ -295,7 +296,9 @@ impl LogEngine {
         let can_serve = self.storage.log_time_ms() > 0 && !self.log.is_removed();
         let mut others = self.log.voters().into_iter().filter(|id| *id != core.server_id);
         let is_alone = others.next().is_none() && core.servers.is_empty();
-        core.note_ready(self.log.leader().as_ref(), can_serve, is_alone, step);
+        let leader =
+            self.log.leader().or_else(|| self.log.reads_alone().then(|| core.server_id.clone()));
+        core.note_ready(leader.as_ref(), can_serve, is_alone, step);
     }
 
     /// Tells the log how many servers found the cluster, until it is founded.

@@ -96,5 +96,6 @@ pub type Index = u64;
 pub(in crate::server) fn first_of_term(leader: &NodeId, wall_ms: u64) -> Message {
     let noop = Message::new(MessageType::Noop, leader.as_str());
     // The first log time of a cluster is its first leader's.
-    Message { timestamp: Some(wall_ms), ..noop }.with_content(&TermStart { converts_names: true })
+    Message { timestamp: Some(wall_ms), ..noop }
+        .with_content(&TermStart { converts_names: true, ..TermStart::default() })
 }

@@ -12,7 +12,7 @@ use super::membership::disks::Disks;
 use super::raft::RaftNode;
 use super::{Entry, Index, ReplicatedStorage};
 use crate::domain::content::MembersContent;
-use crate::domain::{ClusterName, Incarnation, Message, MessageType, NodeId, timestamp};
+use crate::domain::{ChainHead, ClusterName, Incarnation, Message, MessageType, NodeId, timestamp};
 use crate::server::settings::RaftTiming;
 use crate::storage::snapshot::Snapshot;
 use crate::storage::{Reader, Stored};
@@ -58,6 +58,64 @@ impl Reader for Replay {
     fn finish(&mut self) -> Result<(), String> {
         self.fault.take().map_or(Ok(()), Err)?;
         self.node.as_mut().map_or(Ok(()), |node| self.disks.recovered(node))
+    }
+}
+
+/// Computes the hash chain of `stored` again, from the earliest point that it has. Compares it with the heads that its server has
+/// signed, and with `known`, a head from elsewhere. Returns the last of these heads. The error names the entries that differ.
+pub fn check_chain(stored: &Stored, known: Option<ChainHead>) -> Result<Option<ChainHead>, String> {
+    let mut starts = [None].into_iter().chain(stored.snapshots.iter().map(Some));
+    let log = starts.find_map(|snapshot| OfflineLog::replay(stored, snapshot).ok());
+    let OfflineLog { mut state, entries, .. } = log.ok_or("it has no complete log")?;
+    let (first, last) = (state.applied(), state.applied() + entries.len() as Index);
+    let mut heads: Vec<ChainHead> = stored.records.iter().filter_map(signed_head).collect();
+    heads.retain(|head| (first..=last).contains(&head.index));
+    match known {
+        Some(ChainHead { index, .. }) if index < first => {
+            return Err(format!(
+                "its log begins after entry {first}; check this head with an older backup"
+            ));
+        }
+        Some(ChainHead { index, .. }) if index > last => {
+            return Err(format!("the entries {} to {index} are missing at the end", last + 1));
+        }
+        _ => heads.extend(known),
+    }
+    heads.sort_by_key(|head| head.index);
+    let (mut entries, mut proven) = (entries.iter(), None::<ChainHead>);
+    for head in heads {
+        while state.applied() < head.index
+            && let Some(entry) = entries.next()
+        {
+            state.apply(entry);
+        }
+        let since = proven.map_or(first, |proven| proven.index) + 1;
+        match state.head() {
+            Some(computed) if computed == head => proven = Some(head),
+            _ if Some(head) == known => {
+                return Err(format!(
+                    "the entries up to {} do not give the head {head}",
+                    head.index
+                ));
+            }
+            // Version 0.1 made the snapshot.
+            None => {}
+            Some(_) => {
+                let until = head.index;
+                let since = since.min(until);
+                return Err(format!("the first changed entry is one of {since} to {until}"));
+            }
+        }
+    }
+    Ok(proven)
+}
+
+/// The head in `record`, if that is a note of its server.
+fn signed_head(record: &Message) -> Option<ChainHead> {
+    let is_note = record.message_type == MessageType::Members && record.seq.is_none();
+    match is_note.then(|| record.content.parse())? {
+        Ok(MembersContent::Disks { head, .. }) => head,
+        _ => None,
     }
 }
 

@@ -11,7 +11,7 @@
 //! ```
 //!
 //! The state depends on the entries alone: not on a clock, randomness, or the server. So servers that applied the same
-//! entries have the same state, which [`ReplicatedStorage::digest`] verifies. A
+//! entries have the same state, which [`ReplicatedStorage::head`] verifies. A
 //! [snapshot](ReplicatedStorage::to_snapshot) contains the whole state and replaces the entries up to
 //! [`applied`](ReplicatedStorage::applied).
 //!
@@ -41,11 +41,12 @@ use std::sync::Arc;
 use super::{Entry, Index};
 use crate::domain::content::{Deletion, Registration, Statistics};
 use crate::domain::ids::partners;
-use crate::domain::{Content, Message, MessageType, timestamp};
+use crate::domain::{ChainHead, Message, MessageType, timestamp};
 use crate::server::planted;
 
 mod access;
 pub mod accounts;
+mod chain;
 mod dropped;
 mod export;
 pub mod messages;
@@ -60,6 +61,7 @@ pub use access::Access;
 use access::AccessLists;
 use accounts::accepts;
 pub use accounts::{Account, Login};
+use chain::Chain;
 pub use dropped::{Erasure, dropped_by};
 pub use messages::{MessageStorage, Room, RoomEntry};
 use rooms::{ALL_ROOMS, Notes};
@@ -153,11 +155,9 @@ pub struct ReplicatedStorage {
     forgotten_ms: u64,
     /// The removed accounts whose messages are not all deleted yet, oldest first.
     erasures: Vec<Erasure>,
-    digest: u32,
+    chain: Chain,
     /// The online sessions in the snapshot from which this state was loaded. The server takes them.
     pub(super) online: BTreeMap<String, Online>,
-    /// A buffer for the digest, kept to reuse its memory.
-    stirred: Vec<u8>,
 }
 
 impl ReplicatedStorage {
@@ -174,7 +174,7 @@ impl ReplicatedStorage {
         self.applied = seq;
         let before_ms = self.log_time_ms;
         self.log_time_ms = timestamp::after(self.log_time_ms, entry.timestamp);
-        self.update_digest(entry);
+        self.chain.add(seq, entry);
         let applied = match (entry.message_type, entry.duplicate_key()) {
             (MessageType::Noop, _) => self.begin_term(entry),
             (MessageType::Forget | MessageType::Erase, _) => self.drop_messages(entry, seq),
@@ -296,32 +296,9 @@ impl ReplicatedStorage {
         Applied::Registered
     }
 
-    /// Drops the messages up to `seq`. Sessions, accounts and the digest stay.
+    /// Drops the messages up to `seq`. Sessions, accounts and the hash chain stay.
     pub fn forget_up_to(&mut self, seq: Index) {
         self.messages.forget_up_to(None, seq);
-    }
-
-    /// Updates the digest with an entry.
-    fn update_digest(&mut self, entry: &Entry) {
-        let content = match &entry.content {
-            Content::Empty => "",
-            Content::Text(text) => text,
-            Content::Object(raw) => raw.get(),
-        };
-        let session = entry.session.as_deref().unwrap_or_default();
-        let texts = [entry.message_type.as_str(), session, &entry.message_id, &entry.sender_id];
-        // Hashed in one piece: many small pieces take several times as long.
-        let stirred = &mut self.stirred;
-        stirred.clear();
-        stirred.extend_from_slice(&self.applied.to_le_bytes());
-        stirred.extend_from_slice(&entry.timestamp.unwrap_or_default().to_le_bytes());
-        for part in texts.into_iter().chain([entry.room_id.as_str(), content]) {
-            stirred.extend_from_slice(part.as_bytes());
-            stirred.push(0);
-        }
-        let mut hasher = crc32fast::Hasher::new_with_initial(self.digest);
-        hasher.update(stirred);
-        self.digest = hasher.finalize();
     }
 
     /// Whether the message `message_id` of `session` was applied, as far as that is remembered.
@@ -402,9 +379,20 @@ impl ReplicatedStorage {
         }
     }
 
-    /// A checksum of all applied entries: equal on servers that applied the same entries in the same order.
+    /// The head of the [hash chain](chain): equal on servers that applied the same entries in the same order. `None` after a snapshot
+    /// of version 0.1, until the chain starts again.
+    pub fn head(&self) -> Option<ChainHead> {
+        self.chain.head(self.applied)
+    }
+
+    /// The index at which the hash chain has started; 0 if it covers the whole log.
+    pub fn chain_start(&self) -> Option<Index> {
+        self.chain.link.map(|link| link.since)
+    }
+
+    /// A CRC of all applied entries, which version 0.1 has instead of a [head](Self::head).
     pub fn digest(&self) -> u32 {
-        self.digest
+        self.chain.digest
     }
 }
 

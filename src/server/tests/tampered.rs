@@ -84,7 +84,8 @@ fn false_notes_about_the_disks_of_others_do_not_shut_them_out() {
         };
         let known = ["n2", "n3"].map(|id| (id.into(), mark(id))).into();
         let number = records.len() as u64 + 1;
-        let note = MembersContent::Disks { number, known, committed: 0, last: 0, term: 0 };
+        let note =
+            MembersContent::Disks { number, known, committed: 0, last: 0, term: 0, head: None };
         records.push(Message::new(MessageType::Members, "").with_content(&note));
         let wiped = go_on(&mut cluster, design, records);
         assert!(wiped <= 1, "{design}: {wiped} count as wiped");

@@ -16,6 +16,7 @@
 //! If the notes of a server contradict a majority of the voters, it discards the notes: see [`Disks::admit`].
 //!
 //! Each note has its own number, and says where the log ended. So a server finds out at its start if records before a note were removed.
+//! A note also has the head of the hash chain. With a key, its checksum is this server's signature of that head.
 //!
 //! The notes themselves are not included in the record count that others see. Otherwise two servers would note each
 //! other's notes for ever.
@@ -29,7 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use crate::domain::content::{DiskMark, MembersContent, Release};
-use crate::domain::{Message, MessageType, NodeId};
+use crate::domain::{ChainHead, Message, MessageType, NodeId};
 use crate::server::planted;
 use crate::server::replicated_log::Index;
 use crate::server::replicated_log::raft::RaftNode;
@@ -60,6 +61,8 @@ pub struct Disks {
     /// The index of the last entry, and the current term, which are written with the notes, too. During a replay the index is 0 once
     /// a later record may have replaced that entry.
     pub(in crate::server) log_end: (Index, u64),
+    /// The head of the hash chain, which is written with the notes, too.
+    head: Option<ChainHead>,
     /// Whether a replay found a note.
     has_note: bool,
     /// Whether a replay found two notes whose numbers differ by more than the records between them.
@@ -78,10 +81,11 @@ impl Disks {
         }
         if record.message_type == MessageType::Members
             && record.seq.is_none()
-            && let Ok(MembersContent::Disks { number, known, committed, last, term }) =
+            && let Ok(MembersContent::Disks { number, known, committed, last, term, head }) =
                 record.content.parse()
         {
             (self.known, self.committed, self.log_end) = (known, committed, (last, term));
+            self.head = head;
             let before = number.saturating_sub(index);
             self.has_hole |= self.has_note && before != self.before;
             (self.before, self.has_note) = (before, true);
@@ -194,6 +198,14 @@ impl Disks {
         }
     }
 
+    /// This server has applied the entries up to `head`.
+    pub fn note_head(&mut self, head: Option<ChainHead>, now: Instant) {
+        if head.is_some_and(|new| new.index > self.head.map_or(0, |old| old.index)) {
+            self.head = head;
+            self.unwritten_since.get_or_insert(now);
+        }
+    }
+
     /// The release that `id` ran when it was last connected.
     pub fn release_of(&self, id: &NodeId) -> Release {
         self.known.get(id).map(|known| known.release).unwrap_or_default()
@@ -211,8 +223,8 @@ impl Disks {
         self.unwritten_since = None;
         let index = step.log.appended() + 1;
         let (number, known) = (self.before.saturating_add(index), self.known.clone());
-        let (last, term) = self.log_end;
-        let note = MembersContent::Disks { number, known, committed: self.committed, last, term };
+        let ((last, term), committed, head) = (self.log_end, self.committed, self.head);
+        let note = MembersContent::Disks { number, known, committed, last, term, head };
         step.log.append(&Message::new(MessageType::Members, "").with_content(&note));
         self.note_at(index);
     }

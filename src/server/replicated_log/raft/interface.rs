@@ -214,6 +214,7 @@ impl RaftNode {
         } else {
             self.answer_leader(step);
         }
+        self.read_alone(step);
         while let Some((to, msg)) = self.journal.pop_ready() {
             step.cm.send_to_node(&to, &msg);
         }

@@ -9,6 +9,9 @@
 //! A leader that was replaced without noticing would answer with an old commit index. So it first confirms its
 //! leadership with a majority, in a round that begins after the request. It answers nothing before an entry of its own
 //! term is committed, because until then it does not know what earlier leaders have committed.
+//!
+//! The only voter with a full disk can store neither its vote nor that entry. It needs neither to answer reads: no other server can
+//! lead, so all entries on its disk are committed.
 
 use std::time::Instant;
 
@@ -39,6 +42,8 @@ pub(super) struct Reads {
     answer: Option<(u64, Index)>,
     /// When to repeat an unanswered request: a leader that stepped down has forgotten it.
     retry_at: Option<Instant>,
+    /// Whether this server is the only voter, and its disk is full.
+    is_alone: bool,
 }
 
 impl Reads {
@@ -63,6 +68,22 @@ impl RaftNode {
     /// earlier ones are answered.
     pub fn take_read(&mut self) -> Option<(u64, Index)> {
         self.reads.answer.take()
+    }
+
+    /// Whether this server answers reads without a leader: it is the only voter, and its disk is full.
+    pub fn reads_alone(&self) -> bool {
+        self.reads.is_alone
+    }
+
+    /// Commits what is on disk and answers the open request, if this server [reads alone](Self::reads_alone).
+    pub(super) fn read_alone(&mut self, step: &Step) {
+        self.reads.is_alone = self.is_only_voter() && step.log.fault().is_some();
+        if self.reads.is_alone {
+            self.recover_commit_index(self.journal.durable());
+            if let Some(token) = self.reads.open {
+                self.reads.answered(token, self.commit_index);
+            }
+        }
     }
 
     fn add_read(&mut self, from: Option<(NodeId, Incarnation)>, token: u64, step: &Step) {

@@ -1,7 +1,7 @@
 //! The snapshot format: writes a [`ReplicatedStorage`] as bytes, and reads it back.
 //!
 //! ```text
-//!   {"version":4,"applied":42,"log_time_ms":…,"digest":…,"accounts":{…}}       the first line
+//!   {"version":4,"applied":42,"log_time_ms":…,"digest":…,"chain":{…},"accounts":{…}}       the first line
 //!   {"session":["5f1c0a9e",{…}]}                                                 one line per session,
 //!   {"user":["alice",{…}]}                                                       per user who is away or has read something,
 //!   {"rules":["lobby",{…}]}                                                      per room with a topic, moderators or rules,
@@ -20,6 +20,7 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::chain::{Chain, Link};
 use super::messages::{RoomEntry, RoomHistory, time_and_size};
 use super::rooms::{Notes, RoomRules, UserNotes};
 use super::sessions::{SavedSession, Session};
@@ -61,6 +62,8 @@ struct Head {
     applied: Index,
     log_time_ms: u64,
     digest: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    chain: Option<Link>,
     accounts: BTreeMap<String, Account>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     access: BTreeMap<String, Access>,
@@ -212,7 +215,8 @@ impl ReplicatedStorage {
             version: VERSION,
             applied: self.applied,
             log_time_ms: self.log_time_ms,
-            digest: self.digest,
+            digest: self.chain.digest,
+            chain: self.chain.link,
             accounts: self.accounts.clone(),
             access: self.access.clone(),
             forgotten_ms: self.forgotten_ms,
@@ -262,7 +266,7 @@ impl ReplicatedStorage {
             log_time_ms: head.log_time_ms,
             forgotten_ms: head.forgotten_ms,
             erasures: head.erasures,
-            digest: head.digest,
+            chain: Chain::new(head.chain, head.digest),
             accounts: head.accounts,
             access: head.access,
             ..Self::default()

@@ -1,6 +1,7 @@
 //! Tests the effect of each entry on the state, and that a snapshot contains the whole state.
 
 use super::*;
+use crate::domain::Content;
 use crate::domain::Message;
 use crate::server::replicated_log::first_of_term;
 
