@@ -1,7 +1,7 @@
 # Three servers of Roundtable: kubectl --namespace chat apply --filename deploy/k8s.yaml
 #
 # Before that, once, the key by which the servers know each other:
-#   kubectl --namespace chat create secret generic roundtable --from-literal=cluster.key="$(docker run --rm roundtable key create)"
+#   docker run --rm roundtable key create | kubectl --namespace chat create secret generic roundtable --from-file=cluster.key=/dev/stdin
 #
 # README.md beside this file says what to change, how to roll and how to add a server.
 ---

@@ -11,7 +11,7 @@ use crate::config::key_file::given_key;
 use crate::domain::Key;
 use crate::domain::ids::Name;
 use crate::error::StartError;
-use crate::server::replicated_log::offline::{OfflineLog, Wanted};
+use crate::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
 use crate::storage::{Stored, verify};
 
 pub(super) const RESTORE_EXAMPLES: &str = "\
@@ -55,6 +55,11 @@ pub(super) fn run(args: &RestoreArgs) -> Result<Outcome, StartError> {
     let key = given_key(args.key_file.as_deref())?;
     let wanted = Wanted { until_ms: args.until_ms, skip: args.skip.clone() };
     let (stored, log) = read(&args.from, key.as_ref(), &wanted)?;
+    // An entry that crashes the servers would crash this check, too.
+    if args.skip.is_empty() {
+        let failed = |problem| StartError::Data { path: args.from.clone(), problem, source: None };
+        check_chain(&stored, None).map_err(failed)?;
+    }
     let node_id = stored.node_id.clone();
     let restored = log.replace_log_of(stored).write(&args.to, key.as_ref())?;
     say!("{} is a new data folder of {node_id}", args.to.display());

@@ -50,12 +50,10 @@ pub(super) fn run(config: Settings) -> Result<(), StartError> {
         match node.run(outside, &stop) {
             Err(StartError::OldCopy(reason)) => {
                 log::error!(
-                    "{reason}. This server keeps its data, and counts as wiped until it has caught up. If you \
-                     restored the folders of all servers on purpose, restore them again and start each server with \
-                     --repair"
+                    "{reason}. This server keeps its data, and counts as wiped until it has caught up. To take \
+                     the whole cluster back to a backup, use: roundtable restore"
                 );
                 folder.new_disk_id(false, &mut fastrand::Rng::new())?;
-                folder.renew_log_id(&mut fastrand::Rng::new())?;
             }
             Err(StartError::Diverged(reason)) => {
                 let aside = folder.set_log_aside(&mut fastrand::Rng::new())?;
@@ -233,6 +231,7 @@ fn web_hosts(config: &Settings, port: u16) -> Vec<String> {
 /// proxy makes it public.
 fn is_private(config: &Settings) -> bool {
     config.listen_at.ip().is_loopback()
+        && config.listen_irc.is_none_or(|address| address.ip().is_loopback())
         && config.key.is_none()
         && config.web_host.iter().all(|name| is_loopback(&format!("{name}:0")))
 }

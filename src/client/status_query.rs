@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 
 use crate::domain::content::{
-    AccountContent, ErrorContent, MemberContent, MemberList, Status, StatusRequest,
+    AccountContent, ErrorContent, MemberContent, MemberList, Position, Status, StatusRequest,
 };
 use crate::domain::{Message, MessageType};
 use crate::error::StartError;
@@ -15,6 +15,8 @@ use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
 use crate::threads::Threads;
 
+/// How often a change of accounts is tried while other changes come first.
+const OUTDATED_MAX: usize = 50;
 /// How long a server may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -79,8 +81,23 @@ pub fn ask_accounts(
     request: &AccountContent,
     tls: Option<&ClientTls>,
 ) -> Result<AccountContent, AskError> {
-    let question = Message::new(MessageType::Account, "").with_id("account").with_content(request);
-    ask(address, &question, tls)
+    let mut question =
+        Message::new(MessageType::Account, "").with_id("account").with_content(request);
+    if matches!(request, AccountContent::List { .. }) {
+        return ask(address, &question, tls);
+    }
+    let mut tries = 0;
+    loop {
+        // A copy of this request that arrives after a later change must do nothing.
+        let known = query_status(address, "", tls)?.storage;
+        question.position = known.map(|known| Position::Sequence(known.applied));
+        tries += 1;
+        match ask(address, &question, tls) {
+            Err(AskError::Refused(it))
+                if it.reason.contains(AccountContent::OUTDATED) && tries < OUTDATED_MAX => {}
+            answer => return answer,
+        }
+    }
 }
 
 /// Sends `question` on a new connection and waits for an answer of the same type.
@@ -95,8 +112,16 @@ fn ask<T: DeserializeOwned>(
     let manager = ConnectionManager::new(settings, threads.clone());
     let conn = manager.connect_to_address(address)?;
     conn.set_read_timeout(Some(ANSWER_TIMEOUT))?;
-    conn.send(question);
-    let answer = wait_for(&conn, question.message_type);
+    let is_safe = conn.is_encrypted() || conn.peer().ip().to_canonical().is_loopback();
+    let answer = if is_safe || question.message_type != MessageType::Account {
+        conn.send(question);
+        wait_for(&conn, question.message_type)
+    } else {
+        // The request may have the hash of a password, and anybody may answer at this address.
+        let reason = "accounts on another machine need the cluster's key: give --key-file".into();
+        let code = "NOT_ALLOWED".into();
+        Err(AskError::Refused(ErrorContent { code, reason, retryable: false, retry_after_s: None }))
+    };
     conn.close();
     manager.forget(conn.id());
     threads.stop();

@@ -80,9 +80,12 @@ impl Settings {
             ));
         }
         let mut reachable = addresses.filter(|(_, address)| !is_loopback(address));
-        let Some((flag, address)) = reachable.next().filter(|_| self.key.is_none()) else {
-            return Ok(None);
-        };
+        let Some((flag, address)) = reachable.next() else { return Ok(None) };
+        if self.key.is_some() {
+            let warning = "anyone who reaches this server can read its public rooms as a guest; to prevent that, use --guests no with the \
+                           design raft or sequencer";
+            return Ok((self.guests != "no").then(|| warning.into()));
+        }
         if self.insecure {
             return Ok(Some(format!(
                 "--insecure: {flag} {address} is not on loopback, and without a key anyone there can act as a server, read every \

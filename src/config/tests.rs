@@ -207,7 +207,12 @@ fn servers_that_others_reach_need_a_key() {
         assert_eq!((insecure.key, insecure.warnings.len()), (None, 1), "{words}");
         let keyed = said(&format!("--id n1 --key-file {} {words}", key.display()));
         let keyed = keyed.unwrap();
-        assert!(keyed.key.is_some() && keyed.warnings.is_empty(), "{words}");
+        assert!(keyed.key.is_some() && keyed.warnings.concat().contains("--guests no"), "{words}");
+        let closed = said(&format!(
+            "--id n1 --design raft --guests no --key-file {} {words}",
+            key.display()
+        ));
+        assert!(closed.unwrap().warnings.is_empty(), "{words}");
     }
     for words in [
         "",

@@ -257,7 +257,7 @@ pub fn from_json<'a, T: Deserialize<'a>>(json: &'a [u8]) -> serde_json::Result<T
 ///
 /// One check of all input instead of one per field, so that no field can be forgotten. It is cheap: a number above the limit has at least
 /// [`DIGITS`] digits, so looking at every 16th byte is enough.
-fn check_numbers(json: &[u8]) -> Result<(), Fault> {
+pub(crate) fn check_numbers(json: &[u8]) -> Result<(), Fault> {
     let may_be_in_long_number = |(at, window): (usize, &[u8])| {
         window[DIGITS - 1].is_ascii_digit() && {
             let (before, after) = json.split_at(at * DIGITS + DIGITS - 1);

@@ -253,6 +253,12 @@ pub struct Hello {
     /// The dialling receiver's address as the sender sees it. If it is not the receiver's own, there is a proxy between them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seen_at: Option<SocketAddr>,
+    /// The address that the sender has dialled, if it opened the connection.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dialled: Option<String>,
+    /// Whether the sender refuses users without an account. Then the receiver does so, too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub refuses_guests: bool,
 }
 
 impl Hello {

@@ -62,8 +62,10 @@ pub fn without_secrets(frame: &str) -> &str {
     if has_secret(frame) { "(hidden: it may contain a password or a secret)" } else { frame }
 }
 
-/// The fields that have a password, a secret, or the hash of a password. Without their closing quotes they also match inside a text.
-const SECRETS: [&str; 4] = ["\"password", "\"new_password", "\"secret", "\"verifier"];
+/// The fields that have a password, a secret, the hash of a password, the key of a room, or a piece of a snapshot; and the type of a login. Without their closing
+/// quotes they also match inside a text.
+const SECRETS: [&str; 7] =
+    ["\"password", "\"new_password", "\"secret", "\"verifier", "\"key", "\"data", "\"CLIENT_JOIN"];
 
 /// Whether a JSON object may contain one of [`SECRETS`], even if the name of the field has escaped letters.
 fn has_secret(object: &str) -> bool {
@@ -287,23 +289,60 @@ impl Message {
     }
 }
 
+/// Some fields of a frame, unparsed. A tree of JSON values would take a hundred times the memory of a hostile frame.
+#[derive(Deserialize)]
+struct Outline<'a> {
+    #[serde(borrow)]
+    message_id: Option<&'a RawValue>,
+    #[serde(borrow, rename = "type")]
+    message_type: Option<&'a RawValue>,
+    #[serde(borrow)]
+    content: Option<&'a RawValue>,
+}
+
+impl Outline<'_> {
+    /// The message id, or an empty one if it is not valid.
+    fn message_id(&self) -> String {
+        let id = self.message_id.and_then(|id| serde_json::from_str::<String>(id.get()).ok());
+        id.filter(|id| message_id_fault(id).is_none()).unwrap_or_default()
+    }
+}
+
+/// Refuses a client's frame that is long although its content is not. The other fields are short names, or are only for servers. A long
+/// clock takes twelve times its length in memory.
+pub fn check_envelope(frame: &[u8]) -> Result<(), RequestError> {
+    /// The most bytes besides the content.
+    const BYTES_MAX: usize = 4096;
+    if frame.len() <= BYTES_MAX {
+        return Ok(());
+    }
+    let outline: Outline =
+        serde_json::from_slice(frame).map_err(|error| diagnose(frame, &error))?;
+    if frame.len() - outline.content.map_or(0, |it| it.get().len()) <= BYTES_MAX {
+        return Ok(());
+    }
+    let reason = format!("the fields besides content have more than {BYTES_MAX} bytes");
+    Err(RequestError::InvalidField { message_id: outline.message_id(), reason })
+}
+
 /// Parses a frame with an error again, to find out which field is wrong.
 fn diagnose(frame: &[u8], error: &serde_json::Error) -> RequestError {
-    let Ok(value) = serde_json::from_slice::<serde_json::Value>(frame) else {
-        return RequestError::InvalidJson { reason: error.to_string() };
+    let reason = error.to_string();
+    if !serde_json::from_slice::<&RawValue>(frame).is_ok_and(|json| json.get().starts_with('{')) {
+        let reason = if error.is_data() { "a message is one JSON object".into() } else { reason };
+        return RequestError::InvalidJson { reason };
+    }
+    let Ok(outline) = serde_json::from_slice::<Outline>(frame) else {
+        return RequestError::InvalidField { message_id: String::new(), reason };
     };
-    let message_id = value["message_id"].as_str().filter(|id| message_id_fault(id).is_none());
-    let message_id = message_id.unwrap_or_default().to_string();
-    match value.get("type") {
-        _ if !value.is_object() => {
-            RequestError::InvalidJson { reason: "a message is one JSON object".into() }
-        }
+    let message_id = outline.message_id();
+    match outline.message_type.map(RawValue::get) {
         None => RequestError::MissingField { message_id, field: "type" },
-        Some(name) if MessageType::deserialize(name).is_err() => {
-            let name = name.as_str().map_or_else(|| name.to_string(), str::to_string);
+        Some(name) if serde_json::from_str::<MessageType>(name).is_err() => {
+            let name = serde_json::from_str(name).unwrap_or_else(|_| name.to_string());
             RequestError::UnknownType { message_id, name: name.chars().take(64).collect() }
         }
-        Some(_) => RequestError::InvalidField { message_id, reason: error.to_string() },
+        Some(_) => RequestError::InvalidField { message_id, reason },
     }
 }
 
@@ -316,6 +355,15 @@ mod tests {
         let mut chat = Message::new(MessageType::Chat, "alice").with_id("a-1").in_room("lobby");
         chat.content = "hello".into();
         chat
+    }
+
+    #[test]
+    fn only_the_content_of_a_client_s_frame_may_be_long() {
+        let long = "x".repeat(5000);
+        let with_text = Message { content: long.as_str().into(), ..chat() };
+        assert_eq!(check_envelope(&with_text.to_frame()), Ok(()));
+        let refused = check_envelope(&chat().in_room(long).to_frame()).unwrap_err();
+        assert_eq!((refused.code(), refused.closes()), ("INVALID_FIELD", false));
     }
 
     #[test]

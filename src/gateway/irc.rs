@@ -97,6 +97,10 @@ impl IrcGateway {
                 if has_limit {
                     has_limit = !session.is_registered();
                     let rest = registers_until.saturating_duration_since(Instant::now());
+                    if has_limit && rest.is_zero() {
+                        // It sends all the time, so no read times out.
+                        conn.close();
+                    }
                     let rest = has_limit.then(|| rest.max(Duration::from_millis(1)));
                     // If this fails, the read fails, too.
                     let _ = conn.set_read_timeout(rest);

@@ -40,6 +40,8 @@ use response::Response;
 
 /// The time limit for receiving a request, and for sending an answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The least time between two answers, over all connections.
+const TURN: Duration = Duration::from_micros(500);
 
 /// The maximum age of the cached status. So even many requests cannot keep the node busy.
 const STATUS_AGE_MAX: Duration = Duration::from_millis(200);
@@ -65,14 +67,18 @@ pub struct WebGateway {
     names: Vec<String>,
     /// Whether only users of this machine can reach the server.
     is_private: bool,
+    /// Whether the servers take clients of other machines only with TLS.
+    needs_tls: bool,
     status: Mutex<Option<(Instant, Arc<Status>)>>,
+    /// When the last request was answered, or will be.
+    last_turn: Mutex<Option<Instant>>,
 }
 
 impl WebGateway {
     /// A gateway for a cluster whose servers have these `names` besides their addresses. `is_private` says that only users of this machine
-    /// can reach the server.
-    pub fn new(names: Vec<String>, is_private: bool) -> Self {
-        Self { names, is_private, status: Mutex::default() }
+    /// can reach the server, and `needs_tls` that those of other machines must use TLS.
+    pub fn new(names: Vec<String>, is_private: bool, needs_tls: bool) -> Self {
+        Self { names, is_private, needs_tls, ..Self::default() }
     }
 
     /// Serves requests on `conn` until the client closes the connection, is silent for too long, or sends an invalid request. With
@@ -100,7 +106,9 @@ impl WebGateway {
     ) -> io::Result<Served> {
         loop {
             let Some(request) = receive(conn)? else { return Ok(Served::Closed) };
-            let irc_protocol = request.as_ref().ok().and_then(|request| request.irc_protocol);
+            std::thread::sleep(self.take_turn(Instant::now()));
+            let for_chat = request.as_ref().ok().filter(|request| request.path != TRACE_PATH);
+            let irc_protocol = for_chat.and_then(|request| request.irc_protocol);
             let response = match &request {
                 Ok(_) if is_for_irc && irc_protocol.is_none() => {
                     Response::text(403, "This port is for IRC clients.".into())
@@ -126,8 +134,17 @@ impl WebGateway {
         }
     }
 
+    /// How long a request has to wait. Anybody can send thousands at once, and side by side they would leave no processor time for
+    /// heartbeats.
+    fn take_turn(&self, now: Instant) -> Duration {
+        let mut last = self.last_turn.lock();
+        let turn = last.map_or(now, |last| now.max(last + TURN));
+        *last = Some(turn);
+        turn - now
+    }
+
     fn answer(&self, request: &Request, status: &Status) -> Response {
-        let hosts = Hosts { names: &self.names, status };
+        let hosts = Hosts { names: &self.names, status, needs_tls: self.needs_tls };
         if let Err(reason) = hosts.check(request.host.as_deref(), request.origin.as_deref()) {
             return Response::text(403, reason);
         }

@@ -8,6 +8,8 @@
 //! Under load one read brings dozens of CHATs. Allocating a message and its texts for each of them took as long as
 //! reading them, so plain CHATs share one string.
 
+use super::tcp_connection::Party;
+use crate::domain::message::check_envelope;
 use crate::domain::{Chat, Message};
 use crate::error::RequestError;
 
@@ -17,8 +19,8 @@ pub struct Batch {
     /// The texts of the CHATs, one after the other.
     texts: String,
     frames: Vec<Frame>,
-    /// Another server sent them: their CHATs have stamps.
-    is_stamped: bool,
+    /// Who sent them, if that is known.
+    party: Option<Party>,
 }
 
 /// One frame of a batch.
@@ -45,9 +47,9 @@ pub enum Inbound<'a> {
 }
 
 impl Batch {
-    /// An empty batch. `is_stamped` is true for frames of another server.
-    pub(super) fn new(is_stamped: bool) -> Self {
-        Self { is_stamped, ..Self::default() }
+    /// An empty batch for frames of `party`.
+    pub(super) fn new(party: Option<Party>) -> Self {
+        Self { party, ..Self::default() }
     }
 
     /// How many frames it has.
@@ -96,7 +98,13 @@ impl Batch {
 
     /// Reads `frame`, one JSON object, and appends it.
     pub fn decode(&mut self, frame: &[u8]) {
-        let plain = if self.is_stamped { None } else { Chat::decode(frame) };
+        if self.party == Some(Party::Client)
+            && let Err(fault) = check_envelope(frame)
+        {
+            return self.push(Err(fault));
+        }
+        // The CHATs of a server have stamps.
+        let plain = if self.party == Some(Party::Server) { None } else { Chat::decode(frame) };
         match plain {
             Some(chat) => self.push_chat(&chat),
             None => self.push(Message::receive(frame)),

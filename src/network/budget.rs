@@ -13,17 +13,28 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// The default limit, in bytes.
 pub const BUFFER_BYTES_MAX: usize = 256 * 1024 * 1024;
 
+/// The most writer threads for strangers. Without a limit they could use up the threads before the connections.
+pub(super) const STRANGER_WRITERS_MAX: usize = 32;
+
 /// A memory limit and its current use.
 #[derive(Debug)]
 pub struct Budget {
     bytes_max: usize,
     used: AtomicUsize,
+    /// Each writer thread of a stranger has a copy.
+    stranger_writers: Arc<()>,
 }
 
 impl Budget {
     /// An unused budget of `bytes_max` bytes.
     pub fn new(bytes_max: usize) -> Arc<Self> {
-        Self { bytes_max, used: AtomicUsize::new(0) }.into()
+        Self { bytes_max, used: AtomicUsize::new(0), stranger_writers: Arc::default() }.into()
+    }
+
+    /// Allows a writer thread for a connection that has not identified itself, until the result is dropped. `None` if there are too many.
+    pub(super) fn stranger_writer(&self) -> Option<Arc<()>> {
+        let permit = Arc::clone(&self.stranger_writers);
+        (Arc::strong_count(&permit) <= STRANGER_WRITERS_MAX + 1).then_some(permit)
     }
 
     /// How much is used, in bytes.
@@ -93,5 +104,14 @@ mod tests {
         assert_eq!(budget.used(), 10);
         drop(a);
         assert_eq!(budget.used(), 0);
+    }
+
+    #[test]
+    fn strangers_get_few_writer_threads() {
+        let budget = Budget::new(1);
+        let mut permits: Vec<_> = (0..1000).map_while(|_| budget.stranger_writer()).collect();
+        assert_eq!(permits.len(), STRANGER_WRITERS_MAX);
+        permits.pop();
+        assert!(budget.stranger_writer().is_some());
     }
 }

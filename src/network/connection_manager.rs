@@ -46,7 +46,7 @@ const PEER_FRAME_BYTES_LEAST: usize = 8 * 1024 * 1024;
 
 /// The frame limit of a connection that is not identified yet, in bytes. Its messages are short, and anyone can open
 /// thousands of connections.
-const STRANGER_FRAME_BYTES_MAX: usize = 64 * 1024;
+const STRANGER_FRAME_BYTES_MAX: usize = 16 * 1024;
 
 /// All connections of one program.
 #[derive(Debug)]
@@ -138,6 +138,12 @@ impl ConnectionManager {
         self.settings.tls.accepts.as_ref()?.public()
     }
 
+    /// Whether clients on other machines must use TLS.
+    pub fn needs_tls(&self) -> bool {
+        let elsewhere = std::net::Ipv4Addr::UNSPECIFIED.into();
+        self.settings.tls.accepts.as_ref().is_some_and(|tls| tls.is_required(elsewhere))
+    }
+
     /// Whether `conn` must not be served, because it is not encrypted.
     pub fn must_encrypt(&self, conn: &TCPConnection) -> bool {
         let tls = self.settings.tls.accepts.as_ref();
@@ -150,9 +156,10 @@ impl ConnectionManager {
         self.register(socket, None)
     }
 
-    /// Limits `conn` to short frames until it is bound.
+    /// Limits `conn` to short frames and few threads until it is bound.
     pub fn limit_stranger(&self, conn: &TCPConnection) {
         conn.set_frame_bytes_max(self.settings.frame_bytes_max.min(STRANGER_FRAME_BYTES_MAX));
+        conn.mark_stranger();
     }
 
     /// Removes a connection from all maps. [`read_connection`](Self::read_connection) calls this at its end.

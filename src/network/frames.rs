@@ -78,7 +78,8 @@ impl Frames {
 impl Block {
     /// From now on the block counts against `budget`.
     pub(super) fn count(&mut self, budget: &Arc<Budget>) {
-        self.share = Some(Share::new(budget, self.bytes.len()));
+        // A pong has two bytes, but its block has many more.
+        self.share = Some(Share::new(budget, self.bytes.len().max(2 * size_of::<Self>())));
     }
 
     /// A block of one frame, which is whole in `bytes`.

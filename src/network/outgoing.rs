@@ -100,6 +100,8 @@ struct State {
     is_cut: bool,
     bytes_max: usize,
     overflow: Overflow,
+    /// The connection was accepted, and has not identified itself.
+    is_stranger: bool,
     /// No more frames are queued. Give up at this time.
     closing: Option<Instant>,
     /// Shut down both ways.
@@ -143,7 +145,12 @@ impl Outgoing {
     /// Sets the limit of the queue, in bytes, and what happens when it is full.
     pub fn set_bound(&self, bytes_max: usize, overflow: Overflow) {
         let mut state = self.state.lock();
-        (state.bytes_max, state.overflow) = (bytes_max, overflow);
+        (state.bytes_max, state.overflow, state.is_stranger) = (bytes_max, overflow, false);
+    }
+
+    /// Until [`set_bound`](Self::set_bound), the connection is closed if it needs a writer thread, and strangers have too many.
+    pub(super) fn mark_stranger(&self) {
+        self.state.lock().is_stranger = true;
     }
 
     /// From now on everything is sent through `session`. Frames wait until its handshake is over.
@@ -341,13 +348,9 @@ impl Outgoing {
                 return;
             }
         }
+        let (is_stranger, is_server) = (state.is_stranger, state.overflow == Overflow::Reset);
         drop(state);
-        let writer = Arc::clone(self);
-        let name = format!("writer-{}", self.peer);
-        if let Err(error) = self.threads.spawn_spare(&name, move || writer.write_rest()) {
-            warn!("closing {}: cannot start a thread to send its data: {error}", self.peer);
-            self.close();
-        }
+        self.start_writer(is_stranger, is_server);
     }
 
     /// Accepts no more frames, sends the queue, then closes, at the latest after [`CLOSE_FLUSH_TIMEOUT`].

@@ -156,6 +156,11 @@ impl TCPConnection {
         self.outgoing.set_bound(bytes_max, overflow);
     }
 
+    /// See [`Outgoing::mark_stranger`].
+    pub(super) fn mark_stranger(&self) {
+        self.outgoing.mark_stranger();
+    }
+
     /// Sends `msg`. What the socket does not take at once is sent later, in order. Never blocks.
     pub fn send(&self, msg: &Message) {
         self.queue(&msg.to_frame());
@@ -280,7 +285,7 @@ impl TCPConnection {
     /// a stranger. Empty when the other side closed.
     pub fn receive_batch(&self) -> io::Result<Batch> {
         self.with_decoder(|decoder| {
-            let mut batch = Batch::new(self.party() == Some(Party::Server));
+            let mut batch = Batch::new(self.party());
             let frames_max = match self.party() {
                 Some(Party::Server) => usize::MAX,
                 Some(Party::Client) => BATCH_MAX,

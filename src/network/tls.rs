@@ -40,7 +40,7 @@ use authority::Certificate;
 pub use authority::{Authority, Fingerprint};
 pub use public::PublicCertificate;
 pub(super) use session::TlsSession;
-use verifier::OfCluster;
+use verifier::{OfCluster, WithoutIntermediates};
 
 /// The protocol of servers and operators. Both sides need a certificate.
 const OF_PEERS: &[u8] = b"roundtable-peer";
@@ -159,8 +159,8 @@ impl ServerTls {
         let authority = Authority::new(key)?;
         let certificate = authority.issue(id, hosts)?;
         let verifier = WebPkiClientVerifier::builder_with_provider(authority.roots()?, provider());
-        let verifier = verifier.build().map_err(io::Error::other)?;
-        let mut peers = accepting(verifier, &certificate)?;
+        let verifier = WithoutIntermediates(verifier.build().map_err(io::Error::other)?);
+        let mut peers = accepting(Arc::new(verifier), &certificate)?;
         peers.alpn_protocols = vec![OF_PEERS.into()];
         let clients = accepting(Arc::new(NoClientAuth), &certificate)?;
         Ok(Self { peers: peers.into(), clients: clients.into(), public: None, accepts_plain })

@@ -28,6 +28,7 @@ use socket2::{Domain, Socket, Type};
 
 use super::interfaces::broadcast_addresses;
 use super::outgoing::is_timeout;
+use super::send_queue::MSG_DONTWAIT;
 use crate::domain::Message;
 
 /// The longest message in a datagram, in bytes. It crosses any network without fragmentation.
@@ -151,7 +152,10 @@ impl UDPHandler {
             let text = format!("{} bytes, a datagram holds {DATAGRAM_BYTES_MAX}", frame.len());
             return Err(io::Error::new(ErrorKind::InvalidInput, text));
         }
-        self.socket.send_to(&frame, to).map(drop)
+        // Answers to forged addresses can fill the socket's buffer for seconds. Then datagrams are lost, and no thread waits.
+        socket2::SockRef::from(&self.socket)
+            .send_to_with_flags(&frame, &to.into(), MSG_DONTWAIT)
+            .map(drop)
     }
 }
 

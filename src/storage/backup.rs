@@ -36,6 +36,8 @@ pub struct Verified {
     pub records: u64,
     /// The index of the last entry, in the designs with a replicated log.
     pub last_entry: Option<u64>,
+    /// The highest index that the log has ever had, as far as its records tell.
+    pub reach: u64,
     /// The time of the last message, in milliseconds since 1970.
     pub last_ms: Option<u64>,
     /// The cluster, in the designs with a replicated log.
@@ -77,11 +79,15 @@ pub fn back_up<R: Reader>(
     key: Option<&Key>,
 ) -> Result<Verified, StartError> {
     let (_locks, identity, seal) = copy_identity(from, to, key)?;
-    verify::<R>(from, key)?;
+    let (source, _) = verify::<R>(from, key)?;
     let (log, copy) = (from.join("log"), to.join("log"));
     segment::create_folder(&copy).map_err(|error| unusable(&copy, "create", error))?;
     cut_unfinished_line(&copy).map_err(|error| unusable(&copy, "cut", error))?;
-    if has_more(&copy, &log).map_err(|error| unusable(&log, "list", error))? {
+    // Names and lengths of files prove nothing: anybody can make empty ones.
+    let earlier = verify_log::<()>(&copy, (&identity, &seal), "");
+    if earlier.is_ok_and(|(earlier, ())| earlier.reach > source.reach)
+        || has_more(&copy, &log).map_err(|error| unusable(&log, "list", error))?
+    {
         let problem = "has more than the data folder, which was cut or is an old copy; keep it, and choose another folder for this backup".into();
         return Err(StartError::Data { path: to.into(), problem, source: None });
     }
@@ -152,8 +158,13 @@ fn copy_all(log: &Path, copy: &Path) -> io::Result<Option<()>> {
 
 /// Copies what `to` lacks of `from`, which only grows.
 fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
+    // Only the name of any other file counts, so nothing has checked its contents.
+    let is_marker = from.extension().is_none_or(|kind| kind != "jsonl" && kind != "snapshot");
     let mut from = files::read(from)?;
     let mut to = files::own(files::options().append(true).create(true).open(to)?)?;
+    if is_marker {
+        return Ok(());
+    }
     from.seek(SeekFrom::Start(to.metadata()?.len()))?;
     io::copy(&mut from, &mut to)?;
     to.sync_data()
@@ -191,6 +202,9 @@ fn verify_log<R: Reader>(
         return Err(damaged(&path, &format!("line {line}{}: {reason}", after.unwrap_or_default())));
     }
     checked?;
+    if verified.records == 0 && list("jsonl")? != [1] {
+        return Err(damaged(log, "it has no record"));
+    }
     reader.finish().map_err(|reason| damaged(log, &reason))?;
     Ok((verified, reader))
 }
@@ -202,10 +216,13 @@ impl Verified {
         if record.message_type == MessageType::Chat {
             self.last_ms = record.timestamp;
         }
-        if record.message_type == MessageType::Members
-            && let Ok(MembersContent::Valid { members }) = record.content.parse()
-        {
-            self.cluster_id = Some(members.cluster_id);
+        self.reach = self.reach.max(record.seq.unwrap_or(0));
+        if record.message_type == MessageType::Members {
+            match record.content.parse() {
+                Ok(MembersContent::Valid { members }) => self.cluster_id = Some(members.cluster_id),
+                Ok(MembersContent::Disks { last, .. }) => self.reach = self.reach.max(last),
+                _ => {}
+            }
         }
     }
 }
@@ -321,6 +338,10 @@ mod tests {
         assert_eq!(back_up::<()>(&from, &to, None).unwrap().records, 4);
         fs::remove_file(&path).unwrap();
         assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains("no segment"));
+        let empty = ["jsonl", "first"].map(|kind| from.join(format!("log/00000099.{kind}")));
+        empty.iter().for_each(|path| fs::write(path, "").unwrap());
+        assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains("no record"));
+        empty.iter().for_each(|path| fs::remove_file(path).unwrap());
         assert_eq!(verify::<()>(&to, None).unwrap().0.records, 4);
         fs::write(&path, &lines).unwrap();
         lines[12] ^= 1;

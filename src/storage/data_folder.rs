@@ -68,7 +68,7 @@ impl DataFolder {
             Some(known) if !is_trusted => known,
             // Without its log it is another disk. Nothing else may come from a file that anybody could have written.
             Some(Identity { node_id, cluster, design, starts, .. }) => {
-                Identity { node_id, cluster, design, starts, ..new }
+                Identity { node_id, cluster, design, starts: starts.min(NUMBER_MAX / 2), ..new }
             }
             None => {
                 new.write(path, &Seal::default())?;
@@ -200,7 +200,10 @@ impl DataFolder {
         let opened = FileLog::open(&path, options.clone(), OnDamage::Refuse, |message| {
             take(&mut made, message);
         });
-        let log = match opened {
+        match opened {
+            Ok(log) if !self.identity.has_former_log => {
+                return self.count_start().map(|()| (log, made));
+            }
             Err(StartError::DamagedLog { path: file, line, reason })
                 if on_damage(&made) != OnDamage::Refuse =>
             {
@@ -211,15 +214,13 @@ impl DataFolder {
                     self.new_disk_id(false, rng)?;
                 }
                 drop(FileLog::open(&path, options.clone(), on_damage, |_| ())?);
-                self.renew_log_id(rng)?;
-                options.seal = self.log_seal();
-                made = make(self);
-                FileLog::open(&path, options, OnDamage::Refuse, |message| {
-                    take(&mut made, message);
-                })?
             }
-            other => other?,
-        };
+            other => drop(other?),
+        }
+        self.renew_log_id(rng)?;
+        options.seal = self.log_seal();
+        made = make(self);
+        let log = FileLog::open(&path, options, OnDamage::Refuse, |it| take(&mut made, it))?;
         self.count_start()?;
         Ok((log, made))
     }
@@ -255,6 +256,7 @@ impl DataFolder {
         rng: &mut fastrand::Rng,
     ) -> Result<(), StartError> {
         self.identity.renew_disk(rng);
+        self.identity.has_former_log = self.seal.has_key();
         if has_new_log {
             self.identity.renew_log(rng);
         }
@@ -263,12 +265,16 @@ impl DataFolder {
 
     /// Gives the log other checksums, so that no part of it counts that is put back later. Call it after a repair, while the log is
     /// closed.
-    pub fn renew_log_id(&mut self, rng: &mut fastrand::Rng) -> Result<(), StartError> {
+    fn renew_log_id(&mut self, rng: &mut fastrand::Rng) -> Result<(), StartError> {
         if self.seal.has_key() && self.log_path().exists() {
             let (before, mut next) = (self.log_seal(), self.identity.clone());
             let log = self.log_path();
             let checked = snapshot::set_damaged_aside(&log, &before);
             checked.map_err(|error| unusable(&log, "check", error))?;
+            if next.has_former_log {
+                // Otherwise a copy of today's `node.json` would make the former log valid for the disk id that others get to know.
+                next.renew_disk(rng);
+            }
             next.renew_log(rng);
             self.identity = reseal(&self.path, next, &before, &self.seal)?;
         }

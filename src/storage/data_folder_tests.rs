@@ -360,3 +360,25 @@ fn a_segment_with_another_name_is_never_changed() {
         assert_eq!(fs::metadata(&outside).unwrap().permissions().mode() & 0o777, 0o644);
     }
 }
+
+#[test]
+fn no_disk_id_is_used_with_the_checksums_of_an_earlier_one() {
+    let (path, rng) = (tempfile::tempdir().unwrap(), &mut fastrand::Rng::with_seed(8));
+    let seal = Seal::new(Some(&Key::new([1; 32])), &"n1".into());
+    let start = |rng: &mut fastrand::Rng| {
+        let mut folder =
+            DataFolder::open(path.path(), &"n1".into(), &"c".into(), "raft", rng).unwrap();
+        folder.check_seal(&seal).unwrap();
+        let options = LogOptions::default();
+        folder.open_log(&options, |()| OnDamage::Refuse, rng, |_| (), |(), _| ()).unwrap();
+        folder
+    };
+    // The process ends after the first step of a repair.
+    let mut folder = start(rng);
+    folder.new_disk_id(false, rng).unwrap();
+    let before = folder.identity.clone();
+    drop(folder);
+    let after = start(rng).identity;
+    assert!(after.log_id != before.log_id && after.disk_id != before.disk_id);
+    assert_eq!(start(rng).disk_id(), after.disk_id);
+}

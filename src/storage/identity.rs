@@ -47,6 +47,9 @@ pub(super) struct Identity {
     /// The folder is a backup that no server has used yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_backup: bool,
+    /// The log is that of an earlier disk id, and needs other checksums before it is used.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_former_log: bool,
     /// While the log gets other checksums: the SHA-256 of each file that had the old ones. See [`key_change`](super::key_change).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) to_seal: BTreeMap<String, String>,
@@ -72,6 +75,7 @@ impl Identity {
             format: FORMAT,
             starts: 0,
             is_backup: false,
+            has_former_log: false,
             to_seal: BTreeMap::new(),
             sealed_by: None,
         }
@@ -84,7 +88,7 @@ impl Identity {
 
     /// From now on the lines of the log so far do not count, unless they get new checksums.
     pub(super) fn renew_log(&mut self, rng: &mut fastrand::Rng) {
-        self.log_id = draw_id(rng);
+        (self.log_id, self.has_former_log) = (draw_id(rng), false);
     }
 
     /// Whether it has an HMAC at all.

@@ -108,7 +108,14 @@ impl Entry {
         };
         256 + match &self.what {
             What::Sent { frame, .. } => frame.len(),
-            What::Received { msg, .. } => content(&msg.content),
+            What::Received { msg, .. } => {
+                let clocks = msg.vector_clock.iter().map(|clock| clock.timestamps.len());
+                // An entry of a clock takes about a hundred bytes.
+                content(&msg.content)
+                    + msg.sender_id.len()
+                    + msg.room_id.len()
+                    + 100 * clocks.sum::<usize>()
+            }
             What::Stripped(stripped) => stripped.entry.weight(),
             _ => 0,
         }

@@ -190,6 +190,8 @@ impl Tracer {
         }
         let from = state.sender(conn, msg);
         let mut msg = Box::new(msg.clone());
+        // A stranger may send a long one.
+        msg.position = None;
         msg.trace = msg.trace.filter(|name| name.len() <= FRAME_NAME_BYTES_MAX);
         state.push(&self.node, What::Received { from, msg });
         state.cause = state.entries.len();

@@ -113,9 +113,9 @@ fn a_frame_of_the_default_limit_is_taken_and_one_byte_more_is_not() {
 fn who_has_not_joined_may_send_short_frames_only_and_a_client_long_ones_at_once() {
     let cluster = Cluster::start(1, &[]);
     let mut stranger = RawClient::connect(cluster.address(0), Framing::Prefixed);
-    stranger.send_bytes(&65_537_u32.to_be_bytes());
+    stranger.send_bytes(&16_385_u32.to_be_bytes());
     let (_, error) = stranger.expect_error("FRAME_TOO_LONG");
-    assert_eq!(error.reason, "frame of 65537 bytes exceeds the limit of 65536");
+    assert_eq!(error.reason, "frame of 16385 bytes exceeds the limit of 16384");
     stranger.expect_closed();
     // Without waiting for an answer, so that the server may read the long frame together with the first one.
     for framing in [Framing::Lines, Framing::Prefixed] {

@@ -174,6 +174,8 @@ fn a_hello_of_another_cluster_or_design_is_answered_with_an_error() {
         merged: BTreeSet::new(),
         named: false,
         seen_at: None,
+        dialled: None,
+        refuses_guests: false,
     };
     let other = Hello { cluster: "other".into(), ..right.clone() };
     let raft = Hello { design: "raft".into(), ..right.clone() };

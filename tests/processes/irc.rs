@@ -164,3 +164,14 @@ fn irc_clients_and_others_share_rooms_in_the_design_ring() {
     assert!(echo[0].ends_with(" PRIVMSG #lobby :hello"), "{echo:?}");
     assert_eq!(json.texts(1), ["hello"]);
 }
+
+#[test]
+fn a_number_that_no_server_could_read_does_not_reach_the_log() {
+    let mut cluster = Cluster::start(1, &["--design", "raft"]);
+    let mut alice = IrcClient::join(cluster.address(0), "alice", "");
+    alice.ask("JOIN #new");
+    alice.ask(&format!("MODE #new +l {}", u64::MAX));
+    alice.ask(&format!("CHATHISTORY BEFORE #new msgid={} 5", u64::MAX));
+    cluster.restart(0);
+    cluster.assert_serves();
+}

@@ -147,6 +147,8 @@ fn a_term_from_the_future_does_not_stick() {
         merged: std::collections::BTreeSet::new(),
         named: false,
         seen_at: None,
+        dialled: None,
+        refuses_guests: false,
     };
     let mut entry = Message::new(MessageType::Chat, "n9").with_id("x").in_room("lobby");
     (entry.seq, entry.term, entry.session) = (Some(1), Some(term(1 << 50)), Some("s".into()));

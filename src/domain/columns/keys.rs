@@ -68,6 +68,18 @@ impl Keys {
         self.len += 1;
     }
 
+    /// Removes `place`, if it was inserted.
+    #[cfg(feature = "replicated-log")]
+    pub(crate) fn remove(&mut self, place: usize, hashes: &[u64]) {
+        let (hash, count) = (hashes[place], self.shards.len());
+        if let Some(shard) = self.shards.get_mut(shard_of(hash, count))
+            && let Ok(found) = shard.find_entry(hash, |it| *it as usize == place)
+        {
+            found.remove();
+            self.len -= 1;
+        }
+    }
+
     fn put(&mut self, place: u32, hashes: &[u64]) {
         let hash_at = |place: &u32| hashes[*place as usize];
         let hash = hash_at(&place);

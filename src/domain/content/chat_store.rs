@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::Profile;
 use super::status::is_zero;
 use crate::domain::message::Message;
-use crate::domain::{ChainHead, TokenId};
+use crate::domain::{ChainHead, Term, TokenId};
 
 /// DELETE. From a client, and in the log: the client's own message to delete, or any message of a room that it moderates. To members: the message
 /// that was deleted.
@@ -173,10 +173,13 @@ pub(crate) fn is_authenticated<'de, D: Deserializer<'de>>(value: D) -> Result<bo
     })
 }
 
-/// NOOP: the first entry of a leader's term, or of a new hash chain.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// NOOP: the first entry of a leader's term or of a new hash chain, or an entry that only lets time pass.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct TermStart {
+    /// The term of the entry before this one. It reveals a log that was put together from two copies. Version 0.1 lacks the field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub previous_term: Option<Term>,
     /// Whether this entry converts names of users and rooms that are older than the grammar of [`Name`](crate::domain::ids::Name). Entries
     /// of earlier versions lack the field.
     pub converts_names: bool,

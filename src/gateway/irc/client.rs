@@ -19,6 +19,8 @@ use crate::network::translator::{Translated, Translator};
 const RENDERED_MAX: usize = 16;
 /// The most bytes of the remembered messages and their lines. The last message is remembered in any case.
 const RENDERED_BYTES_MAX: usize = 4 << 20;
+/// A longer message is decoded only once, for all sets of capabilities.
+const LONG_BYTES: usize = 4096;
 /// How many lines wait for the end of a JOIN. Further lines overtake it.
 const HELD_MAX: usize = 1000;
 
@@ -259,6 +261,15 @@ impl Translator for Client {
         }
         let capabilities = state.capabilities;
         let lines = blocks.converted(capabilities.bits(), |message| {
+            if message.len() > LONG_BYTES {
+                // Each client may have other capabilities, and must not cause another decoding.
+                let lines = self.rendered.lines(message, capabilities, &self.names);
+                return lines
+                    .iter()
+                    .flat_map(|line| [line.as_slice(), b"\n"])
+                    .collect::<Vec<_>>()
+                    .concat();
+            }
             let msg = Message::decode(message).ok();
             let lines = msg.iter().flat_map(|msg| self.names.lines(msg, capabilities));
             lines.fold(Vec::new(), |mut bytes, line| {

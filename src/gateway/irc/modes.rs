@@ -116,7 +116,7 @@ impl Session<'_> {
             ('m', _) => Ok(Rule::Moderated),
             ('s', _) => Ok(Rule::Secret),
             ('k', _) => Ok(Rule::Key(param.into())),
-            ('l', _) => Ok(Rule::Limit(param.parse().unwrap_or(0))),
+            ('l', _) => Ok(Rule::Limit(param.parse::<u32>().map_or(0, u64::from))),
             ('b', _) => Ok(Rule::Ban(name_mask(param))),
             ('e', _) => Ok(Rule::BanException(name_mask(param))),
             ('I', _) => Ok(Rule::InviteException(name_mask(param))),

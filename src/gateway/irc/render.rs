@@ -163,8 +163,14 @@ impl Names {
         } else if text.is_empty() && !said.tags.is_empty() {
             has_tags.then(|| tagged(format!(":{source} TAGMSG {target}"))).into_iter().collect()
         } else {
+            // The lines that are shown fit into the beginning, unless it has thousands of empty ones.
+            let end = (0..=text.len().min(LINES_MAX * 512))
+                .rfind(|at| text.is_char_boundary(*at))
+                .unwrap_or(0);
+            let (text, rest) = text.split_at(end);
             let parts = text.split(['\r', '\n']).filter(|line| !line.is_empty()).flat_map(parts);
-            let parts = parts.take(LINES_MAX + 1).enumerate();
+            let parts =
+                parts.chain((!rest.is_empty()).then_some(REST)).take(LINES_MAX + 1).enumerate();
             let parts = parts.map(|(at, part)| if at < LINES_MAX { part } else { REST });
             parts.map(|part| tagged(format!(":{source} {command} {target} :{part}"))).collect()
         };

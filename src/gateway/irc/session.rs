@@ -268,7 +268,8 @@ impl<'a> Session<'a> {
         let id = self.next_id();
         self.client.expect_answer(&id);
         let mut batch = Batch::default();
-        batch.push(Ok(request.with_id(id)));
+        // The server relies on the checks that the requests of other clients pass when they are parsed.
+        batch.push(Message::receive(&request.with_id(id).to_frame()));
         self.link.pass_on(&batch);
         loop {
             if let Some(answer) = self.client.take_answer() {

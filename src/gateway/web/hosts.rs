@@ -20,6 +20,8 @@ pub struct Hosts<'a> {
     pub names: &'a [String],
     /// Where the servers of the cluster can be reached.
     pub status: &'a Status,
+    /// Whether the servers take clients of other machines only with TLS.
+    pub needs_tls: bool,
 }
 
 impl Hosts<'_> {
@@ -78,7 +80,11 @@ impl Hosts<'_> {
         let mut sources = String::new();
         for known in self.known() {
             let ports = if split(known).1.is_empty() { ":*" } else { "" };
-            let _ = write!(sources, " ws://{known}{ports} wss://{known}{ports}");
+            // Only an impostor would answer there without TLS, and the page would send it the password.
+            if !self.needs_tls || is_loopback(split(known).0) {
+                let _ = write!(sources, " ws://{known}{ports}");
+            }
+            let _ = write!(sources, " wss://{known}{ports}");
         }
         sources
     }

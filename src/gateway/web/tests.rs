@@ -25,7 +25,7 @@ fn status() -> Status {
 
 /// The answer to `request`, with its head and body as text.
 fn answer(request: &str) -> String {
-    let gateway = WebGateway::new(vec!["chat.example".into()], true);
+    let gateway = WebGateway::new(vec!["chat.example".into()], true, false);
     let answer = gateway.answer(&parse(request).unwrap(), &status());
     String::from_utf8(answer.to_bytes(false, true)).unwrap()
 }
@@ -70,7 +70,11 @@ fn what_is_no_request_is_refused() {
 #[test]
 fn only_names_of_this_cluster_are_served() {
     let status = status();
-    let hosts = Hosts { names: &["chat.example".into(), "host3:7003".into()], status: &status };
+    let hosts = Hosts {
+        names: &["chat.example".into(), "host3:7003".into()],
+        status: &status,
+        needs_tls: false,
+    };
     let own = [
         "127.0.0.1:7001",
         "localhost:7001",
@@ -198,4 +202,17 @@ fn metrics_have_a_help_a_type_and_a_unit() {
             assert_eq!(text.matches(&format!("# {word} {name} ")).count(), 1, "{name}");
         }
     }
+}
+
+#[test]
+fn a_page_may_not_leave_this_machine_without_tls_if_the_servers_need_it() {
+    let sources = Hosts { names: &[], status: &status(), needs_tls: true }.web_sockets();
+    assert_eq!(sources, " ws://127.0.0.1:7001 wss://127.0.0.1:7001 wss://chat2.example:7002");
+}
+
+#[test]
+fn requests_that_come_at_once_are_answered_one_after_the_other() {
+    let (gateway, now) = (WebGateway::default(), crate::testing::start());
+    assert_eq!([now; 3].map(|now| gateway.take_turn(now)), [Duration::ZERO, TURN, 2 * TURN]);
+    assert_eq!(gateway.take_turn(now + 5 * TURN), Duration::ZERO);
 }

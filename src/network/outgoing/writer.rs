@@ -3,11 +3,12 @@
 use std::io::{self, ErrorKind, Write as _};
 use std::mem;
 use std::net::Shutdown;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use log::debug;
+use log::{debug, warn};
 
-use super::{LINGER, Outgoing, is_timeout};
+use super::{LINGER, Outgoing, TlsSession, is_timeout};
 
 /// How often a blocked writer thread checks whether it should give up.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -26,8 +27,32 @@ enum Next {
 }
 
 impl Outgoing {
+    /// Starts the writer thread, or closes the connection.
+    pub(super) fn start_writer(self: &Arc<Self>, is_stranger: bool, is_server: bool) {
+        let permit = self.unread.budget().stranger_writer();
+        let is_stranger = is_stranger && !self.tls.get().is_some_and(TlsSession::has_key);
+        if is_stranger && permit.is_none() {
+            return self.close();
+        }
+        let (writer, permit) = (Arc::clone(self), permit.filter(|_| is_stranger));
+        let body = move || {
+            writer.write_rest();
+            drop(permit);
+        };
+        let name = format!("writer-{}", self.peer);
+        let started = if is_server {
+            self.threads.spawn(&name, body)
+        } else {
+            self.threads.spawn_spare(&name, body)
+        };
+        if let Err(error) = started {
+            warn!("closing {}: cannot start a thread to send its data: {error}", self.peer);
+            self.close();
+        }
+    }
+
     /// The writer thread.
-    pub(super) fn write_rest(&self) {
+    fn write_rest(&self) {
         if let Err(error) = self.try_write_rest() {
             debug!("cannot send to {}: {error}", self.peer);
             self.close();

@@ -124,6 +124,7 @@ fn a_batch_has_one_frame_of_a_stranger_and_not_too_many_of_a_client() {
 #[cfg(feature = "web")]
 fn pongs_that_nobody_reads_count_against_the_budget() {
     let (conn, mut far) = pair(None);
+    conn.set_party(Party::Client);
     conn.upgrade(false).unwrap();
     let ping = [&[0x89, 0x80 + 125, 0, 0, 0, 0][..], &[b'a'; 125]].concat();
     while conn.waiting() < 1 << 20 {

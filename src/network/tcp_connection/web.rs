@@ -20,7 +20,8 @@ impl TCPConnection {
     /// Answers pings.
     pub(super) fn send_pongs(&self, decoder: &mut Decoder) {
         let pongs = decoder.take_pongs();
-        if !pongs.is_empty() {
+        // Who has not logged in and does not read gets no more answers.
+        if !pongs.is_empty() && (self.party().is_some() || self.waiting() == 0) {
             // Lost when the queue is full: then the other side does not read anyway.
             let mut pongs = Block::of_one(pongs);
             pongs.count(self.input.budget());

@@ -1,4 +1,7 @@
 //! The cluster's certificate authority. Each server derives it from the cluster's key, so there is nothing more to copy.
+//!
+//! The keys of the servers are derived, too, and no signature is random (RFC 6979). So a server has the same certificate at each start,
+//! and a browser warns a second time only if somebody else answers.
 
 use std::fmt;
 use std::io;
@@ -7,10 +10,13 @@ use std::sync::Arc;
 
 use hex::FromHex;
 use p256::SecretKey;
+use p256::ecdsa::signature::Signer;
+use p256::ecdsa::{Signature, SigningKey};
 use p256::pkcs8::EncodePrivateKey;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, date_time_ymd,
+    Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData, SignatureAlgorithm,
+    date_time_ymd,
 };
 use rustls::RootCertStore;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
@@ -25,25 +31,23 @@ pub(super) type Certificate = (Vec<CertificateDer<'static>>, PrivateKeyDer<'stat
 /// The certificate authority of a cluster.
 #[derive(Debug)]
 pub struct Authority {
-    issuer: Issuer<'static, KeyPair>,
-    /// Signed by itself. Its public key is the same on all servers; the signature is not.
+    key: Key,
+    issuer: Issuer<'static, DerivedKey>,
+    /// Signed by itself.
     certificate: CertificateDer<'static>,
     fingerprint: Fingerprint,
 }
 
 impl Authority {
-    /// The authority of the cluster with this `key`. Fails only if the system provides no random bytes.
+    /// The authority of the cluster with this `key`.
     pub fn new(key: &Key) -> io::Result<Self> {
-        let pkcs8 = secret_key(key).to_pkcs8_der().map_err(io::Error::other)?;
-        let pkcs8 = PrivatePkcs8KeyDer::from(pkcs8.as_bytes());
-        let pair = KeyPair::from_pkcs8_der_and_sign_algo(&pkcs8, &PKCS_ECDSA_P256_SHA256);
-        let pair = pair.map_err(io::Error::other)?;
+        let pair = DerivedKey::new(key, "authority v1")?;
         let mut params = params("Roundtable cluster");
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
         let certificate = params.self_signed(&pair).map_err(io::Error::other)?.der().clone();
         let fingerprint = Fingerprint::of(&certificate).map_err(io::Error::other)?;
-        Ok(Self { issuer: Issuer::new(params, pair), certificate, fingerprint })
+        Ok(Self { key: key.clone(), issuer: Issuer::new(params, pair), certificate, fingerprint })
     }
 
     /// What clients compare: it stays the same as long as the key does.
@@ -60,7 +64,7 @@ impl Authority {
 
     /// Issues a certificate to the server `id`, which is reached under `hosts`. Hosts that no certificate can name are left out.
     pub(super) fn issue(&self, id: &str, hosts: &[String]) -> io::Result<Certificate> {
-        let pair = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(io::Error::other)?;
+        let pair = DerivedKey::new(&self.key, &format!("server v1 {id}"))?.pair;
         let mut params = params(id);
         let names = hosts.iter().filter_map(|host| CertificateParams::new([host.clone()]).ok());
         params.subject_alt_names = names.flat_map(|params| params.subject_alt_names).collect();
@@ -72,12 +76,45 @@ impl Authority {
     }
 }
 
-/// The authority's private key on the curve P-256, the only one that all browsers accept.
-fn secret_key(key: &Key) -> SecretKey {
-    // One in four billion numbers is too large for the curve.
-    (0_u32..)
-        .find_map(|count| SecretKey::from_slice(&key.derive(&format!("authority v1 {count}"))).ok())
-        .expect("most numbers of 256 bits are valid")
+/// A key on the curve P-256, the only one that all browsers accept.
+#[derive(Debug)]
+struct DerivedKey {
+    pair: KeyPair,
+    /// The same key, for signatures that are not random.
+    signer: SigningKey,
+}
+
+impl DerivedKey {
+    /// The key that the cluster's `key` gives for `purpose`.
+    fn new(key: &Key, purpose: &str) -> io::Result<Self> {
+        // One in four billion numbers is too large for the curve.
+        let secret = (0_u32..)
+            .find_map(|count| {
+                SecretKey::from_slice(&key.derive(&format!("{purpose} {count}"))).ok()
+            })
+            .expect("most numbers of 256 bits are valid");
+        let pkcs8 = secret.to_pkcs8_der().map_err(io::Error::other)?;
+        let pkcs8 = PrivatePkcs8KeyDer::from(pkcs8.as_bytes());
+        let pair = KeyPair::from_pkcs8_der_and_sign_algo(&pkcs8, &PKCS_ECDSA_P256_SHA256);
+        Ok(Self { pair: pair.map_err(io::Error::other)?, signer: secret.into() })
+    }
+}
+
+impl PublicKeyData for DerivedKey {
+    fn der_bytes(&self) -> &[u8] {
+        self.pair.der_bytes()
+    }
+
+    fn algorithm(&self) -> &'static SignatureAlgorithm {
+        self.pair.algorithm()
+    }
+}
+
+impl rcgen::SigningKey for DerivedKey {
+    fn sign(&self, message: &[u8]) -> Result<Vec<u8>, rcgen::Error> {
+        let signature: Signature = self.signer.sign(message);
+        Ok(signature.to_der().as_bytes().to_vec())
+    }
 }
 
 /// A certificate for `name` that is always valid.
@@ -131,6 +168,12 @@ mod tests {
         for wrong in ["", "3f", &format!("{}0", of(1))] {
             assert!(wrong.parse::<Fingerprint>().is_err(), "{wrong}");
         }
+    }
+
+    #[test]
+    fn a_server_has_the_same_certificate_at_each_start() {
+        let chain = |id| Authority::new(&Key::new([1; 32])).unwrap().issue(id, &[]).unwrap().0;
+        assert!(chain("n1") == chain("n1") && chain("n1") != chain("n2"));
     }
 
     #[test]

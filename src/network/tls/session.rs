@@ -77,11 +77,8 @@ impl TlsSession {
 
     /// Whether the other side has shown a certificate of the cluster. Only servers and operators do so.
     pub(in crate::network) fn has_key(&self) -> bool {
-        let state = self.state.lock();
-        match &*state {
-            State::Connected(session) => self.is_open() && session.peer_certificates().is_some(),
-            State::Hello(..) | State::Refused(_) | State::Closed => false,
-        }
+        self.is_open()
+            && matches!(&*self.state.lock(), State::Connected(it) if it.peer_certificates().is_some())
     }
 
     /// Whether the other side has said that it sends nothing more.
@@ -164,7 +161,9 @@ impl TlsSession {
 
     /// Sends the records that wait, as far as `socket` takes them at once. True when none is left.
     pub(in crate::network) fn send_records(&self, socket: &TcpStream) -> io::Result<bool> {
-        let (mut socket, mut state) = (NoWait(socket), self.state.lock());
+        // The other side decides how long a step of the handshake takes. So no thread waits for it: the reader sends the answer itself.
+        let state = if self.is_open() { Some(self.state.lock()) } else { self.state.try_lock() };
+        let (mut socket, Some(mut state)) = (NoWait(socket), state) else { return Ok(false) };
         match &mut *state {
             State::Hello(..) | State::Closed => {}
             State::Refused(alert) => alert.write_all(&mut socket)?,
@@ -278,6 +277,16 @@ mod tests {
         let record = [&[0x16, 3, 1, 0x10, 0, 1, 0, 0xf0, 0][..], &[0; 4092]].concat();
         let taken = (0..10).take_while(|_| server.receive(&record, |_| ()).is_ok()).count();
         assert_eq!(taken, 3);
+    }
+
+    #[test]
+    fn no_sender_waits_for_a_step_of_the_handshake() {
+        let tls = ServerTls::new(&Key::new([1; 32]), "n1", &[], false).unwrap();
+        let server = TlsSession::accept(&tls.into());
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let socket = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let _computing = server.state.lock();
+        assert!(!server.send_records(&socket).unwrap() && !server.has_key());
     }
 
     #[test]

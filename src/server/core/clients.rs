@@ -16,6 +16,7 @@ use crate::server::core::Core;
 use crate::server::core::connections::{Blocked, LocalClient, Role};
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
+use crate::server::core::limits::{CONTROLS_MAX, count_controls};
 use crate::server::core::peers::parse;
 use crate::server::engine::{CoreEvent, Reader};
 use crate::server::step::Step;
@@ -174,9 +175,15 @@ impl ServerNode {
     ) -> Result<usize, Blocked> {
         let Some(first) = chats.first() else { return Ok(0) };
         self.check_chat(session, first, step)?;
-        let chats = &chats[..chats.iter().position(is_topic).unwrap_or(chats.len())];
+        let mut controls = 0;
+        let ends_step = |chat: &Chat| {
+            let before = controls;
+            controls += count_controls(chat.text);
+            is_topic(chat) || before >= CONTROLS_MAX
+        };
+        let chats = &chats[..chats.iter().position(ends_step).unwrap_or(chats.len())];
         let count = self.engine.publish(&mut self.core, session, chats, step)?;
-        let bytes = chats[..count].iter().map(|chat| chat.text.len()).sum();
+        let bytes = self.core.charge_texts(session, &chats[..count], step);
         self.core.note_written(session, count, bytes, step);
         Ok(count)
     }

@@ -20,6 +20,8 @@ use crate::server::step::{Flow, Step};
 
 /// How long a new connection may be silent before it sends CLIENT_JOIN or HELLO.
 pub(crate) const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
+/// The most silent connections that are refused at one tick. Heartbeats are sent after them.
+const REFUSED_AT_ONCE: usize = 64;
 
 /// How long a request may wait for a temporary condition before the client is sent to another server.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -258,7 +260,7 @@ impl Core {
                 step.cm.send_to_conn(*id, &beat.to_frame());
             }
         }
-        for (conn, dialled) in silent {
+        for (conn, dialled) in silent.into_iter().take(REFUSED_AT_ONCE) {
             let seconds = HELLO_TIMEOUT.as_secs();
             self.refuse(conn, &RequestError::HelloTimeout { seconds, dialled }, step);
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use crate::domain::NodeId;
+use crate::domain::{Address, NodeId};
 
 /// The pause after the first failed dial; it doubles up to [`DIAL_PAUSE_MAX`].
 const DIAL_PAUSE: Duration = Duration::from_millis(20);
@@ -17,6 +17,8 @@ const STRANGER_TRY: Duration = Duration::from_secs(5);
 const STRANGERS_MAX: usize = 8;
 /// The delay of the higher id of a pair, so that both rarely dial at the same time.
 const DIAL_STAGGER: Duration = Duration::from_millis(200);
+/// How often addresses are dialled again that led to the wrong server.
+const DOUBT_INTERVAL: Duration = Duration::from_secs(3);
 /// The most simultaneous dials. Each uses a thread and one of the file descriptors reserved for servers, and resolving
 /// a name may take long.
 const AT_ONCE_MAX: usize = 12;
@@ -36,6 +38,8 @@ pub struct Dials {
     detours: BTreeSet<String>,
     /// This server's own addresses. It recognises them by dialling them.
     own: BTreeSet<String>,
+    /// When to [doubt](Self::doubt) next.
+    doubt_at: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -150,6 +154,36 @@ impl Dials {
         self.seeds.iter().any(|seed| !self.own.contains(seed))
     }
 
+    /// From time to time dials the addresses again that should lead to a `missing` server, but led to this one or to a `connected`
+    /// one. A name server or a route may have been wrong for a moment. The addresses that these servers have `advertised` are right.
+    pub fn doubt<'a>(
+        &mut self,
+        missing: &[Address],
+        advertised: impl Iterator<Item = &'a str>,
+        connected: &[&NodeId],
+        now: Instant,
+    ) {
+        if self.doubt_at.is_some_and(|at| now < at) {
+            return;
+        }
+        self.doubt_at = Some(now + DOUBT_INTERVAL);
+        let mut doubted: BTreeSet<String> = missing.iter().map(ToString::to_string).collect();
+        if connected.len() + 1 < self.seeds.len() {
+            // After a start, no server is known to be missing yet.
+            doubted.extend(self.seeds.intersection(&self.own).cloned());
+        }
+        advertised.for_each(|address| _ = doubted.remove(address));
+        for address in doubted {
+            if self.own.remove(&address)
+                || self.known.get(&address).is_some_and(|id| connected.contains(&id))
+            {
+                self.known.remove(&address);
+                self.wanted.remove(&address);
+                self.want(&address, now);
+            }
+        }
+    }
+
     /// The addresses to dial now. Skips those that led to a server in `connected`.
     pub fn due(&mut self, now: Instant, connected: &[&NodeId]) -> Vec<String> {
         let Self { wanted, known, own, seeds, .. } = self;
@@ -235,7 +269,9 @@ impl Dials {
         }
         let has_met_others = self.seeds.iter().any(|seed| self.known.contains_key(seed));
         let is_one_own = back > 0 && has_met_others && self.seeds.is_disjoint(&self.own);
-        1 + direct.len() + apart + back - usize::from(is_one_own)
+        // If all names lead here, a name server is wrong. Each server would found a cluster of its own.
+        let least = self.seeds.len().min(2);
+        (1 + direct.len() + apart + back - usize::from(is_one_own)).max(least)
     }
 
     /// Stops dialling `address`, unless it is a seed.
@@ -436,5 +472,15 @@ mod tests {
     fn the_lower_id_of_a_pair_dials_first() {
         let (n2, n10) = (NodeId::from("n2"), NodeId::from("n10"));
         assert!(Dials::stagger(&n2, &n10) < Dials::stagger(&n10, &n2));
+    }
+
+    #[test]
+    fn an_address_that_once_led_back_here_is_dialled_again() {
+        let (seeds, now) = (["n1:1", "n2:1"].map(String::from), start());
+        let mut dials = Dials::new(&seeds, "n1:1", now);
+        dials.is_own("n2:1");
+        assert!(dials.due(now, &[]).is_empty());
+        dials.doubt(&[], ["n1:1"].into_iter(), &[], now);
+        assert_eq!(dials.due(now, &[]), ["n2:1"]);
     }
 }

@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use crate::domain::{Content, Message, MessageType};
+use crate::domain::{Chat, Content, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::{ConnId, source_of};
 use crate::server::ServerNode;
@@ -47,9 +47,13 @@ pub(crate) const SHORT_BYTES: usize = 1024;
 /// How many bytes of long messages a server sends in a microsecond of work.
 const TOLD_BYTES: u64 = 256;
 /// The free length of a text, in bytes. The rest has to be copied and written on all servers while others wait.
-const FREE_TEXT_BYTES: usize = 64 * 1024;
+const FREE_TEXT_BYTES: usize = 4 * 1024;
 /// How many bytes beyond that cost a microsecond of work, on all servers together.
 const TEXT_BYTES: u64 = 16;
+/// A line break costs as much as this many bytes: IRC clients get each line as a message of its own.
+const LINE_BYTES: usize = 512;
+/// More line breaks in one text cost no more, and a step takes no further text after as many.
+pub(crate) const CONTROLS_MAX: usize = 100;
 /// The cost of a deletion, on all servers together. Each one rewrites a part of the history.
 pub(crate) const DELETE_WORK: u64 = 2_000;
 /// The cost of notifying one member of a room that a user joined or left. Most of it arises at the members, who have to
@@ -94,6 +98,16 @@ impl Default for ClientLimits {
             bytes_per_day: 1 << 30,
             accounts_max: 100_000,
         }
+    }
+}
+
+/// The number of line breaks and other control characters in `text`.
+pub(crate) fn count_controls(text: &str) -> usize {
+    // Most texts have none, and the minimum is found many bytes at a time.
+    if text.bytes().fold(u8::MAX, u8::min) >= b' ' {
+        0
+    } else {
+        text.bytes().filter(|byte| *byte < b' ').count()
     }
 }
 
@@ -287,7 +301,14 @@ impl Core {
             let reason = format!("content has {bytes} bytes, the limit is {bytes_max}");
             return Err(RequestError::InvalidField { message_id, reason }.into());
         }
-        self.may_go_on(id, &msg.message_id, step)
+        self.may_go_on(id, &msg.message_id, step)?;
+        if let Content::Object(raw) = &msg.content
+            && let Some(long) = raw.get().len().checked_sub(SHORT_BYTES)
+        {
+            // It is parsed under the node's lock.
+            self.charge(id, long as u64 / TEXT_BYTES, step);
+        }
+        Ok(())
     }
 
     /// Whether the next message of `conn` may be handled now, considering the work that it requested before.
@@ -343,20 +364,22 @@ impl Core {
         }
     }
 
-    /// Charges `session` for `messages` messages, whose texts have `bytes` bytes in total.
-    pub(crate) fn charge_texts(
-        &mut self,
-        session: &str,
-        messages: usize,
-        bytes: usize,
-        step: &Step,
-    ) {
-        let bytes = bytes.saturating_sub(messages * FREE_TEXT_BYTES);
-        if bytes > 0
+    /// Charges `session` for the texts of `chats`. Returns their length as JSON, in bytes.
+    pub(crate) fn charge_texts(&mut self, session: &str, chats: &[Chat], step: &Step) -> usize {
+        let (mut all, mut long) = (0, 0);
+        for Chat { text, .. } in chats {
+            // JSON has up to six bytes for a control character, and IRC may have a line.
+            let controls = count_controls(text);
+            let bytes = text.len() + 5 * controls;
+            all += bytes;
+            long += bytes.saturating_sub(FREE_TEXT_BYTES) + controls.min(CONTROLS_MAX) * LINE_BYTES;
+        }
+        if long > 0
             && let Some(conn) = self.clients.get(session).map(|client| client.conn)
         {
-            self.charge(conn, bytes as u64 / TEXT_BYTES, step);
+            self.charge(conn, long as u64 / TEXT_BYTES, step);
         }
+        all
     }
 
     /// Whether `conn` may be sent more long messages of a history now.

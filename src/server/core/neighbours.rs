@@ -18,6 +18,7 @@ use crate::server::core::Core;
 use crate::server::core::dials::Dials;
 use crate::server::core::failure_detector::{DetectorEvent, TimerType};
 use crate::server::engine::CoreEvent;
+use crate::server::settings::Admission;
 use crate::server::step::Step;
 
 /// The most servers that are remembered. Clusters are far smaller, since all servers connect to each other.
@@ -34,6 +35,7 @@ pub struct RingNeighbor {
 
 /// What this server knows of another one: an entry of the class diagram's `servers`.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each may hold with each other one")]
 pub struct ServerInfo {
     /// Where it can be dialled, `host:port`.
     pub address: Address,
@@ -45,6 +47,10 @@ pub struct ServerInfo {
     pub liveness: Liveness,
     /// The current connection to it.
     pub conn: Option<ConnId>,
+    /// Whether that connection was dialled by an address that its server does not advertise.
+    pub(crate) is_by_alias: bool,
+    /// Whether it was started with `--guests no`.
+    pub(crate) refuses_guests: bool,
     /// How many bytes of an unfinished frame had arrived from it at the last check.
     pub(crate) unfinished_bytes: usize,
     /// Whether more of that frame had arrived than at the check before.
@@ -64,6 +70,8 @@ impl ServerInfo {
             disk_id: None,
             liveness: Liveness::Dead,
             conn: None,
+            is_by_alias: false,
+            refuses_guests: false,
             unfinished_bytes: 0,
             is_receiving: false,
             is_removed: false,
@@ -222,7 +230,14 @@ impl Core {
         info.address.clone_from(&hello.address);
         info.incarnation = Some(hello.incarnation.clone());
         info.disk_id = Some(hello.disk_id.clone());
+        info.refuses_guests = hello.refuses_guests;
         info
+    }
+
+    /// Whether users without an account may chat. One server that was started without `--guests no` must not let them in.
+    pub fn takes_guests(&self) -> bool {
+        self.config.admission == Admission::Everyone
+            && !self.servers.values().any(|info| info.refuses_guests && !info.is_removed)
     }
 
     /// Starts the failure detector for every connected server. The diagram's `StartFailureDetection`.
@@ -268,6 +283,11 @@ impl Core {
         }
         let connected_ids: Vec<&NodeId> =
             self.servers.iter().filter(|(_, info)| connected(info)).map(|(id, _)| id).collect();
+        if self.cluster_id().is_some() {
+            let advertised = self.servers.values().filter(|info| connected(info));
+            let advertised = advertised.map(|info| &*info.address).chain([&*self.config.address]);
+            self.dials.doubt(&missing, advertised, &connected_ids, step.now);
+        }
         for address in self.dials.due(step.now, &connected_ids) {
             step.cm.dial(&address);
         }

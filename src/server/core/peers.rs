@@ -12,6 +12,9 @@
 //! When both dial at the same time, there are two connections for a moment. Both sides keep the one that the lower id
 //! dialled, and of two dialled by the same side the newer one. Messages lost on the other one are recovered by the
 //! exchange on the new connection.
+//!
+//! A stranger who holds the address of a stopped server can relay dials to another one, and then delay their traffic. So a connection by an
+//! *alias*, an address that its server does not advertise, gives way to one by the advertised address, and replaces no established one.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -28,11 +31,15 @@ use crate::server::core::connections::Role;
 use crate::server::core::founding::is_direct;
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::engine::CoreEvent;
+use crate::server::settings::Admission;
 use crate::server::step::{Flow, Step};
 use crate::server::terms::{check_terms, term_limit};
 
 /// A connection that lasted this long had no fault of its own when it ends.
 const LASTING: Duration = Duration::from_millis(100);
+
+/// An older connection does not come from a dial at the same time as a new one.
+const ESTABLISHED: Duration = Duration::from_secs(1);
 
 impl ServerNode {
     /// Handles HELLO: verifies the sender, and keeps the connection or refuses it.
@@ -63,10 +70,17 @@ impl ServerNode {
         }
         // Also if the other side dialled: an address from `--peers` then does not have to be dialled.
         self.core.dials.reached(&hello.address, &hello.id, true);
-        if let Some(address) = dialled.as_deref().filter(|address| **address != *hello.address) {
+        let alias = dialled.as_deref().filter(|address| **address != *hello.address);
+        if let Some(address) = alias {
             self.core.dials.reached(address, &hello.id, is_direct(conn, &hello, step));
         }
-        if !self.core.wins(conn, dialled.is_some(), &hello) {
+        let own = &*self.core.config.address;
+        let is_by_alias = alias.is_some() || hello.dialled.as_ref().is_some_and(|it| it != own);
+        if !self.core.wins(conn, (dialled.is_some(), is_by_alias), &hello, step.now) {
+            if is_by_alias && dialled.is_none() {
+                // The other side learns where the alias leads, and stops dialling it.
+                step.cm.send_to_conn(conn, &self.core.hello(conn).to_frame());
+            }
             self.core.close(conn, "another connection to the same server is kept", step);
             return Ok(());
         }
@@ -74,7 +88,10 @@ impl ServerNode {
         if dialled.is_none() {
             step.cm.send_to_conn(conn, &self.core.hello(conn).to_frame());
         }
-        self.link_up(conn, &hello, step);
+        self.link_up(conn, &hello, is_by_alias, step);
+        if alias.is_some() && !is_direct(conn, &hello, step) {
+            step.cm.dial(&hello.address);
+        }
         Ok(())
     }
 
@@ -100,11 +117,11 @@ impl ServerNode {
     }
 
     /// Sets up a verified connection to a server: marks it as alive, and sends it what it may have missed.
-    fn link_up(&mut self, conn: ConnId, hello: &Hello, step: &Step) {
+    fn link_up(&mut self, conn: ConnId, hello: &Hello, is_by_alias: bool, step: &Step) {
         let node_id = hello.id.clone();
         let info = self.core.update_neighbour_id(hello);
         let was_live = info.is_live();
-        info.liveness = Liveness::Alive;
+        (info.liveness, info.is_by_alias) = (Liveness::Alive, is_by_alias);
         let old = info.conn.replace(conn).filter(|old| *old != conn);
         if let Some(old) = old {
             self.core.close(old, "replaced by a newer connection", step);
@@ -227,6 +244,8 @@ impl Core {
             merged: BTreeSet::new(),
             named: false,
             seen_at: conn.filter(|_| dialled.is_none()).map(|conn| conn.addr),
+            dialled: dialled.map(String::from),
+            refuses_guests: self.config.admission != Admission::Everyone,
         };
         self.introduce_cluster(&mut hello, dialled);
         Message::new(MessageType::Hello, self.server_id.as_str()).with_content(&hello)
@@ -256,13 +275,26 @@ impl Core {
     }
 
     /// Whether to keep `conn` rather than the existing connection to the same server.
-    fn wins(&self, conn: ConnId, dialled_here: bool, hello: &Hello) -> bool {
+    fn wins(
+        &self,
+        conn: ConnId,
+        (dialled_here, is_by_alias): (bool, bool),
+        hello: &Hello,
+        now: Instant,
+    ) -> bool {
         let Some(info) = self.servers.get(&hello.id) else { return true };
         let Some(old) = info.conn.filter(|old| *old != conn) else { return true };
         if info.incarnation.as_ref() != Some(&hello.incarnation) {
             return true;
         }
-        let old_dialled_here = self.conns.get(&old).is_some_and(|old| old.dialled.is_some());
+        let old = self.conns.get(&old);
+        if is_by_alias != info.is_by_alias {
+            return info.is_by_alias;
+        }
+        if is_by_alias && old.is_some_and(|old| now >= old.opened_at + ESTABLISHED) {
+            return false;
+        }
+        let old_dialled_here = old.is_some_and(|old| old.dialled.is_some());
         let kept_if_dialled_here = self.server_id < hello.id;
         dialled_here == old_dialled_here || dialled_here == kept_if_dialled_here
     }

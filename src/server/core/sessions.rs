@@ -262,7 +262,8 @@ impl Core {
             }
             return;
         }
-        // A client that could only read: others did not know in which rooms it was.
+        // A client that could only read: no entry will remove its session, and others did not know in which rooms it was.
+        self.presence.watchers.watch(session, BTreeSet::new());
         for (room_id, room) in &mut self.managed_rooms {
             if room.has_client(session) {
                 room.remove_client(session);

@@ -128,7 +128,6 @@ impl Core {
         bytes: usize,
         step: &Step,
     ) {
-        self.charge_texts(session, messages, bytes, step);
         let bytes = bytes as u64 + messages as u64 * MESSAGE_BYTES;
         for writer in self.writers(session) {
             self.written.note(writer, bytes, self.config.limits.bytes_per_day, step.now);

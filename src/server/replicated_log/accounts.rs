@@ -18,6 +18,8 @@
 use super::LogEngine;
 use super::forwarding::Outgoing;
 use super::password::is_verifier;
+use crate::domain::Entry;
+use crate::domain::content::Position;
 use crate::domain::content::{AccessChange, AccountContent, AccountStatus, NewLogin};
 use crate::domain::ids::Name;
 use crate::domain::timestamp::not_before;
@@ -71,10 +73,22 @@ impl LogEngine {
         let mut entry =
             Message::new(MessageType::Account, user).with_id(message_id).with_content(&asked);
         entry.session = Some(session.clone());
+        entry.position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
         self.forwards.push(&session, Outgoing { conn, since: step.now, msg: entry });
         // Each server then checks all its clients.
         core.charge(conn, REQUEST_WORK + core.presence.count_users() as u64 * TELL_WORK, step);
         Ok(())
+    }
+
+    /// Leader: whether `entry` names a position in the log, and accounts were changed after it. A stranger who relays an operator's
+    /// encrypted request can hold it back, and deliver it after the operator has repeated it and has changed the account again.
+    pub(super) fn is_outdated(&self, entry: &Message) -> bool {
+        let Some(Position::Sequence(known)) = entry.position else { return false };
+        let is_change =
+            |it: &Entry| it.message_type == MessageType::Account && !it.content.is_empty();
+        let mut waiting = self.storage.applied().max(known) + 1..=self.log.last();
+        self.managed_at > known
+            || waiting.any(|seq| self.log.log().read(seq).is_none_or(|it| is_change(&it)))
     }
 
     /// Leader: appends a change of an operator. If the log cannot take it now, it is lost.

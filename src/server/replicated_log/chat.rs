@@ -16,6 +16,7 @@ use super::history::deleted;
 use super::replicated::{Applied, Refusal, dropped_by};
 use super::{Entry, Index, LogEngine};
 use crate::domain::checked::message_id_fault;
+use crate::domain::content::AccountContent;
 use crate::domain::content::{Deletion, Position};
 use crate::domain::ids::{Name, partners};
 use crate::domain::stamped_chat::push_entry;
@@ -164,7 +165,11 @@ impl LogEngine {
             return true;
         }
         let mut entry = msg.into_owned();
-        (entry.seq, entry.term) = (None, None);
+        if entry.message_type == MessageType::Account && self.is_outdated(&entry) {
+            // It changes nothing then, and tells its server so.
+            entry.content = Content::Empty;
+        }
+        (entry.seq, entry.term, entry.position) = (None, None, None);
         entry.timestamp = Some(not_before(self.storage.log_time_ms(), step.wall_ms));
         self.log.propose(entry, step).is_some()
     }
@@ -232,6 +237,7 @@ impl LogEngine {
             return;
         }
         if applied == Applied::Managed {
+            self.managed_at = self.storage.applied();
             self.end_invalid_sessions(core, step);
         } else if matches!(entry.message_type, MessageType::Kick | MessageType::Mode) {
             self.end_unseen_sessions(core, step);
@@ -313,6 +319,9 @@ impl LogEngine {
             let message_id = if is_registration { "" } else { message_id };
             let error = refused(refusal, message_id, entry);
             core.refuse(conn, &error, step);
+        } else if entry.message_type == MessageType::Account && applied == Applied::Nothing {
+            let (message_id, reason) = (message_id.into(), AccountContent::OUTDATED.into());
+            core.refuse(conn, &RequestError::NotReady { message_id, reason }, step);
         } else if entry.message_type == MessageType::Account {
             answer_change(core, conn, message_id, step);
         } else if !is_registration {

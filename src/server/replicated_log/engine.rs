@@ -192,8 +192,12 @@ impl Engine for LogEngine {
                 // A disk with fewer records than it had confirmed lacks data that others rely on.
                 let hello: Hello = parse(msg)?;
                 let voters = self.log.voters();
-                let admitted =
-                    self.log.membership.disks.admit(&hello.id, &mark_of(&hello), &voters);
+                let (disks, mark) = (&mut self.log.membership.disks, mark_of(&hello));
+                // A HELLO that was held back on its way says nothing against the start that is connected.
+                let admitted = match core.servers.get(&hello.id).and_then(|info| info.conn) {
+                    Some(_) => disks.check(&hello.id, &mark),
+                    None => disks.admit(&hello.id, &mark, &voters),
+                };
                 let old_copy = |reason| RequestError::OldCopy { id: hello.id.to_string(), reason };
                 admitted.map_err(old_copy).map(|()| false)
             }
@@ -229,7 +233,7 @@ impl Engine for LogEngine {
                 }
             }
             CoreEvent::ServerReady(hello) => {
-                let voting = self.log.configuration().voters.get(&hello.id).cloned();
+                let voting = self.log.voting_disk(&hello.id).cloned();
                 self.log.membership.disks.note(&hello.id, mark_of(&hello), voting.as_deref(), step);
                 self.log.link_up(&hello.id, &hello.disk_id, step);
                 core.presence.follow_server(&hello.id, Some(&hello.incarnation), step.now);

@@ -17,7 +17,9 @@ use std::collections::VecDeque;
 
 use super::packed::{Packed, Reader};
 use super::{Entry, Index};
-use crate::domain::{Message, Term};
+use crate::domain::content::TermStart;
+use crate::domain::raft_content::Configuration;
+use crate::domain::{Message, MessageType, Term};
 
 /// Entries `base + 1 ..= last`, and the term of the one at `base`.
 #[derive(Clone, Debug, Default)]
@@ -87,6 +89,26 @@ impl EntryLog {
         }
         let run = self.terms.iter().rev().find(|(first, _)| *first <= seq);
         Some(run.and_then(|(_, term)| term.as_ref()))
+    }
+
+    /// The first entry that no leader has appended after the entry before it, if there is one.
+    ///
+    /// Each line of a journal may be genuine although some come from an older copy, with entries that were never committed. But a term
+    /// begins with a NOOP that names the previous term, or with the configuration of `--recover`. And index and term identify an entry
+    /// (5.3). So it is enough to check where the term changes.
+    pub fn first_misplaced(&self) -> Option<Index> {
+        let follows = |previous: &Term, entry: Entry| match entry.message_type {
+            MessageType::Noop => entry.content.parse().is_ok_and(|start: TermStart| {
+                start.previous_term.is_none_or(|named| named == *previous)
+            }),
+            MessageType::Members => {
+                entry.content.parse().is_ok_and(|it: Configuration| it.voters.len() == 1)
+            }
+            _ => false,
+        };
+        self.terms.iter().zip(self.terms.iter().skip(1)).find_map(|((_, previous), (first, _))| {
+            (!follows(previous.as_ref()?, self.read(*first)?)).then_some(*first)
+        })
     }
 
     /// Appends `msg` as the next entry of `term` and returns it, to be journalled and sent.
@@ -334,5 +356,25 @@ mod tests {
         assert_eq!(log.between(4, 99, usize::MAX).len(), 7);
         assert_eq!(log.between(4, 6, usize::MAX).len(), 3);
         assert!(log.between(11, 99, 1000).is_empty() && log.between(4, 3, 1000).is_empty());
+    }
+
+    #[test]
+    fn entries_of_an_abandoned_term_before_later_ones_are_found() {
+        let term = |counter| Term { counter, leader: "n1.1-00ff".into() };
+        let noop = |previous| {
+            let start = TermStart { previous_term: Some(term(previous)), ..TermStart::default() };
+            Message::new(MessageType::Noop, "n1").with_content(&start)
+        };
+        let chat = || Message::new(MessageType::Chat, "alice");
+        let misplaced = |entries: [(Message, u64); 2]| {
+            let mut log = EntryLog::new();
+            log.append(noop(0), term(1));
+            entries.into_iter().for_each(|(msg, counter)| _ = log.append(msg, term(counter)));
+            log.first_misplaced()
+        };
+        assert_eq!(misplaced([(noop(1), 2), (chat(), 2)]), None);
+        assert_eq!(misplaced([(noop(1), 2), (noop(2), 3)]), None);
+        assert_eq!(misplaced([(chat(), 1), (chat(), 2)]), Some(3));
+        assert_eq!(misplaced([(chat(), 1), (noop(2), 3)]), Some(3));
     }
 }

@@ -146,10 +146,12 @@ impl LogEngine {
         let is_valid = |own: &Option<Applied>| own.is_none_or(|it| it.refusal().is_some() || is_in);
         // What was allowed for an earlier request may be over: the user was removed, or the room is closed now.
         let own = self.own_entries.get(&key).copied().filter(is_valid);
+        let online = core.presence.get(session);
+        let is_seen = online.is_some_and(|it| it.server.as_ref() == Some(&core.config.incarnation));
         let refusal = if let Some(Some(applied)) = own {
             let may_read = self.storage.may_read(session, room_id);
             applied.refusal().or((!may_read).then_some(Refusal::NotAllowed))
-        } else if own.is_some() || core.presence.get(session).is_some() {
+        } else if own.is_some() || is_seen {
             if own.is_none() {
                 let is_used = self.is_used(core, room_id);
                 let unused_at = (!is_used).then_some(self.storage.applied());
@@ -164,8 +166,8 @@ impl LogEngine {
             let error = RequestError::NotReady { message_id, reason };
             return Err(Blocked::WaitForAnswer(error, WAIT_MAX));
         } else {
-            // Others do not see this client: it can only read.
-            if !self.is_used(core, room_id) {
+            // Others do not see this client: it can only read. If they see it at its former server, it reads the rooms that it had there.
+            if !self.is_used(core, room_id) || online.is_some() && !is_in {
                 return Err(not_ready(&message_id, "a new room cannot be written to the log now"));
             }
             self.must_be_current(session, msg)?;
@@ -294,7 +296,7 @@ impl LogEngine {
         self.must_be_current(session, msg)?;
         let storage = self.storage.message_storage();
         let (mut page, mut bytes, mut places, mut last) = (HistoryPage::default(), 0, 0, 0);
-        let before = asked.before.unwrap_or(Index::MAX);
+        let (before, mut read) = (asked.before.unwrap_or(Index::MAX), 0);
         // Not what an earlier owner of the name has said.
         let since = match partners(&msg.room_id) {
             Some(_) => self.storage.reads_since(session).unwrap_or(Index::MAX),
@@ -302,6 +304,7 @@ impl LogEngine {
         };
         let after = self.history_after(&msg.room_id, &asked).max(since);
         storage.visit_since(&msg.room_id, asked.since, after, |seq, said| {
+            read += said.as_ref().map_or(0, |said| said.content.text().len());
             if seq >= before {
                 return false;
             }
@@ -323,7 +326,7 @@ impl LogEngine {
             .in_room(&msg.room_id)
             .with_content(&page);
         step.cm.send_to_conn(conn, &answer.to_frame());
-        core.charge_bytes(conn, bytes.saturating_sub(PAGE_BYTES), step);
+        core.charge_bytes(conn, bytes.max(read).saturating_sub(PAGE_BYTES), step);
         // Reading deleted messages costs work as well, and so does decompressing old ones.
         core.charge_told(conn, places, step);
         core.charge(conn, UNPACK_WORK, step);
@@ -364,7 +367,8 @@ impl LogEngine {
         };
         let entered = entered.iter().filter(|room_id| self.storage.may_read(session, room_id));
         let (_, conversations) = self.storage.conversations(session, 0);
-        let conversations = conversations.filter(|(_, room)| !room.is_empty());
+        let since = self.storage.reads_since(session).unwrap_or(Index::MAX);
+        let conversations = conversations.filter(|(_, room)| room.first_after(since) < room.len());
         let names: BTreeSet<&String> =
             entered.chain(conversations.map(|(room_id, _)| room_id)).collect();
         let behind = names.range::<String, _>((Excluded(&after), Unbounded));

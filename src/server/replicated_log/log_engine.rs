@@ -60,6 +60,8 @@ pub struct LogEngine {
     pub(super) lost: BTreeMap<NodeId, u64>,
     /// Requests that wait for their own entry, by session and room: the effect of the entry, once it is applied.
     pub(super) own_entries: BTreeMap<ReplayKey, Option<Applied>>,
+    /// No applied entry after this index has changed an account.
+    pub(super) managed_at: Index,
     /// When to look for silent sessions next.
     pub(super) renew_at: Option<Instant>,
     /// The log time at which the next token expires.
@@ -123,6 +125,7 @@ impl LogEngine {
             last_change: 0,
             lost: BTreeMap::new(),
             own_entries: BTreeMap::new(),
+            managed_at: 0,
             renew_at: None,
             next_expiry_ms: None,
             correct_at: None,

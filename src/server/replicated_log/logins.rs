@@ -18,7 +18,7 @@
 //!
 //! Promise: only sessions that logged in can use a name with an account. Only an operator, an admin or an invitation
 //! creates accounts ([`accounts`](super::accounts)); a wrong password never does. Where guests are refused, no client can
-//! find out which names have an account. Clients that guess passwords or flood the server delay others by only a few
+//! find out which names have an account, except those that have logged in from its own address. Clients that guess passwords or flood the server delay others by only a few
 //! checks ([`login_queue`](super::login_queue)).
 //!
 //! Price: one hash for each new session with a password, and an entry in the log for each connection.
@@ -43,8 +43,8 @@ use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::clients::{invalid, not_ready};
 use crate::server::core::connections::{Blocked, HASH_WAIT_MAX, WAIT_MAX};
+use crate::server::core::presence::SESSIONS_MAX;
 use crate::server::core::written::Writer;
-use crate::server::settings::Admission;
 use crate::server::step::Step;
 
 /// A connected session is registered again after this much silence, in milliseconds.
@@ -177,7 +177,8 @@ impl LogEngine {
             // If it was refused, the account or the owner of the name has changed since the check.
             _ => {}
         }
-        let is_known = self.storage.is_logged_in(session, user);
+        // The id of a session without a secret proves nothing: it may repeat after a disk was replaced.
+        let is_known = join.secret.is_some() && self.storage.is_logged_in(session, user);
         let proof = if !is_known && join.password.is_some() {
             Some(self.check_password(core, conn, msg, join, step)?)
         } else {
@@ -189,6 +190,11 @@ impl LogEngine {
         let is_new = self.storage.session(session).is_none();
         let writer = Writer::new(session, user, is_known || proof.is_some());
         if step.log.fault().is_some() || is_new && !core.may_log_in(conn, writer, step) {
+            if is_new
+                && core.clients.values().filter(|it| *it.user == **user).count() >= SESSIONS_MAX
+            {
+                return Err(self.logins.refuse(msg, MANY_SESSIONS, TRY_AGAIN).into());
+            }
             // The client can still read. Others do not see it.
             self.has_unseen = true;
             return Ok(is_known || proof.is_some());
@@ -230,11 +236,11 @@ impl LogEngine {
         step: &Step,
     ) -> Result<(), Blocked> {
         let (message_id, user) = (msg.message_id.clone(), &msg.sender_id);
-        if self.storage.is_erasing(user) && core.config.admission == Admission::Everyone {
+        if self.storage.is_erasing(user) && core.takes_guests() {
             return Err(not_ready(&message_id, "this name is not free yet"));
         }
         let known = self.storage.session(session);
-        if core.config.admission == Admission::Everyone && self.storage.account(user).is_none() {
+        if core.takes_guests() && self.storage.account(user).is_none() {
             if known.is_some_and(|known| known.login.is_some()) {
                 // The account of this session was removed. Its client starts a new session as a guest.
                 return Err(RequestError::SessionExpired { message_id }.into());
@@ -341,7 +347,7 @@ impl LogEngine {
             Some(_) => None,
         };
         // Where guests are refused, clients must not find out which names have an account.
-        let has_queue = verifier.is_some() || core.config.admission != Admission::Everyone;
+        let has_queue = verifier.is_some() || !core.takes_guests();
         let account = if has_queue { name.clone() } else { String::new() };
         let job = HashJob {
             conn,

@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 
 use super::chat::refused;
 use super::history::as_shown;
+use super::replicated::rooms::RoomRules;
 use super::replicated::{Applied, Refusal};
 use super::{Index, LogEngine};
 use crate::domain::content::{
@@ -99,7 +100,9 @@ impl LogEngine {
             MessageType::Read => placed.room_id.clone_from(&msg.room_id),
             _ => {
                 placed.room_id.clone_from(&msg.room_id);
-                told = core.presence.count_sessions_in(&msg.room_id);
+                // After a change, each server compares the masks again.
+                let rules = self.storage.rules(&msg.room_id).map_or(0, RoomRules::count);
+                told = core.presence.count_sessions_in(&msg.room_id) + rules;
             }
         }
         placed.content = content;

@@ -61,15 +61,15 @@ impl Reader for Replay {
     }
 }
 
-/// Computes the hash chain of `stored` again, from the earliest point that it has. Compares it with the heads that its server has
-/// signed, and with `known`, a head from elsewhere. Returns the last of these heads. The error names the entries that differ.
+/// Computes the hash chain of `stored` again, from the earliest point that it has. Compares it with the later snapshots, with the heads
+/// that its server has signed, and with `known`, a head from elsewhere. Returns the last of these heads. The error names what differs.
 pub fn check_chain(stored: &Stored, known: Option<ChainHead>) -> Result<Option<ChainHead>, String> {
     let mut starts = [None].into_iter().chain(stored.snapshots.iter().map(Some));
-    let log = starts.find_map(|snapshot| OfflineLog::replay(stored, snapshot).ok());
+    let newest = stored.snapshots.last().map_or(0, |snapshot| snapshot.seq);
+    let is_whole = |log: &OfflineLog| log.state.applied() + log.entries.len() as Index >= newest;
+    let log = starts.find_map(|it| OfflineLog::replay(stored, it).ok().filter(is_whole));
     let OfflineLog { mut state, entries, .. } = log.ok_or("it has no complete log")?;
     let (first, last) = (state.applied(), state.applied() + entries.len() as Index);
-    let mut heads: Vec<ChainHead> = stored.records.iter().filter_map(signed_head).collect();
-    heads.retain(|head| (first..=last).contains(&head.index));
     match known {
         Some(ChainHead { index, .. }) if index < first => {
             return Err(format!(
@@ -79,35 +79,48 @@ pub fn check_chain(stored: &Stored, known: Option<ChainHead>) -> Result<Option<C
         Some(ChainHead { index, .. }) if index > last => {
             return Err(format!("the entries {} to {index} are missing at the end", last + 1));
         }
-        _ => heads.extend(known),
+        _ => {}
     }
+    let mut heads: Vec<ChainHead> = stored.records.iter().filter_map(signed_head).collect();
+    heads.retain(|head| head.index >= first);
+    heads.extend(known);
     heads.sort_by_key(|head| head.index);
-    let (mut entries, mut proven) = (entries.iter(), None::<ChainHead>);
-    for head in heads {
-        while state.applied() < head.index
-            && let Some(entry) = entries.next()
-        {
+    let (mut heads, mut proven) = (heads.into_iter().peekable(), None::<ChainHead>);
+    for entry in [None].into_iter().chain(entries.iter().map(Some)) {
+        if let Some(entry) = entry {
             state.apply(entry);
+            check_snapshot(stored, &state)?;
         }
-        let since = proven.map_or(first, |proven| proven.index) + 1;
-        match state.head() {
-            Some(computed) if computed == head => proven = Some(head),
-            _ if Some(head) == known => {
-                return Err(format!(
-                    "the entries up to {} do not give the head {head}",
-                    head.index
-                ));
-            }
-            // Version 0.1 made the snapshot.
-            None => {}
-            Some(_) => {
-                let until = head.index;
-                let since = since.min(until);
-                return Err(format!("the first changed entry is one of {since} to {until}"));
+        let index = state.applied();
+        while let Some(head) = heads.next_if(|head| head.index == index) {
+            let since = (proven.map_or(first, |proven| proven.index) + 1).min(index);
+            match state.head() {
+                Some(computed) if computed == head => proven = Some(head),
+                _ if Some(head) == known => {
+                    return Err(format!(
+                        "the entries up to {index} do not give the head {head}: they were changed, or those from {since} on were never committed"
+                    ));
+                }
+                // Version 0.1 made the snapshot.
+                None => {}
+                Some(_) => {
+                    return Err(format!("the first changed entry is one of {since} to {index}"));
+                }
             }
         }
     }
     Ok(proven)
+}
+
+/// If `stored` has a snapshot at the last entry of `state`, checks that it has the same chat.
+fn check_snapshot(stored: &Stored, state: &ReplicatedStorage) -> Result<(), String> {
+    let seq = state.applied();
+    let Some(snapshot) = stored.snapshots.iter().find(|it| it.seq == seq) else { return Ok(()) };
+    let saved = ReplicatedStorage::from_snapshot(snapshot.contents.state.reader());
+    let is_same = saved.map_err(|error| error.to_string())?.has_same_chat(state);
+    is_same
+        .then_some(())
+        .ok_or_else(|| format!("the snapshot of entry {seq} does not match the log"))
 }
 
 /// The head in `record`, if that is a note of its server.

@@ -15,6 +15,9 @@
 //!
 //! Blocks are immutable and shared: to copy a history means to copy a pointer per block. A compressed block is
 //! decompressed as a whole to read from it, 64 KiB in 30 µs. A [`Reader`] caches the last one, for sequential reads.
+//!
+//! A text that is longer than a block gets its own one, which is not compressed above 128 KiB. So it costs nothing to read or replace other rows, or
+//! to read who sent it.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -51,9 +54,12 @@ impl Block {
         matches!(self.text, Text::Packed { .. })
     }
 
-    /// Returns the block compressed; `None` if it is already.
+    /// Returns the block compressed; `None` if it is already, or has a long text.
     fn pack(&self) -> Option<Self> {
         let Text::Plain(text) = &self.text else { return None };
+        if text.len() > 2 * BLOCK_BYTES {
+            return None;
+        }
         let bytes = lz4_flex::block::compress(text).into_boxed_slice();
         Some(Self {
             last: self.last,
@@ -111,11 +117,18 @@ impl Packed {
     ///
     /// The newest block stays uncompressed, because the latest messages are read most. The one before it is compressed.
     pub(super) fn push(&mut self, seq: Index, msg: &Message, ms: Option<u64>) {
+        if msg.content.text().len() > BLOCK_BYTES && !self.tail.is_empty() {
+            self.seal_tail();
+        }
         let tail = Arc::make_mut(&mut self.tail);
         tail.push(seq, msg, ms);
-        if tail.bytes() < BLOCK_BYTES {
-            return;
+        if tail.bytes() >= BLOCK_BYTES {
+            self.seal_tail();
         }
+    }
+
+    fn seal_tail(&mut self) {
+        let tail = Arc::make_mut(&mut self.tail);
         // Reserve memory for a full block: the next one will need as much.
         let full = std::mem::replace(tail, Rows::with_room_for(BLOCK_BYTES));
         if let Some(before) = self.blocks.back_mut()

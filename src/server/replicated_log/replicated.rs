@@ -246,7 +246,7 @@ impl ReplicatedStorage {
         // A moderator names the message by its index. In a conversation, everyone deletes only what they have said.
         let is_room = partners(&entry.room_id).is_none();
         let of_room = index.filter(|_| is_room && self.moderates(id, &entry.room_id));
-        let of_room = room.zip(of_room).and_then(|(room, at)| room.at(at));
+        let of_room = room.zip(of_room).and_then(|(room, at)| room.without_text(at));
         let moderated = of_room.filter(|said| said.message_id == target);
         let Some(own) = found.iter().find(|said| is_own(said)).or(moderated.as_ref()) else {
             let alive = found.iter().any(|said| said.message_type == MessageType::Chat);

@@ -34,7 +34,8 @@ impl Ring {
         }
         let after = match &join.after {
             None => None,
-            Some(Position::Clock(clock)) => Some(clock),
+            // Entries with the count 0 say nothing, and would be merged again for each message.
+            Some(Position::Clock(clock)) => Some(&clock.beyond(&VectorClock::new())),
             Some(Position::Sequence(_)) => {
                 return Err(invalid(msg, "content.after is of another design").into());
             }

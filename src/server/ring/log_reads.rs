@@ -113,6 +113,17 @@ impl Ring {
                 Some((place, renewed(old)))
             });
             let messages: ReadMessages = placed.collect();
+            // An older copy of a file has valid checksums, too, but other messages.
+            let is_other = |(place, msg): &(usize, Message)| {
+                msg.room_id != *room_id
+                    || msg.stamp() != Some(room.message_history.stamp_at(*place))
+            };
+            if messages.iter().any(is_other) {
+                core.fatal = Some(format!(
+                    "the log has other messages in place of those of {room_id}: it was changed while this server ran; start again with an empty data folder"
+                ));
+                return;
+            }
             match reader {
                 Reader::Session { session, room_id } => {
                     if let Some(replay) = self.replays.get_mut(&(session, room_id)) {

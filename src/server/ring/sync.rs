@@ -319,7 +319,8 @@ impl Ring {
         }
         let Some(room) = core.managed_rooms.get_mut(room_id) else { return };
         let handler = &mut self.causal_multicast_handler;
-        for msg in messages.into_iter().filter(has_valid_names) {
+        for msg in messages.into_iter().filter(|msg| has_valid_names(msg) && msg.room_id == room_id)
+        {
             if handler.handle_chat_message(&msg, room, step) == Delivery::HeldBack {
                 self.holding.entry(room_id.into()).or_insert(step.now);
             }

@@ -291,3 +291,37 @@ fn others_dial_a_server_where_it_has_moved() {
         assert_eq!(cluster.node("n2").config.address, "elsewhere:1".into());
     }
 }
+
+#[test]
+fn a_relay_at_the_address_of_a_stopped_server_gets_no_link_and_does_not_keep_it_out() {
+    for design in ["ring", "sequencer", "raft"] {
+        let (mut cluster, ids) = (TestCluster::default(), ["n1", "n2", "n3"]);
+        for id in ids {
+            cluster.start(NodeConfig { design: design.into(), ..founder(id, &ids) });
+        }
+        cluster.advance(4000);
+        let link = |cluster: &TestCluster, to: &str| cluster.node("n1").servers[&to.into()].conn;
+        let direct = link(&cluster, "n3");
+        cluster.strangers.insert("n2:1".into(), "n3".into());
+        let records = cluster.crash("n2");
+        cluster.advance(8000);
+        assert_eq!(link(&cluster, "n3"), direct, "{design}");
+        cluster.strangers.clear();
+        // It names no peers, so the others have to dial it.
+        cluster
+            .start_with_log(NodeConfig { design: design.into(), ..config("n2", &[], 2) }, records);
+        cluster.advance(8000);
+        assert!(link(&cluster, "n2").is_some(), "{design}");
+    }
+}
+
+#[test]
+fn a_server_refuses_guests_if_another_one_does() {
+    let (mut cluster, ids) = (TestCluster::default(), ["n1", "n2"]);
+    cluster.start(NodeConfig { design: "raft".into(), ..founder("n1", &ids) });
+    assert!(cluster.node("n1").takes_guests());
+    let admission = crate::server::settings::Admission::Accounts;
+    cluster.start(NodeConfig { design: "raft".into(), admission, ..founder("n2", &ids) });
+    cluster.advance(4000);
+    assert!(!cluster.node("n1").takes_guests());
+}

@@ -103,6 +103,9 @@ fn false_entries_of_a_later_term_do_not_make_others_give_up_what_a_majority_has(
         let mut records: Vec<Message> = records.into_iter().take_while(|it| !is_one(it)).collect();
         for (count, seq) in (cut..cut + 3).enumerate() {
             let mut forged = first.clone().with_id(format!("forged-{count}"));
+            if count == 0 {
+                forged = Message::new(MessageType::Noop, "n1");
+            }
             forged.seq = Some(seq);
             forged.term = Some(Term { counter: 1000, leader: "n1.9-0000".into() });
             records.push(forged);
@@ -127,6 +130,9 @@ fn after_a_restart_of_all_false_entries_do_not_replace_what_was_committed() {
                 record.content = "forged".into();
             }
         }
+        // A term begins with a NOOP.
+        let begins = &mut logs[0][first.unwrap()];
+        (begins.message_type, begins.content) = (MessageType::Noop, crate::domain::Content::Empty);
         for (id, log) in IDS.into_iter().zip(logs) {
             cluster.start_with_log(start(design, id, 3, 1), log);
         }

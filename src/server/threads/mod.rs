@@ -176,11 +176,14 @@ impl ServerNode {
             .map_err(|error| no_thread(&error))?;
         #[cfg(feature = "irc")]
         let irc = IrcGateway::new(self.server_id.as_str(), self.config.cluster.as_str());
+        let cm = ConnectionManager::new(outside.connections, threads.clone());
+        #[cfg(feature = "web")]
+        let web = WebGateway::new(outside.web_hosts, outside.is_private, cm.needs_tls());
         let shell = Arc::new(Shell {
             node: Mutex::new(self),
             combiner: StepCombiner::default(),
             stepped: Condvar::new(),
-            cm: ConnectionManager::new(outside.connections, threads.clone()).into(),
+            cm: cm.into(),
             log: outside.log,
             udp,
             threads: threads.clone(),
@@ -193,7 +196,7 @@ impl ServerNode {
             #[cfg(feature = "irc")]
             irc,
             #[cfg(feature = "web")]
-            web: WebGateway::new(outside.web_hosts, outside.is_private),
+            web,
         });
         let irc_address = outside.irc_listener.as_ref().map(local_address).transpose()?;
         let running =

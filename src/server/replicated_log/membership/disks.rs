@@ -102,6 +102,9 @@ impl Disks {
         if self.has_hole || replayed.max(node.last()) < last {
             return Err("records are missing before the end of the log".into());
         }
+        if let Some(index) = node.log().first_misplaced() {
+            return Err(format!("the entries before {index} come from an older copy of the log"));
+        }
         node.recover_term(term);
         node.recover_commit_index(self.committed);
         Ok(())

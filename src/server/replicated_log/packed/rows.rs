@@ -196,16 +196,6 @@ pub(in crate::server::replicated_log) struct Said<'a> {
     pub(in crate::server::replicated_log) text: &'a str,
 }
 
-impl Said<'_> {
-    /// Whether this is its message id.
-    pub(in crate::server::replicated_log) fn has_id(&self, message_id: &str) -> bool {
-        match self.number {
-            Some(number) => number_behind(self.session, message_id) == Some(number),
-            None => self.message_id == message_id,
-        }
-    }
-}
-
 impl<'a> Row<'a> {
     /// The fields of a row in the compact form; `None` for one that is JSON.
     pub(in crate::server::replicated_log) fn said(&self) -> Option<Said<'a>> {
@@ -217,6 +207,16 @@ impl<'a> Row<'a> {
         let (session, message_id, sender_id) = (next()?, next()?, next()?);
         let number = (self.form & NUMBERED != 0).then_some(message_id);
         Some(Said { session, number, message_id, sender_id, text: text(body)? })
+    }
+
+    /// The message with an empty text. Takes the same time for a text of any length.
+    pub(in crate::server::replicated_log) fn without_text(mut self) -> Option<Message> {
+        if self.form & JSON == 0 {
+            let mut text = self.body;
+            (0..3).try_for_each(|_| take_text(&mut text).map(drop))?;
+            self.body = &self.body[..self.body.len() - text.len()];
+        }
+        self.to_message()
     }
 
     /// The message.

@@ -178,3 +178,17 @@ fn what_is_cut_off_is_gone_and_others_take_its_place() {
         assert_eq!((found, all(&cut).len()), (Some(next), kept + 1));
     }
 }
+
+#[test]
+fn a_long_text_is_not_unpacked_or_copied_to_read_anything_else() {
+    let mut packed = Packed::default();
+    for (seq, bytes) in (1..).zip([5, 1 << 20, 5, BLOCK_BYTES, BLOCK_BYTES]) {
+        let mut msg = Message::new(MessageType::Chat, "alice").with_id("a-1");
+        (msg.content, msg.session) = ("x".repeat(bytes).as_str().into(), Some("a".into()));
+        packed.push(seq, &Message { seq: Some(seq), ..msg }, Some(7));
+    }
+    let blocks: Vec<_> = packed.blocks.iter().map(|it| (it.last, it.is_packed())).collect();
+    assert_eq!(blocks, [(1, true), (2, false), (4, true), (5, false)]);
+    let long = packed.get(2, &mut Reader::default()).unwrap().without_text().unwrap();
+    assert_eq!((&*long.message_id, long.content.text()), ("a-1", ""));
+}

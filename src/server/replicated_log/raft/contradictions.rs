@@ -65,6 +65,15 @@ impl RaftNode {
         self.contradictions.checked.insert(node_id.clone(), disk.into());
     }
 
+    /// The disk with which `node_id` may count: that of the committed configuration, as long as a later one may still be lost.
+    pub(in crate::server::replicated_log) fn voting_disk(
+        &self,
+        node_id: &NodeId,
+    ) -> Option<&String> {
+        let committed = self.configurations.at(self.commit_index).voters.get(node_id);
+        committed.or(self.configuration().voters.get(node_id))
+    }
+
     /// Whether `node_id` is connected, and its disk counts. A voter with another disk has lost its log, until it is a voter with that one.
     pub(in crate::server::replicated_log) fn has_checked(&self, node_id: &NodeId) -> bool {
         let known = self.configurations.at(self.commit_index).voters.get(node_id);

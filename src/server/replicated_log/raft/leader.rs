@@ -14,8 +14,10 @@ use super::progress::{Flow, Progress};
 use super::reads::Read;
 use super::transfer::Transfer;
 use super::{RaftNode, Role, Step};
+use crate::domain::checked::check_numbers;
+use crate::domain::content::TermStart;
 use crate::domain::raft_content::{AppendEntries, Configuration};
-use crate::domain::{Frame, Message, MessageType, NodeId, Term};
+use crate::domain::{Content, Frame, Message, MessageType, NodeId, Term};
 use crate::server::planted;
 use crate::server::replicated_log::{Index, size_of_entry};
 use crate::server::settings::AckRule;
@@ -80,7 +82,18 @@ impl LeaderState {
 impl RaftNode {
     /// Appends `msg` as the next entry of the current term. The leader's disk writes it while it is sent to the
     /// followers (thesis 10.2.1).
-    pub(super) fn append_own(&mut self, msg: Message, step: &Step) -> Index {
+    pub(super) fn append_own(&mut self, mut msg: Message, step: &Step) -> Index {
+        if msg.message_type == MessageType::Noop {
+            let (start, previous_term) = (msg.content.parse(), self.log.last_term().cloned());
+            msg = msg.with_content(&TermStart { previous_term, ..start.unwrap_or_default() });
+        }
+        // No follower could read such an entry, and this server could not start again.
+        if let Content::Object(json) = &msg.content
+            && let Err(fault) = check_numbers(json.get().as_bytes())
+        {
+            log::error!("a {} is left empty: {fault}; please report this", msg.message_type);
+            msg.content = Content::Empty;
+        }
         let term = Term { counter: self.current_term, leader: self.incarnation.clone() };
         let entry = self.log.append(msg, term);
         self.wrote(&entry, step);

@@ -17,7 +17,7 @@
 //! Version 0.1 has only a CRC of the entries, the *digest*, and drops the link from its snapshots. So a leader
 //! [starts the chain again](TermStart::starts_chain) after an upgrade.
 //!
-//! Price: two BLAKE2b hashes for each entry.
+//! Price: two hashes (`BLAKE2b`) for each entry.
 //!
 //! Source: total-order-chat.txt, which leaves signed messages to the future; Schneier and Kelsey (1999), "Secure Audit Logs to Support
 //! Computer Forensics".

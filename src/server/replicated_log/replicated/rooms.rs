@@ -267,8 +267,11 @@ impl ReplicatedStorage {
     pub(super) fn change_rules(&mut self, room_id: &str, change: impl FnOnce(&mut RoomRules)) {
         let rules = self.notes.rooms.entry(room_id.into()).or_default();
         let changed = Arc::make_mut(rules);
-        changed.banned = Verdicts::default();
+        let before = changed.rules.clone();
         change(changed);
+        if changed.rules != before {
+            changed.banned = Verdicts::default();
+        }
         if **rules == RoomRules::default() {
             self.notes.rooms.remove(room_id);
         }

@@ -53,6 +53,11 @@ impl PartialEq for Verdicts {
 impl Eq for Verdicts {}
 
 impl RoomRules {
+    /// The number of rules.
+    pub fn count(&self) -> usize {
+        self.rules.len()
+    }
+
     /// Whether the room has `rule`.
     pub fn has(&self, rule: &Rule) -> bool {
         let from = self.rules.range((rule.clone(), 0)..).next();

@@ -28,7 +28,7 @@ use super::{Access, Account, Erasure, ReplicatedStorage};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
 use crate::domain::{Incarnation, Message};
-use crate::server::replicated_log::Index;
+use crate::server::replicated_log::{Entry, Index};
 use crate::storage::PackedBytes;
 
 /// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
@@ -238,6 +238,19 @@ impl ReplicatedStorage {
         let mut bytes = Vec::new();
         self.freeze().write_to(&mut bytes);
         bytes
+    }
+
+    /// Whether `other` has the same messages, accounts and access lists, and the same head if both have one.
+    pub fn has_same_chat(&self, other: &Self) -> bool {
+        let messages = |state: &Self| {
+            let said = |it: &Entry| {
+                (it.seq, it.timestamp, it.sender_id.clone(), it.room_id.clone(), it.content.clone())
+            };
+            state.messages.all().iter().map(said).collect::<Vec<_>>()
+        };
+        self.head().zip(other.head()).is_none_or(|(own, other)| own == other)
+            && (&self.accounts, &self.access) == (&other.accounts, &other.access)
+            && messages(self) == messages(other)
     }
 
     /// Checks that `state` is a valid snapshot that ends at `seq`.

@@ -423,3 +423,26 @@ fn a_notice_about_a_user_counts_for_each_session_in_each_room_once() {
     let told = cluster.step(&"n1".into(), |node, _| node.count_acquaintances(&sessions[0]));
     assert_eq!(told, 4 + 3);
 }
+
+#[test]
+fn a_change_that_arrives_after_a_later_one_does_nothing() {
+    let mut cluster = with_alice();
+    let applied =
+        |cluster: &TestCluster| cluster.node("n1").log_engine().unwrap().storage.applied();
+    let set = |cluster: &mut TestCluster, role, known| {
+        let change = AccountContent::Role { name: "alice".parse().unwrap(), role };
+        let mut msg = Message::new(MessageType::Account, "").with_id("a").with_content(&change);
+        msg.position = Some(Position::Sequence(known));
+        let operator = cluster.connect("n1");
+        cluster.say(&operator, msg);
+        cluster.advance(300);
+        got(cluster, &operator).concat()
+    };
+    let first = applied(&cluster);
+    assert_eq!(set(&mut cluster, Role::Admin, first), "ACCOUNT");
+    let second = applied(&cluster);
+    assert_eq!(set(&mut cluster, Role::Member, second), "ACCOUNT");
+    assert_eq!(set(&mut cluster, Role::Admin, first), "ERROR NOT_READY");
+    let alice = cluster.node("n1").log_engine().unwrap().storage.account("alice").unwrap();
+    assert_eq!(alice.role, Role::Member);
+}

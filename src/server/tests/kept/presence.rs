@@ -146,6 +146,21 @@ fn a_client_reads_at_a_server_with_a_full_disk() {
 }
 
 #[test]
+fn a_client_that_moves_to_a_server_with_a_full_disk_keeps_its_session() {
+    let mut cluster = three();
+    let before = cluster.member("n1", "alice", "lobby");
+    cluster.hang_up(&before);
+    cluster.log_of("n2").set_fault(Some("No space left on device"));
+    let alice = cluster.client("n2", "alice");
+    cluster.log_of("n2").set_fault(None);
+    cluster.join(&alice, "lobby", JoinRoom::default());
+    cluster.advance(300);
+    cluster.chat(&alice, "lobby", "a");
+    cluster.advance(300);
+    assert_eq!(got(&mut cluster, &alice), ["ACK", "ACK", "CHAT a", "ACK a"]);
+}
+
+#[test]
 fn a_join_that_is_applied_again_after_a_removal_does_not_count() {
     let mut cluster = three();
     let mona = cluster.member("n2", "mona", "lobby");

@@ -43,8 +43,16 @@ impl Ids {
             self.segments.push_back(Segment::default());
         }
         if let Some(segment) = self.segments.back_mut() {
+            let hash = hash_of(user, message_id);
+            // Equal hashes would make each insertion and each look-up slower.
+            let same = || segment.keys.with_hash(hash, &segment.hashes);
+            if same().count() >= SAME_ID_MAX
+                && let Some(oldest) = same().min()
+            {
+                segment.keys.remove(oldest, &segment.hashes);
+            }
             segment.places.push(seq);
-            segment.hashes.push(hash_of(user, message_id));
+            segment.hashes.push(hash);
             // Fits: a segment has fewer entries.
             segment.keys.insert((segment.hashes.len() - 1) as u32, &segment.hashes);
         }
@@ -102,5 +110,13 @@ mod tests {
         (1..=100).for_each(|seq| ids.push("alice", "a", seq));
         (101..=200).for_each(|seq| ids.push("eve", "a", seq));
         assert_eq!(ids.candidates("alice", "a"), [93, 94, 95, 96, 97, 98, 99, 100]);
+    }
+
+    #[test]
+    fn one_id_takes_few_places_in_a_table() {
+        let mut ids = Ids::default();
+        (1..=1000).for_each(|seq| ids.push("alice", "same", seq));
+        assert_eq!(ids.segments[0].keys.len(), SAME_ID_MAX);
+        assert!(ids.candidates("alice", "same").into_iter().eq(993..=1000));
     }
 }

@@ -224,17 +224,18 @@ impl Room {
         self.history.messages.get(seq, reader)?.to_message()
     }
 
-    /// The last messages of `user` with this id, and tombstones of such.
+    /// Like [`at`](Self::at), but with an empty text. Anybody may ask for the same long message again and again.
+    pub fn without_text(&self, seq: Index) -> Option<Message> {
+        self.history.messages.get(seq, &mut Reader::default())?.without_text()
+    }
+
+    /// The last messages of `user` with this id, and tombstones of such, with empty texts.
     pub fn with_id(&self, user: &str, message_id: &str) -> Vec<Message> {
         let mut reader = Reader::default();
         let candidates = self.ids.candidates(user, message_id).into_iter();
-        let read = candidates.filter_map(|seq| {
-            let row = self.history.messages.get(seq, &mut reader)?;
-            let may_have_it = row.said().is_none_or(|said| said.has_id(message_id));
-            let is_it = |msg: &Message| msg.message_id == message_id && msg.sender_id == user;
-            row.to_message().filter(|msg| may_have_it && is_it(msg))
-        });
-        read.collect()
+        let read = candidates
+            .filter_map(|seq| self.history.messages.get(seq, &mut reader)?.without_text());
+        read.filter(|msg| msg.message_id == message_id && msg.sender_id == user).collect()
     }
 
     /// Calls `visit` for the messages after `after`, in order, until it returns false. A deleted message is passed as
