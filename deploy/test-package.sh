@@ -70,13 +70,13 @@ sed -i 's/^Version: .*/&+next/' "$temp/next/DEBIAN/control"
 dpkg-deb --build "$temp/next" "$temp/next.deb" >/dev/null
 on laptop sh -c 'cat >/root/next.deb' <"$temp/next.deb"
 awk '/^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' src/guide/three_machines.md |
-    sed -e '/^cargo install\|^make package/d' -e '0,/^for host/! s/^for host/cp next.deb \/tmp\/roundtable.deb\n&/' >"$temp/page.sh"
+    sed -e '/^cargo install\|^make package/d' -e '0,/^for host/! s/^for host/cp \/root\/next.deb \/tmp\/roundtable.deb\n&/' >"$temp/page.sh"
 on laptop sh -c 'cat >/root/page.sh' <"$temp/page.sh"
 on laptop sh -c 'cd /root && bash -euxo pipefail page.sh 2>&1' | sed 's/^/       /'
 
 say "people write"
 on laptop bash -euo pipefail <<'END'
-cd /root
+cd /root/roundtable-admin
 export ROUNDTABLE_KEY_FILE=cluster.key ROUNDTABLE_CONNECT=host1:7001,host2:7001,host3:7001
 roundtable explain | tee explain
 grep -q 'You can write: .* all 3 voters are up' explain

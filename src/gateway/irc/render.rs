@@ -246,6 +246,15 @@ mod tests {
     }
 
     #[test]
+    fn only_the_beginning_of_a_long_text_is_searched_for_lines() {
+        let text = format!("a{}b", "\\r".repeat(100_000));
+        let json =
+            format!(r#"{{"type":"CHAT","sender_id":"bob","room_id":"a","content":"{text}"}}"#);
+        let told = ["a", REST].map(|text| format!(":bob!bob@test PRIVMSG #a :{text}\r"));
+        assert_eq!(lines(&json, ""), told);
+    }
+
+    #[test]
     fn notices_of_the_server_become_commands() {
         let table = [
             (r#""type":"JOIN_ROOM""#, ":bob!bob@test JOIN #lobby\r"),

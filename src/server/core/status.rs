@@ -4,6 +4,7 @@
 //! the key see rooms and their members. Other threads wait while the answer is made, so it lists at most [`ROOMS_TOLD`]
 //! rooms. The others are available on request.
 
+use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
     HeldBack, Limit, Limits, Liveness, RoomStatus, ServerStatus, Status, StatusRequest,
 };
@@ -189,7 +190,9 @@ impl ServerNode {
             refused: self.core.written.refused,
         };
         limits.push(("bytes_per_day", written));
-        limits.into_iter().map(|(name, limit)| (name.into(), limit)).collect()
+        // No client reads a greater number.
+        let told = |limit: Limit| Limit { most: limit.most.min(NUMBER_MAX), ..limit };
+        limits.into_iter().map(|(name, limit)| (name.into(), told(limit))).collect()
     }
 
     /// Why a client would have to wait here. `None` if it would not. Load balancers and container probes use this.

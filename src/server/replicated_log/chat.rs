@@ -135,6 +135,12 @@ impl LogEngine {
         }
     }
 
+    /// Queues `entry`, which `session` requested, for the leader.
+    pub(super) fn forward(&mut self, conn: ConnId, session: &str, mut entry: Message, step: &Step) {
+        entry.session = Some(session.into());
+        self.forwards.push(session, Outgoing { conn, since: step.now, msg: entry });
+    }
+
     /// Leader: handles a client's message that `from` has forwarded.
     pub(super) fn handle_forwarded(
         &mut self,

@@ -18,8 +18,8 @@
 //!
 //! Promise: only sessions that logged in can use a name with an account. Only an operator, an admin or an invitation
 //! creates accounts ([`accounts`](super::accounts)); a wrong password never does. Where guests are refused, no client can
-//! find out which names have an account, except those that have logged in from its own address. Clients that guess passwords or flood the server delay others by only a few
-//! checks ([`login_queue`](super::login_queue)).
+//! find out which names have an account, except those that have logged in from its own address. Clients that guess
+//! passwords or flood the server delay others by only a few checks ([`login_queue`](super::login_queue)).
 //!
 //! Price: one hash for each new session with a password, and an entry in the log for each connection.
 
@@ -437,12 +437,6 @@ impl LogEngine {
         let outcome = applied.refusal().map_or(Ok(()), Err);
         attempt.login = Login::Applied { epoch: *epoch, outcome };
         true
-    }
-
-    /// Queues `entry`, which `session` requested, for the leader.
-    pub(super) fn forward(&mut self, conn: ConnId, session: &str, mut entry: Message, step: &Step) {
-        entry.session = Some(session.into());
-        self.forwards.push(session, Outgoing { conn, since: step.now, msg: entry });
     }
 
     /// Renews the registration of connected sessions that have been silent for long.

@@ -9,6 +9,7 @@ use crate::server::core::limits::ClientLimits;
 use crate::server::test_cluster::{End, TestCluster, add_account, config, got};
 
 mod allowance;
+mod costs;
 
 /// A server with these `limits`.
 fn server(design: &str, limits: ClientLimits) -> TestCluster {

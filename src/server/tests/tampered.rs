@@ -205,3 +205,30 @@ fn a_server_that_stops_writes_its_commit_index() {
         assert!(written >= one.seq, "{design}: {written:?} is before {:?}", one.seq);
     }
 }
+
+#[test]
+fn two_starts_with_an_empty_folder_do_not_let_an_old_copy_pass() {
+    let (design, mut cluster) = ("sequencer", TestCluster::default());
+    for id in IDS {
+        cluster.start(start(design, id, 1, 1));
+    }
+    cluster.advance(4000);
+    let old = cluster.crash("n1");
+    cluster.start_with_log(start(design, "n1", 2, 1), old.clone());
+    cluster.advance(2000);
+    cluster.crash("n2");
+    say(&mut cluster, "n3", "ONE");
+    // The leader, n3, makes n1 a learner, but cannot commit that.
+    for disk in ["empty", "empty again"] {
+        cluster.crash("n1");
+        cluster.start(crate::server::settings::NodeConfig {
+            disk_id: disk.into(),
+            ..start(design, "n1", 1, 9)
+        });
+        cluster.advance(100);
+    }
+    cluster.crash("n1");
+    cluster.start_with_log(start(design, "n1", 2, 7), old);
+    cluster.advance(3000);
+    assert!(cluster.node("n1").has_old_copy());
+}

@@ -1,0 +1,42 @@
+//! Requests that cost more than their length suggests.
+
+use super::*;
+
+/// The work that `client` is charged for `msg`, in microseconds.
+fn work_for(cluster: &mut TestCluster, client: &End, msg: Message) -> u64 {
+    let work = |cluster: &TestCluster| cluster.node("n1").conns[&client.1].account.work;
+    cluster.advance(2000);
+    // This request brings the account up to date.
+    cluster.say(client, Message::new(MessageType::Status, ""));
+    let before = work(cluster);
+    cluster.say(client, msg);
+    work(cluster).saturating_sub(before)
+}
+
+#[test]
+fn line_breaks_and_escaped_characters_are_charged() {
+    let mut cluster = server("raft", ClientLimits::default());
+    let alice = cluster.member("n1", "alice", "lobby");
+    let mut work = |id: &str, text: String| {
+        let msg = Message { content: text.as_str().into(), ..chat(id, 0) };
+        work_for(&mut cluster, &alice, msg)
+    };
+    assert_eq!(work("plain", "a".repeat(4000)), 0);
+    let lines = work("lines", "a\r".repeat(100));
+    assert!(lines > 2000, "{lines}");
+    assert!(work("escaped", "\u{1}".repeat(4000)) > lines + 1000);
+}
+
+#[test]
+fn the_watch_list_of_an_unseen_session_ends_with_its_connection() {
+    let mut cluster = server("raft", ClientLimits::default());
+    cluster.log_of("n1").set_fault(Some("No space left on device"));
+    let alice = cluster.client("n1", "alice");
+    let watch =
+        UsersRequest { names: Some(vec!["bob".into()]), watch: true, ..UsersRequest::default() };
+    cluster.say(&alice, Message::new(MessageType::Users, "").with_id("w").with_content(&watch));
+    let watchers = |cluster: &TestCluster| cluster.node("n1").presence.watchers.of("bob").count();
+    assert_eq!(watchers(&cluster), 1);
+    cluster.hang_up(&alice);
+    assert_eq!(watchers(&cluster), 0);
+}
