@@ -27,6 +27,12 @@ impl Servers {
         if !addresses.is_empty() {
             return Ok(Self { addresses, tls });
         }
+        if tls.is_some() && !may_log_in(args)? {
+            // Any host may answer, with a public certificate for its own name.
+            return Err(StartError::Usage(
+                "--tls public needs the name of a server: --connect HOST:PORT".into(),
+            ));
+        }
         let no_socket = |error| StartError::Other(format!("cannot open a UDP socket: {error}"));
         let udp = UDPHandler::bind(0).map_err(no_socket)?;
         let (key, port) = (args.key()?, args.discovery_port);

@@ -6,7 +6,8 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 
 use crate::domain::content::{
-    AccountContent, ErrorContent, MemberContent, MemberList, Position, Status, StatusRequest,
+    AccountContent, ErrorContent, MemberContent, MemberList, OUTDATED, Position, Status,
+    StatusRequest,
 };
 use crate::domain::{Message, MessageType};
 use crate::error::StartError;
@@ -15,7 +16,7 @@ use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
 use crate::threads::Threads;
 
-/// How often a change of accounts is tried while other changes come first.
+/// How often a change is tried while other changes come first.
 const OUTDATED_MAX: usize = 50;
 /// How long a server may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -68,6 +69,7 @@ pub fn ask_members(
     tls: Option<&ClientTls>,
 ) -> Result<MemberList, AskError> {
     let question = Message::new(MessageType::Member, "").with_id("member").with_content(request);
+    let ask = if *request == MemberContent::List { ask } else { ask_for_change };
     match ask(address, &question, tls)? {
         MemberContent::Listed(list) => Ok(list),
         _ => Err(io::Error::other("it sent an unexpected answer").into()),
@@ -81,20 +83,25 @@ pub fn ask_accounts(
     request: &AccountContent,
     tls: Option<&ClientTls>,
 ) -> Result<AccountContent, AskError> {
-    let mut question =
-        Message::new(MessageType::Account, "").with_id("account").with_content(request);
-    if matches!(request, AccountContent::List { .. }) {
-        return ask(address, &question, tls);
-    }
-    let mut tries = 0;
+    let question = Message::new(MessageType::Account, "").with_id("account").with_content(request);
+    let ask = if matches!(request, AccountContent::List { .. }) { ask } else { ask_for_change };
+    ask(address, &question, tls)
+}
+
+/// [`ask`] for a change, with the present position in the log.
+fn ask_for_change<T: DeserializeOwned>(
+    address: &str,
+    question: &Message,
+    tls: Option<&ClientTls>,
+) -> Result<T, AskError> {
+    let (mut question, mut tries) = (question.clone(), 0);
     loop {
         // A copy of this request that arrives after a later change must do nothing.
         let known = query_status(address, "", tls)?.storage;
         question.position = known.map(|known| Position::Sequence(known.applied));
         tries += 1;
         match ask(address, &question, tls) {
-            Err(AskError::Refused(it))
-                if it.reason.contains(AccountContent::OUTDATED) && tries < OUTDATED_MAX => {}
+            Err(AskError::Refused(it)) if it.reason.contains(OUTDATED) && tries < OUTDATED_MAX => {}
             answer => return answer,
         }
     }

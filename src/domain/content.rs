@@ -41,7 +41,7 @@ pub use cluster::{DiskMark, Join, JoinAck, Member, Members, MembersContent, Orde
 pub use election::{Coordinator, ElectionContent, ElectionOk, Question, Side};
 pub use held_back::HeldBack;
 pub use limits::{Limit, Limits};
-pub use member::{MemberContent, MemberList, MemberRole, MemberStatus};
+pub use member::{MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED};
 pub use room::{
     Away, Entrance, JoinRoom, Joined, Kick, Mode, ModeChange, NewName, ReadMarker, Rename, Topic,
     TopicChange,
@@ -244,6 +244,10 @@ pub struct Hello {
     /// it once had is an old copy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub synced: Option<u64>,
+    /// The term and the index of the last entry when the server started. A log that ends before an entry that it once
+    /// [kept](Heartbeat::kept) is an old copy, however many records it has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub log_end: Option<(u64, u64)>,
     /// Ids of clusters that merged with the sender's (design `ring`).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub merged: BTreeSet<ClusterId>,
@@ -285,6 +289,9 @@ pub struct Heartbeat {
     /// How many records its disk has synced since it was made; see [`Hello::synced`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub synced: Option<u64>,
+    /// The term and the index of the last entry that is committed, and on its disk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept: Option<(u64, u64)>,
     /// How far the sender has applied the log; absent in the design `ring`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<StorageStatus>,

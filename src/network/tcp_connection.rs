@@ -44,6 +44,10 @@ const BATCH_MAX: usize = 512;
 /// machine has memory for one on every connection.
 const INPUT_COUNTED: usize = 16 * 1024;
 
+/// The most bytes that a connection may send before it identifies itself, or for one HTTP request. Otherwise a stranger could keep
+/// any number of readers busy with frames that need no answer.
+const STRANGER_BYTES_MAX: usize = 64 * 1024;
+
 /// Why [`TCPConnection::receive`] returned no message.
 #[derive(Debug, thiserror::Error)]
 pub enum ReceiveError {
@@ -82,6 +86,8 @@ pub struct TCPConnection {
     unfinished_bytes: AtomicUsize,
     /// The longest frame that is accepted, in bytes. The decoder gets it before each use.
     frame_bytes_max: AtomicUsize,
+    /// How many more bytes are read while there is no party.
+    stranger_bytes: AtomicUsize,
     /// The received bytes that are not decoded yet, in the budget of all clients.
     input: Share,
     /// Whether it is in the manager's list of connections to flush.
@@ -118,6 +124,7 @@ impl TCPConnection {
             decoder: Mutex::new(Some(Decoder::new(settings.frame_bytes_max))),
             unfinished_bytes: AtomicUsize::new(0),
             frame_bytes_max: AtomicUsize::new(settings.frame_bytes_max),
+            stranger_bytes: AtomicUsize::new(usize::MAX),
             input: Share::new(&settings.budget, 0),
             dirty: AtomicBool::new(false),
         };
@@ -156,8 +163,9 @@ impl TCPConnection {
         self.outgoing.set_bound(bytes_max, overflow);
     }
 
-    /// See [`Outgoing::mark_stranger`].
+    /// Limits the input until there is a party. See also [`Outgoing::mark_stranger`].
     pub(super) fn mark_stranger(&self) {
+        self.stranger_bytes.store(STRANGER_BYTES_MAX, Ordering::Relaxed);
         self.outgoing.mark_stranger();
     }
 
@@ -419,6 +427,10 @@ impl TCPConnection {
         if self.has_said_goodbye(decoder) {
             return Ok(false);
         }
+        let allowed = self.stranger_bytes.load(Ordering::Relaxed);
+        if allowed == 0 && self.party().is_none() {
+            return Err(io::Error::other("it has sent too much without identifying itself"));
+        }
         // An idle connection needs no buffer of its own: it reads into this one on the stack. That saves 1 KiB for each
         // connection.
         let mut small = [0; SMALL_READ_BYTES];
@@ -439,6 +451,7 @@ impl TCPConnection {
             decoder.filled(count);
             count
         };
+        self.stranger_bytes.store(allowed.saturating_sub(count), Ordering::Relaxed);
         if count == 0 {
             self.reader_ended();
             return Ok(false);

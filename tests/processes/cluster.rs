@@ -171,6 +171,7 @@ fn a_hello_of_another_cluster_or_design_is_answered_with_an_error() {
         term: None,
         cluster_id: None,
         synced: None,
+        log_end: None,
         merged: BTreeSet::new(),
         named: false,
         seen_at: None,

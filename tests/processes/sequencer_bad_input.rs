@@ -144,6 +144,7 @@ fn a_term_from_the_future_does_not_stick() {
         term: Some(term(1 << 50)),
         cluster_id: None,
         synced: None,
+        log_end: None,
         merged: std::collections::BTreeSet::new(),
         named: false,
         seen_at: None,

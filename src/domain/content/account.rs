@@ -96,11 +96,6 @@ pub enum AccountContent {
     Done,
 }
 
-impl AccountContent {
-    /// The reason of `NOT_READY` if accounts were changed after the `position` of a request.
-    pub const OUTDATED: &str = "accounts were changed after this request was made; try again";
-}
-
 /// A change of a room's access list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

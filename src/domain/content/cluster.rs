@@ -143,6 +143,12 @@ pub struct DiskMark {
     pub incarnation: Incarnation,
     /// How many records it had synced since it was made.
     pub synced: u64,
+    /// The term and the index of the last committed entry that it had.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept: Option<(u64, u64)>,
+    /// Only in a mark from a HELLO: the term and the index of its last entry.
+    #[serde(skip)]
+    pub log_end: Option<(u64, u64)>,
     /// The release that the server ran on it.
     #[serde(default)]
     pub release: Release,

@@ -91,3 +91,6 @@ impl MemberList {
         self.members.iter().find(|member| member.id == *id)
     }
 }
+
+/// Why a change of accounts or members is refused, if they were changed after the `position` of the request.
+pub const OUTDATED: &str = "another change came after this request was made; try again";

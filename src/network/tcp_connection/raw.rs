@@ -2,9 +2,10 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use super::TCPConnection;
+use super::{STRANGER_BYTES_MAX, TCPConnection};
 use crate::network::translator::Translator;
 
 impl TCPConnection {
@@ -29,6 +30,7 @@ impl TCPConnection {
 
     /// Writes all of `bytes` within `limit`, unframed. Blocks. Only the thread that receives may call this, before an upgrade.
     pub fn write_raw(&self, bytes: &[u8], limit: Duration) -> io::Result<()> {
+        self.stranger_bytes.fetch_max(STRANGER_BYTES_MAX, Ordering::Relaxed);
         self.outgoing.write_all(bytes, limit)
     }
 

@@ -209,3 +209,16 @@ fn closing_resumes_a_reader_that_waits() {
     conn.close_after_flush();
     conn.wait_resumed();
 }
+
+#[test]
+fn a_stranger_cannot_keep_a_reader_busy_with_pongs() {
+    let (conn, mut far) = pair(None);
+    conn.mark_stranger();
+    conn.upgrade(false).unwrap();
+    std::thread::scope(|scope| {
+        scope
+            .spawn(move || far.write_all(&[0x8a, 0x80, 0, 0, 0, 0].repeat(STRANGER_BYTES_MAX / 4)));
+        assert!(conn.receive_batch().unwrap_err().to_string().contains("too much"));
+        conn.close();
+    });
+}

@@ -69,6 +69,8 @@ impl Default for DetectorTiming {
 pub struct OwnStatus {
     /// See [`Hello::synced`](crate::domain::content::Hello::synced).
     pub synced: Option<u64>,
+    /// See [`Heartbeat::kept`].
+    pub kept: Option<(u64, u64)>,
     /// See [`Heartbeat::storage`].
     pub storage: Option<StorageStatus>,
     /// See [`Heartbeat::clock_ms`].
@@ -196,9 +198,10 @@ impl FailureDetector {
         metadata: Option<MetadataVersion>,
         term: Option<&Term>,
     ) {
-        let OwnStatus { synced, storage, clock_ms, is_full } = self.own_status.clone();
+        let OwnStatus { synced, kept, storage, clock_ms, is_full } = self.own_status.clone();
         let term = term.cloned();
-        let beat = Heartbeat { term, metadata, synced, storage, clock_ms, disk_full: is_full };
+        let beat =
+            Heartbeat { term, metadata, synced, kept, storage, clock_ms, disk_full: is_full };
         let msg = Message::new(MessageType::Heartbeat, self.node.as_str()).with_content(&beat);
         let everyone = self.beats.is_multiple_of(FAR);
         self.beats = self.beats.wrapping_add(1);

@@ -143,6 +143,8 @@ pub struct Core {
     pub(in crate::server) events: VecDeque<CoreEvent>,
     /// How many records were on this server's disk at the start. Sent in HELLO, in designs that count majorities.
     pub(crate) synced_at_start: Option<u64>,
+    /// The term and the index of the last entry at the start. Sent in HELLO, too.
+    pub(crate) log_end_at_start: Option<(u64, u64)>,
 }
 
 impl Core {
@@ -191,6 +193,7 @@ impl Core {
             has_more_to_do: false,
             events: VecDeque::new(),
             synced_at_start: None,
+            log_end_at_start: None,
             server_id: node,
             config,
         }

@@ -240,6 +240,7 @@ impl Core {
             version: env!("CARGO_PKG_VERSION").into(),
             term: self.election_module.term().cloned(),
             synced: self.synced_at_start,
+            log_end: self.log_end_at_start,
             cluster_id: None,
             merged: BTreeSet::new(),
             named: false,

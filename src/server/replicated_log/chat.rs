@@ -16,7 +16,7 @@ use super::history::deleted;
 use super::replicated::{Applied, Refusal, dropped_by};
 use super::{Entry, Index, LogEngine};
 use crate::domain::checked::message_id_fault;
-use crate::domain::content::AccountContent;
+use crate::domain::content::OUTDATED;
 use crate::domain::content::{Deletion, Position};
 use crate::domain::ids::{Name, partners};
 use crate::domain::stamped_chat::push_entry;
@@ -326,7 +326,7 @@ impl LogEngine {
             let error = refused(refusal, message_id, entry);
             core.refuse(conn, &error, step);
         } else if entry.message_type == MessageType::Account && applied == Applied::Nothing {
-            let (message_id, reason) = (message_id.into(), AccountContent::OUTDATED.into());
+            let (message_id, reason) = (message_id.into(), OUTDATED.into());
             core.refuse(conn, &RequestError::NotReady { message_id, reason }, step);
         } else if entry.message_type == MessageType::Account {
             answer_change(core, conn, message_id, step);

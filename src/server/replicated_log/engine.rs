@@ -169,7 +169,7 @@ impl Engine for LogEngine {
                     self.clocks.note(from, clock_ms, step.now);
                 }
                 if let Some(synced) = beat.synced {
-                    self.log.membership.disks.note_synced(from, synced, step.now);
+                    self.log.membership.disks.note_synced(from, synced, beat.kept, step.now);
                 }
                 if let Some(storage) = beat.storage {
                     let voters = || self.log.voters();
@@ -267,6 +267,7 @@ impl Engine for LogEngine {
     fn heartbeat(&mut self, core: &mut Core, step: &Step) {
         let own = &mut core.failure_detector.own_status;
         own.synced = Some(self.log.membership.disks.synced());
+        own.kept = self.log.kept();
         own.storage = Some(self.storage_status());
         own.clock_ms = Some(step.wall_ms);
         core.failure_detector.send_heartbeat(step.cm, None, None);
@@ -354,6 +355,8 @@ fn mark_of(hello: &Hello) -> DiskMark {
         disk_id: hello.disk_id.clone(),
         incarnation: hello.incarnation.clone(),
         synced: hello.synced.unwrap_or(0),
+        kept: None,
+        log_end: hello.log_end,
         release: Release::of(&hello.version),
         voting: None,
     }

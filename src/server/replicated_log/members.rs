@@ -13,6 +13,7 @@
 use super::LogEngine;
 use super::retention::refuse_all;
 use crate::domain::content::{MemberContent, MemberList, MemberRole, MemberStatus};
+use crate::domain::content::{OUTDATED, Position};
 use crate::domain::{Address, Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::ConnId;
@@ -130,9 +131,11 @@ impl LogEngine {
         let leader = self.log.leader();
         let me = core.server_id.clone();
         let answer = match leader {
-            Some(leader) if leader != me => self.answer_of_leader(conn, &leader, &asked, &me, step),
+            Some(leader) if leader != me => {
+                self.answer_of_leader(conn, &leader, (&asked, msg), &me, step)
+            }
             None if asked != MemberContent::List => None,
-            _ => Some(self.do_member_request(core, &asked, step)),
+            _ => Some(self.do_if_current(core, &asked, msg, step)),
         };
         let Some(answer) = answer else {
             if self.log.leader().is_none() {
@@ -203,12 +206,29 @@ impl LogEngine {
             }
             return Ok(());
         }
-        let answer = self.do_member_request(core, &content, step);
+        let answer = self.do_if_current(core, &content, msg, step);
         let answer = Message::new(MessageType::Member, core.server_id.as_str())
             .with_id(&msg.message_id)
             .with_content(&answer);
         step.cm.send_to_node(from, &answer);
         Ok(())
+    }
+
+    /// Executes the request `asked` of `msg`, unless the members were changed after its position: it may have been
+    /// [held back](Self::is_outdated).
+    fn do_if_current(
+        &mut self,
+        core: &mut Core,
+        asked: &MemberContent,
+        msg: &Message,
+        step: &Step,
+    ) -> MemberContent {
+        if let Some(Position::Sequence(known)) = msg.position
+            && self.log.has_changed_members_after(known)
+        {
+            return MemberContent::Refused { reason: OUTDATED.into(), retryable: true };
+        }
+        self.do_member_request(core, asked, step)
     }
 
     /// Executes a request. Changes need the leader; any server can list the members that it knows.
@@ -300,7 +320,7 @@ impl LogEngine {
         &mut self,
         conn: ConnId,
         leader: &NodeId,
-        asked: &MemberContent,
+        (asked, msg): (&MemberContent, &Message),
         me: &NodeId,
         step: &Step,
     ) -> Option<MemberContent> {
@@ -320,7 +340,8 @@ impl LogEngine {
         }
         self.passed_on.insert(conn, PassedOn { leader: leader.clone(), answer: None });
         let request = Message::new(MessageType::Member, me.as_str()).with_id(conn.0.to_string());
-        step.cm.send_to_node(leader, &request.with_content(asked));
+        let position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
+        step.cm.send_to_node(leader, &Message { position, ..request.with_content(asked) });
         None
     }
 }

@@ -16,7 +16,7 @@
 //! Blocks are immutable and shared: to copy a history means to copy a pointer per block. A compressed block is
 //! decompressed as a whole to read from it, 64 KiB in 30 µs. A [`Reader`] caches the last one, for sequential reads.
 //!
-//! A text that is longer than a block gets its own one, which is not compressed above 128 KiB. So it costs nothing to read or replace other rows, or
+//! A text that is longer than a block gets its own one, which is not compressed above 80 KiB. So it costs nothing to read or replace other rows, or
 //! to read who sent it.
 
 use std::collections::VecDeque;
@@ -57,7 +57,7 @@ impl Block {
     /// Returns the block compressed; `None` if it is already, or has a long text.
     fn pack(&self) -> Option<Self> {
         let Text::Plain(text) = &self.text else { return None };
-        if text.len() > 2 * BLOCK_BYTES {
+        if self.restarts.len() == 1 && text.len() > BLOCK_BYTES + BLOCK_BYTES / 4 {
             return None;
         }
         let bytes = lz4_flex::block::compress(text).into_boxed_slice();

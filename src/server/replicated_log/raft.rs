@@ -367,7 +367,7 @@ impl RaftNode {
     }
 
     /// The term and index of the last entry. 5.4.1: a log is more up to date by the term, then by its length.
-    pub(super) fn log_end(&self) -> (u64, Index) {
+    pub(in crate::server) fn log_end(&self) -> (u64, Index) {
         (self.log.last_term().map_or(0, |term| term.counter), self.log.last())
     }
 

@@ -26,6 +26,7 @@ impl Recovery for LogEngine {
     fn recovered(&mut self, core: &mut Core) -> Result<(), String> {
         self.log.recovered()?;
         core.synced_at_start = Some(self.log.membership.disks.at_start);
+        core.log_end_at_start = Some(self.log.log_end());
         self.note_cluster(core);
         core.presence.server_grace = Some(SERVER_GRACE);
         core.presence.entries = Some(Vec::new());

@@ -79,6 +79,8 @@ fn false_notes_about_the_disks_of_others_do_not_shut_them_out() {
             disk_id: start(design, id, 1, 1).disk_id,
             incarnation: Incarnation::new(&id.into(), 9000, 0),
             synced: 0,
+            kept: None,
+            log_end: None,
             release: crate::domain::content::Release::default(),
             voting: None,
         };

@@ -228,6 +228,7 @@ fn a_heartbeat_carries_the_term_and_the_version_of_the_map() {
             term: Some(term.clone()),
             metadata: None,
             synced: None,
+            kept: None,
             storage: None,
             disk_full: false,
         };

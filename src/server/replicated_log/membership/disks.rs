@@ -11,7 +11,8 @@
 //! restored a copy, or a disk that lies about `fdatasync`. Two numbers reveal it. *The start number* is synced before
 //! it is used. So if a start number appears twice, or decreases, the folder was copied; the later start then counts.
 //! *The record count*: a disk numbers its records from 1 for as long as it exists, and confirms nothing before the
-//! record is synced.
+//! record is synced. A copy with many entries that were never committed can have enough records. But its log ends before an entry that
+//! the disk had *kept*.
 //!
 //! If the notes of a server contradict a majority of the voters, it discards the notes: see [`Disks::admit`].
 //!
@@ -148,6 +149,14 @@ impl Disks {
             let (had, has) = (known.synced, now.synced);
             return Err(format!("it had confirmed {had} records, and has {has}"));
         }
+        if let (Some(kept), Some(end)) = (known.kept, now.log_end)
+            && end < kept
+        {
+            return Err(format!(
+                "it had the committed entry {} of term {}, and has lost it",
+                kept.1, kept.0
+            ));
+        }
         Ok(())
     }
 
@@ -180,8 +189,9 @@ impl Disks {
             voting.filter(|disk| *disk != now.disk_id).and_then(|disk| known?.of_disk(disk));
         now.voting = earlier.map(|mark| DiskMark { voting: None, ..mark.clone() }.into());
         if let Some(same) = known.and_then(|known| known.of_disk(&now.disk_id)) {
-            now.synced = now.synced.max(same.synced);
+            (now.synced, now.kept) = (now.synced.max(same.synced), same.kept);
         }
+        now.log_end = None;
         if known == Some(&now) || known.is_none() && self.known.len() >= KNOWN_MAX {
             return;
         }
@@ -193,10 +203,18 @@ impl Disks {
         }
     }
 
-    /// `id` has reported how many records its disk has synced.
-    pub fn note_synced(&mut self, id: &NodeId, synced: u64, now: Instant) {
-        if let Some(known) = self.known.get_mut(id).filter(|known| known.synced < synced) {
-            known.synced = synced;
+    /// `id` has reported how many records its disk has synced, and which committed entry it has `kept`.
+    pub fn note_synced(
+        &mut self,
+        id: &NodeId,
+        synced: u64,
+        kept: Option<(u64, Index)>,
+        now: Instant,
+    ) {
+        if let Some(known) =
+            self.known.get_mut(id).filter(|it| it.synced < synced || it.kept < kept)
+        {
+            (known.synced, known.kept) = (known.synced.max(synced), known.kept.max(kept));
             self.unwritten_since.get_or_insert(now);
         }
     }
@@ -253,6 +271,8 @@ mod tests {
             disk_id: disk_id.into(),
             incarnation,
             synced,
+            kept: None,
+            log_end: None,
             release: Release::default(),
             voting: None,
         }
@@ -283,7 +303,7 @@ mod tests {
         let step = Step { now: start(), wall_ms: 0, cm: &cm, log: &log, trace: None };
         let (n1, mut disks) = ("n1".into(), Disks::default());
         disks.note(&n1, mark("a", 4, 7, 100), None, &step);
-        disks.note_synced(&n1, 120, step.now);
+        disks.note_synced(&n1, 120, Some((3, 90)), step.now);
         disks.write_when_due(&step);
         assert_eq!(log.appended(), 1, "a new start at once, the rest with others");
         disks.write_when_due(&Step { now: step.now + WRITE_AGAIN, ..step });
@@ -293,6 +313,9 @@ mod tests {
             assert_eq!(check(mark("a", 5, 9, 121)), "");
             assert_eq!(check(mark("b", 1, 9, 0)), "", "another disk promised nothing");
             assert!(check(mark("a", 5, 9, 119)).contains("confirmed 120 records, and has 119"));
+            let ending = |end| DiskMark { log_end: Some(end), ..mark("a", 5, 9, 500) };
+            assert!(check(ending((2, 400))).contains("committed entry 90 of term 3"));
+            assert_eq!(check(ending((3, 90))), "");
             assert!(check(mark("a", 3, 7, 120)).contains("start 3"));
             assert!(check(mark("a", 4, 8, 120)).contains("start 4"), "two copies of one folder");
         }

@@ -182,7 +182,7 @@ fn what_is_cut_off_is_gone_and_others_take_its_place() {
 #[test]
 fn a_long_text_is_not_unpacked_or_copied_to_read_anything_else() {
     let mut packed = Packed::default();
-    for (seq, bytes) in (1..).zip([5, 1 << 20, 5, BLOCK_BYTES, BLOCK_BYTES]) {
+    for (seq, bytes) in (1..).zip([5, 130_000, 5, BLOCK_BYTES, BLOCK_BYTES]) {
         let mut msg = Message::new(MessageType::Chat, "alice").with_id("a-1");
         (msg.content, msg.session) = ("x".repeat(bytes).as_str().into(), Some("a".into()));
         packed.push(seq, &Message { seq: Some(seq), ..msg }, Some(7));

@@ -65,6 +65,12 @@ impl RaftNode {
         self.contradictions.checked.insert(node_id.clone(), disk.into());
     }
 
+    /// The term and the index of the last entry that is committed, and on this server's disk. No later log of this disk ends before it.
+    pub(in crate::server::replicated_log) fn kept(&self) -> Option<(u64, Index)> {
+        let index = self.commit_index.min(self.journal.durable());
+        Some((self.log.term_at(index)??.counter, index))
+    }
+
     /// The disk with which `node_id` may count: that of the committed configuration, as long as a later one may still be lost.
     pub(in crate::server::replicated_log) fn voting_disk(
         &self,

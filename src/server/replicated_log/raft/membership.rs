@@ -251,6 +251,11 @@ impl RaftNode {
     pub fn membership_is_settled(&self) -> bool {
         self.configurations.latest_seq() <= self.commit_index
     }
+
+    /// Whether the latest configuration is committed, and may be later than the entry `index`.
+    pub fn has_changed_members_after(&self, index: Index) -> bool {
+        self.membership_is_settled() && self.configurations.latest_seq() > index
+    }
 }
 
 /// Returns `configuration` after `change`. Refuses a change that changes nothing, or that leaves no voter.

@@ -147,3 +147,21 @@ fn a_request_that_waits_is_answered_after_an_earlier_one_was_refused() {
     cluster.advance(300);
     assert_eq!(got(&mut cluster, &alice), ["ERROR NOT_FOUND", "HISTORY"]);
 }
+
+#[test]
+fn a_change_of_members_that_arrives_after_a_later_one_does_nothing() {
+    use crate::domain::content::MemberContent;
+    let mut cluster = three();
+    let known = storages(&mut cluster)[0].applied;
+    let mut ask = |change: MemberContent, position| {
+        let msg = Message::new(MessageType::Member, "").with_id("m").with_content(&change);
+        let operator = cluster.connect("n1");
+        cluster.say(&operator, Message { position, ..msg });
+        cluster.advance(2000);
+        got(&mut cluster, &operator).concat()
+    };
+    let remove = MemberContent::Remove { id: "n2".into() };
+    assert_eq!(ask(remove.clone(), Some(Position::Sequence(known))), "MEMBER");
+    assert_eq!(ask(MemberContent::Add { id: "n2".into(), address: None }, None), "MEMBER");
+    assert_eq!(ask(remove, Some(Position::Sequence(known))), "ERROR CHANGE_REFUSED");
+}
