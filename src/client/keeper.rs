@@ -162,7 +162,7 @@ fn wait_for<T>(inner: &Inner, limit: Duration, found: impl Fn(&State) -> Option<
 }
 
 /// Whether `ip` is this machine, so that nobody else can read what is sent there.
-fn is_local(ip: IpAddr) -> bool {
+pub(super) fn is_local(ip: IpAddr) -> bool {
     ip.to_canonical().is_loopback()
 }
 

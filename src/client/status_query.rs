@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 
+use super::keeper::is_local;
 use crate::domain::content::{
     AccountContent, ErrorContent, MemberContent, MemberList, OUTDATED, Position, Status,
     StatusRequest,
@@ -119,7 +120,7 @@ fn ask<T: DeserializeOwned>(
     let manager = ConnectionManager::new(settings, threads.clone());
     let conn = manager.connect_to_address(address)?;
     conn.set_read_timeout(Some(ANSWER_TIMEOUT))?;
-    let is_safe = conn.is_encrypted() || conn.peer().ip().to_canonical().is_loopback();
+    let is_safe = conn.is_encrypted() || is_local(conn.peer().ip());
     let answer = if is_safe || question.message_type != MessageType::Account {
         conn.send(question);
         wait_for(&conn, question.message_type)

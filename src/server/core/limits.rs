@@ -15,7 +15,7 @@
 //! Debts are not added up, so that a school behind one address is not slowed down.
 //!
 //! Work is estimated from the number of messages and receivers, so that every run of the simulator gets the same
-//! values. CHATs are free, unless they are repeated, refused or long. They are the purpose of the server, and the
+//! values. CHATs are free, unless they are repeated, refused, long or have line breaks. They are the purpose of the server, and the
 //! number of unacknowledged ones is bounded.
 
 use std::collections::BTreeMap;
@@ -364,7 +364,7 @@ impl Core {
         }
     }
 
-    /// Charges `session` for the texts of `chats`. Returns their length as JSON, in bytes.
+    /// Charges `session` for the texts of `chats`. Returns their length in bytes, with six for each control character.
     pub(crate) fn charge_texts(&mut self, session: &str, chats: &[Chat], step: &Step) -> usize {
         let (mut all, mut long) = (0, 0);
         for Chat { text, .. } in chats {

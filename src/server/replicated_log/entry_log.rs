@@ -95,7 +95,7 @@ impl EntryLog {
     ///
     /// Each line of a journal may be genuine although some come from an older copy, with entries that were never committed. But a term
     /// begins with a NOOP that names the previous term, or with the configuration of `--recover`. And index and term identify an entry
-    /// (5.3). So it is enough to check where the term changes.
+    /// (5.3). So it is enough to check where the term changes. Not detected: such entries at the end of the log.
     pub fn first_misplaced(&self) -> Option<Index> {
         let follows = |previous: &Term, entry: Entry| match entry.message_type {
             MessageType::Noop => entry.content.parse().is_ok_and(|start: TermStart| {

@@ -12,8 +12,9 @@
 
 use super::LogEngine;
 use super::retention::refuse_all;
-use crate::domain::content::{MemberContent, MemberList, MemberRole, MemberStatus};
-use crate::domain::content::{OUTDATED, Position};
+use crate::domain::content::{
+    MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, Position,
+};
 use crate::domain::{Address, Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::ConnId;
