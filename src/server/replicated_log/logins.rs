@@ -56,7 +56,7 @@ const PASSWORD_BYTES_MAX: usize = 1024;
 /// The reason given when the processors cannot keep up.
 const CROWDED: &str = "too many people log in at the moment";
 
-/// The reason given when an account has [`SESSIONS_MAX`](crate::server::core::presence::SESSIONS_MAX) sessions.
+/// The reason given when an account has [`SESSIONS_MAX`] sessions.
 const MANY_SESSIONS: &str = "this user has too many sessions; end some";
 
 /// When a refused login may try again.
