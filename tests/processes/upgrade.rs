@@ -44,6 +44,10 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
         |index: usize, kind| fs::read_to_string(folder.join(format!("c{index}.{kind}"))).unwrap();
     let sent = thread::scope(|scope| {
         let upgrades = scope.spawn(|| {
+            // The messages follow the notices that the clients have joined, which no restart has caused.
+            wait_until("each client has shown a message", || {
+                (0..3).all(|client| !read(client, "out").is_empty()).then_some(())
+            });
             let steps = [&*previous, PROGRAM]
                 .into_iter()
                 .flat_map(|program| [0, 1, 2].map(|index| (index, program)));
