@@ -9,7 +9,8 @@ folder=$(mktemp -d)
 net="rt$$"
 
 clean_up() {
-    kill $(jobs -p) 2>/dev/null || true
+    # A job is a shell, and its program would outlive it.
+    kill $(jobs -p) $(for machine in 0 1 2 3; do ip netns pids "$net-$machine" 2>/dev/null; done) 2>/dev/null || true
     wait 2>/dev/null || true
     for machine in 0 1 2 3; do ip netns delete "$net-$machine" 2>/dev/null || true; done
     rm -rf "$folder"
