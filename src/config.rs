@@ -85,6 +85,10 @@ impl Settings {
         if self.tls_cert.is_some() && self.key.is_none() {
             return usage("--tls-cert needs the key of the cluster, too: --key-file FILE".into());
         }
+        if self.guests == "no" && !self.design.has_one_order() && self.key.is_none() {
+            let problem = "has no accounts; with --guests no its users share a password that is made from the key: add --key-file FILE";
+            return usage(format!("the design {} {problem}", self.design));
+        }
         self.warnings.extend(self.check_key()?);
         self.warnings.extend(self.key_file.as_deref().and_then(key_file::exposure));
         Ok(self)
@@ -112,9 +116,7 @@ impl Settings {
     /// Refuses settings that the design does not support.
     fn check_design(&self) -> Result<(), StartError> {
         let has_log = self.design.has_one_order();
-        let problem = if !has_log && self.guests == "no" {
-            "has no accounts, so every client is a guest; remove --guests, or use --design raft"
-        } else if !has_log && self.tuning.retain != Retain::Everything {
+        let problem = if !has_log && self.tuning.retain != Retain::Everything {
             "keeps all messages, because a server that returns may lack them; remove --retain, or use --design raft"
         } else if self.design.elects_by_itself() && self.election.is_some() {
             "has its own leader election; remove --election and ROUNDTABLE_ELECTION"

@@ -11,7 +11,7 @@
 //! threads. Both use the same [checker](crate::sim::checker), which only knows what users wrote, what was acknowledged, and what they
 //! received.
 //!
-//! The cluster is set up like that of a team. The servers have a key, so all connections use TLS. In the designs with accounts, each user
+//! The cluster is set up like that of a team. The servers have a key, so all connections use TLS. Each user
 //! logs in with a password, and guests are refused. The key is left out on other systems than Linux: there the proxies cannot find out
 //! which server dials with TLS.
 //!
@@ -175,11 +175,12 @@ impl<'a> Torture<'a> {
     ) -> Result<Self, StartError> {
         let no_fronts = |error| StartError::Other(format!("no port of 127.0.0.1 is free: {error}"));
         let fronts = Fronts::open(settings.servers).map_err(no_fronts)?;
+        let has_key = cfg!(target_os = "linux");
         let common = ClusterSettings {
             servers: settings.servers,
             design: settings.design.to_string(),
-            flags: [settings.flags.clone(), access::flags(settings.design)].concat(),
-            has_key: cfg!(target_os = "linux"),
+            flags: [settings.flags.clone(), access::flags(settings.design, has_key)].concat(),
+            has_key,
         };
         let cluster = LocalCluster::start(&common, stop, |place| {
             fronts.set_target(place.place, place.addresses[place.place]);

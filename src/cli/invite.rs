@@ -5,10 +5,11 @@ use std::fmt;
 use super::Outcome;
 use super::args::ConnectArgs;
 use super::connect::Servers;
-use super::output::say;
+use super::output::{note, say};
 use crate::client::query_status;
 use crate::error::StartError;
 use crate::network::tls::{Authority, Fingerprint};
+use crate::server::Design;
 use crate::visible::visible;
 
 /// What a client needs to find the servers of a cluster, and to recognise them.
@@ -29,6 +30,9 @@ pub(super) fn run(args: &ConnectArgs) -> Result<Outcome, StartError> {
     let servers = status.servers.iter().map(|server| server.address.to_string());
     let invitation = Invitation { servers: servers.collect(), fingerprint };
     say!("{}", visible(&invitation.to_string()));
+    if status.design == Design::Ring.name() {
+        note!("With --guests no, the password is {}", key.shared_password());
+    }
     Ok(Outcome::Done)
 }
 

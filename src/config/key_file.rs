@@ -82,8 +82,7 @@ impl Settings {
         let mut reachable = addresses.filter(|(_, address)| !is_loopback(address));
         let Some((flag, address)) = reachable.next() else { return Ok(None) };
         if self.key.is_some() {
-            let warning = "anyone who reaches this server can read its public rooms as a guest; to prevent that, use --guests no with the \
-                           design raft or sequencer";
+            let warning = "anyone who reaches this server can read its public rooms as a guest; to prevent that, use --guests no";
             return Ok((self.guests != "no").then(|| warning.into()));
         }
         if self.insecure {

@@ -89,7 +89,7 @@ pub struct Settings {
     /// Start even if the log is damaged, or if the data folders were restored from older copies
     #[arg(long)]
     pub repair: bool,
-    /// Whether users without an account may chat: yes or no (designs sequencer and raft)
+    /// Whether users without a password may chat: yes or no
     #[arg(long, value_name = "WHETHER", default_value = "yes", value_parser = ["yes", "no"], hide_possible_values = true)]
     pub guests: String,
     /// Rooms that exist from the start
@@ -178,7 +178,7 @@ pub struct Tuning {
     /// Maximum number of rooms that a user may join, and that a user or address may create on this server
     #[arg(long, value_name = "COUNT", default_value_t = usual().rooms_per_user, value_parser = at_least::<usize>(1))]
     pub rooms_per_user: usize,
-    /// Maximum share of the server's time for one connection's requests, except messages; above it, they wait
+    /// Maximum share of the server's time for the requests of one guest or user, except messages; above it, they wait
     #[arg(long, value_name = "PERCENT", default_value_t = usual().request_share, value_parser = at_least::<u32>(1))]
     pub request_share: u32,
     /// Maximum data per day from one user or address to this server; a message counts as its text plus 256 bytes

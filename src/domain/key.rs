@@ -45,6 +45,20 @@ impl Key {
         mac(&self.0, &[label.as_bytes(), &[1]]).finalize().into_bytes().into()
     }
 
+    /// The password that all users of a cluster without accounts share. It has 128 bits, so nobody can guess it.
+    pub fn shared_password(&self) -> String {
+        hex::encode(&self.derive("password v1")[..16])
+    }
+
+    /// Whether `text` is the [shared password](Self::shared_password). The time taken does not depend on how much of it is right.
+    pub fn is_shared_password(&self, text: &str) -> bool {
+        self.verify(
+            "equal",
+            text.as_bytes(),
+            &self.seal("equal", self.shared_password().as_bytes()),
+        )
+    }
+
     /// Returns 64 hexadecimal digits that prove that the sender of `bytes` knows the key. `label` names the use; a seal is not valid for
     /// another one.
     pub fn seal(&self, label: &str, bytes: &[u8]) -> String {

@@ -121,7 +121,7 @@ pub(super) trait Engine: Debug + Recovery + Send {
         None
     }
 
-    /// Connects `session` to this server, if its client may join. Returns true if it has logged in to an account, and false
+    /// Connects `session` to this server, if its client may join. Returns true if it has logged in, and false
     /// if it is a guest.
     fn admit(
         &mut self,
@@ -132,7 +132,8 @@ pub(super) trait Engine: Debug + Recovery + Send {
         session: &str,
         step: &Step,
     ) -> Result<bool, Blocked> {
-        core.admit_session(conn, msg, join, session, step).map(|()| false)
+        let has_password = core.check_shared_password(msg, join)?;
+        core.admit_session(conn, msg, join, session, step).map(|()| has_password)
     }
 
     /// Accepts `session`, and adds to `welcome` what the design knows.

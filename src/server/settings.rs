@@ -113,7 +113,7 @@ pub enum Admission {
     /// Users with an account, and guests under any other name.
     #[default]
     Everyone,
-    /// Only users with an account.
+    /// Only users with an account, or in the design `ring` those who know the [shared password](crate::domain::Key::shared_password).
     Accounts,
 }
 

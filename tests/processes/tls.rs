@@ -76,3 +76,25 @@ fn the_same_port_serves_https_and_web_sockets() {
     manager.close_all();
     threads.stop();
 }
+
+#[test]
+fn a_ring_without_guests_asks_for_the_password_of_the_invitation() {
+    let folder = tempfile::tempdir().unwrap();
+    let (cluster, key) = start(folder.path(), 1, &["--design", "ring", "--guests", "no"]);
+    let address = cluster.address(0).to_string();
+    let printed = run(&["invite", "--key-file", &key, "--connect", &address], "");
+    let hint = String::from_utf8(printed.stderr).unwrap();
+    let password = hint.split_whitespace().last().unwrap();
+    let client = ["client", "--connect", &address, "--name", "alice"];
+    let with_password = |password: &str| {
+        let file = folder.path().join("password");
+        std::fs::write(&file, password).unwrap();
+        run(&[&client[..], &["--password-file", file.to_str().unwrap()]].concat(), "hello\n")
+    };
+    let alice = with_password(password);
+    assert!(alice.status.success(), "{alice:?}");
+    for refused in [run(&client, ""), with_password(&password[1..])] {
+        assert!(!refused.status.success() && refused.stdout.is_empty(), "{refused:?}");
+        assert!(String::from_utf8_lossy(&refused.stderr).contains("password"), "{refused:?}");
+    }
+}

@@ -1,4 +1,4 @@
-//! How users get in: with TLS if the cluster has a key, and with a password in the designs that have accounts.
+//! How users get in: with TLS if the cluster has a key, and with a password.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -21,9 +21,9 @@ static VERIFIER: LazyLock<String> =
 /// How long the cluster may take to create an account. It may have to elect a leader first.
 const ACCOUNT_LIMIT: Duration = Duration::from_secs(40);
 
-/// The flags with which servers of `design` refuse guests, if they have accounts.
-pub(super) fn flags(design: Design) -> Vec<String> {
-    if design == Design::Ring { Vec::new() } else { vec!["--guests=no".into()] }
+/// The flags with which servers of `design` refuse guests, if they can.
+pub(super) fn flags(design: Design, has_key: bool) -> Vec<String> {
+    if design == Design::Ring && !has_key { Vec::new() } else { vec!["--guests=no".into()] }
 }
 
 /// Creates the account of `user` at the server `place`, if `design` has accounts. Returns the settings of the user's client.
@@ -39,6 +39,7 @@ pub(super) fn admit(
     let tls = |key| ClientTls::new(Trust::Cluster(Authority::new(key)?.fingerprint()));
     settings.tls = cluster.key().map(tls).transpose().map_err(|error| failed(error.to_string()))?;
     if design == Design::Ring {
+        settings.password = cluster.key().map(|key| Password::new(key.shared_password()));
         return Ok(settings);
     }
     settings.password = Some(Password::new(PASSWORD));

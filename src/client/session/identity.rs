@@ -88,7 +88,8 @@ impl Identity {
     /// Call when a server has accepted the session.
     pub(super) fn welcomed(&mut self, welcome: &Welcome) {
         self.since = self.since.or(welcome.log_time);
-        self.authenticated = welcome.authenticated;
+        // Only servers with a log remember a login.
+        self.authenticated = welcome.authenticated && welcome.log_time.is_some();
         if let Some(chosen) = self.new_password.take_if(|_| welcome.authenticated) {
             self.password = Some(chosen);
         }

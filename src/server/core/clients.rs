@@ -79,6 +79,7 @@ impl ServerNode {
         self.core.clients.insert(session.into(), client);
         if let Some(conn) = self.core.conns.get_mut(&conn) {
             conn.role = Role::Client(session.into());
+            conn.login = logged_in.then(|| user.into());
             conn.account = self.core.accounts.of_newcomer(conn.addr.ip());
         }
         step.cm.bind_client(conn, session);

@@ -66,6 +66,8 @@ pub(crate) struct Conn {
     pub(crate) waiting: Option<Box<Waiting>>,
     /// The work that it requested.
     pub(crate) account: Account,
+    /// The user as whom its client has logged in.
+    pub(crate) login: Option<Arc<str>>,
 }
 
 /// A request that cannot be handled yet. Its connection is not read.

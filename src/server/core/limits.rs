@@ -10,9 +10,10 @@
 //! flood them with join and leave notices. So each connection has an account of the work that it requested. While the
 //! account is over the limit, the server does not read from the connection. It does not refuse anything.
 //!
-//! Anyone can open thousands of connections. So all strangers from one address also share an account. A client starts
-//! with the greatest debt that an earlier client left behind at its address, so a new name does not clear the debt.
-//! Debts are not added up, so that a school behind one address is not slowed down.
+//! Anyone can open thousands of connections. So all strangers from one address also share an account, and so do all
+//! sessions of a user who has logged in. A client starts with the greatest debt that an earlier client left behind at its
+//! address, so a new name does not clear the debt. Debts are not added up, so that a school behind one address is not
+//! slowed down.
 //!
 //! Work is estimated from the number of messages and receivers, so that every run of the simulator gets the same
 //! values. CHATs are free, unless they are repeated, refused, long or have line breaks. They are the purpose of the server, and the
@@ -20,6 +21,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::domain::{Chat, Content, Message, MessageType};
@@ -81,7 +83,7 @@ pub struct ClientLimits {
     pub rooms_max: usize,
     /// The most rooms that one user may be in, and that one user or address may create on this server.
     pub rooms_per_user: usize,
-    /// The share of the server's time that one connection may use for requests other than CHAT, in percent.
+    /// The share of the server's time that one guest or user may use for requests other than CHAT, in percent.
     pub request_share: u32,
     /// How much one user or address may write to this server per day, in bytes.
     pub bytes_per_day: u64,
@@ -157,13 +159,25 @@ impl Account {
     }
 }
 
-/// The owner of an account that connections from one address share.
+/// The owner of an account that several connections share.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Payer {
-    /// Connections that have not introduced themselves.
+    /// Connections from one address that have not introduced themselves.
     Strangers(Option<IpAddr>),
-    /// Clients that disconnected: the greatest debt among them.
+    /// The sessions of a user who has logged in.
+    User(Arc<str>),
+    /// Clients from one address that disconnected: the greatest debt among them.
     Former(Option<IpAddr>),
+}
+
+impl Conn {
+    /// The owner of the account that this connection shares with others. Guests and servers share none.
+    fn payer(&self) -> Option<Payer> {
+        match self.role {
+            Role::New => Some(Payer::Strangers(source_of(self.addr.ip()))),
+            Role::Client(_) | Role::Peer(_) => self.login.clone().map(Payer::User),
+        }
+    }
 }
 
 /// The accounts that outlive a connection.
@@ -187,15 +201,12 @@ impl Accounts {
         }
     }
 
-    /// Whether `conn` has to pause because of its own requests or those of other strangers. Its first request never
+    /// Whether `conn` has to pause because of its own requests or those of its [`Payer`]. A stranger's first request never
     /// waits for other strangers, because it may introduce the client.
     pub(crate) fn hold_up(&mut self, conn: &mut Conn, now: Instant, share: u32) -> bool {
-        let has_asked = conn.account.paid_at.is_some();
+        let is_first = conn.role == Role::New && conn.account.paid_at.is_none();
         let mut is_over = conn.account.is_still_over(now, share);
-        if conn.role == Role::New
-            && has_asked
-            && let Some(shared) = self.0.get_mut(&Payer::Strangers(source_of(conn.addr.ip())))
-        {
+        if !is_first && let Some(shared) = conn.payer().and_then(|payer| self.0.get_mut(&payer)) {
             is_over |= shared.is_still_over(now, share);
         }
         conn.account.is_over = is_over;
@@ -345,8 +356,7 @@ impl Core {
         let share = self.config.limits.request_share;
         let Some(conn) = self.conns.get_mut(&conn) else { return };
         conn.account.charge(work, step.now, share);
-        if conn.role == Role::New {
-            let payer = Payer::Strangers(source_of(conn.addr.ip()));
+        if let Some(payer) = conn.payer() {
             self.accounts.0.entry(payer).or_default().charge(work, step.now, share);
         }
     }
@@ -385,7 +395,9 @@ impl Core {
     /// Whether `conn` may be sent more long messages of a history now.
     pub(crate) fn may_be_told(&self, conn: ConnId, step: &Step) -> bool {
         let share = self.config.limits.request_share;
-        self.conns.get(&conn).is_none_or(|conn| !conn.account.is_above(step.now, share))
+        let Some(conn) = self.conns.get(&conn) else { return true };
+        let shared = conn.payer().and_then(|payer| self.accounts.0.get(&payer));
+        !shared.into_iter().chain([&conn.account]).any(|account| account.is_above(step.now, share))
     }
 
     /// Charges `conn` for joining or leaving `room_id`, because all members are notified.

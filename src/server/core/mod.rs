@@ -247,7 +247,8 @@ impl Core {
         let dials_out = dialled.is_some();
         let (role, opened_at) = (Role::New, step.now);
         let (heard_at, waiting, account) = (None, None, Account::default());
-        let opened = Conn { role, addr, dialled, opened_at, heard_at, waiting, account };
+        let opened =
+            Conn { role, addr, dialled, opened_at, heard_at, waiting, account, login: None };
         self.conns.insert(conn, opened);
         self.unsettled.insert(conn);
         if dials_out {

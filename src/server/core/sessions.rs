@@ -113,6 +113,23 @@ impl Core {
         self.presence.entries.is_none()
     }
 
+    /// A design without accounts that refuses guests asks for one password, with each connection. Returns whether it was checked.
+    pub(crate) fn check_shared_password(
+        &self,
+        msg: &Message,
+        join: &ClientJoin,
+    ) -> Result<bool, RequestError> {
+        let message_id = msg.message_id.clone();
+        match (&self.config.key, &join.password) {
+            (Some(key), Some(password)) if key.is_shared_password(password) => Ok(true),
+            _ if self.takes_guests() => Ok(false),
+            (_, Some(_)) => Err(RequestError::WrongPassword { message_id }),
+            (_, None) => {
+                Err(RequestError::PasswordNeeded { message_id, name: msg.sender_id.clone() })
+            }
+        }
+    }
+
     /// Gives `session` of the client that joins with `msg` its name, unless another client uses it, and makes this server the
     /// one that it is connected to.
     pub(crate) fn admit_session(
@@ -337,7 +354,8 @@ impl Core {
         // A silent client is sent a HEARTBEAT after some seconds, and answers it.
         let silence = self.config.timing.detector.client_heartbeat_after + 2 * ANSWER_MAX;
         let is_silent = |conn: &Conn| conn.heard_at.is_some_and(|at| step.now >= at + silence);
-        info.away_since.is_none() && !conn.is_some_and(is_silent)
+        // Where guests are refused, a stranger must not learn who is online.
+        self.takes_guests() && info.away_since.is_none() && !conn.is_some_and(is_silent)
     }
 
     /// Asks a silent client for a sign of life.

@@ -69,7 +69,7 @@ export class Session {
     this.#silence = new Silence(now);
     this.connections += 1;
     const { secret, since, connections: connection } = this;
-    const [password, new_password] = this.#authenticated ? [] : [this.password, this.chosen];
+    const [password, new_password] = this.#authenticated && this.design !== "ring" ? [] : [this.password, this.chosen];
     const after = this.#private.position;
     const content = { secret, since, connection, password, new_password, after };
     this.#ask({ type: "CLIENT_JOIN", sender_id: this.name, content }, { kind: "hello" });

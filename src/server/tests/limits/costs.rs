@@ -40,3 +40,30 @@ fn the_watch_list_of_an_unseen_session_ends_with_its_connection() {
     cluster.hang_up(&alice);
     assert_eq!(watchers(&cluster), 0);
 }
+
+#[test]
+fn the_sessions_of_one_user_have_one_share_of_the_time() {
+    let mut cluster = server("raft", ClientLimits::default());
+    cluster.account("n1", "eve", "sesame");
+    let mut log_in = |number: u32| {
+        let session = cluster.connect("n1");
+        let join = ClientJoin { password: Some("sesame".into()), ..ClientJoin::default() };
+        let hello = Message::new(MessageType::ClientJoin, "eve").with_id(format!("hello{number}"));
+        cluster.say(&session, hello.with_content(&join));
+        cluster.advance(100);
+        session
+    };
+    let (busy, idle) = (log_in(1), log_in(2));
+    let guest = cluster.client("n1", "bob");
+    let is_answered = |cluster: &mut TestCluster, client: &End| {
+        cluster.take(client);
+        cluster.say(client, Message::new(MessageType::Heartbeat, "").with_id("ping"));
+        got(cluster, client) == ["ACK ping"]
+    };
+    assert!(is_answered(&mut cluster, &idle));
+    cluster.step(&"n1".into(), |node, step| node.charge(busy.1, u64::MAX, step));
+    assert!(!is_answered(&mut cluster, &idle));
+    assert!(is_answered(&mut cluster, &guest));
+    cluster.advance(1500);
+    assert!(got(&mut cluster, &idle).contains(&"ACK ping".to_string()));
+}
