@@ -15,7 +15,7 @@
 //! Members receive a part of that JSON. The count of a stamp is not stored: the nth message of an origin, in the order of delivery, has
 //! count n.
 //!
-//! **Duplicates** are found by key among cached messages, and by 64-bit hash among older ones. In a room with ten million messages, a new
+//! **Duplicates** are found by key among short cached messages, and by 64-bit hash among the others. In a room with ten million messages, a new
 //! message is mistaken for a duplicate with a probability of about one in a million million. Comparing the keys of old messages would mean
 //! a disk read for each message that a client sends again.
 //!
@@ -36,6 +36,9 @@ use super::stamped_chat::WrittenChat;
 use super::vector_clock::VectorClock;
 
 mod texts;
+
+/// The longest JSON of a message whose key is compared with that of a possible duplicate, in bytes.
+const COMPARED_BYTES_MAX: usize = 1024;
 
 /// The hash of a message that has no key.
 const NO_KEY: u64 = 0;
@@ -360,7 +363,9 @@ impl History {
 
     fn place_of_hashed(&self, hash: u64, key: (&str, &str)) -> Option<usize> {
         self.keys.find(hash, &self.hashes, |place| {
-            self.get(place).is_none_or(|msg| msg.duplicate_key() == Some(key))
+            // The hash decides for a long message, as for one on disk. Otherwise each short repeat would cost its decoding.
+            let is_long = self.json_at(place).is_some_and(|json| json.len() > COMPARED_BYTES_MAX);
+            is_long || self.get(place).is_none_or(|msg| msg.duplicate_key() == Some(key))
         })
     }
 

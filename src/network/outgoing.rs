@@ -145,12 +145,12 @@ impl Outgoing {
     /// Sets the limit of the queue, in bytes, and what happens when it is full.
     pub fn set_bound(&self, bytes_max: usize, overflow: Overflow) {
         let mut state = self.state.lock();
-        (state.bytes_max, state.overflow, state.is_stranger) = (bytes_max, overflow, false);
+        (state.bytes_max, state.overflow) = (bytes_max, overflow);
     }
 
-    /// Until [`set_bound`](Self::set_bound), the connection is closed if it needs a writer thread, and strangers have too many.
-    pub(super) fn mark_stranger(&self) {
-        self.state.lock().is_stranger = true;
+    /// The connection of a stranger is closed if it needs a writer thread, and strangers have too many.
+    pub(super) fn set_stranger(&self, is_stranger: bool) {
+        self.state.lock().is_stranger = is_stranger;
     }
 
     /// From now on everything is sent through `session`. Frames wait until its handshake is over.

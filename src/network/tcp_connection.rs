@@ -156,6 +156,7 @@ impl TCPConnection {
 
     pub(super) fn set_party(&self, party: Party) {
         let _ = self.party.set(party);
+        self.outgoing.set_stranger(false);
     }
 
     /// Sets the queue limit, in bytes, and what happens when it is exceeded.
@@ -163,10 +164,10 @@ impl TCPConnection {
         self.outgoing.set_bound(bytes_max, overflow);
     }
 
-    /// Limits the input until there is a party. See also [`Outgoing::mark_stranger`].
+    /// Limits the input until there is a party. See also [`Outgoing::set_stranger`].
     pub(super) fn mark_stranger(&self) {
         self.stranger_bytes.store(STRANGER_BYTES_MAX, Ordering::Relaxed);
-        self.outgoing.mark_stranger();
+        self.outgoing.set_stranger(true);
     }
 
     /// Sends `msg`. What the socket does not take at once is sent later, in order. Never blocks.

@@ -40,6 +40,12 @@ impl Capabilities {
         bit_of(name).is_some_and(|bit| self.0 & bit != 0)
     }
 
+    /// The capabilities in the set that change the lines for a CHAT or a DELETE.
+    pub(super) fn for_chats(self) -> Self {
+        let names = ["draft/message-redaction", "message-tags", "server-time"];
+        Self(self.0 & names.into_iter().filter_map(bit_of).sum::<u32>())
+    }
+
     /// The set after the client has requested `changes`: names, or names after a `-`. `None` if one of them is unknown.
     pub(super) fn after(self, changes: &str) -> Option<Self> {
         changes.split_ascii_whitespace().try_fold(self, |Self(bits), change| {

@@ -259,7 +259,10 @@ impl Translator for Client {
             }
             return is_awaited;
         }
-        let capabilities = state.capabilities;
+        // Clients can choose from millions of sets. Found once for all of them: whether only a few capabilities matter here.
+        let others = blocks.converted(u32::MAX, |message| vec![0; usize::from(!is_said(message))]);
+        let all = state.capabilities;
+        let capabilities = if others.bytes.is_empty() { all.for_chats() } else { all };
         let lines = blocks.converted(capabilities.bits(), |message| {
             if message.len() > LONG_BYTES {
                 // Each client may have other capabilities, and must not cause another decoding.
@@ -300,6 +303,14 @@ impl Translator for Client {
     fn session_ended(&self) -> bool {
         self.state.lock().user.is_some()
     }
+}
+
+/// Whether `message` is a CHAT or a DELETE.
+fn is_said(message: &[u8]) -> bool {
+    const KEY: &[u8] = b"\"type\":\"";
+    let at = message.windows(KEY.len()).position(|bytes| bytes == KEY);
+    let message_type = at.map_or(&[][..], |at| &message[at + KEY.len()..]);
+    message_type.starts_with(b"CHAT\"") || message_type.starts_with(b"DELETE\"")
 }
 
 fn error_of(msg: &Message) -> Option<ErrorContent> {

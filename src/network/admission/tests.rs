@@ -8,7 +8,7 @@ use socket2::SockRef;
 use super::*;
 use crate::domain::content::ErrorContent;
 use crate::domain::{Message, MessageType};
-use crate::network::budget::Budget;
+use crate::network::budget::{Budget, STRANGER_WRITERS_MAX};
 use crate::network::{ConnectionSettings, Network, bind_listener};
 use crate::threads::Threads;
 
@@ -109,6 +109,22 @@ fn where_all_said_who_they_are_one_more_is_told_so_without_a_thread() {
     }
     assert_eq!(server.manager.count(), 3);
     assert_eq!(server.manager.door.turned_away.lock().len(), TURNED_AWAY_MAX);
+}
+
+#[test]
+fn clients_do_not_share_the_few_writer_threads_of_strangers() {
+    let server = Server::new(|_| {});
+    let slow_client = |number: usize| {
+        let (conn, far) = server.come(b"");
+        let conn = conn.unwrap();
+        server.manager.limit_stranger(&conn);
+        server.manager.bind_client(conn.id(), &number.to_string());
+        conn.queue(&vec![b'x'; 500_000]);
+        conn.flush();
+        (conn, far)
+    };
+    let clients: Vec<_> = (0..=STRANGER_WRITERS_MAX).map(slow_client).collect();
+    assert!(clients.iter().all(|(conn, _)| !conn.is_closing() && conn.waiting() > 0));
 }
 
 #[test]

@@ -112,7 +112,8 @@ impl ServerNode {
         let has_session = self.core.is_connection_of(conn, session);
         match msg.message_type {
             MessageType::ClientLeave => {
-                let leave: Leave = parse(msg)?;
+                // It is not charged, so it must end the connection whatever its content is.
+                let leave: Leave = msg.content.parse().unwrap_or_default();
                 if has_session {
                     self.core.presence.set_reason(session, leave.told());
                     self.core.session_left(session, step);

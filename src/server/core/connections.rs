@@ -140,6 +140,11 @@ pub(crate) struct LocalClient {
 }
 
 impl Core {
+    /// Whether another server is at the other end of `conn`.
+    pub(crate) fn is_server(&self, conn: ConnId) -> bool {
+        self.conns.get(&conn).is_some_and(|conn| matches!(conn.role, Role::Peer(_)))
+    }
+
     /// Completes a request: it is done, has to wait, or is refused with an error.
     pub(crate) fn finish_request(
         &mut self,

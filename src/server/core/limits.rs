@@ -16,8 +16,11 @@
 //! slowed down.
 //!
 //! Work is estimated from the number of messages and receivers, so that every run of the simulator gets the same
-//! values. CHATs are free, unless they are repeated, refused, long or have line breaks. They are the purpose of the server, and the
-//! number of unacknowledged ones is bounded.
+//! values. A running server also charges the time of each slow request, in case the estimate was too low.
+//!
+//! A user who has logged in pays for each message, too. That limits the user's rate to about 600 messages a second, after the
+//! first 3,000. The CHATs of guests are free, unless they are repeated, refused, long or have line breaks: a guest could take
+//! more names anyway. Only the number of unacknowledged ones is bounded.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -27,10 +30,8 @@ use std::time::{Duration, Instant};
 use crate::domain::{Chat, Content, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::{ConnId, source_of};
-use crate::server::ServerNode;
 use crate::server::core::Core;
 use crate::server::core::connections::{Blocked, Conn, Role};
-use crate::server::core::written::Writer;
 use crate::server::step::Step;
 
 /// The longest content of a request other than CHAT, in bytes. It is parsed while others wait. A room position with
@@ -62,13 +63,17 @@ pub(crate) const DELETE_WORK: u64 = 2_000;
 /// read it.
 pub(crate) const NOTICE_WORK: u64 = 50;
 
+/// The cost of a message or another entry of a user who has logged in, on all servers together.
+pub(crate) const ENTRY_WORK: u64 = 150;
+/// The cost of a login to an account, without the hash of its password.
+const LOGIN_WORK: u64 = 2_000;
+/// How many bytes of a user's text cost a microsecond of work.
+const WRITTEN_BYTES: u64 = 8;
+/// How many bytes that are sent to a user cost a microsecond of work.
+const SENT_BYTES: u64 = 64;
+
 /// How much work a client may request at once. A client that reconnects can join a hundred rooms of a hundred members.
 const AT_ONCE: u64 = 500_000;
-/// How many rooms each user may always create while `rooms_max` is not reached. Users with more rooms leave the last
-/// free ones to others.
-const ROOMS_FEW: usize = 10;
-/// How often to look for rooms that no longer exist.
-const LOOK_INTERVAL: Duration = Duration::from_secs(60);
 /// The longest pause in reading from a connection. Well below the time after which a request is refused.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
@@ -135,10 +140,10 @@ impl Account {
         self.work = self.work.saturating_sub(work_in(now.saturating_duration_since(since), share));
     }
 
-    /// Whether the debt at `now` is above the limit.
-    fn is_above(&self, now: Instant, share: u32) -> bool {
+    /// The debt at `now`.
+    fn debt(&self, now: Instant, share: u32) -> u64 {
         let since = now.saturating_duration_since(self.paid_at.unwrap_or(now));
-        self.work.saturating_sub(work_in(since, share)) > AT_ONCE
+        self.work.saturating_sub(work_in(since, share))
     }
 
     /// Adds `work`.
@@ -156,6 +161,24 @@ impl Account {
         let spare = if self.is_over { work_in(PAUSE_LEAST, share) } else { 0 };
         self.is_over = self.work > AT_ONCE.saturating_sub(spare);
         self.is_over
+    }
+}
+
+/// What one step has sent of a history.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Told {
+    count: u64,
+    bytes: u64,
+    /// The sum of the lengths beyond [`SHORT_BYTES`].
+    pub(crate) long_bytes: usize,
+}
+
+impl Told {
+    /// Counts a frame of `bytes` bytes.
+    pub(crate) fn add(&mut self, bytes: usize) {
+        self.count += 1;
+        self.bytes += bytes as u64;
+        self.long_bytes += bytes.saturating_sub(SHORT_BYTES);
     }
 }
 
@@ -222,75 +245,7 @@ impl Accounts {
     }
 }
 
-impl ServerNode {
-    /// The number of rooms in the cluster.
-    pub(crate) fn count_rooms(&self) -> usize {
-        self.engine.count_rooms(&self.core)
-    }
-
-    /// Whether the room `room_id` exists.
-    pub(crate) fn has_room(&self, room_id: &str) -> bool {
-        self.engine.has_room(&self.core, room_id)
-    }
-
-    /// Whether `session` may join the room in `msg`, which either exists or may be created. Two servers may create the
-    /// last allowed room at the same time.
-    pub(crate) fn may_enter(&mut self, session: &str, msg: &Message) -> Result<(), RequestError> {
-        let room_id = msg.room_id.as_str();
-        let ClientLimits { rooms_max, rooms_per_user, .. } = self.core.config.limits;
-        // When it leaves, all members of its rooms are notified in one step.
-        let is_in_enough = self.core.presence.get(session).is_some_and(|info| {
-            let is_in = info.rooms.binary_search_by(|name| name.as_str().cmp(room_id)).is_ok();
-            info.rooms.len() >= rooms_per_user && !is_in
-        });
-        if is_in_enough {
-            return Err(self.core.too_many_rooms(msg, "--rooms-per-user", rooms_per_user));
-        }
-        if self.has_room(room_id) {
-            return Ok(());
-        }
-        let free = rooms_max.saturating_sub(self.count_rooms());
-        if free == 0 {
-            return Err(self.core.too_many_rooms(msg, "--rooms-max", rooms_max));
-        }
-        // The limit shrinks with the free rooms, so a person with many names cannot take all of them.
-        self.core.may_make(session, msg, ROOMS_FEW.max(free / 4))
-    }
-
-    /// Forgets who made the rooms and conversations that no longer exist.
-    pub(crate) fn forget_makers(&mut self, now: Instant) {
-        let mut made = std::mem::take(&mut self.core.rooms_made);
-        made.forget_unused(now, |room_id| self.has_room(room_id));
-        self.core.rooms_made = made;
-    }
-}
-
 impl Core {
-    /// Whether `session` may make the room or begin the conversation in `msg`. Both use memory on all servers. `few` is a
-    /// limit besides `rooms_per_user`.
-    pub(crate) fn may_make(
-        &mut self,
-        session: &str,
-        msg: &Message,
-        few: usize,
-    ) -> Result<(), RequestError> {
-        if self.rooms_made.makers.contains_key(&msg.room_id) {
-            // It waits for its host, or for its first message.
-            return Ok(());
-        }
-        let most = self.config.limits.rooms_per_user;
-        let makers: Vec<Writer> = self.writers(session).collect();
-        let made = makers.iter().filter_map(|maker| self.rooms_made.counts.get(maker)).max();
-        if made.is_some_and(|made| *made >= most) {
-            return Err(self.too_many_rooms(msg, "--rooms-per-user", most));
-        }
-        if made.is_some_and(|made| *made >= few) {
-            return Err(self.too_many_rooms(msg, "--rooms-max", few));
-        }
-        self.rooms_made.note(&msg.room_id, makers);
-        Ok(())
-    }
-
     /// Whether `msg` of a client or a stranger may be handled now, considering its length and the work that `conn`
     /// requested.
     pub(crate) fn may_ask(
@@ -300,24 +255,21 @@ impl Core {
         msg: &Message,
         step: &Step,
     ) -> Result<(), Blocked> {
-        if msg.message_type == MessageType::ClientLeave || matches!(role, Role::Peer(_)) {
+        let bytes = if let Content::Object(raw) = &msg.content { raw.get().len() } else { 0 };
+        let is_goodbye = msg.message_type == MessageType::ClientLeave && bytes <= SHORT_BYTES;
+        if is_goodbye || matches!(role, Role::Peer(_)) {
             return Ok(());
         }
-        let is_stranger = *role == Role::New;
-        let bytes_max = if is_stranger { STRANGER_BYTES_MAX } else { REQUEST_BYTES_MAX };
-        if let Content::Object(raw) = &msg.content
-            && raw.get().len() > bytes_max
-        {
-            let (message_id, bytes) = (msg.message_id.clone(), raw.get().len());
-            let reason = format!("content has {bytes} bytes, the limit is {bytes_max}");
-            return Err(RequestError::InvalidField { message_id, reason }.into());
-        }
         self.may_go_on(id, &msg.message_id, step)?;
-        if let Content::Object(raw) = &msg.content
-            && let Some(long) = raw.get().len().checked_sub(SHORT_BYTES)
-        {
-            // It is parsed under the node's lock.
-            self.charge(id, long as u64 / TEXT_BYTES, step);
+        if bytes > SHORT_BYTES {
+            // It was read, and is parsed under the node's lock.
+            self.charge(id, (bytes - SHORT_BYTES) as u64 / TEXT_BYTES, step);
+        }
+        let bytes_max = if *role == Role::New { STRANGER_BYTES_MAX } else { REQUEST_BYTES_MAX };
+        if bytes > bytes_max {
+            let reason = format!("content has {bytes} bytes, the limit is {bytes_max}");
+            let message_id = msg.message_id.clone();
+            return Err(RequestError::InvalidField { message_id, reason }.into());
         }
         Ok(())
     }
@@ -357,7 +309,46 @@ impl Core {
         let Some(conn) = self.conns.get_mut(&conn) else { return };
         conn.account.charge(work, step.now, share);
         if let Some(payer) = conn.payer() {
-            self.accounts.0.entry(payer).or_default().charge(work, step.now, share);
+            self.charge_payer(payer, work, step);
+        }
+    }
+
+    /// Charges the user of `conn` for `work` that is free for guests.
+    pub(crate) fn charge_user(&mut self, conn: ConnId, work: u64, step: &Step) {
+        if let Some(user) = self.conns.get(&conn).and_then(|conn| conn.login.clone()) {
+            self.charge_payer(Payer::User(user), work, step);
+        }
+    }
+
+    fn charge_payer(&mut self, payer: Payer, work: u64, step: &Step) {
+        // Each server keeps its own account of a user, but does the work for the user's sessions on all of them.
+        let servers = match &payer {
+            Payer::User(user) => {
+                self.presence.sessions_of(user).len().clamp(1, 1 + self.servers.len())
+            }
+            Payer::Strangers(_) | Payer::Former(_) => 1,
+        };
+        let (work, share) = (work.saturating_mul(servers as u64), self.config.limits.request_share);
+        self.accounts.0.entry(payer).or_default().charge(work, step.now, share);
+    }
+
+    /// Whether `user`, whose password is proven, may log in now. Charges for it, and for the notices to `told` sessions.
+    pub(crate) fn may_pay_login(&mut self, user: &str, told: usize, step: &Step) -> bool {
+        let (payer, share) = (Payer::User(user.into()), self.config.limits.request_share);
+        let debt = self.accounts.0.get(&payer).map_or(0, |account| account.debt(step.now, share));
+        // The user's other sessions pause at `AT_ONCE`. One that is sent a long history must not lock out the next one.
+        let may_log_in = debt <= AT_ONCE + work_in(PAUSE_MAX, share) / 2;
+        if may_log_in {
+            self.charge_payer(payer, LOGIN_WORK + told as u64 * NOTICE_WORK, step);
+        }
+        may_log_in
+    }
+
+    /// Charges `conn` for a part of a history.
+    pub(crate) fn charge_history(&mut self, conn: ConnId, part: Told, step: &Step) {
+        self.charge_bytes(conn, part.long_bytes, step);
+        if part.count > 0 {
+            self.charge_user(conn, part.count * TELL_WORK + part.bytes / SENT_BYTES, step);
         }
     }
 
@@ -376,85 +367,42 @@ impl Core {
 
     /// Charges `session` for the texts of `chats`. Returns their length in bytes, with six for each control character.
     pub(crate) fn charge_texts(&mut self, session: &str, chats: &[Chat], step: &Step) -> usize {
-        let (mut all, mut long) = (0, 0);
+        let (mut all, mut long, mut lines) = (0, 0, chats.len());
         for Chat { text, .. } in chats {
             // JSON has up to six bytes for a control character, and IRC may have a line.
             let controls = count_controls(text);
             let bytes = text.len() + 5 * controls;
             all += bytes;
+            lines += controls.min(CONTROLS_MAX);
             long += bytes.saturating_sub(FREE_TEXT_BYTES) + controls.min(CONTROLS_MAX) * LINE_BYTES;
         }
-        if long > 0
-            && let Some(conn) = self.clients.get(session).map(|client| client.conn)
-        {
+        let Some(conn) = self.clients.get(session).map(|client| client.conn) else { return all };
+        if long > 0 {
             self.charge(conn, long as u64 / TEXT_BYTES, step);
+        }
+        if self.conns.get(&conn).is_some_and(|conn| conn.login.is_some()) {
+            let told =
+                chats.first().map_or(0, |chat| self.presence.count_sessions_in(chat.room_id));
+            let each = lines as u64 + all as u64 / TOLD_BYTES;
+            let stored = chats.len() as u64 * ENTRY_WORK + all as u64 / WRITTEN_BYTES;
+            self.charge_user(conn, stored + told as u64 * each, step);
         }
         all
     }
 
-    /// Whether `conn` may be sent more long messages of a history now.
-    pub(crate) fn may_be_told(&self, conn: ConnId, step: &Step) -> bool {
+    /// Whether `conn` may be sent more of a history now. A guest waits only if the history `is_long`: it has long messages.
+    pub(crate) fn may_be_told(&self, conn: ConnId, is_long: bool, step: &Step) -> bool {
         let share = self.config.limits.request_share;
         let Some(conn) = self.conns.get(&conn) else { return true };
         let shared = conn.payer().and_then(|payer| self.accounts.0.get(&payer));
-        !shared.into_iter().chain([&conn.account]).any(|account| account.is_above(step.now, share))
+        let mut accounts = shared.into_iter().chain(is_long.then_some(&conn.account));
+        accounts.all(|account| account.debt(step.now, share) <= AT_ONCE)
     }
 
     /// Charges `conn` for joining or leaving `room_id`, because all members are notified.
     pub(crate) fn charge_notices(&mut self, conn: ConnId, room_id: &str, step: &Step) {
         let told = self.presence.count_sessions_in(room_id) as u64;
         self.charge(conn, REQUEST_WORK + told * NOTICE_WORK, step);
-    }
-
-    fn too_many_rooms(
-        &mut self,
-        msg: &Message,
-        setting: &'static str,
-        rooms: usize,
-    ) -> RequestError {
-        self.rooms_made.refused += 1;
-        RequestError::TooManyRooms { message_id: msg.message_id.clone(), setting, rooms }
-    }
-}
-
-/// The rooms and conversations created through this server, and their makers.
-#[derive(Debug, Default)]
-pub(crate) struct RoomsMade {
-    /// For each room its makers, the user and the address, and whether it did not exist at the last look. Some rooms never
-    /// got a host.
-    makers: BTreeMap<String, (Vec<Writer>, bool)>,
-    /// When the next look is.
-    look_at: Option<Instant>,
-    /// The number of rooms that each maker created.
-    counts: BTreeMap<Writer, usize>,
-    /// How often a room was refused because of a limit.
-    pub(crate) refused: u64,
-}
-
-impl RoomsMade {
-    fn note(&mut self, room_id: &str, makers: Vec<Writer>) {
-        for maker in &makers {
-            *self.counts.entry(maker.clone()).or_default() += 1;
-        }
-        self.makers.insert(room_id.into(), (makers, false));
-    }
-
-    /// Removes the rooms that did not exist at two looks in a row. One look is not enough: a message on its way may create
-    /// such a room again, and its maker must still be known then.
-    fn forget_unused(&mut self, now: Instant, is_used: impl Fn(&str) -> bool) {
-        if self.look_at.is_some_and(|at| now < at) {
-            return;
-        }
-        self.look_at = Some(now + LOOK_INTERVAL);
-        let counts = &mut self.counts;
-        self.makers.retain(|room_id, (makers, was_unused)| {
-            let is_unused = !is_used(room_id);
-            let is_gone = std::mem::replace(was_unused, is_unused) && is_unused;
-            for maker in makers.iter().filter(|_| is_gone) {
-                counts.entry(maker.clone()).and_modify(|count| *count -= 1);
-            }
-            !is_gone
-        });
-        counts.retain(|_, count| *count > 0);
+        self.charge_user(conn, ENTRY_WORK, step);
     }
 }

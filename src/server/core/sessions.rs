@@ -35,6 +35,9 @@ const ANSWER_MAX: Duration = Duration::from_secs(1);
 /// short-lived script that uses the same name has ended by then.
 pub(crate) const NAME_WAIT_MAX: Duration = Duration::from_secs(2);
 
+/// After this many rooms that resumed sessions have not joined again, the other sessions wait for the next tick. Each is announced.
+const LEFT_AT_ONCE: usize = 200;
+
 /// The most members notified in one step about sessions that left. Each takes about a microsecond. One session can be
 /// in thousands of rooms, and hundreds can be lost at once.
 const DEPARTURES_TOLD: usize = 500;
@@ -59,7 +62,11 @@ impl ServerNode {
         }
         let over = self.core.resumed.iter().filter(|(_, since)| step.now >= **since + GRACE);
         let over: Vec<String> = over.map(|(session, _)| session.clone()).collect();
+        let mut count = 0;
         for session in over {
+            if count >= LEFT_AT_ONCE {
+                break;
+            }
             self.core.resumed.remove(&session);
             if !self.core.clients.contains_key(&session) {
                 continue;
@@ -70,6 +77,7 @@ impl ServerNode {
                 self.engine.count_replays(&session, Some(room_id)) == 0
                     && !self.core.is_member_here(&session, room_id)
             });
+            count += left.len();
             left.retain(|room_id| {
                 self.core.announce(MessageType::LeaveRoom, &session, room_id, step)
                     && self.core.presence.leave(&session, room_id)

@@ -8,7 +8,7 @@ use crate::domain::{Frame, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
-use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
+use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::peers::parse;
 use crate::server::core::presence::SessionInfo;
 use crate::server::step::Step;
@@ -85,6 +85,7 @@ impl Core {
             told = self.count_acquaintances(session);
         }
         self.charge(conn, REQUEST_WORK + told as u64 * NOTICE_WORK, step);
+        self.charge_user(conn, ENTRY_WORK, step);
     }
 
     /// How many notices all servers send at most when something about the user of `session` changes: one for each session in

@@ -11,28 +11,27 @@
 //! A client that resumes from a position also gets the deletions of messages that it has. A new client only gets the
 //! messages that are left.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::mem;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::chat::refused;
-use super::packed::Reader;
 use super::private::PRIVATE;
-use super::replicated::{Applied, Refusal, Room, RoomEntry};
+use super::replay::{Entries, OrderedReplay};
+use super::replicated::{Applied, Refusal};
 use super::{Index, LogEngine};
 use crate::domain::content::{
     Entrance, HistoryPage, HistoryRequest, JoinRoom, Joined, Position, RULE_BYTES_MAX,
     RoomStatistics, Statistics,
 };
 use crate::domain::ids::{Name, partners};
-use crate::domain::stamped_chat::shown_entry;
 use crate::domain::{Frame, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::clients::{HISTORY_DEFAULT, invalid, not_ready};
 use crate::server::core::connections::{Blocked, WAIT_MAX};
-use crate::server::core::limits::{SHORT_BYTES, TELL_WORK};
+use crate::server::core::limits::{TELL_WORK, Told};
 use crate::server::core::peers::parse;
 use crate::server::core::replays::StepBudget;
 use crate::server::core::status::{ROOMS_TOLD, rooms_after};
@@ -48,22 +47,6 @@ const UNPACK_WORK: u64 = 100;
 const FEW_ROOMS: usize = 16;
 /// The approximate size of a message in a page without its text, in bytes.
 const PAGE_ENTRY_BYTES: usize = 200;
-
-/// A session that is being sent the history of a room.
-#[derive(Clone, Debug)]
-pub(in crate::server) struct OrderedReplay {
-    /// The index of the last entry that was read.
-    pub(super) read: Index,
-    /// The session already has everything up to this index.
-    after: Index,
-    /// The last applied index when the session was told how many messages follow.
-    known: Index,
-    /// Caches the decompressed block of the next entry.
-    reader: Reader,
-    /// Whether long messages were sent, or many conversations looked at: the rest then waits for the connection's rate
-    /// limit.
-    is_long: bool,
-}
 
 impl LogEngine {
     /// JOIN_ROOM: waits until this server has applied everything that the client has seen. Then the client becomes a
@@ -238,7 +221,7 @@ impl LogEngine {
                 self.ended_replays.push((session, room_id));
                 continue;
             };
-            let may_be_told = !replay.is_long || core.may_be_told(conn, step);
+            let may_be_told = core.may_be_told(conn, replay.is_long, step);
             let mut spare = if may_be_told { step.cm.spare_bytes(conn) } else { 0 };
             if spare == 0 {
                 // A client that does not read costs nothing, however many conversations it has.
@@ -249,7 +232,7 @@ impl LogEngine {
             let mut rest = Entries::new(rooms, &mut replay);
             // Each step looks at all conversations again, even if the client reads a single message at a time.
             let looked_at = rest.next.len().saturating_sub(FEW_ROOMS) as u64;
-            let mut bytes = 0;
+            let mut told = Told::default();
             while spare > 0
                 && !portion.is_used()
                 && let Some(frame) = rest.read(&mut replay)
@@ -257,11 +240,12 @@ impl LogEngine {
                 portion.take_message();
                 let Some(frame) = frame else { continue };
                 spare = spare.saturating_sub(frame.len());
-                portion.take_bytes(frame.len());
-                bytes += frame.len().saturating_sub(SHORT_BYTES);
+                let bytes = frame.len() + mem::take(&mut rest.unpacked_bytes);
+                portion.take_bytes(bytes);
+                told.add(bytes);
                 step.cm.send_to_conn(conn, &frame);
             }
-            replay.is_long |= bytes > 0 || looked_at > 0;
+            replay.is_long |= told.long_bytes > 0 || looked_at > 0;
             if let Some((_, (.., reader))) = rest.next.pop_first() {
                 replay.reader = reader;
                 self.replays.insert((session, room_id), replay);
@@ -273,7 +257,7 @@ impl LogEngine {
                 }
                 self.ended_replays.push((session, room_id));
             }
-            core.charge_bytes(conn, bytes, step);
+            core.charge_history(conn, told, step);
             core.charge(conn, looked_at * TELL_WORK, step);
         }
         self.replay_turns.end(&self.replays, &portion);
@@ -387,89 +371,7 @@ impl LogEngine {
     }
 }
 
-/// The entries that a replay still has to read: of a room, or of all conversations of a user.
-#[derive(Debug, Default)]
-struct Entries<'a> {
-    /// The next entry of each room by its index, with its position in the room and the last decompressed block.
-    next: BTreeMap<Index, (&'a Room, usize, Reader)>,
-}
-
-impl<'a> Entries<'a> {
-    fn new(rooms: impl Iterator<Item = &'a Room>, replay: &mut OrderedReplay) -> Self {
-        let mut entries = Self::default();
-        for room in rooms {
-            entries.push(room, room.first_after(replay.read), Reader::default(), replay);
-        }
-        if let Some(mut first) = entries.next.first_entry() {
-            first.get_mut().2 = mem::take(&mut replay.reader);
-        }
-        entries
-    }
-
-    /// Adds the next entry of `room`, from the position `at` on.
-    fn push(&mut self, room: &'a Room, mut at: usize, reader: Reader, replay: &OrderedReplay) {
-        if replay.after == 0 && !room.has_deletion_after(replay.known) {
-            // A new client is told of no earlier deletion. They are skipped at once, however many there are.
-            at = room.next_message(at);
-        }
-        if let Some(place) = room.place(at) {
-            self.next.insert(place.seq(), (room, at, reader));
-        }
-    }
-
-    /// Reads the next entry. Returns `Some(None)` if the session is not sent this one.
-    #[expect(clippy::option_option, reason = "the end differs from an entry that is not sent")]
-    fn read(&mut self, replay: &mut OrderedReplay) -> Option<Option<Frame>> {
-        let (seq, (room, at, mut reader)) = self.next.pop_first()?;
-        replay.read = seq;
-        let place = room.place(at).filter(|place| replay.tells(*place));
-        let frame = place.and_then(|place| frame_of(place, room, &mut reader));
-        self.push(room, at + 1, reader, replay);
-        Some(frame)
-    }
-}
-
-impl OrderedReplay {
-    /// A replay of the entries after the index `read`, for a session that has everything up to `after`.
-    pub(super) fn new(read: Index, after: Index, known: Index) -> Self {
-        Self { read, after, known, reader: Reader::default(), is_long: false }
-    }
-
-    /// Whether a session is sent `place`: each message, and the deletion of each message that it may have.
-    fn tells(&self, place: RoomEntry) -> bool {
-        match place {
-            RoomEntry::Message(_) => true,
-            // It was counted as a message, and deleted before it was sent.
-            RoomEntry::Tombstone { by, .. } => by > self.known,
-            RoomEntry::Deletion { seq, of } => seq > self.known || of <= self.after,
-        }
-    }
-
-    /// How many entries of `room` will be sent as far as is known, and how many are read for that.
-    fn count(&self, room: &Room) -> (usize, usize) {
-        let next = room.first_after(self.read);
-        if self.after == 0 {
-            let messages = room.count_messages_from(next);
-            return (messages, messages);
-        }
-        (room.count_news_from(next), room.len() - next)
-    }
-}
-
-fn frame_of(place: RoomEntry, room: &Room, reader: &mut Reader) -> Option<Frame> {
-    match place {
-        RoomEntry::Message(seq) => {
-            room.read(seq, reader).map(|said| shown_entry(&said, said.timestamp))
-        }
-        RoomEntry::Tombstone { seq, .. } => {
-            room.read(seq, reader).map(|gone| deleted(&gone, Some(seq)))
-        }
-        // The deleted message is far from the ones around this entry.
-        RoomEntry::Deletion { seq, of } => room.at(of).map(|gone| deleted(&gone, Some(seq))),
-    }
-}
-
-/// An entry as a page of history or a notice has it: like [`shown_entry`], without a position, since it does not change
+/// An entry as a page of history or a notice has it: like [`shown_entry`](crate::domain::stamped_chat::shown_entry), without a position, since it does not change
 /// the client's.
 pub(super) fn as_shown(entry: &Message) -> Message {
     let mut shown = Message::new(entry.message_type, entry.sender_id.as_str())

@@ -30,11 +30,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::LogEngine;
-use super::forwarding::Outgoing;
 use super::login_queue::{Guesses, LoginQueue, source_of};
 use super::password::{HashJob, Hashed, Proof};
-use super::replicated::{Account, Applied, Refusal, SESSION_KEPT_MS};
-use crate::domain::content::{ClientJoin, Connection, LoginStatus, Registration};
+use super::replicated::{Account, Applied, Refusal};
+use crate::domain::content::{ClientJoin, Connection, LoginStatus, Profile, Registration};
 use crate::domain::secret::password_fault;
 use crate::domain::timestamp::not_before;
 use crate::domain::{Message, MessageType, Token, TokenId};
@@ -47,9 +46,6 @@ use crate::server::core::presence::SESSIONS_MAX;
 use crate::server::core::written::Writer;
 use crate::server::step::Step;
 
-/// A connected session is registered again after this much silence, in milliseconds.
-const RENEW_AFTER_MS: u64 = SESSION_KEPT_MS / 2;
-
 /// The longest password, in bytes. Longer ones would only fill the queue.
 const PASSWORD_BYTES_MAX: usize = 1024;
 
@@ -58,6 +54,9 @@ const CROWDED: &str = "too many people log in at the moment";
 
 /// The reason given when an account has [`SESSIONS_MAX`] sessions.
 const MANY_SESSIONS: &str = "this user has too many sessions; end some";
+
+/// The reason given when the sessions of an account have used up its [share](crate::server::core::limits) of the time.
+const BUSY_USER: &str = "the sessions of this user keep the server busy";
 
 /// When a refused login may try again.
 const TRY_AGAIN: Duration = Duration::from_secs(5);
@@ -152,22 +151,8 @@ impl LogEngine {
         let waits = RequestError::NotReady { message_id: message_id.clone(), reason };
         match self.attempt(core, conn, [&message_id, session, user], step) {
             Login::Placed { .. } => return Err(Blocked::WaitForAnswer(waits, WAIT_MAX)),
-            Login::Applied { outcome: Ok(()), epoch } => {
-                if let Some(later) = core.presence.get(session).filter(|it| it.epoch > *epoch) {
-                    // The client has connected again, and that entry is applied too.
-                    return Err(RequestError::SessionMoved { node: later.node.to_string() }.into());
-                }
-                let is_known = self.storage.is_logged_in(session, user);
-                if !is_known && self.storage.account(user).is_some() {
-                    // The account is newer than the entry.
-                    return Err(
-                        RequestError::PasswordNeeded { message_id, name: user.clone() }.into()
-                    );
-                }
-                if !self.storage.has_name(session, user) {
-                    // A later entry has renamed the session, or has given its name to another guest.
-                    return Err(RequestError::SessionExpired { message_id }.into());
-                }
+            &mut Login::Applied { outcome: Ok(()), epoch } => {
+                let is_known = self.check_applied_login(core, msg, session, epoch)?;
                 self.logins.by_conn.remove(&conn);
                 return Ok(is_known);
             }
@@ -203,6 +188,13 @@ impl LogEngine {
         // Only who has logged in learns this. Without the check an entry would be written for each attempt.
         if core.presence.is_one_too_many(session, user) {
             return Err(self.logins.refuse(msg, MANY_SESSIONS, TRY_AGAIN).into());
+        }
+        let real_name = |profile: Option<&Profile>| profile.map(|it| it.real_name.clone());
+        let known = real_name(core.presence.get(session).and_then(|it| it.profile.as_deref()));
+        let is_changed = known.is_some() && known != real_name(join.profile.as_ref());
+        let told = if is_changed { core.count_acquaintances(session) } else { 0 };
+        if (is_known || proof.is_some()) && !core.may_pay_login(user, told, step) {
+            return Err(self.logins.refuse(msg, BUSY_USER, Duration::from_secs(1)).into());
         }
         self.place_login(core, conn, msg, (session, join), proof, step);
         Err(Blocked::WaitForAnswer(waits, WAIT_MAX))
@@ -437,25 +429,6 @@ impl LogEngine {
         let outcome = applied.refusal().map_or(Ok(()), Err);
         attempt.login = Login::Applied { epoch: *epoch, outcome };
         true
-    }
-
-    /// Renews the registration of connected sessions that have been silent for long.
-    pub(super) fn renew_sessions(&mut self, core: &mut Core, step: &Step) {
-        if self.log.leader().is_none() {
-            // No session expires because of this: half a day is left.
-            return;
-        }
-        for (session, client) in &core.clients {
-            let Some(known) = self.storage.session(session) else { continue };
-            if step.wall_ms <= known.used_ms.saturating_add(RENEW_AFTER_MS) {
-                continue;
-            }
-            // If it takes a day to commit this, the session counts as used until then, and may expire.
-            let renewal = Registration { since: known.used_ms, ..Registration::default() };
-            let msg = Message::new(MessageType::ClientJoin, &*client.user).with_content(&renewal);
-            let msg = Message { session: Some(session.clone()), ..msg };
-            self.forwards.push(session, Outgoing { conn: client.conn, since: step.now, msg });
-        }
     }
 
     /// The client may join: queues the entry with which its session comes online here.

@@ -25,7 +25,7 @@ use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::clients::{check_id, check_name, invalid};
 use crate::server::core::connections::Blocked;
-use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
+use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK, SHORT_BYTES};
 use crate::server::core::peers::parse;
 use crate::server::engine::CoreEvent;
 use crate::server::step::Step;
@@ -94,22 +94,24 @@ impl LogEngine {
         let Some(client) = core.clients.get(session) else { return Ok(()) };
         let (conn, user) = (client.conn, client.user.clone());
         let mut placed = Message::new(msg.message_type, &*user).with_id(message_id);
-        let mut told = 0;
-        match msg.message_type {
-            MessageType::Away => told = core.count_acquaintances(session),
-            MessageType::Read => placed.room_id.clone_from(&msg.room_id),
+        if msg.message_type != MessageType::Away {
+            placed.room_id.clone_from(&msg.room_id);
+        }
+        let told = match msg.message_type {
+            MessageType::Away => core.count_acquaintances(session),
+            MessageType::Read => core.presence.sessions_of(&user).len().saturating_sub(1),
             _ => {
-                placed.room_id.clone_from(&msg.room_id);
                 // After a change, each server compares the masks again.
                 let rules = self.storage.rules(&msg.room_id).map_or(0, RoomRules::count);
-                told = core.presence.count_sessions_in(&msg.room_id) + rules;
+                core.presence.count_sessions_in(&msg.room_id) + rules
             }
-        }
+        };
         placed.content = content;
         placed.session = Some(session.into());
         let bytes = placed.serialize().len();
         self.forward(conn, session, placed, step);
         core.charge(conn, REQUEST_WORK + told as u64 * NOTICE_WORK, step);
+        core.charge_user(conn, ENTRY_WORK, step);
         core.note_written(session, 1, bytes, step);
         Ok(())
     }
@@ -239,6 +241,10 @@ fn check_note(core: &Core, session: &str, msg: &Message) -> Result<Content, Bloc
                 && let Some(fault) = rule.fault()
             {
                 return Err(invalid(msg, fault).into());
+            }
+            // A rule that is removed need not be valid, but it is in the log, too.
+            if matches!(&msg.content, Content::Object(raw) if raw.get().len() > SHORT_BYTES) {
+                return Err(invalid(msg, "the rule is too long").into());
             }
             checked(msg, |_: &Mode| "", 0)?
         }

@@ -169,13 +169,14 @@ impl Packed {
 
     /// Replaces the row at `seq` by `msg`. The old text then survives only in earlier copies of this value.
     pub(super) fn replace(&mut self, seq: Index, msg: &Message) {
-        let anew = |row: Row| if row.seq == seq { Some(msg.clone()) } else { row.to_message() };
         if self.tail.is_from(seq) {
-            self.tail = Arc::new(copy_of(self.tail.iter_from(0), anew));
+            Arc::make_mut(&mut self.tail).replace(seq, msg);
         } else if let at = self.block_of(seq)
             && let Some(block) = self.blocks.get_mut(at)
         {
-            let copy = copy_of(Reader::default().rows_from(block, 0), anew).seal();
+            let mut rows = Rows::of_block(Reader::default().text_of(block), block);
+            rows.replace(seq, msg);
+            let copy = rows.seal();
             let packed = if block.is_packed() { copy.pack() } else { None };
             *block = Arc::new(packed.unwrap_or(copy));
         }

@@ -14,7 +14,7 @@
 //! client pays for that.
 
 use super::accounts::not_allowed;
-use super::history::OrderedReplay;
+use super::replay::OrderedReplay;
 use super::replicated::Room;
 use super::{Index, LogEngine};
 use crate::domain::content::HistoryStart;

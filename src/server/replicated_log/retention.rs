@@ -20,7 +20,7 @@
 use std::time::Duration;
 
 use super::erasure::{period_ms, period_of};
-use super::history::OrderedReplay;
+use super::replay::OrderedReplay;
 use super::replicated::Room;
 use super::{Index, LogEngine};
 use crate::domain::content::HistoryStart;

@@ -16,7 +16,7 @@ use serde::Serialize;
 use super::Ring;
 use super::multicast::Delivery;
 use super::replication::{PendingAck, Settled};
-use super::rooms::{count_shown, is_covered, is_hidden};
+use super::rooms::{count_shown, is_hidden};
 use crate::domain::stamped_chat::{push_delivered, push_json, push_text};
 use crate::domain::timestamp::not_before;
 use crate::domain::{Chat, Message, MessageType, NodeId, Room, VectorClock};
@@ -163,18 +163,20 @@ impl Ring {
     ) {
         let Some(room) = core.managed_rooms.get(room_id) else { return };
         let members = core.members_here(room);
-        let has_gap = members.iter().any(|(_, gap)| gap.is_some());
-        let is_here = places.start >= room.message_history.first_in_memory();
-        if !members.is_empty() && is_here {
-            show(room, places.clone(), before, &members, step);
-        } else {
-            self.show_as_past(core, room_id, places.start, &before);
+        let level: Vec<ConnId> =
+            members.iter().filter(|(_, gap)| gap.is_none()).map(|(conn, _)| *conn).collect();
+        let is_on_disk = places.start < room.message_history.first_in_memory();
+        let has_gap = level.len() < members.len();
+        let past = (is_on_disk || has_gap).then(|| before.clone());
+        if !level.is_empty() && !is_on_disk {
+            show(room, places.clone(), before, &level, step);
+        }
+        if let Some(before) = past {
+            // A member with a gap gets frames of its own. As a replay they count for the limits of a step and of a client.
+            self.show_as_past(core, room_id, (places.start, &before), is_on_disk);
         }
         if let Some(room) = core.managed_rooms.get_mut(room_id) {
             room.message_history.shown(places.end);
-        }
-        if has_gap {
-            self.close_gaps(core, room_id);
         }
     }
 
@@ -227,13 +229,12 @@ impl Ring {
     }
 }
 
-/// Shows the messages at the history indexes `places` to `members`, whose position before them is `position`. A member
-/// with a gap is further ahead, and skips what it was already shown.
+/// Shows the messages at the history indexes `places` to `members`, whose position before them is `position`.
 fn show(
     room: &Room,
     places: Range<usize>,
     mut position: VectorClock,
-    members: &[(ConnId, Option<&VectorClock>)],
+    members: &[ConnId],
     step: &Step,
 ) {
     // Encoded once for all members: with a hundred members this dominates the cost.
@@ -245,15 +246,8 @@ fn show(
         }
         let Some((shown, timestamp)) = room.message_history.to_show(place) else { continue };
         frames.push(|out| push_delivered(shown, timestamp, &position, out));
-        for (conn, gap) in members {
-            let Some(gap) = gap.filter(|gap| !is_covered(room, place, Some(gap))) else { continue };
-            let mut frame = Vec::new();
-            push_delivered(shown, timestamp, &with_gap(&position, Some(gap)), &mut frame);
-            step.cm.send_to_conn(*conn, &frame.into());
-        }
     }
-    let level = members.iter().filter(|(_, gap)| gap.is_none()).map(|(conn, _)| *conn);
-    step.cm.send_to_conns(&level.collect::<Vec<_>>(), frames);
+    step.cm.send_to_conns(members, frames);
 }
 
 /// `position`, merged with `gap`.

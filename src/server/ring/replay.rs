@@ -18,7 +18,7 @@ use std::mem;
 
 use crate::domain::{History, Message, Room, VectorClock};
 use crate::server::core::Core;
-use crate::server::core::limits::SHORT_BYTES;
+use crate::server::core::limits::Told;
 use crate::server::core::replays::StepBudget;
 use crate::server::ring::Ring;
 use crate::server::ring::log_reads::{READ_MESSAGES, ReadMessages, Reader};
@@ -125,20 +125,6 @@ impl Ring {
         count
     }
 
-    /// Removes gaps in `room_id` that this server can now fill.
-    pub(crate) fn close_gaps(&mut self, core: &mut Core, room_id: &str) {
-        let replication = self.causal_multicast_handler.replication_of(room_id);
-        let Some(shown) = replication.map(|replication| &replication.shown_clock) else { return };
-        let Some(room) = core.managed_rooms.get(room_id) else { return };
-        for session in &room.client_ids {
-            if let Some(client) = core.clients.get_mut(session)
-                && client.gaps.get(room_id).is_some_and(|gap| shown.covers(gap))
-            {
-                client.gaps.remove(room_id);
-            }
-        }
-    }
-
     /// The position of `session`, which has just joined `room_id`, before it is sent the history.
     pub(crate) fn position_of(&self, session: &str, room_id: &str) -> Option<VectorClock> {
         let replay = self.replays.get(&(session.to_string(), room_id.to_string()))?;
@@ -174,21 +160,32 @@ impl Ring {
         due
     }
 
-    /// Sends the messages of `room_id` from the index `first` on to the members here as a replay, because some of them
-    /// are only on disk. `before` is what the members have been shown.
+    /// Sends the messages of `room_id` from the index `first` on as a replay: to the members here that have a gap, or `to_all` of
+    /// them. `before` is what the members have been shown. Removes the gaps that this server can now fill.
     pub(crate) fn show_as_past(
         &mut self,
         core: &mut Core,
         room_id: &str,
-        first: usize,
-        before: &VectorClock,
+        (first, before): (usize, &VectorClock),
+        to_all: bool,
     ) {
         let Some(room) = core.managed_rooms.get_mut(room_id) else { return };
-        for session in mem::take(&mut room.client_ids) {
-            let gap = core.clients.get(&session).and_then(|client| client.gaps.get(room_id));
+        let Some(replication) = self.causal_multicast_handler.replication_of(room_id) else {
+            return;
+        };
+        room.client_ids.retain(|session| {
+            let Some(client) = core.clients.get_mut(session) else { return true };
+            let gap = client.gaps.get(room_id);
+            if gap.is_none() && !to_all {
+                return true;
+            }
             let replay = Replay::at(first, before.clone(), gap);
-            self.replays.insert((session, room_id.into()), replay);
-        }
+            self.replays.insert((session.clone(), room_id.into()), replay);
+            if gap.is_some_and(|gap| replication.shown_clock.covers(gap)) {
+                client.gaps.remove(room_id);
+            }
+            false
+        });
     }
 
     /// Sends what fits into one step, taking the replays in turn.
@@ -221,10 +218,10 @@ impl Ring {
         let shown =
             self.causal_multicast_handler.replication_of(room_id).map_or(0, |known| known.shown);
         let Some(conn) = core.clients.get(session).map(|client| client.conn) else { return true };
-        let may_be_told = !replay.is_long || core.may_be_told(conn, step);
+        let may_be_told = core.may_be_told(conn, replay.is_long, step);
         let Some(room) = core.managed_rooms.get_mut(room_id) else { return true };
         let mut spare = if may_be_told { step.cm.spare_bytes(conn) } else { 0 };
-        let mut bytes = 0;
+        let mut told = Told::default();
         let mut read = mem::take(&mut replay.read);
         while replay.next < shown && spare > 0 && !portion.is_used() {
             let place = replay.next;
@@ -250,7 +247,7 @@ impl Ring {
             let frame = delivered(&msg, &position);
             spare = spare.saturating_sub(frame.len());
             portion.take_bytes(frame.len());
-            bytes += frame.len().saturating_sub(SHORT_BYTES);
+            told.add(frame.len());
             step.cm.send_to_conn(conn, &frame);
         }
         replay.read = read;
@@ -260,8 +257,8 @@ impl Ring {
             // The session's own messages may have waited for the replay to end.
             step.cm.resume(conn);
         }
-        replay.is_long |= bytes > 0;
-        core.charge_bytes(conn, bytes, step);
+        replay.is_long |= told.long_bytes > 0;
+        core.charge_history(conn, told, step);
         is_over
     }
 }

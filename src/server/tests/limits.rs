@@ -447,7 +447,7 @@ fn a_new_name_costs_the_notices_to_those_who_watch_the_old_or_the_new_one() {
     let bob = cluster.client("n1", "bob");
     cluster.advance(1_000);
     let is_free = |cluster: &mut TestCluster| {
-        cluster.step(&bob.0, |node, step| node.may_be_told(bob.1, step))
+        cluster.step(&bob.0, |node, step| node.may_be_told(bob.1, true, step))
     };
     cluster.step(&bob.0, |node, step| node.charge(bob.1, 499_300, step));
     assert!(is_free(&mut cluster));

@@ -11,7 +11,7 @@ use crate::gateway::web::{Served, refuse_plain};
 use crate::network::{Batch, ConnId, Inbound, Received, TCPConnection};
 use crate::server::server_node::ServerNode;
 use crate::server::step::{Flow, Step};
-use crate::server::threads::stepping::is_over;
+use crate::server::threads::stepping::{is_over, timed};
 use crate::system_limits;
 
 impl Shell {
@@ -180,12 +180,16 @@ impl Shell {
         is_over: impl Fn() -> bool,
     ) -> Flow {
         let mut untimed = 0;
+        let is_server = node.core.is_server(conn);
         while let Some(frame) = batch.get(*taken) {
             if self.pass_to_election(node, conn, &frame) {
                 *taken += 1;
                 continue;
             }
-            let (count, flow) = node.process_next(conn, batch, *taken, step);
+            let is_request = !is_server && !matches!(frame, Inbound::Chat(_));
+            let process = |node: &mut ServerNode| node.process_next(conn, batch, *taken, step);
+            let (count, flow) =
+                if is_request { timed(node, conn, step, process) } else { process(node) };
             if flow != Flow::Done {
                 return flow;
             }

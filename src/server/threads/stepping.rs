@@ -27,6 +27,7 @@ use parking_lot::{Mutex, MutexGuard};
 
 use super::Shell;
 use super::tracing::Tracing;
+use crate::network::ConnId;
 use crate::network::tcp_connection::Party;
 use crate::server::server_node::ServerNode;
 use crate::server::step::Step;
@@ -46,6 +47,28 @@ pub(super) const STEP_TIME: Duration = Duration::from_millis(1);
 #[expect(clippy::disallowed_methods, reason = "the shell reads the clocks for the algorithms")]
 pub(super) fn is_over(step: &Step) -> bool {
     Instant::now() >= step.now + STEP_TIME
+}
+
+/// A request that takes longer than this is charged its time, besides the estimate. Code without optimisation is slower.
+const SLOW_REQUEST: Duration =
+    Duration::from_micros(if cfg!(debug_assertions) { 10_000 } else { 250 });
+
+/// Runs `request` of the client `conn`, and [charges](crate::server::core::limits) its time if it is slow. The estimates cannot know
+/// every way to make a request expensive.
+#[expect(clippy::disallowed_methods, reason = "the shell reads the clocks for the algorithms")]
+pub(super) fn timed<R>(
+    node: &mut ServerNode,
+    conn: ConnId,
+    step: &Step,
+    request: impl FnOnce(&mut ServerNode) -> R,
+) -> R {
+    let begin = Instant::now();
+    let result = request(node);
+    let time = begin.elapsed();
+    if time > SLOW_REQUEST {
+        node.core.charge(conn, time.as_micros() as u64, step);
+    }
+    result
 }
 
 /// The threads that wait for the node, and the messages that still have to be settled.

@@ -151,6 +151,33 @@ impl Rows {
         JSON
     }
 
+    /// The rows of `block`, whose bytes are `text`. They can be [replaced](Self::replace), but no row can be added.
+    pub(super) fn of_block(text: &[u8], block: &super::Block) -> Self {
+        let (bytes, restarts) = (text.into(), block.restarts.to_vec());
+        Self { bytes, restarts, last: block.last, ..Self::default() }
+    }
+
+    /// Replaces the row at `seq` by `msg`. Only the rows between the complete rows around it are written again.
+    pub(super) fn replace(&mut self, seq: Index, msg: &Message) {
+        let at = restart_before(&self.bytes, &self.restarts, seq);
+        let Some(start) = self.restarts.get(at).map(|start| *start as usize) else { return };
+        let end = self.restarts.get(at + 1).map_or(self.bytes.len(), |end| *end as usize);
+        let mut part = Self::default();
+        for row in from(&self.bytes[start..end], &[0], 0) {
+            // A row that cannot be read keeps its place: the complete rows are found by counting.
+            let known = || row.to_message().unwrap_or_else(|| Message::new(MessageType::Noop, ""));
+            let msg = if row.seq == seq { msg.clone() } else { known() };
+            part.push(row.seq, &msg, msg.timestamp);
+        }
+        if end == self.bytes.len() {
+            (self.last_ms, self.term, self.room_id) = (part.last_ms, part.term, part.room_id);
+        }
+        for later in &mut self.restarts[at + 1..] {
+            *later = (*later as usize - (end - start) + part.bytes.len()) as u32;
+        }
+        self.bytes = [&self.bytes[..start], &part.bytes, &self.bytes[end..]].concat();
+    }
+
     /// The rows from the index `first` on.
     pub(super) fn iter_from(&self, first: Index) -> impl Iterator<Item = Row<'_>> {
         from(&self.bytes, &self.restarts, first)

@@ -194,3 +194,32 @@ fn a_client_that_could_only_read_keeps_no_room_when_its_session_comes_online() {
     cluster.advance(300);
     assert_eq!(got(&mut cluster, &eve), ["ACK"]);
 }
+
+/// A second connection of the session `s` of eve. The entry of its login is applied, but its request is paused for a second.
+fn paused_login(cluster: &mut TestCluster) -> End {
+    cluster.set_syncing("n1", false);
+    let paused = hello(cluster, "eve", &with_password("s", "sesame"));
+    cluster.step(&paused.0, |node, step| node.charge(paused.1, u64::MAX, step));
+    cluster.set_syncing("n1", true);
+    paused
+}
+
+#[test]
+fn a_paused_login_does_not_outlive_its_session_or_its_account() {
+    for is_removed in [false, true] {
+        let mut cluster = open();
+        cluster.account("n1", "eve", "sesame");
+        let first = hello(&mut cluster, "eve", &with_password("s", "sesame"));
+        welcomed(&mut cluster, &first);
+        let paused = paused_login(&mut cluster);
+        if is_removed {
+            cluster.manage("n1", &AccountContent::Remove { name: "eve".parse().unwrap() });
+        } else {
+            cluster.say(&first, request(MessageType::ClientLeave, ""));
+        }
+        cluster.advance(3000);
+        let told = got(&mut cluster, &paused);
+        assert!(told.last().unwrap().starts_with("ERROR"), "{is_removed}: {told:?}");
+        assert!(cluster.node("n1").clients.is_empty());
+    }
+}

@@ -41,19 +41,21 @@ fn the_watch_list_of_an_unseen_session_ends_with_its_connection() {
     assert_eq!(watchers(&cluster), 0);
 }
 
+/// A new session of the account eve.
+fn log_in(cluster: &mut TestCluster) -> End {
+    let session = cluster.connect("n1");
+    let join = ClientJoin { password: Some("sesame".into()), ..ClientJoin::default() };
+    let hello = Message::new(MessageType::ClientJoin, "eve").with_id("hello");
+    cluster.say(&session, hello.with_content(&join));
+    cluster.advance(100);
+    session
+}
+
 #[test]
 fn the_sessions_of_one_user_have_one_share_of_the_time() {
     let mut cluster = server("raft", ClientLimits::default());
     cluster.account("n1", "eve", "sesame");
-    let mut log_in = |number: u32| {
-        let session = cluster.connect("n1");
-        let join = ClientJoin { password: Some("sesame".into()), ..ClientJoin::default() };
-        let hello = Message::new(MessageType::ClientJoin, "eve").with_id(format!("hello{number}"));
-        cluster.say(&session, hello.with_content(&join));
-        cluster.advance(100);
-        session
-    };
-    let (busy, idle) = (log_in(1), log_in(2));
+    let (busy, idle) = (log_in(&mut cluster), log_in(&mut cluster));
     let guest = cluster.client("n1", "bob");
     let is_answered = |cluster: &mut TestCluster, client: &End| {
         cluster.take(client);
@@ -66,4 +68,39 @@ fn the_sessions_of_one_user_have_one_share_of_the_time() {
     assert!(is_answered(&mut cluster, &guest));
     cluster.advance(1500);
     assert!(got(&mut cluster, &idle).contains(&"ACK ping".to_string()));
+}
+
+#[test]
+fn a_user_who_floods_with_short_messages_waits_and_cannot_go_on_with_new_sessions() {
+    let mut cluster = server("raft", ClientLimits::default());
+    cluster.account("n1", "eve", "sesame");
+    let eve = log_in(&mut cluster);
+    enter(&mut cluster, &eve, "lobby");
+    cluster.take(&eve);
+    let is_taken = |number: &u32| {
+        cluster.chat(&eve, "lobby", &format!("m{number}"));
+        !cluster.take(&eve).is_empty()
+    };
+    let taken = (0..5000).take_while(is_taken).count();
+    assert!((3000..4000).contains(&taken), "{taken}");
+    cluster.step(&eve.0, |node, step| node.charge(eve.1, u64::MAX, step));
+    let next = log_in(&mut cluster);
+    assert_eq!(got(&mut cluster, &next), ["ERROR TOO_MANY_LOGINS"]);
+    cluster.advance(1000);
+    let next = log_in(&mut cluster);
+    assert_eq!(got(&mut cluster, &next), ["ACK"]);
+}
+
+#[test]
+fn a_client_leave_is_free_only_if_it_ends_the_connection() {
+    let mut cluster = server("raft", ClientLimits::default());
+    let eve = cluster.member("n1", "eve", "lobby");
+    let leave = |bytes| {
+        let content = serde_json::json!({ "quits": "x".repeat(bytes) });
+        Message::new(MessageType::ClientLeave, "").with_content(&content)
+    };
+    assert!(work_for(&mut cluster, &eve, leave(1 << 20)) > 50_000);
+    cluster.say(&eve, leave(10));
+    cluster.advance(100);
+    assert!(cluster.is_closed(&eve));
 }
