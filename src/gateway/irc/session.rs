@@ -22,6 +22,9 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(125);
 /// With this many lines, the answer to a command gets no further part of a list. It is in memory, and has to fit in the client's queue.
 const LIST_LINES_MAX: usize = 20_000;
 
+/// The server charges a client for requests, and pauses it. The gateway answers some lines alone, so it sends one for this many.
+const LINES_PER_REQUEST: u8 = 8;
+
 /// The connection ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Ended;
@@ -34,6 +37,8 @@ pub(super) struct Session<'a> {
     /// The beginning of each message id.
     prefix: String,
     requests: u64,
+    /// The lines that were no CHATs, since the server was last sent a HEARTBEAT for them.
+    unpaid_lines: u8,
     /// The user's name, as the client writes it. `*` before registration.
     pub(super) nick: String,
     pub(super) capabilities: Capabilities,
@@ -72,6 +77,7 @@ impl<'a> Session<'a> {
             client,
             prefix,
             requests: 0,
+            unpaid_lines: 0,
             nick: "*".into(),
             capabilities: Capabilities::default(),
             registration: Some(Box::default()),
@@ -94,6 +100,11 @@ impl<'a> Session<'a> {
     /// Carries out one line of the client.
     pub(super) fn take_line(&mut self, line: &[u8]) -> Result<(), Ended> {
         self.count_line()?;
+        self.unpaid_lines += 1;
+        if self.unpaid_lines >= LINES_PER_REQUEST {
+            self.unpaid_lines = 0;
+            self.pong();
+        }
         let line = line.strip_suffix(b"\n").unwrap_or(line);
         let line = line.strip_suffix(b"\r").unwrap_or(line);
         if is_too_long(line) {
@@ -113,6 +124,7 @@ impl<'a> Session<'a> {
         }
         let fits = !self.names.is_too_long_with_source(&self.nick, &line);
         if fits && label.is_none() && self.say_quickly(&line) {
+            self.unpaid_lines = self.unpaid_lines.saturating_sub(1);
             return Ok(());
         }
         self.pass_on_chats();

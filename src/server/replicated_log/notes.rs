@@ -89,6 +89,11 @@ impl LogEngine {
         {
             return Err(refused(Refusal::TooManyRules, message_id, msg).into());
         }
+        if let (MessageType::Kick, Ok(Kick { user, .. })) = (msg.message_type, content.parse())
+            && !self.storage.may_shut_out(session, &user, &msg.room_id)
+        {
+            return Err(refused(Refusal::NotAllowed, message_id, msg).into());
+        }
         core.may_write(session, message_id, step)?;
         self.may_forward(session, message_id)?;
         let Some(client) = core.clients.get(session) else { return Ok(()) };

@@ -39,7 +39,9 @@ impl Core {
             MessageType::ClientLeave if *doubted => self.doubt_client(session, step),
             MessageType::ClientLeave => {
                 let known = self.presence.get(session);
-                let stale = known.is_none_or(|info| info.epoch > *epoch);
+                let stale = known.is_none_or(|info| {
+                    info.epoch > *epoch || info.epoch == *epoch && info.node != *from
+                });
                 if stale || self.clients.contains_key(session) {
                     return;
                 }
@@ -64,8 +66,21 @@ impl Core {
         epoch: u64,
         step: &Step,
     ) {
+        let here = self.presence.get(session).filter(|info| info.node == self.server_id);
+        let farewell = here.map(|info| {
+            let presence = Presence { away: true, ..info.announced(session) };
+            Message::new(MessageType::ClientLeave, &*info.user).with_content(&presence)
+        });
         if !self.joined(node, session, (user, logged_in), epoch, step) {
             return;
+        }
+        if let Some(farewell) = farewell {
+            // The session may have ended at `node` already. A server that heard of its connection here after that would keep it for ever.
+            step.cm.broadcast_to_all(&farewell);
+        }
+        if self.presence.get(session).is_some_and(|info| info.user != user) {
+            // One secret was used with two names at the same time.
+            self.presence.rename(session, user);
         }
         // A guest with the name of an account loses its session as soon as this server knows the account.
         let holder = self.presence.holder_of_name(user, session, step.now).filter(|_| !logged_in);

@@ -15,6 +15,7 @@ mod plays;
 mod recovery;
 mod replicas;
 mod rooms;
+mod secrets;
 mod strangers;
 mod tampered;
 mod work;

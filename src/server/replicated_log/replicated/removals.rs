@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ReplicatedStorage;
 use crate::domain::Message;
-use crate::domain::content::{Kick, Rule};
+use crate::domain::content::{Kick, Role, Rule};
 use crate::server::replicated_log::Index;
 
 /// The most removed users that are known of a room. The earliest one makes room for another.
@@ -42,6 +42,15 @@ impl ReplicatedStorage {
             }
         });
         true
+    }
+
+    /// Whether `session` may end the invitation of `user` to `room_id` with a KICK. A member who moderates a private room must not shut
+    /// out those who manage its access list.
+    pub fn may_shut_out(&self, session: &str, user: &str, room_id: &str) -> bool {
+        let manages = |role: Option<Role>| role >= Some(Role::Moderator);
+        self.may_read("", room_id)
+            || manages(self.account_of(session).1)
+            || !manages(self.account(user).map(|account| account.role))
     }
 
     /// The removal of `user` from `room_id` after the index `after`. That of an earlier owner of the name does not count.

@@ -238,3 +238,22 @@ fn a_secret_room_is_hidden_from_everybody_who_is_not_in_it() {
     cluster.take(&mona);
     assert!(told_of_rooms(&mut cluster, &mona, true).contains("team"));
 }
+
+#[test]
+fn a_member_cannot_shut_a_moderator_out_of_a_private_room() {
+    let (mut cluster, [_, mona, _, eve]) = with_clients();
+    enter(&mut cluster, &eve);
+    enter(&mut cluster, &mona);
+    cluster.chat(&eve, "team", "a");
+    change(&mut cluster, &mona, AccessChange::Private);
+    change(&mut cluster, &mona, AccessChange::Invite("eve".parse().unwrap()));
+    let eve = log_in(&mut cluster, "eve");
+    enter(&mut cluster, &eve);
+    let kick = Kick { user: "mona".parse().unwrap(), reason: String::new() };
+    cluster.say(
+        &eve,
+        Message::new(MessageType::Kick, "").with_id("k").in_room("team").with_content(&kick),
+    );
+    cluster.advance(100);
+    assert_eq!(got(&mut cluster, &eve), ["ERROR NOT_ALLOWED"]);
+}
