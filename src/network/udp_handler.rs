@@ -18,9 +18,10 @@
 //! Source: the class diagram, `UDPHandler`.
 
 use std::io::{self, ErrorKind};
+use std::mem;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
 use std::ops::ControlFlow;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, TryRecvError};
 use log::{debug, warn};
@@ -39,6 +40,9 @@ const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The pause of a listener after each datagram: it handles at most 1,000 per second, and the system drops the others.
 const DATAGRAM_PAUSE: Duration = Duration::from_millis(1);
+
+/// So many datagrams within [`STOP_CHECK_INTERVAL`] are a flood. A server that starts sends about two in that time.
+const FLOOD_DATAGRAMS: u32 = 50;
 
 /// How long a listener pauses after its socket failed.
 const FAILURE_PAUSE: Duration = Duration::from_millis(50);
@@ -88,9 +92,27 @@ impl UDPHandler {
     pub fn listen(
         &self,
         stop: &Receiver<()>,
-        mut callback: impl FnMut(Message, SocketAddr) -> ControlFlow<()>,
+        callback: impl FnMut(Message, SocketAddr) -> ControlFlow<()>,
     ) {
+        self.listen_for_floods(stop, callback, || {});
+    }
+
+    /// Like [`listen`](Self::listen). It also calls `is_flooded` again and again while so many datagrams come that some may be dropped.
+    #[expect(clippy::disallowed_methods, reason = "the shell reads the clock")]
+    pub fn listen_for_floods(
+        &self,
+        stop: &Receiver<()>,
+        mut callback: impl FnMut(Message, SocketAddr) -> ControlFlow<()>,
+        mut is_flooded: impl FnMut(),
+    ) {
+        let (mut count, mut since) = (0, Instant::now());
         while stop.try_recv() != Err(TryRecvError::Disconnected) {
+            count = (count + 1) % FLOOD_DATAGRAMS;
+            if count == 0
+                && mem::replace(&mut since, Instant::now()).elapsed() < STOP_CHECK_INTERVAL
+            {
+                is_flooded();
+            }
             match self.receive(STOP_CHECK_INTERVAL) {
                 Ok(Some((msg, from))) => {
                     if callback(msg, from).is_break() {

@@ -128,6 +128,13 @@ impl Core {
         Message::new(MessageType::Members, self.server_id.as_str()).with_content(&ids)
     }
 
+    /// Datagrams of other servers may be lost in a flood. A new server must not take that for silence and found a cluster of its own.
+    pub(crate) fn note_udp_flood(&mut self, step: &Step) {
+        if self.cluster_id().is_none() && !self.dials.has_peers() {
+            self.started_at = step.now;
+        }
+    }
+
     /// Founds a cluster, unless this server belongs to one or a server with a lower id is live.
     pub(crate) fn found_cluster(&mut self, step: &Step) {
         if self.cluster_id().is_none() && self.ring().first() == Some(&self.server_id) {

@@ -180,6 +180,13 @@ impl LogEngine {
             {
                 return Err(self.logins.refuse(msg, MANY_SESSIONS, TRY_AGAIN).into());
             }
+            // No entry will check whether the account has changed while the password was hashed.
+            if proof
+                .as_ref()
+                .is_some_and(|it| !self.storage.accepts_login(user, it.checked, it.token))
+            {
+                return Err(RequestError::WrongPassword { message_id }.into());
+            }
             // The client can still read. Others do not see it.
             self.has_unseen = true;
             return Ok(is_known || proof.is_some());

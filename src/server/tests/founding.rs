@@ -186,6 +186,21 @@ fn datagrams_end_no_server_and_make_no_member() {
 }
 
 #[test]
+fn a_server_founds_no_cluster_while_datagrams_may_be_lost_in_a_flood() {
+    for design in ["ring", "sequencer", "raft"] {
+        let mut cluster = TestCluster::default();
+        cluster.start(NodeConfig { design: design.into(), ..founder("n1", &[]) });
+        for _ in 0..20 {
+            cluster.step(&"n1".into(), |node, step| node.note_udp_flood(step));
+            cluster.advance(200);
+        }
+        assert_eq!(cluster.node("n1").cluster_id(), None, "{design}");
+        cluster.advance(3000);
+        assert!(cluster.node("n1").cluster_id().is_some(), "{design}");
+    }
+}
+
+#[test]
 fn a_newcomer_whose_id_is_taken_where_discovery_leads_founds_its_own_cluster() {
     let mut cluster = TestCluster::default();
     cluster.start(founder("n1", &[]));

@@ -378,11 +378,13 @@ impl Shell {
     /// The body of `udp-listener`.
     fn listen_udp(self: &Arc<Self>) {
         let Some((udp, _)) = &self.udp else { return };
-        udp.listen(self.threads.stopped(), |msg, from| {
+        let receive = |msg, from| {
             self.step(|node, step| node.handle_udp_message(&msg, from, step));
             self.start_dials();
             ControlFlow::Continue(())
-        });
+        };
+        let is_flooded = || self.step(|node, step| node.core.note_udp_flood(step));
+        udp.listen_for_floods(self.threads.stopped(), receive, is_flooded);
     }
 }
 

@@ -169,6 +169,11 @@ impl ReplicatedStorage {
         accepts(&self.accounts, &session.user, session.login.as_ref(), self.log_time_ms)
     }
 
+    /// Whether a login to the account `user` still counts. Its password or `token` was checked at the index `checked`.
+    pub fn accepts_login(&self, user: &str, checked: Index, token: Option<TokenId>) -> bool {
+        accepts(&self.accounts, user, Some(&Login { checked, token }), self.log_time_ms)
+    }
+
     /// Whether `session` may act as `user`, now that it is connected under this name.
     pub fn may_stay(&self, session: &str, user: &str) -> bool {
         match self.sessions.get(session) {

@@ -7,6 +7,7 @@ use crate::domain::content::{
 };
 use crate::domain::{Chat, Token};
 use crate::network::Batch;
+use crate::server::replicated_log::password::HashMemory;
 use crate::server::test_cluster::add_account;
 
 fn request(message_type: MessageType, room_id: &str) -> Message {
@@ -222,4 +223,24 @@ fn a_paused_login_does_not_outlive_its_session_or_its_account() {
         assert!(told.last().unwrap().starts_with("ERROR"), "{is_removed}: {told:?}");
         assert!(cluster.node("n1").clients.is_empty());
     }
+}
+
+#[test]
+fn a_password_that_is_hashed_while_its_account_is_disabled_opens_no_session() {
+    let mut cluster = open();
+    cluster.account("n1", "eve", "sesame");
+    let eve = cluster.connect("n1");
+    let join =
+        Message::new(MessageType::ClientJoin, "eve").with_content(&with_password("s", "sesame"));
+    let job = (0..10).find_map(|_| {
+        cluster.step(&eve.0, |node, step| node.process_message(eve.1, &join, step));
+        cluster.step(&eve.0, |node, _| node.next_hash_job())
+    });
+    cluster.manage("n1", &AccountContent::Disable { name: "eve".parse().unwrap(), disabled: true });
+    // With a full disk a login has no entry.
+    cluster.log_of("n1").set_fault(Some("No space left on device"));
+    let hashed = job.unwrap().run(&[1; 16], &mut HashMemory::default());
+    cluster.step(&eve.0, |node, step| node.hashed(hashed, step));
+    cluster.say(&eve, join);
+    assert_eq!(got(&mut cluster, &eve), ["ERROR WRONG_PASSWORD"]);
 }
