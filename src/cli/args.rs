@@ -190,7 +190,7 @@ pub struct ConnectArgs {
     /// Servers to try in turn [default: discover one by UDP]
     #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', global = true)]
     pub connect: Vec<String>,
-    /// Name of the cluster to discover
+    /// Name of the cluster to discover or to change
     #[arg(long, value_name = "NAME", default_value = config::CLUSTER, global = true)]
     pub cluster: ClusterName,
     /// UDP port for discovery

@@ -1,12 +1,14 @@
 //! Finds servers, by `--connect` or by discovery, and connects a client.
 
+use std::fmt::Display;
 use std::io::{self, IsTerminal};
 use std::ops::ControlFlow;
 
 use super::args::{ClientArgs, ConnectArgs};
 use super::{complain, password};
 use crate::client::discovery::discover;
-use crate::client::{AskError, ChatClient, ClientSettings, Password};
+use crate::client::{AskError, ChatClient, ClientSettings, Operator, Password};
+use crate::config;
 use crate::error::StartError;
 use crate::network::UDPHandler;
 use crate::network::tls::ClientTls;
@@ -69,6 +71,20 @@ impl Servers {
             AskError::Refused,
         ))
     }
+}
+
+/// The operator of one command. With `--cluster`, it changes no other cluster that has the same key.
+pub(super) fn operator(args: &ConnectArgs) -> Operator {
+    Operator::of(Some(args.cluster.clone()).filter(|name| name.as_str() != config::CLUSTER))
+}
+
+/// The message for `error`, with which a command of `operator` ends. `list` is the command that shows what has changed.
+pub(super) fn failure(error: &impl Display, operator: &Operator, list: &str) -> StartError {
+    StartError::Other(if operator.is_in_doubt() {
+        format!("{error}; the change may have been made: see roundtable {list} in half a minute")
+    } else {
+        error.to_string()
+    })
 }
 
 /// Whether credentials may be sent to the servers that [`Servers::find`] returns: any host can reply to discovery, but only those of the

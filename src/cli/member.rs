@@ -10,12 +10,12 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use super::args::{Format, MemberArgs, MemberCommand};
-use super::connect::Servers;
+use super::connect::{Servers, failure, operator};
 use super::output::{json_line, show};
 use super::render::columns;
 use super::status::names;
 use super::{Outcome, complain};
-use crate::client::{AskError, ask_members};
+use crate::client::{AskError, Operator};
 use crate::domain::NodeId;
 use crate::domain::content::{MemberContent, MemberList, MemberRole};
 use crate::error::StartError;
@@ -33,26 +33,33 @@ pub fn run(command: MemberCommand, args: &MemberArgs) -> Result<Outcome, StartEr
     };
     let mut servers = Servers::find(&args.connect)?;
     let mut waiting = Waiting::new(args.wait_ms);
+    let mut operator = operator(&args.connect);
     let mut list = loop {
-        match ask(&mut servers, &request) {
+        let waited = match ask(&mut servers, &mut operator, &request) {
+            Ok(list) => break list,
             Err(AskError::Refused(refusal)) if refusal.retryable => {
-                waiting.wait_for(&refusal.reason)?;
+                waiting.wait_for(&refusal.reason)
             }
-            other => break other?,
-        }
+            Err(error) => Err(error.into()),
+        };
+        waited.map_err(|error| failure(&error, &operator, "member list"))?;
     };
     while args.wait_ms > 0 && !is_done(&request, &list) {
         waiting.wait_for(&awaited(&request, &list))?;
         // If no server answers at the moment, the next one may.
-        list = ask(&mut servers, &MemberContent::List).unwrap_or(list);
+        list = ask(&mut servers, &mut operator, &MemberContent::List).unwrap_or(list);
     }
     print(&request, &list, args.format);
     Ok(Outcome::Done)
 }
 
 /// Asks for the members or a change, and learns further addresses: the server that was asked first may be the one to remove.
-fn ask(servers: &mut Servers, request: &MemberContent) -> Result<MemberList, AskError> {
-    let list = servers.ask(|address, tls| ask_members(address, request, tls))?;
+fn ask(
+    servers: &mut Servers,
+    operator: &mut Operator,
+    request: &MemberContent,
+) -> Result<MemberList, AskError> {
+    let list = servers.ask(|address, tls| operator.ask_members(address, request, tls))?;
     for address in list.members.iter().filter_map(|member| member.address.as_deref()) {
         if !servers.addresses.iter().any(|known| known == address) {
             servers.addresses.push(address.into());

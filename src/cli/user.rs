@@ -8,11 +8,10 @@ use std::path::Path;
 use clap::Parser;
 
 use super::args::{Format, UserArgs, UserCommand};
-use super::connect::Servers;
+use super::connect::{Servers, failure, operator};
 use super::output::{json_line, note, show};
 use super::render::{columns, local};
 use super::{Outcome, text_of};
-use crate::client::{AskError, ask_accounts};
 use crate::domain::Token;
 use crate::domain::content::{AccountContent, AccountStatus, NewLogin, NewToken, TokenStatus};
 use crate::domain::ids::Name;
@@ -37,17 +36,10 @@ pub fn run(args: &UserArgs) -> Result<Outcome, StartError> {
     let servers = Servers::find(&args.connect)?;
     let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
     let Order { mut request, token } = order(args.what.clone(), new_password)?;
-    let mut accounts = Vec::new();
+    let (mut accounts, mut operator) = (Vec::new(), operator(&args.connect));
     loop {
-        let answer = servers.ask(|address, tls| ask_accounts(address, &request, tls));
-        let answer = answer.map_err(|error| match (&error, &request) {
-            (AskError::Io(_), AccountContent::List { .. }) | (AskError::Refused(_), _) => {
-                error.into()
-            }
-            _ => StartError::Other(format!(
-                "{error}; the change may have been made: see roundtable user list"
-            )),
-        })?;
+        let answer = servers.ask(|address, tls| operator.ask_accounts(address, &request, tls));
+        let answer = answer.map_err(|error| failure(&error, &operator, "user list"))?;
         let AccountContent::Listed { accounts: page, next } = answer else { break };
         accounts.extend(page);
         if next.is_none() {

@@ -36,4 +36,4 @@ pub use chat_client::{ChatClient, ClientSettings, SendError};
 pub use event::{Delivery, Event};
 pub use session::Question;
 pub use session::identity::Password;
-pub use status_query::{AskError, ask_accounts, ask_members, query_status, query_status_of_room};
+pub use status_query::{AskError, Operator, ask_accounts, query_status, query_status_of_room};

@@ -30,7 +30,7 @@ use std::time::{Duration, Instant};
 
 use super::addresses::Addresses;
 use super::event::Event;
-use crate::domain::content::{AccountContent, ClientJoin};
+use crate::domain::content::ClientJoin;
 use crate::domain::{Message, MessageType, Secret, VectorClock};
 use identity::Identity;
 use outstanding::{Outstanding, Unacked};
@@ -262,14 +262,10 @@ impl Session {
         self.outstanding.lost();
         self.rooms.values_mut().for_each(RoomView::lost);
         self.requests.retain(|id, request| match request {
-            // It may have been made. Repeated later, it could undo what happened since.
-            Request::Ask(Question::Account(change)) if !matches!(change, AccountContent::List { .. }) => {
-                events.push(Event::Refused {
-                    message_id: id.clone(),
-                    code: "NOT_READY".into(),
-                    reason: "the connection was lost before the answer; /user list shows whether the change was made".into(),
-                    retryable: false,
-                });
+            Request::Ask(question) if question.is_sent_once() => {
+                let reason =
+                    "the connection was lost before the answer; the change may have been made";
+                events.push(questions::given_up(id.clone(), reason));
                 false
             }
             Request::Ask(_) => true,

@@ -8,9 +8,9 @@ use serde::de::DeserializeOwned;
 use super::keeper::is_local;
 use crate::domain::content::{
     AccountContent, ErrorContent, MemberContent, MemberList, OUTDATED, Position, Status,
-    StatusRequest,
+    StatusRequest, UNANSWERED,
 };
-use crate::domain::{Message, MessageType};
+use crate::domain::{ClusterName, Message, MessageType};
 use crate::error::StartError;
 use crate::network::tcp_connection::ReceiveError;
 use crate::network::tls::ClientTls;
@@ -62,49 +62,126 @@ pub fn query_status_of_room(
     ask(address, &question, tls)
 }
 
-/// Asks the server at `address` for the members of the cluster, or to add or remove one. It answers with the resulting
-/// members. Where the cluster has a key, `tls` must have it for a change. Blocks for a few seconds at most.
-pub fn ask_members(
-    address: &str,
-    request: &MemberContent,
-    tls: Option<&ClientTls>,
-) -> Result<MemberList, AskError> {
-    let question = Message::new(MessageType::Member, "").with_id("member").with_content(request);
-    let ask = if *request == MemberContent::List { ask } else { ask_for_change };
-    match ask(address, &question, tls)? {
-        MemberContent::Listed(list) => Ok(list),
-        _ => Err(io::Error::other("it sent an unexpected answer").into()),
-    }
-}
-
-/// Asks the server at `address` to list or change accounts, as an operator. If the cluster has a key, `tls` must have
-/// it, too; otherwise the server must be on this machine. Blocks for a few seconds at most.
+/// Asks the server at `address` to list or change accounts, as a new [`Operator`].
 pub fn ask_accounts(
     address: &str,
     request: &AccountContent,
     tls: Option<&ClientTls>,
 ) -> Result<AccountContent, AskError> {
-    let question = Message::new(MessageType::Account, "").with_id("account").with_content(request);
-    let ask = if matches!(request, AccountContent::List { .. }) { ask } else { ask_for_change };
-    ask(address, &question, tls)
+    Operator::default().ask_accounts(address, request, tls)
 }
 
-/// [`ask`] for a change, with the present position in the log.
-fn ask_for_change<T: DeserializeOwned>(
-    address: &str,
-    question: &Message,
-    tls: Option<&ClientTls>,
-) -> Result<T, AskError> {
-    let (mut question, mut tries) = (question.clone(), 0);
-    loop {
-        // A copy of this request that arrives after a later change must do nothing.
-        let known = query_status(address, "", tls)?.storage;
-        question.position = known.map(|known| Position::Sequence(known.applied));
-        tries += 1;
-        match ask(address, &question, tls) {
-            Err(AskError::Refused(it)) if it.reason.contains(OUTDATED) && tries < OUTDATED_MAX => {}
-            answer => return answer,
+/// The tries of one command of an operator, at one server or several. Its change is made at most once.
+#[derive(Debug, Default)]
+pub struct Operator {
+    /// The only cluster that may be changed, if the operator has named one.
+    cluster: Option<ClusterName>,
+    /// The position of the first try that may have made the change. All later tries keep it, so they are refused if it did.
+    unanswered: Option<Position>,
+}
+
+impl Operator {
+    /// An operator who changes only the cluster with this name, or any for `None`.
+    pub fn of(cluster: Option<ClusterName>) -> Self {
+        Self { cluster, unanswered: None }
+    }
+
+    /// Whether a change was sent, and it is not known whether it was made.
+    pub fn is_in_doubt(&self) -> bool {
+        self.unanswered.is_some()
+    }
+
+    /// Asks the server at `address` for the members of the cluster, or to add or remove one. It answers with the resulting
+    /// members. Where the cluster has a key, `tls` must have it for a change. Blocks for a few seconds at most.
+    pub fn ask_members(
+        &mut self,
+        address: &str,
+        request: &MemberContent,
+        tls: Option<&ClientTls>,
+    ) -> Result<MemberList, AskError> {
+        let question =
+            Message::new(MessageType::Member, "").with_id("member").with_content(request);
+        let answer = match request {
+            MemberContent::List => ask(address, &question, tls),
+            _ => self.change(address, question, tls),
+        };
+        match answer? {
+            MemberContent::Listed(list) => Ok(list),
+            _ => Err(io::Error::other("it sent an unexpected answer").into()),
         }
+    }
+
+    /// Asks the server at `address` to list or change accounts. If the cluster has a key, `tls` must have it, too; otherwise the
+    /// server must be on this machine. Blocks for a few seconds at most.
+    pub fn ask_accounts(
+        &mut self,
+        address: &str,
+        request: &AccountContent,
+        tls: Option<&ClientTls>,
+    ) -> Result<AccountContent, AskError> {
+        let question =
+            Message::new(MessageType::Account, "").with_id("account").with_content(request);
+        match request {
+            AccountContent::List { .. } => ask(address, &question, tls),
+            _ => self.change(address, question, tls),
+        }
+    }
+
+    /// [`ask`] for a change. It is tried again while other changes come first.
+    fn change<T: DeserializeOwned>(
+        &mut self,
+        address: &str,
+        mut question: Message,
+        tls: Option<&ClientTls>,
+    ) -> Result<T, AskError> {
+        let mut tries = 0;
+        loop {
+            tries += 1;
+            match connected(address, tls, |conn| self.try_change(conn, &mut question)) {
+                Err(AskError::Refused(it))
+                    if it.reason.contains(OUTDATED) && self.is_in_doubt() =>
+                {
+                    return Err(refused(
+                        "CHANGE_REFUSED",
+                        "the first try got no answer, and there was a change since",
+                    ));
+                }
+                Err(AskError::Refused(it))
+                    if it.reason.contains(OUTDATED) && tries < OUTDATED_MAX => {}
+                answer => return answer,
+            }
+        }
+    }
+
+    /// Sends a change with a position in the log, so that it does nothing if it arrives after a later change. The status comes over the
+    /// same connection, because a stranger could relay another one to another cluster.
+    fn try_change<T: DeserializeOwned>(
+        &mut self,
+        conn: &TCPConnection,
+        question: &mut Message,
+    ) -> Result<T, AskError> {
+        let status: Status =
+            exchange(conn, &Message::new(MessageType::Status, "").with_id("status"))?;
+        if let Some(wanted) = self.cluster.as_ref().filter(|wanted| **wanted != status.cluster) {
+            let reason =
+                format!("this server is in the cluster {}, not in {wanted}", status.cluster);
+            return Err(refused("WRONG_CLUSTER", &reason));
+        }
+        let known = status.storage.map(|known| Position::Sequence(known.applied));
+        question.position = self.unanswered.clone().or(known);
+        let answer = exchange(conn, question);
+        let may_be_made = match &answer {
+            Ok(_) => false,
+            Err(AskError::Io(_)) => true,
+            Err(AskError::Refused(it)) if it.code == "CHANGE_REFUSED" => {
+                it.reason.contains(UNANSWERED)
+            }
+            Err(AskError::Refused(it)) => it.retryable && !it.reason.contains(OUTDATED),
+        };
+        if may_be_made {
+            self.unanswered.clone_from(&question.position);
+        }
+        answer
     }
 }
 
@@ -114,26 +191,44 @@ fn ask<T: DeserializeOwned>(
     question: &Message,
     tls: Option<&ClientTls>,
 ) -> Result<T, AskError> {
+    connected(address, tls, |conn| exchange(conn, question))
+}
+
+/// Calls `talk` with a new connection to `address`, and closes it.
+fn connected<T>(
+    address: &str,
+    tls: Option<&ClientTls>,
+    talk: impl FnOnce(&TCPConnection) -> Result<T, AskError>,
+) -> Result<T, AskError> {
     let threads = Threads::new("ask");
     let mut settings = ConnectionSettings::new("ask");
     settings.tls.dials = tls.cloned();
     let manager = ConnectionManager::new(settings, threads.clone());
     let conn = manager.connect_to_address(address)?;
     conn.set_read_timeout(Some(ANSWER_TIMEOUT))?;
-    let is_safe = conn.is_encrypted() || is_local(conn.peer().ip());
-    let answer = if is_safe || question.message_type != MessageType::Account {
-        conn.send(question);
-        wait_for(&conn, question.message_type)
-    } else {
-        // The request may have the hash of a password, and anybody may answer at this address.
-        let reason = "accounts on another machine need the cluster's key: give --key-file".into();
-        let code = "NOT_ALLOWED".into();
-        Err(AskError::Refused(ErrorContent { code, reason, retryable: false, retry_after_s: None }))
-    };
+    let answer = talk(&conn);
     conn.close();
     manager.forget(conn.id());
     threads.stop();
-    Ok(answer?.content.parse().map_err(io::Error::other)?)
+    answer
+}
+
+/// Sends `question` and waits for an answer of the same type.
+fn exchange<T: DeserializeOwned>(conn: &TCPConnection, question: &Message) -> Result<T, AskError> {
+    let is_safe = conn.is_encrypted() || is_local(conn.peer().ip());
+    if !is_safe && question.message_type == MessageType::Account {
+        // The request may have the hash of a password, and anybody may answer at this address.
+        let reason = "accounts on another machine need the cluster's key: give --key-file";
+        return Err(refused("NOT_ALLOWED", reason));
+    }
+    conn.send(question);
+    Ok(wait_for(conn, question.message_type)?.content.parse().map_err(io::Error::other)?)
+}
+
+/// A refusal that no other try changes.
+fn refused(code: &str, reason: &str) -> AskError {
+    let (code, reason) = (code.into(), reason.into());
+    AskError::Refused(ErrorContent { code, reason, retryable: false, retry_after_s: None })
 }
 
 /// The next message of the type `wanted`, or the server's refusal as an error.
@@ -162,6 +257,7 @@ fn refusal(msg: &Message) -> AskError {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::error::RequestError;
 
     #[test]
     fn a_status_comes_back_from_a_server_that_answers_in_any_framing() {
@@ -187,6 +283,60 @@ mod tests {
         let status = query_status(&address, "", None).unwrap();
         assert_eq!((status.node.as_str(), status.term), ("n1", 4));
         assert!(threads.join(Duration::from_secs(10)));
+    }
+
+    /// Lets `operator` remove an account at a server that has applied `applied` entries, and that answers the change with `error` or
+    /// not at all. Returns the position of the change if one arrived, and the operator's error.
+    fn try_at(
+        operator: &mut Operator,
+        applied: u64,
+        error: Option<RequestError>,
+    ) -> (Option<Position>, String) {
+        use std::io::{Read, Write};
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let (threads, (tell, told)) = (Threads::new("fake"), crossbeam_channel::bounded(1));
+        let serve = move || {
+            let (socket, _) = listener.accept().unwrap();
+            let read = || {
+                let mut prefix = [0; 4];
+                (&socket).read_exact(&mut prefix).ok()?;
+                let mut body = vec![0; u32::from_be_bytes(prefix) as usize];
+                (&socket).read_exact(&mut body).ok()?;
+                Message::decode(&body).ok()
+            };
+            read();
+            let status = format!(
+                r#"{{"type":"STATUS","content":{{"node":"n1","state":"LEADER","term":4,"design":"raft","cluster":"staging","servers":[],"ring":[],"rooms":[],"storage":{{"applied":{applied},"digest":""}}}}}}"#
+            );
+            writeln!(&socket, "{status}").unwrap();
+            tell.send(read().and_then(|change| change.position)).unwrap();
+            if let Some(error) = error {
+                writeln!(&socket, "{}", error.to_message("n1").serialize()).unwrap();
+            }
+        };
+        threads.spawn("server", serve).unwrap();
+        let change = AccountContent::Remove { name: "bob".parse().unwrap() };
+        let error = operator.ask_accounts(&address, &change, None).unwrap_err();
+        assert!(threads.join(Duration::from_secs(10)));
+        (told.recv().unwrap(), error.to_string())
+    }
+
+    #[test]
+    fn a_change_without_an_answer_keeps_its_position() {
+        let mut operator = Operator::default();
+        assert_eq!(try_at(&mut operator, 7, None).0, Some(Position::Sequence(7)));
+        let outdated =
+            RequestError::NotReady { message_id: String::new(), reason: OUTDATED.into() };
+        let (position, error) = try_at(&mut operator, 9, Some(outdated));
+        assert_eq!(position, Some(Position::Sequence(7)));
+        assert!(error.contains("no answer") && operator.is_in_doubt(), "{error}");
+    }
+
+    #[test]
+    fn a_change_is_not_sent_to_another_cluster() {
+        let (position, error) = try_at(&mut Operator::of("prod".parse().ok()), 7, None);
+        assert!(position.is_none() && error.contains("staging"), "{error}");
     }
 
     #[test]

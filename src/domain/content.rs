@@ -41,7 +41,9 @@ pub use cluster::{DiskMark, Join, JoinAck, Member, Members, MembersContent, Orde
 pub use election::{Coordinator, ElectionContent, ElectionOk, Question, Side};
 pub use held_back::HeldBack;
 pub use limits::{Limit, Limits};
-pub use member::{MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED};
+pub use member::{
+    Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, UNANSWERED,
+};
 pub use room::{
     Away, Entrance, JoinRoom, Joined, Kick, Mode, ModeChange, NewName, ReadMarker, Rename, Topic,
     TopicChange,

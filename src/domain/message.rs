@@ -20,7 +20,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use super::checked::{Fault, from_json, message_id_fault};
-use super::content::Position;
+use super::content::{Arrival, Position};
 use super::ids::{Incarnation, Term};
 use super::request_error::RequestError;
 use super::vector_clock::VectorClock;
@@ -191,6 +191,9 @@ pub struct Message {
     /// To clients: how far the session has read this room, to send back as `content.after`. Opaque to them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<Position>,
+    /// To the leader: when a forwarded change reached the server that forwards it. The log does not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub arrival: Option<Box<Arrival>>,
     /// Between servers that [trace](crate::trace): the frame's name. It is parsed and never serialised, so it is not forwarded.
     #[serde(default, skip_serializing)]
     pub trace: Option<Box<str>>,
@@ -212,6 +215,7 @@ impl Message {
             term: None,
             timestamp: None,
             position: None,
+            arrival: None,
             trace: None,
         }
     }

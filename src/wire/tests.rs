@@ -252,6 +252,7 @@ fn every_kind_of_content_has_an_example() {
         "MemberList",
         "MemberStatus",
         "MemberRole",
+        "Arrival",
     ];
     let accounts = ["AccessChange", "NewLogin", "NewToken", "AccountStatus", "TokenStatus", "Role"];
     let rooms = ["Topic", "ModeChange"];

@@ -1,6 +1,7 @@
 //! Requests about the cluster and its stored messages, and their answers.
 //!
-//! Each request may be repeated after a reconnect: deleting and reading twice do no harm.
+//! Most requests are repeated after a reconnect: deleting and reading twice do no harm. A change of rights or of a room is sent at once
+//! or never. Later it could undo what happened since, at a time that a stranger on the path chooses.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ use crate::domain::content::{
 };
 use crate::domain::{Message, MessageType};
 
-/// A request that is repeated after a reconnect.
+/// A request. It is repeated after a reconnect, unless it could undo a later change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Question {
     /// The status of the cluster: [`Event::Status`].
@@ -39,9 +40,31 @@ pub enum Question {
     Change(String, Change),
 }
 
+impl Question {
+    /// Whether it could undo a later change, and is therefore not kept for the next connection.
+    pub(super) fn is_sent_once(&self) -> bool {
+        match self {
+            Self::Account(content) => !matches!(content, AccountContent::List { .. }),
+            Self::Change(_, change) => !matches!(change, Change::Read(_) | Change::Rename(_)),
+            _ => false,
+        }
+    }
+}
+
+/// Tells the user that a change is not sent on the next connection.
+pub(super) fn given_up(message_id: String, reason: &str) -> Event {
+    Event::Refused { message_id, code: "NOT_READY".into(), reason: reason.into(), retryable: false }
+}
+
 impl Session {
-    /// Sends `question`, now or on the next connection.
+    /// Sends `question`, now or on the next connection. During a reconnect, a change that could undo a later one is refused.
     pub fn ask(&mut self, question: Question) -> Step {
+        if question.is_sent_once() && self.online_once && !self.is_online() {
+            return Step::tell([given_up(
+                String::new(),
+                "there is no connection; try again later",
+            )]);
+        }
         let ask = self.query(question);
         Step::send(self.is_online().then_some(ask))
     }

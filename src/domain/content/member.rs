@@ -94,3 +94,16 @@ impl MemberList {
 
 /// Why a change of accounts or members is refused, if they were changed after the `position` of the request.
 pub const OUTDATED: &str = "another change came after this request was made; try again";
+
+/// Why a change of members is refused, although it may have been made.
+pub const UNANSWERED: &str =
+    "the leader changed before it answered; member list shows what came of it";
+
+/// When a change reached the server that forwards it to the leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Arrival {
+    /// The index up to which that server had applied the log.
+    pub applied: u64,
+    /// The time by the leader's clock, as far as that server knows it, in milliseconds since 1970.
+    pub clock_ms: u64,
+}

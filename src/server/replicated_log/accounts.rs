@@ -16,7 +16,6 @@
 //! NOOP within a second after the expiry.
 
 use super::LogEngine;
-use super::forwarding::Outgoing;
 use super::password::is_verifier;
 use crate::domain::Entry;
 use crate::domain::content::{AccessChange, AccountContent, AccountStatus, NewLogin, Position};
@@ -59,6 +58,8 @@ impl LogEngine {
             return Err(not_allowed(message_id).into());
         }
         if let AccountContent::List { after } = asked {
+            // On a server that lags, the list would be old, and the admin's rights may have ended.
+            self.must_be_current(&conn.to_string(), msg)?;
             self.list_accounts(core, conn, msg, after.as_deref().unwrap_or_default(), step);
             return Ok(());
         }
@@ -71,9 +72,8 @@ impl LogEngine {
         core.note_written(&session, 1, 0, step);
         let mut entry =
             Message::new(MessageType::Account, user).with_id(message_id).with_content(&asked);
-        entry.session = Some(session.clone());
         entry.position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
-        self.forwards.push(&session, Outgoing { conn, since: step.now, msg: entry });
+        self.forward(conn, &session, entry, step);
         // Each server then checks all its clients.
         core.charge(conn, REQUEST_WORK + core.presence.count_users() as u64 * TELL_WORK, step);
         Ok(())
@@ -177,7 +177,7 @@ impl LogEngine {
             if !core.clients.contains_key(&session) {
                 continue;
             }
-            if !self.storage.may_stay(&session, &name) {
+            if !self.storage.may_stay(&session, &name) || self.has_outlived_token(&session, step) {
                 log::info!("the login of {name} no longer counts: its session ends");
                 // Its name is free at once, and its memberships end.
                 core.session_left(&session, step);
@@ -189,6 +189,17 @@ impl LogEngine {
                 core.refuse(conn, &RequestError::NotReady { message_id, reason }, step);
             }
         }
+    }
+
+    /// The time by which tokens expire. It is the log time, unless that may stand still because the disk is full.
+    pub(super) fn token_time_ms(&self, step: &Step) -> u64 {
+        let log_time_ms = self.storage.log_time_ms();
+        step.log.fault().map_or(log_time_ms, |_| log_time_ms.max(step.wall_ms))
+    }
+
+    /// Whether the token of `session` has expired, although the log does not say so yet.
+    pub(super) fn has_outlived_token(&self, session: &str, step: &Step) -> bool {
+        self.storage.is_logged_out_by(session, self.token_time_ms(step))
     }
 
     /// Disconnects clients that can only read, because the entry of their login could not be written. Nobody sees them or can remove

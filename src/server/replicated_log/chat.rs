@@ -124,8 +124,9 @@ impl LogEngine {
         self.intake.lead(term.clone().filter(|_| leader.as_ref() == Some(&me)));
         self.forwards.set_leader(leader.zip(term));
         let Some((leader, messages)) = self.forwards.due() else { return };
-        for msg in messages {
+        for mut msg in messages {
             if leader != me {
+                self.set_arrival_time(&mut msg, &leader, step);
                 step.cm.send_to_node(&leader, &msg);
             } else if self.intake.takes(&me, &msg) && !self.place(&me, Cow::Owned(msg), step) {
                 self.forwards.restart();
@@ -137,18 +138,20 @@ impl LogEngine {
     /// Queues `entry`, which `session` requested, for the leader.
     pub(super) fn forward(&mut self, conn: ConnId, session: &str, mut entry: Message, step: &Step) {
         entry.session = Some(session.into());
+        entry.arrival = self.arrival_of(&entry);
         self.forwards.push(session, Outgoing { conn, since: step.now, msg: entry });
     }
 
-    /// Leader: handles a client's message that `from` has forwarded.
+    /// Leader: handles a client's message that `from` has forwarded. Drops it if it [`is_late`](super::changes::is_late).
     pub(super) fn handle_forwarded(
         &mut self,
         core: &mut Core,
         from: &NodeId,
         msg: &Message,
+        is_late: bool,
         step: &Step,
     ) {
-        if self.intake.takes(from, msg) && !self.place(from, Cow::Borrowed(msg), step) {
+        if self.intake.takes(from, msg) && !is_late && !self.place(from, Cow::Borrowed(msg), step) {
             let reason = "the leader cannot take more now".to_string();
             let error = RequestError::NotReady { message_id: msg.message_id.clone(), reason };
             step.cm.send_to_node(from, &error.to_message(core.server_id.as_str()));
@@ -159,7 +162,7 @@ impl LogEngine {
     fn place(&mut self, from: &NodeId, msg: Cow<Message>, step: &Step) -> bool {
         let Some((session, message_id)) = msg.duplicate_key() else { return true };
         let is_chat = msg.message_type == MessageType::Chat;
-        if is_chat && self.storage.contains(session, message_id) {
+        if is_chat && self.storage.contains(session, message_id) || self.is_copy(&msg) {
             return true;
         }
         if !step.log.takes_more() || !self.log.takes_proposals() {
@@ -174,7 +177,7 @@ impl LogEngine {
             // It changes nothing then, and tells its server so.
             entry.content = Content::Empty;
         }
-        (entry.seq, entry.term, entry.position) = (None, None, None);
+        (entry.seq, entry.term, entry.position, entry.arrival) = (None, None, None, None);
         entry.timestamp = Some(not_before(self.storage.log_time_ms(), step.wall_ms));
         self.log.propose(entry, step).is_some()
     }
@@ -249,6 +252,7 @@ impl LogEngine {
         }
         let Some((session, message_id)) = entry.duplicate_key() else { return };
         self.intake.done(session, message_id);
+        self.recent.note(entry, step.now);
         let outgoing = self.forwards.done(session, message_id);
         let applied = self.apply_presence(core, entry, applied, outgoing.is_some(), step);
         let is_said = matches!(applied, Applied::Stored | Applied::Deleted(_));

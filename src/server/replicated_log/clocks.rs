@@ -27,8 +27,13 @@ pub(super) struct Clocks {
 impl Clocks {
     /// The clock of `from` is at `clock_ms`.
     pub(super) fn note(&mut self, from: &NodeId, clock_ms: u64, now: Instant) {
-        self.heard.retain(|_, (_, at)| now < *at + FRESH);
         self.heard.insert(from.clone(), (clock_ms, now));
+    }
+
+    /// The time by the clock of `node`, or an earlier one if its last heartbeat was delayed. Without a heartbeat, this server's time.
+    pub(super) fn of(&self, node: &NodeId, step: &Step) -> u64 {
+        let since = |at: &Instant| step.now.saturating_duration_since(*at).as_millis() as u64;
+        self.heard.get(node).map_or(step.wall_ms, |(ms, at)| ms.saturating_add(since(at)))
     }
 
     /// The time by each clock, this server's included.

@@ -87,6 +87,7 @@ impl LogEngine {
         log::info!("goes on from a snapshot of {} bytes, after entry {seq}", state.len());
         (self.compacted, self.compacted_ms) = (seq, Some(self.storage.log_time_ms()));
         (self.messages_then, self.managed_at) = (self.storage.message_storage().len(), seq);
+        self.recent.unknown_until = seq;
         self.snapshots.recovered += u64::from(recovers);
         self.snapshots.installed += u64::from(!recovers);
         self.create_rooms(core);

@@ -5,6 +5,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 
 use super::LogEngine;
+use super::changes::is_late;
 use super::chat::is_passed_on;
 use super::private::replay_of;
 use crate::domain::content::{
@@ -47,6 +48,9 @@ impl Engine for LogEngine {
         session: &str,
         step: &Step,
     ) -> Result<bool, Blocked> {
+        if self.has_outlived_token(session, step) {
+            return Err(RequestError::SessionExpired { message_id: msg.message_id.clone() }.into());
+        }
         self.check_login(core, conn, msg, join, session, &self.clocks.corrected(step))
     }
 
@@ -153,14 +157,17 @@ impl Engine for LogEngine {
         msg: &Message,
         step: &Step,
     ) -> Result<bool, RequestError> {
+        let is_late = is_late(msg, step.wall_ms);
         let step = &self.clocks.corrected(step);
         match msg.message_type {
             // Another server may know that this disk is an old copy, and gets a moment to say so before this server
             // votes. Candidates repeat their requests.
             MessageType::RequestVote | MessageType::Election if !core.may_elect(step) => Ok(true),
+            // Its server has given up, or will soon.
+            MessageType::Member if is_late => Ok(true),
             MessageType::Member => self.handle_member(core, from, msg, step).map(|()| true),
             _ if is_passed_on(msg) => {
-                self.handle_forwarded(core, from, msg, step);
+                self.handle_forwarded(core, from, msg, is_late, step);
                 Ok(true)
             }
             MessageType::Heartbeat => {

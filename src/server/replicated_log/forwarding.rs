@@ -94,6 +94,12 @@ impl ForwardQueue {
         self.sessions.get(session).map_or((0, 0), |(numbers, bytes)| (numbers.len(), *bytes))
     }
 
+    /// When a waiting message arrived.
+    pub fn since(&self, session: &str, message_id: &str) -> Option<Instant> {
+        let number = self.sessions.get(session)?.0.get(message_id)?;
+        self.queue.get(number).map(|outgoing| outgoing.since)
+    }
+
     /// The connections with a message that has waited since `since` or longer.
     pub fn waiting_since(&self, since: Instant) -> BTreeSet<ConnId> {
         let old = self.queue.values().take_while(|outgoing| outgoing.since <= since);

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use super::changes::RecentChanges;
 use super::clocks::Clocks;
 use super::compaction::{PendingAck, SnapshotCounts};
 use super::copies::Copies;
@@ -48,6 +49,8 @@ pub struct LogEngine {
     pub(in crate::server) forwards: ForwardQueue,
     /// Leader: takes the messages that other servers forward.
     pub(super) intake: ForwardReceiver,
+    /// The changes that were applied lately.
+    pub(super) recent: RecentChanges,
     /// Sessions that are still being sent the history of a room.
     pub(in crate::server) replays: BTreeMap<(String, String), OrderedReplay>,
     /// Passwords that are being checked.
@@ -119,6 +122,7 @@ impl LogEngine {
             clocks: Clocks::default(),
             forwards: ForwardQueue::default(),
             intake: ForwardReceiver::default(),
+            recent: RecentChanges::default(),
             replays: BTreeMap::new(),
             logins: Logins::default(),
             has_unseen: false,

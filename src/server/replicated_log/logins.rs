@@ -277,7 +277,7 @@ impl LogEngine {
             Login::Begun | Login::Placed { .. } | Login::Applied { .. } => {
                 // This server must know the accounts and tokens that were committed before.
                 self.must_be_current(&conn.to_string(), msg)?;
-                if let Some(proof) = self.proof_of_token(msg, join) {
+                if let Some(proof) = self.proof_of_token(msg, join, step) {
                     return Ok(proof);
                 }
                 self.queue_password(core, conn, msg, join, step)?;
@@ -287,17 +287,16 @@ impl LogEngine {
     }
 
     /// The proof of a client that gave a valid token instead of a password. Invitations need a new password as well.
-    fn proof_of_token(&self, msg: &Message, join: &ClientJoin) -> Option<Proof> {
-        let (token, invites) = self.token_of(msg, join)?;
+    fn proof_of_token(&self, msg: &Message, join: &ClientJoin, step: &Step) -> Option<Proof> {
+        let (token, invites) = self.token_of(msg, join, step)?;
         let checked = self.storage.applied();
         (!invites).then_some(Proof { checked, token: Some(token), verifier: None })
     }
 
     /// The valid token that a client gave instead of a password, and whether it is an invitation.
-    fn token_of(&self, msg: &Message, join: &ClientJoin) -> Option<(TokenId, bool)> {
+    fn token_of(&self, msg: &Message, join: &ClientJoin, step: &Step) -> Option<(TokenId, bool)> {
         let id = Token::parse(join.password.as_deref()?)?.id();
-        let invites =
-            self.storage.account(&msg.sender_id)?.token(&id, self.storage.log_time_ms())?;
+        let invites = self.storage.account(&msg.sender_id)?.token(&id, self.token_time_ms(step))?;
         Some((id, invites))
     }
 
@@ -312,7 +311,7 @@ impl LogEngine {
         step: &Step,
     ) -> Result<(), RequestError> {
         let (message_id, name) = (msg.message_id.clone(), &msg.sender_id);
-        let invitation = self.token_of(msg, join).map(|(id, _)| id);
+        let invitation = self.token_of(msg, join, step).map(|(id, _)| id);
         if invitation.is_none() && join.password.as_deref().and_then(Token::parse).is_some() {
             // A token that is not valid is no password either. Nobody can guess one, so this needs no pause.
             self.logins.wrong += 1;

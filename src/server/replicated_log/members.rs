@@ -13,7 +13,7 @@
 use super::LogEngine;
 use super::retention::refuse_all;
 use crate::domain::content::{
-    MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, Position,
+    Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, Position, UNANSWERED,
 };
 use crate::domain::{Address, Message, MessageType, NodeId};
 use crate::error::RequestError;
@@ -333,16 +333,15 @@ impl LogEngine {
             return None;
         }
         if former.is_some() && *asked != MemberContent::List {
-            return Some(MemberContent::Refused {
-                reason: "the leader changed before it answered; member list shows what came of it"
-                    .into(),
-                retryable: true,
-            });
+            return Some(MemberContent::Refused { reason: UNANSWERED.into(), retryable: true });
         }
         self.passed_on.insert(conn, PassedOn { leader: leader.clone(), answer: None });
         let request = Message::new(MessageType::Member, me.as_str()).with_id(conn.0.to_string());
         let position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
-        step.cm.send_to_node(leader, &Message { position, ..request.with_content(asked) });
+        let arrival =
+            Arrival { applied: self.storage.applied(), clock_ms: self.clocks.of(leader, step) };
+        let arrival = (*asked != MemberContent::List).then(|| arrival.into());
+        step.cm.send_to_node(leader, &Message { position, arrival, ..request.with_content(asked) });
         None
     }
 }

@@ -36,6 +36,7 @@ use crate::domain::{Message, MessageType, NodeId};
 use crate::storage::PackedBytes;
 
 mod accounts;
+mod changes;
 mod chat;
 mod clocks;
 mod compaction;

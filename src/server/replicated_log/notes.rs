@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Whether a change is allowed is decided when its entry is applied, so all servers agree. A change that changes nothing
-//! is only acknowledged: clients repeat requests after a lost connection.
+//! is only acknowledged. The leader drops [changes](super::changes) that are late or repeated.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

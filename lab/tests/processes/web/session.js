@@ -132,15 +132,16 @@ async (load) => {
     session.receive({ ...rename("ally"), sender_id: "ann" }, 0);
     same(session.say("lobby", "hi", 0).send.length, 1);
     same([session.name, session.mayDelete(session.unsent.in("lobby")[0].id)], ["ally", true]);
-    session.lost();
-    session.change("TOPIC", "lobby", { text: "plans" });
-    same(kinds(welcome(session, "n2:1")), ["JOIN_ROOM", "RENAME", "TOPIC"]);
+    session.change("TOPIC", "lobby", { text: "old" });
+    same(kinds(session.lost().events), ["refused"]);
+    same(kinds(session.change("TOPIC", "lobby", { text: "plans" }).events), ["refused"]);
+    same(kinds(welcome(session, "n2:1")), ["JOIN_ROOM", "RENAME"]);
     session.lost();
     const [hello] = session.connected("n1:1", 0).send;
     session.receive({ type: "ERROR", message_id: hello.message_id, content: { code: "SESSION_EXPIRED", reason: "" } }, 0);
     const { secret } = session;
     same([session.connected("n1:1", 0).send[0].sender_id, session.secret === secret], ["ally", true]);
-    held.push("a change without an answer is requested again, and a new name is kept");
+    held.push("a new name is requested again and kept, and a topic is not");
   }
   {
     const { actionOf, parse } = await load("commands.js");

@@ -74,3 +74,14 @@ fn a_loss_that_lasts_is_told_once_and_so_is_its_end() {
     }
     assert!(matches!(back(&mut play, "b:1")[..], [Event::Reconnected { .. }]));
 }
+
+#[test]
+fn a_change_of_a_room_is_not_kept_for_the_next_connection() {
+    let topic = crate::domain::content::TopicChange { text: "old".into() };
+    let change = Question::Change("lobby".into(), crate::client::Change::Topic(topic));
+    let mut play = Play::in_lobby();
+    assert_eq!(play.session.ask(change.clone()).send.len(), 1);
+    assert!(matches!(play.session.lost("cut")[..], [Event::Refused { .. }]));
+    assert!(matches!(play.session.ask(change).events[..], [Event::Refused { .. }]));
+    assert_eq!(play.online("b:1").send.len(), 1, "only the JOIN_ROOM");
+}

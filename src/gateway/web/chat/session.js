@@ -13,6 +13,8 @@ import { Silence } from "./silence.js";
 
 // If reconnecting takes longer, the user is told that the connection is lost.
 const UNTOLD_MS = 1000;
+// These changes are sent at once or never. Later they could undo what happened since.
+const SENT_ONCE = ["TOPIC", "MODE", "KICK", "AWAY"];
 
 export class Session {
   #phase = "offline";
@@ -162,10 +164,11 @@ export class Session {
   }
 
   // Makes a change: TOPIC, MODE, KICK, AWAY, READ, RENAME or DELETE. The answer is the event "changed" or "deleted", or "refused".
-  // It is requested again after a lost connection.
+  // It is requested again after a lost connection, unless it is one of SENT_ONCE.
   change(type, room, content) {
     const message = { type, room_id: room, content };
     if (this.isOnline) this.#ask(message, { kind: "change", message });
+    else if (SENT_ONCE.includes(type)) this.#tell("refused", { reason: "There is no connection. Try again later." });
     else this.#changes.push(message);
     return this.#done();
   }
@@ -448,7 +451,11 @@ export class Session {
     this.#step.send = [];
     this.#silence = null;
     this.#resume = null;
-    for (const { kind, message } of this.#requests.values()) if (kind === "change") this.#changes.push(message);
+    for (const { kind, message } of this.#requests.values()) {
+      if (kind !== "change") continue;
+      if (SENT_ONCE.includes(message.type)) this.#tell("refused", { reason: "The connection was lost. The change may have been made." });
+      else this.#changes.push(message);
+    }
     this.#requests.clear();
     this.unsent.lost();
     for (const view of this.#rooms.values()) view.lost();

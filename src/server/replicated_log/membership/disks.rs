@@ -14,7 +14,8 @@
 //! record is synced. A copy with many entries that were never committed can have enough records. But its log ends before an entry that
 //! the disk had *kept*.
 //!
-//! If the notes of a server contradict a majority of the voters, it discards the notes: see [`Disks::admit`].
+//! If the notes of a server contradict a majority of the voters, it discards the notes: see [`Disks::admit`]. A stranger can cause this, too, if a
+//! majority restarts within 10 s: he holds back a HELLO of the earlier start of each.
 //!
 //! Each note has its own number, and says where the log ended. So a server finds out at its start if records before a note were removed.
 //! A note also has the head of the hash chain. With a key, its checksum is this server's signature of that head.

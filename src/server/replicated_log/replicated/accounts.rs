@@ -183,6 +183,12 @@ impl ReplicatedStorage {
         known.is_some_and(|known| known.login.is_some() && self.is_valid(known))
     }
 
+    /// Whether the login of `session` counts now, but not at the log time `later_ms`.
+    pub fn is_logged_out_by(&self, session: &str, later_ms: u64) -> bool {
+        let known = self.sessions.get(session).filter(|known| self.is_valid(known));
+        known.is_some_and(|it| !accepts(&self.accounts, &it.user, it.login.as_ref(), later_ms))
+    }
+
     /// The name and the role of the account of `session`. The role is `None` if it has not logged in.
     pub(super) fn account_of(&self, session: &str) -> (&str, Option<Role>) {
         let known = self.sessions.get(session).filter(|known| self.is_valid(known));

@@ -4,6 +4,7 @@ mod access;
 mod accounts;
 mod erased;
 mod forgotten;
+mod late;
 mod missed;
 mod notes;
 mod presence;

@@ -1,0 +1,104 @@
+//! Changes of rights and rooms are made once, and soon or never: ACCOUNT, TOPIC, MODE, KICK and AWAY.
+//!
+//! ```text
+//!   n1 ─ role bob admin ─▶ a stranger holds it back ┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄▶ leader: too old
+//!   n1 ─ role bob admin ─▶ entry 41 │ 42: role bob member │ n1 forwards it again ─▶ leader: it is entry 41
+//! ```
+//!
+//! Such a change can undo a later one. A stranger who relays an encrypted link can delay it, or cut the link so that it is forwarded
+//! again. So each one carries its [`Arrival`], and the leader drops it in two cases:
+//!
+//! * **It is late:** it reached its server more than [`WAIT_MAX`] ago. The time is by the leader's own clock, which the other server
+//!   knows from heartbeats. So the clocks need not agree, and a delay in either direction makes a change older. This also holds for MEMBER.
+//! * **It is a copy:** an entry after its arrival has the same session and id. Every server remembers these ids for longer than
+//!   [`WAIT_MAX`], because it may become the leader.
+//!
+//! A dropped change gets no answer from the leader. Its server answers when it applies the first copy, or else sends the client away after
+//! [`WAIT_MAX`]. Nothing here is replicated state: an entry has the same effect in all versions.
+//!
+//! Leaves out: changes that a server of version 0.1 forwards or appends. READ, DELETE and RENAME cannot undo what somebody else did.
+
+use std::collections::BTreeMap;
+use std::mem;
+use std::time::{Duration, Instant};
+
+use super::{Index, LogEngine};
+use crate::domain::content::Arrival;
+use crate::domain::{Message, MessageType, NodeId};
+use crate::server::core::connections::WAIT_MAX;
+use crate::server::step::Step;
+
+/// The id of an applied change is remembered for at least this long.
+const REMEMBERED: Duration = WAIT_MAX.saturating_mul(2);
+
+/// The changes that this server has applied lately.
+#[derive(Debug, Default)]
+pub(super) struct RecentChanges {
+    /// The index of each by session and id, in the present period and in the one before it.
+    periods: [BTreeMap<(String, String), Index>; 2],
+    /// When the present period ends.
+    ends_at: Option<Instant>,
+    /// The entries up to this index came in a snapshot, so their ids are not known.
+    pub(super) unknown_until: Index,
+}
+
+impl RecentChanges {
+    /// Remembers the applied `entry`, if it is a change.
+    pub(super) fn note(&mut self, entry: &Message, now: Instant) {
+        if !is_change(entry) {
+            return;
+        }
+        if self.ends_at.is_none_or(|at| now >= at) {
+            self.ends_at = Some(now + REMEMBERED);
+            self.periods[1] = mem::take(&mut self.periods[0]);
+        }
+        self.periods[0].insert(key_of(entry), entry.seq.unwrap_or_default());
+    }
+
+    /// Whether the change `msg` may have been applied after the index `known`.
+    fn may_have(&self, msg: &Message, known: Index) -> bool {
+        let key = key_of(msg);
+        self.unknown_until > known || self.periods.iter().any(|ids| ids.get(&key) > Some(&known))
+    }
+}
+
+impl LogEngine {
+    /// The arrival of `msg`, if it is a change that arrives now. Its time is set when it is forwarded.
+    pub(super) fn arrival_of(&self, msg: &Message) -> Option<Box<Arrival>> {
+        is_change(msg).then(|| Arrival { applied: self.storage.applied(), clock_ms: 0 }.into())
+    }
+
+    /// Sets the time of arrival in `msg`, a waiting change that is about to be sent to `leader`.
+    pub(super) fn set_arrival_time(&self, msg: &mut Message, leader: &NodeId, step: &Step) {
+        let (Some(arrival), Some(session)) = (&mut msg.arrival, &msg.session) else { return };
+        let since = self.forwards.since(session, &msg.message_id).unwrap_or(step.now);
+        let waited_ms = step.now.saturating_duration_since(since).as_millis() as u64;
+        arrival.clock_ms = self.clocks.of(leader, step).saturating_sub(waited_ms);
+    }
+
+    /// Leader: whether the log may have the change `msg` already. The forwarding knows the uncommitted entries of this term.
+    pub(super) fn is_copy(&self, msg: &Message) -> bool {
+        let Some(arrival) = &msg.arrival else { return false };
+        let waiting =
+            self.storage.applied().max(arrival.applied).saturating_add(1)..=self.log.last();
+        let entries = waiting.filter_map(|seq| self.log.log().read(seq));
+        let mut inherited = entries.take_while(|entry| entry.term.as_ref() != self.log.term());
+        self.recent.may_have(msg, arrival.applied)
+            || inherited.any(|entry| entry.duplicate_key() == msg.duplicate_key())
+    }
+}
+
+/// Leader: whether the forwarded `msg` is a change that is too old. `clock_ms` is the time by the clock that its heartbeats have.
+pub(super) fn is_late(msg: &Message, clock_ms: u64) -> bool {
+    let age = |arrival: &Arrival| Duration::from_millis(clock_ms.saturating_sub(arrival.clock_ms));
+    msg.arrival.as_deref().is_some_and(|arrival| age(arrival) > WAIT_MAX)
+}
+
+fn is_change(msg: &Message) -> bool {
+    use MessageType::{Account, Away, Kick, Mode, Topic};
+    matches!(msg.message_type, Account | Topic | Mode | Kick | Away)
+}
+
+fn key_of(msg: &Message) -> (String, String) {
+    (msg.session.clone().unwrap_or_default(), msg.message_id.clone())
+}
