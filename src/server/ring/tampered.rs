@@ -13,7 +13,8 @@ const ALONE_MAX: usize = 500;
 impl Ring {
     /// Whether this server's log was modified: more than [`ALONE_MAX`] incarnations have messages in `room_id` that no
     /// other server knows, not even `from`, whose copy is complete. Clocks never forget an incarnation, and each
-    /// message carries the clock. The server then stops before it forwards the messages.
+    /// message carries the clock. The server then stops before it forwards the messages. With a key the checksums
+    /// prove this log, so it is the other copy that lacks something.
     pub(crate) fn has_false_incarnations(
         &mut self,
         core: &mut Core,
@@ -25,7 +26,7 @@ impl Ring {
         let Some(known) = self.causal_multicast_handler.replication_of(room_id) else {
             return false;
         };
-        if incarnations.len() <= ALONE_MAX {
+        if incarnations.len() <= ALONE_MAX || core.config.key.is_some() {
             return false;
         }
         let clocks = &known.held;
@@ -34,8 +35,8 @@ impl Ring {
         if unknown > ALONE_MAX {
             core.fatal = Some(format!(
                 "the log has messages in {room_id} from {unknown} server incarnations that {from}, which has a \
-                 complete copy, does not know: this data folder was changed. Set it aside and start with an empty \
-                 one: the other servers have all messages"
+                 complete copy, does not know: this data folder was changed, or that of {from} was cut. Set the wrong \
+                 one aside, but keep it, and start its server with an empty one"
             ));
         }
         unknown > ALONE_MAX

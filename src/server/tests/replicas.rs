@@ -249,3 +249,22 @@ fn a_server_that_asks_again_is_sent_no_more_until_it_has_the_last_batch() {
     first.iter().filter_map(Message::stamp).for_each(|(origin, count)| held.raise(origin, count));
     assert!(!ask(&held, false).is_empty());
 }
+
+#[test]
+fn with_a_key_a_log_with_many_unknown_incarnations_is_the_true_one() {
+    let ids = ["n1", "n2", "n3"];
+    let keyed = |id, start| {
+        let key = Some(crate::domain::Key::new([1; 32]));
+        crate::server::settings::NodeConfig { key, ..config(id, &ids, start) }
+    };
+    let mut cluster = TestCluster::default();
+    ids.into_iter().for_each(|id| cluster.start(keyed(id, 1)));
+    cluster.advance(1500);
+    let [alice, _] = ["n2", "n3"].map(|id| cluster.member(id, &format!("user-{id}"), "lobby"));
+    cluster.chat(&alice, "lobby", "m1");
+    cluster.advance(2000);
+    let records = with_incarnations(cluster.crash("n1"), 501);
+    cluster.start_with_log(keyed("n1", 9), records);
+    cluster.advance(3000);
+    assert_eq!(ids.map(|id| cluster.node(id).fatal()), [None; 3]);
+}
