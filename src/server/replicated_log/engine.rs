@@ -247,6 +247,8 @@ impl Engine for LogEngine {
             CoreEvent::ServerGone => self.check_log(core, step),
             CoreEvent::Moved(address) => self.log.membership.moved(&address, step.cm),
             CoreEvent::Resigning => {
+                // The others must know all that this disk has confirmed.
+                self.send_heartbeat(core, step);
                 // With the notes it writes how far the log is committed.
                 self.log.membership.disks.note_head(self.storage.head(), step.now);
                 self.log.membership.disks.write(step);
@@ -265,12 +267,7 @@ impl Engine for LogEngine {
     }
 
     fn heartbeat(&mut self, core: &mut Core, step: &Step) {
-        let own = &mut core.failure_detector.own_status;
-        own.synced = Some(self.log.membership.disks.synced());
-        own.kept = self.log.kept();
-        own.storage = Some(self.storage_status());
-        own.clock_ms = Some(step.wall_ms);
-        core.failure_detector.send_heartbeat(step.cm, None, None);
+        self.send_heartbeat(core, step);
         self.log.membership.disks.note_head(self.storage.head(), step.now);
         self.log.membership.disks.write_when_due(step);
         self.log.heartbeat(step);

@@ -170,6 +170,16 @@ impl LogEngine {
         StorageStatus { applied: self.storage.applied(), digest, head: self.storage.head() }
     }
 
+    /// Tells the other servers the state of this server's disk, chat and clock.
+    pub(super) fn send_heartbeat(&self, core: &mut Core, step: &Step) {
+        let own = &mut core.failure_detector.own_status;
+        own.synced = Some(self.log.membership.disks.synced());
+        own.kept = self.log.kept();
+        own.storage = Some(self.storage_status());
+        own.clock_ms = Some(step.wall_ms);
+        core.failure_detector.send_heartbeat(step.cm, None, None);
+    }
+
     /// Whether `session` has not been sent all of the history of `room_id` yet.
     pub(super) fn is_replaying(&self, session: &str, room_id: &str) -> bool {
         !self.replays.is_empty() && count_of(&self.replays, session, Some(replay_of(room_id))) > 0

@@ -117,3 +117,31 @@ fn a_log_with_a_term_that_others_would_refuse_is_not_gone_on_with() {
         }
     }
 }
+
+#[test]
+fn a_copy_that_is_newer_than_the_last_heartbeat_is_found_out() {
+    for leads in [false, true] {
+        let mut cluster = TestCluster::default();
+        IDS.iter().for_each(|id| cluster.start(start("raft", id, 1, 1)));
+        cluster.advance(4000);
+        let leader = cluster.node("n1").leader_id().unwrap();
+        let followers: Vec<&str> = IDS.into_iter().filter(|id| *id != leader.as_str()).collect();
+        cluster.crash(followers[0]);
+        let alice = cluster.member(leader.as_str(), "alice", "lobby");
+        cluster.advance(1500);
+        let cut = if leads { leader.as_str() } else { followers[1] };
+        let copy = cluster.log_of(cut).kept();
+        cluster.chat(&alice, "lobby", "ONE");
+        cluster.run();
+        assert!(got(&mut cluster, &alice).contains(&"ACK ONE".to_string()));
+        if leads {
+            cluster.step(&leader, ServerNode::resign);
+            cluster.run();
+        }
+        cluster.crash(cut);
+        cluster.advance(3000);
+        cluster.start_with_log(start("raft", cut, 2, 1), copy);
+        cluster.advance(1000);
+        assert!(cluster.node(cut).has_old_copy(), "leads: {leads}");
+    }
+}

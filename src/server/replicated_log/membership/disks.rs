@@ -22,8 +22,8 @@
 //! The notes themselves are not included in the record count that others see. Otherwise two servers would note each
 //! other's notes for ever.
 //!
-//! Not detected: a whole machine that is reset while the server runs; a copy that is newer than the last heartbeat; a
-//! copy if no reachable server knows of later records, also when that server returns after the copy has written as many and has
+//! Not detected: a whole machine that is reset while the server runs; a copy of a leader that crashed, if it is newer than its last
+//! heartbeat; a copy if no reachable server knows of later records, also when that server returns after the copy has written as many and has
 //! restarted; copies of all servers from different times, which the operator
 //! accepts with `--repair`.
 
@@ -169,8 +169,8 @@ impl Disks {
             return Ok(());
         };
         self.refused.insert(id.clone());
-        let fitting = voters.iter().filter(|voter| !self.refused.contains(*voter)).count();
-        if fitting > voters.len() / 2 {
+        let refused = voters.iter().filter(|voter| self.refused.contains(*voter)).count();
+        if !voters.is_empty() && refused <= voters.len() / 2 {
             return Err(reason);
         }
         log::error!(
@@ -216,6 +216,15 @@ impl Disks {
         {
             (known.synced, known.kept) = (known.synced.max(synced), known.kept.max(kept));
             self.unwritten_since.get_or_insert(now);
+        }
+    }
+
+    /// Notes which committed entries the followers of `node` have confirmed. Their answers are newer than their heartbeats.
+    pub(in crate::server) fn note_followers(&mut self, node: &RaftNode, now: Instant) {
+        for (id, disk, kept) in node.kept_by_others() {
+            if self.known.get(id).is_some_and(|known| known.disk_id == disk) {
+                self.note_synced(id, 0, Some(kept), now);
+            }
         }
     }
 
@@ -282,6 +291,15 @@ mod tests {
         let mut disks = Disks::default();
         records.iter().for_each(|record| disks.recover(record));
         disks
+    }
+
+    #[test]
+    fn one_of_two_voters_does_not_outvote_the_notes() {
+        let (log, cm) = (MemoryLog::new(), Outbox::new());
+        let step = Step { now: start(), wall_ms: 0, cm: &cm, log: &log, trace: None };
+        let (voters, mut disks) = (["n1".into(), "n2".into()], Disks::default());
+        disks.note(&voters[0], mark("a", 4, 7, 100), None, &step);
+        assert!(disks.admit(&voters[0], &mark("a", 5, 8, 80), &voters).is_err());
     }
 
     #[test]

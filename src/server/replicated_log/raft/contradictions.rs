@@ -21,7 +21,8 @@
 //! # Limits
 //!
 //! * With two voters, or while others are down, no majority decides. The status says so to the operator.
-//! * A false snapshot that names several voters and ends later than all other logs wins an election.
+//! * A false snapshot that names several voters and ends later than all other logs wins an election. It takes the key to make one:
+//!   a snapshot of another cluster is refused at the start (see `origin`).
 
 use std::collections::BTreeMap;
 
@@ -69,6 +70,18 @@ impl RaftNode {
     pub(in crate::server::replicated_log) fn kept(&self) -> Option<(u64, Index)> {
         let index = self.commit_index.min(self.journal.durable());
         Some((self.log.term_at(index)??.counter, index))
+    }
+
+    /// Leader: what each other member has [kept](Self::kept) according to its answers, and on which disk.
+    pub(in crate::server::replicated_log) fn kept_by_others(
+        &self,
+    ) -> Vec<(&NodeId, &str, (u64, Index))> {
+        let Role::Leader(leading) = &self.role else { return Vec::new() };
+        let kept = leading.progress.iter().filter_map(|(node_id, progress)| {
+            let index = self.commit_index.min(progress.match_index);
+            Some((node_id, progress.disk.as_str(), (self.log.term_at(index)??.counter, index)))
+        });
+        kept.collect()
     }
 
     /// The disk with which `node_id` may count: that of the committed configuration, as long as a later one may still be lost.
