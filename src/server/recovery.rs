@@ -34,7 +34,30 @@ impl LogOpening {
         rng: &mut fastrand::Rng,
         make: impl Fn(&DataFolder) -> ServerNode,
     ) -> Result<(FileLog, ServerNode), StartError> {
-        let (log, mut node) = self.open_once(folder, rng, &make)?;
+        let (log, node) = self.open_whole(folder, rng, &make)?;
+        let cluster_id = node.core.cluster_id();
+        let recovers = cluster_id.is_some() && cluster_id == node.core.config.recover;
+        let may_join = cluster_id.is_none() && folder.starts() > 1;
+        if !self.has_one_order || !recovers && !may_join {
+            return Ok((log, node));
+        }
+        // The server is about to get a cluster id. Files that it had in another cluster must never count under that id.
+        drop((log, node));
+        if recovers {
+            folder.new_disk_id(false, rng)?;
+        } else {
+            folder.renew_log_id(rng)?;
+        }
+        self.open_whole(folder, rng, &make)
+    }
+
+    fn open_whole(
+        &self,
+        folder: &mut DataFolder,
+        rng: &mut fastrand::Rng,
+        make: &impl Fn(&DataFolder) -> ServerNode,
+    ) -> Result<(FileLog, ServerNode), StartError> {
+        let (log, mut node) = self.open_once(folder, rng, make)?;
         // The log may be fine and the clock wrong, so do not set the log aside.
         if let Some(problem) = node.impossible_term(self.wall_ms) {
             return Err(StartError::Data { path: folder.log_path(), problem, source: None });
@@ -45,8 +68,8 @@ impl LogOpening {
         let path = folder.log_path();
         if !can_repair {
             let problem = format!(
-                "{lost}, and no other server has it; restore this folder from a copy, or choose another --data \
-                 to start empty"
+                "{lost}; if the cluster has other servers, name them with --peers; if not, no other server has it; \
+                 restore this folder from a copy, or choose another --data to start empty"
             );
             return Err(StartError::Data { path, problem, source: None });
         }
@@ -56,7 +79,7 @@ impl LogOpening {
              {}",
             aside.display()
         );
-        let (log, mut node) = self.open_once(folder, rng, &make)?;
+        let (log, mut node) = self.open_once(folder, rng, make)?;
         let lost = node.recovered();
         lost.map_err(|problem| StartError::Data { path, problem, source: None })?;
         Ok((log, node))

@@ -193,7 +193,8 @@ impl DataFolder {
         let path = self.log_path();
         if self.starts() > 1 && self.has_no_log(options) {
             log::warn!("the log in {} is gone, so this server counts as wiped", path.display());
-            self.new_disk_id(true, rng)?;
+            // Snapshots that are left get new checksums below.
+            self.new_disk_id(!path.exists(), rng)?;
         }
         let mut options = LogOptions { seal: self.log_seal(), ..options.clone() };
         let mut made = make(self);
@@ -263,9 +264,8 @@ impl DataFolder {
         self.identity.write(&self.path, &self.seal)
     }
 
-    /// Gives the log other checksums, so that no part of it counts that is put back later. Call it after a repair, while the log is
-    /// closed.
-    fn renew_log_id(&mut self, rng: &mut fastrand::Rng) -> Result<(), StartError> {
+    /// Gives the log other checksums, so that no part of it counts that is put back later. Call it while the log is closed.
+    pub fn renew_log_id(&mut self, rng: &mut fastrand::Rng) -> Result<(), StartError> {
         if self.seal.has_key() && self.log_path().exists() {
             let (before, mut next) = (self.log_seal(), self.identity.clone());
             let log = self.log_path();
@@ -336,6 +336,7 @@ pub(super) fn sealed_identity(
     let Some(identity) = Identity::read(path)? else {
         return refuse("is not the data folder of a server");
     };
+    check_log(path)?;
     let seal = Seal::new(key, &identity.node_id);
     if !identity.is_of(&seal) || !identity.to_seal.is_empty() {
         return refuse(

@@ -335,6 +335,8 @@ fn a_log_that_is_a_link_is_refused_and_nothing_outside_is_changed() {
     let refusal = start(folder.path(), OnDamage::SetAside).unwrap_err().to_string();
     assert!(refusal.contains("log: is a link or a file, and must be a folder"), "{refusal}");
     assert!(files_in(&outside) == before && modes() == [0o755; 2]);
+    let refusal = crate::storage::verify::<()>(folder.path(), None).unwrap_err().to_string();
+    assert!(refusal.contains("log: is a link or a file"), "{refusal}");
 
     fs::remove_file(&log).unwrap();
     fs::rename(&outside, &log).unwrap();

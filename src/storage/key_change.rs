@@ -17,7 +17,7 @@ use sha2::{Digest, Sha256};
 
 use super::data_folder::lock;
 use super::identity::Identity;
-use super::recovery::unusable;
+use super::recovery::{self, unusable};
 use super::seal::Seal;
 use super::segment::{self, SystemDisk};
 use super::snapshot::{self, Contents, PIECE_BYTES, Saving};
@@ -134,7 +134,8 @@ fn renew(
         return Ok(hashes);
     }
     let listed = |error| unusable(folder, "list", error);
-    for number in segment::list(folder).map_err(listed)? {
+    let first = recovery::first(folder, true).map_err(listed)?;
+    for number in segment::list(folder).map_err(listed)?.into_iter().filter(|it| *it >= first) {
         let name = segment::file_name(number);
         let path = folder.join(&name);
         let mut lines = segment::read(&path).map_err(|error| unusable(&path, "read", error))?;
@@ -429,6 +430,16 @@ mod tests {
         assert_eq!(read(&path, Some(&own)), (kept, false));
         fs::write(&file, former).unwrap();
         assert_eq!(read(&path, Some(&own)), (kept, true));
+    }
+
+    #[test]
+    fn a_file_before_the_first_segment_is_not_read() {
+        let parent = tempfile::tempdir().unwrap();
+        let path = parent.path().join("n1");
+        filled("c", &path, Some(&key(1)));
+        fs::write(path.join("log").join(segment::file_name(0)), "x\n").unwrap();
+        open(&path, Some(&key(1))).unwrap().renew_log_id(&mut fastrand::Rng::new()).unwrap();
+        assert_eq!(read(&path, Some(&key(1))), (9, false));
     }
 
     #[test]

@@ -117,6 +117,11 @@ fn read(
     Ok((recovered, damage.map(|damage| (found.first, damage))))
 }
 
+/// The first segment of the log in `folder`. Files of earlier segments are not part of the log, and nothing checks them.
+pub(super) fn first(folder: &Path, forgets: bool) -> io::Result<u64> {
+    Found::look(folder, forgets).map(|found| found.first)
+}
+
 /// The files of a log.
 struct Found {
     /// The number of the first segment.

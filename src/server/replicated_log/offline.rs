@@ -57,7 +57,40 @@ impl Reader for Replay {
 
     fn finish(&mut self) -> Result<(), String> {
         self.fault.take().map_or(Ok(()), Err)?;
-        self.node.as_mut().map_or(Ok(()), |node| self.disks.recovered(node))
+        let Some(node) = &mut self.node else { return Ok(()) };
+        self.disks.recovered(node)?;
+        node.check_origin()
+    }
+}
+
+/// Checks all that a restore needs: the [`Replay`], and the [hash chain](check_chain).
+#[derive(Debug)]
+pub struct Restorable {
+    replay: Replay,
+    /// `None` in the design `ring`.
+    stored: Option<Stored>,
+}
+
+impl Reader for Restorable {
+    fn new(node_id: &NodeId, cluster: &ClusterName, design: &str) -> Self {
+        let replay = Replay::new(node_id, cluster, design);
+        let stored = replay.node.is_some().then(|| Stored::new(node_id, cluster, design));
+        Self { replay, stored }
+    }
+
+    fn snapshot(&mut self, snapshot: Snapshot) {
+        self.stored.iter_mut().for_each(|stored| stored.snapshot(snapshot.clone()));
+        self.replay.snapshot(snapshot);
+    }
+
+    fn record(&mut self, record: Message) {
+        self.stored.iter_mut().for_each(|stored| stored.record(record.clone()));
+        self.replay.record(record);
+    }
+
+    fn finish(&mut self) -> Result<(), String> {
+        self.replay.finish()?;
+        self.stored.as_ref().map_or(Ok(()), |stored| check_chain(stored, None).map(drop))
     }
 }
 

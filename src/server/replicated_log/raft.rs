@@ -138,6 +138,7 @@ mod interface;
 mod journal;
 mod leader;
 mod membership;
+mod origin;
 mod progress;
 mod reads;
 mod recovery;
@@ -154,6 +155,7 @@ use contradictions::Contradictions;
 use election::Votes;
 use journal::Journal;
 use leader::LeaderState;
+use origin::Origin;
 use reads::Reads;
 
 pub use crate::server::settings::RaftTiming;
@@ -214,6 +216,10 @@ pub struct RaftNode {
     snapshot: Option<Snapshot>,
     configurations: Configurations,
     journal: Journal,
+    /// The cluster of this log, once it is known. Each snapshot is saved with it.
+    pub(super) origin: Option<Origin>,
+    /// The cluster that the recovered snapshot names.
+    snapshot_origin: Option<Origin>,
 
     // Volatile.
     commit_index: Index,
@@ -288,6 +294,8 @@ impl RaftNode {
             snapshot: None,
             configurations: Configurations::default(),
             journal: Journal::default(),
+            origin: None,
+            snapshot_origin: None,
             commit_index: 0,
             last_applied: 0,
             role: Role::Follower,

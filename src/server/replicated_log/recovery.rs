@@ -36,6 +36,7 @@ impl Recovery for LogEngine {
     fn trust_disks(&mut self) {
         self.log.membership.disks.trust_all();
         self.log.skip_terms();
+        self.log.may_repair = true;
     }
 
     fn highest_term(&self) -> u64 {

@@ -37,6 +37,8 @@ pub struct LogReplica {
     told_removed: bool,
     /// The cluster whose other servers are lost for good, according to the operator.
     recover: Option<ClusterId>,
+    /// Whether the operator accepts that data is lost (`--repair`).
+    pub(super) may_repair: bool,
 }
 
 impl LogReplica {
@@ -52,7 +54,7 @@ impl LogReplica {
             .with_rules(policy, config.ack, config.compact_after);
         node.uncommitted_bytes_max = config.uncommitted_bytes_max;
         node.check_state = ReplicatedStorage::check_snapshot;
-        Self { node, membership, told_removed: false, recover: config.recover }
+        Self { node, membership, told_removed: false, recover: config.recover, may_repair: false }
     }
 
     /// The address and disk that `node_id` has announced.
@@ -146,6 +148,13 @@ impl LogReplica {
     /// then start empty, as a wiped server.
     pub(super) fn recovered(&mut self) -> Result<(), String> {
         self.membership.disks.recovered(&mut self.node)?;
+        let is_alone = self.voters() == [self.membership.node_id.clone()];
+        if self.may_repair && is_alone && self.cluster_id().is_none() {
+            // No other server has this data. It continues as a new cluster, which no existing one accepts.
+            self.recover = Some(self.membership.assume_alone(self.node.snapshot_version()));
+        } else {
+            self.node.check_origin()?;
+        }
         self.note_log_end();
         Ok(())
     }
@@ -172,8 +181,12 @@ impl LogReplica {
                 if let Some(members) = members {
                     self.membership.take_valid(from, msg, members, step)?;
                 }
-                self.told_removed |= removed && self.node.leader().is_none();
+                self.told_removed |=
+                    removed && self.node.leader().is_none() && self.has_checked(from);
             }
+            // The id of the cluster must be in the journal before any entry. The leader sends them again.
+            MessageType::AppendEntries | MessageType::InstallSnapshot
+                if self.cluster_id().is_none() => {}
             _ => self.node.handle_message(from, msg, step)?,
         }
         self.note_log_end();
@@ -204,6 +217,7 @@ impl LogReplica {
         if let Some(lost) = self.recover.take() {
             self.recover_alone(lost, step);
         }
+        self.membership.disks.note_followers(&self.node, step.now);
         let leader = self.node.leader();
         // A server that follows a leader is a member.
         self.told_removed &= leader.is_none();
@@ -233,12 +247,14 @@ impl LogReplica {
     /// The failure detector considers `node_id` dead, or `node_id` announced that it stops.
     pub(super) fn node_failed(&mut self, node_id: &NodeId, step: &Step) {
         self.membership.links.remove(node_id);
+        self.membership.disks.note_followers(&self.node, step.now);
         self.node.node_failed(node_id, step);
     }
 
     /// Sends what the steps since the last call have gathered.
     pub(super) fn settle(&mut self, step: &Step) {
         self.membership.settle(step);
+        self.node.origin = self.membership.members().map(Into::into);
         // The first members are the first entry of the log.
         if self.node.last() == 0
             && let Some(members) = self.membership.members()

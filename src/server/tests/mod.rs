@@ -11,6 +11,7 @@ mod limits;
 mod links;
 mod members;
 mod old_copies;
+mod origin;
 mod plays;
 mod recovery;
 mod replicas;

@@ -1,5 +1,7 @@
 //! How a server joins the cluster, and learns its members.
 
+use std::collections::BTreeMap;
+
 use super::MembershipManager;
 use crate::domain::content::{Join, JoinAck, Members, MembersContent, ServerAddress};
 use crate::domain::{ClusterId, Message, MessageType, NodeId};
@@ -84,6 +86,16 @@ impl MembershipManager {
             self.found(members, step);
         }
         Ok(())
+    }
+
+    /// Replaces first members that are lost by this server alone, until [`found_anew`](Self::found_anew) journals them. Returns the id
+    /// that the cluster has until then.
+    pub fn assume_alone(&mut self, version: u64) -> ClusterId {
+        let cluster_id = ClusterId::draw(&mut self.rng);
+        let voters = BTreeMap::from([(self.node_id.clone(), self.me.clone())]);
+        let members = Members { cluster_id, version, voters, learners: BTreeMap::new() };
+        self.founding = Some(MembersContent::Valid { members });
+        cluster_id
     }
 
     /// Gives the cluster a new id, so that servers with the old one are refused. The first members stay, since they are the

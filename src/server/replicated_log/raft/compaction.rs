@@ -28,7 +28,9 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use super::{RaftNode, Step};
+use serde::{Deserialize, Serialize};
+
+use super::{Origin, RaftNode, Step};
 use crate::domain::Term;
 use crate::domain::checked::from_json;
 use crate::domain::raft_content::SnapshotHead;
@@ -46,14 +48,25 @@ pub struct Snapshot {
     pub(super) state: Arc<PackedBytes>,
 }
 
+/// The first line of a saved snapshot.
+#[derive(Serialize, Deserialize)]
+struct SavedHead {
+    #[serde(flatten)]
+    head: SnapshotHead,
+    /// The cluster of the server that saved it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    origin: Option<Origin>,
+}
+
 impl Snapshot {
-    /// Reads a saved snapshot. The error says what is wrong with it.
-    pub(super) fn read(saved: &Contents) -> Result<Self, String> {
-        let head = from_json(&saved.head).map_err(|error| error.to_string())?;
+    /// Reads a saved snapshot, and its cluster. The error says what is wrong with it.
+    pub(super) fn read(saved: &Contents) -> Result<(Self, Option<Origin>), String> {
+        let SavedHead { head, origin } =
+            from_json(&saved.head).map_err(|error| error.to_string())?;
         let snapshot = Self { head, state: saved.state.clone() };
         let is_whole = snapshot.is_whole();
         is_whole
-            .then_some(snapshot)
+            .then_some((snapshot, origin))
             .ok_or_else(|| "its state is not the one that its first line tells of".into())
     }
 
@@ -77,9 +90,10 @@ impl Snapshot {
         &self.state
     }
 
-    /// The snapshot as it is saved.
-    fn contents(&self) -> Contents {
-        let head = serde_json::to_vec(&self.head).expect("a head serialises");
+    /// The snapshot as a server of the cluster `origin` saves it.
+    fn contents(&self, origin: Option<Origin>) -> Contents {
+        let head = SavedHead { head: self.head.clone(), origin };
+        let head = serde_json::to_vec(&head).expect("a head serialises");
         Contents { head, state: self.state.clone() }
     }
 }
@@ -114,7 +128,7 @@ impl RaftNode {
         };
         let configuration = self.configurations.at(seq).clone();
         let snapshot = Arc::new(OnceLock::new());
-        let made = snapshot.clone();
+        let (made, origin) = (snapshot.clone(), self.origin);
         let make = move || {
             let state = make();
             let head = SnapshotHead {
@@ -124,7 +138,7 @@ impl RaftNode {
                 total: state.len() as u64,
                 checksum: state.crc(),
             };
-            made.get_or_init(|| Snapshot { head, state: state.into() }).contents()
+            made.get_or_init(|| Snapshot { head, state: state.into() }).contents(origin)
         };
         step.log.make_snapshot(seq, Box::new(make));
         self.saving = Some(Saving { seq, snapshot, saved: None });
@@ -139,7 +153,7 @@ impl RaftNode {
             return;
         }
         if let Some(snapshot) = self.incoming.as_ref().filter(|it| it.is_whole()).cloned() {
-            step.log.save_snapshot(snapshot.seq(), snapshot.contents());
+            step.log.save_snapshot(snapshot.seq(), snapshot.contents(self.origin));
             let seq = snapshot.seq();
             let snapshot = Arc::new(OnceLock::from(snapshot));
             self.saving = Some(Saving { seq, snapshot, saved: None });

@@ -14,6 +14,7 @@
 //! empty, as a *wiped* one: see [`RaftNode::recovered`].
 
 use super::{RaftNode, Snapshot};
+use crate::domain::content::MembersContent;
 use crate::domain::raft_content::{InstallSnapshot, RequestVote, SnapshotHead};
 use crate::domain::{Message, MessageType};
 use crate::server::replicated_log::{Entry, Index};
@@ -25,7 +26,8 @@ const SKIPPED_MAX: u64 = 1 << 20;
 impl RaftNode {
     /// Loads the newest valid snapshot, before any record is replayed. The error says why it cannot be read.
     pub fn recover_snapshot(&mut self, saved: &Contents) -> Result<(), String> {
-        self.snapshot = Some(Snapshot::read(saved)?);
+        let (snapshot, origin) = Snapshot::read(saved)?;
+        (self.snapshot, self.snapshot_origin) = (Some(snapshot), origin);
         Ok(())
     }
 
@@ -44,6 +46,11 @@ impl RaftNode {
             MessageType::InstallSnapshot => {
                 if let Ok(InstallSnapshot::Installed { head }) = record.content.parse() {
                     self.recover_installed(head);
+                }
+            }
+            MessageType::Members if record.seq.is_none() => {
+                if let Ok(MembersContent::Valid { members }) = record.content.parse() {
+                    self.origin = Some((&members).into());
                 }
             }
             _ => {
