@@ -7,16 +7,18 @@ use super::render::local;
 use crate::config::key_file::given_key;
 use crate::error::StartError;
 #[cfg(feature = "replicated-log")]
-use crate::server::replicated_log::offline::{self, Replay};
+use crate::server::replicated_log::offline::{self, Replay, Restorable};
 use crate::storage::{Verified, back_up, verify};
 
 /// Without the replicated log there is nothing to check besides the lines.
 #[cfg(not(feature = "replicated-log"))]
 type Replay = ();
+#[cfg(not(feature = "replicated-log"))]
+type Restorable = ();
 
 pub(super) fn run(args: &BackupArgs) -> Result<Outcome, StartError> {
     let backup =
-        back_up::<Replay>(&args.from, &args.to, given_key(args.key_file.as_deref())?.as_ref())?;
+        back_up::<Restorable>(&args.from, &args.to, given_key(args.key_file.as_deref())?.as_ref())?;
     say!("{} has {} verified records", args.to.display(), backup.records);
     say_last(&backup);
     if backup.cluster_id.is_some() {
@@ -37,6 +39,9 @@ pub(super) fn run_verify(args: &VerifyArgs) -> Result<Outcome, StartError> {
         say!("a server with this key wrote all {records} records and snapshots");
     } else {
         say!("{records} records are not damaged; only a cluster key reveals changes on purpose");
+    }
+    if let Some(cluster_id) = verified.cluster_id {
+        say!("they belong to the cluster with id {cluster_id}");
     }
     say_last(&verified);
     Ok(Outcome::Done)

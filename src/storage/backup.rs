@@ -10,10 +10,12 @@
 //! after some record. A copy is inconsistent only if the server removed files while others were copied. Then the copying
 //! starts again, and skips the files that are there already. So a second backup to the same folder is quick, too.
 //!
-//! The data folder is [verified](verify) before, and the copy at the end.
+//! Somebody may change the data folder at any moment. So the copy is made in `log.new`, with hard links to the files that the earlier
+//! backup has already. It replaces that backup only after it is [verified](verify).
 
 use std::fs;
-use std::io::{self, ErrorKind, Seek, SeekFrom};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use super::data_folder::{copy_identity, sealed_identity};
@@ -72,30 +74,55 @@ impl Reader for () {
 
 /// Copies the data folder `from` to `to`, which may hold an earlier backup of it, and verifies the copy. Works for a stopped
 /// server, too. `key` is that of its cluster. Refuses a folder that a server uses or has used: its log may have gone on without `from`.
-/// An earlier backup is not changed if `from` is damaged, or has less than it.
+/// An earlier backup is not changed if `from` is damaged, or does not continue it.
 pub fn back_up<R: Reader>(
     from: &Path,
     to: &Path,
     key: Option<&Key>,
 ) -> Result<Verified, StartError> {
     let (_locks, identity, seal) = copy_identity(from, to, key)?;
-    let (source, _) = verify::<R>(from, key)?;
-    let (log, copy) = (from.join("log"), to.join("log"));
-    segment::create_folder(&copy).map_err(|error| unusable(&copy, "create", error))?;
-    cut_unfinished_line(&copy).map_err(|error| unusable(&copy, "cut", error))?;
-    // Names and lengths of files prove nothing: anybody can make empty ones.
-    let earlier = verify_log::<()>(&copy, (&identity, &seal), "");
-    if earlier.is_ok_and(|(earlier, ())| earlier.reach > source.reach)
-        || has_more(&copy, &log).map_err(|error| unusable(&log, "list", error))?
-    {
-        let problem = "has more than the data folder, which was cut or is an old copy; keep it, and choose another folder for this backup".into();
-        return Err(StartError::Data { path: to.into(), problem, source: None });
-    }
-    let copied = (0..TRIES).find_map(|_| copy_all(&log, &copy).transpose());
-    let copied = copied.unwrap_or_else(|| Err(io::Error::other("its files change too fast")));
-    copied.map_err(|error| unusable(&log, "copy", error))?;
-    let remedy = "delete this backup and make a new one";
-    verify_log::<R>(&copy, (&identity, &seal), remedy).map(|(verified, _)| verified)
+    verify::<()>(from, key)?;
+    let log = from.join("log");
+    let [kept, new, old] = ["log", "log.new", "log.old"].map(|name| to.join(name));
+    let prepare = || {
+        // A crash came between the two renames below.
+        if !kept.exists() && old.exists() {
+            fs::rename(&old, &kept)?;
+        }
+        [&new, &old].into_iter().filter(|it| it.exists()).try_for_each(fs::remove_dir_all)?;
+        segment::create_folder(&kept)?;
+        segment::create_folder(&new)?;
+        cut_unfinished_line(&kept)
+    };
+    prepare().map_err(|error| unusable(&kept, "prepare", error))?;
+    let copy = || {
+        let forgets = identity.design != "ring";
+        let copied = (0..TRIES).find_map(|_| copy_all(&log, forgets, &kept, &new).transpose());
+        let copied = copied.unwrap_or_else(|| Err(io::Error::other("its files change too fast")));
+        copied.map_err(|error| unusable(&log, "copy", error))?;
+        let remedy = "delete this backup and make a new one";
+        // If the data folder has the same fault, the earlier backup is not to blame.
+        let (verified, _) = verify_log::<R>(&new, (&identity, &seal), remedy)
+            .map_err(|error| verify::<R>(from, key).err().unwrap_or(error))?;
+        // Names and lengths of files prove nothing: anybody can make empty ones.
+        let earlier = verify_log::<()>(&kept, (&identity, &seal), "");
+        if earlier.is_ok_and(|(earlier, ())| earlier.reach > verified.reach)
+            || has_more(&kept, &new).map_err(|error| unusable(&kept, "read", error))?
+        {
+            let problem = "has more than the data folder, which was cut or is an old copy; keep it, and choose another folder for this backup".into();
+            return Err(StartError::Data { path: to.into(), problem, source: None });
+        }
+        Ok(verified)
+    };
+    let verified = copy().inspect_err(|_| _ = fs::remove_dir_all(&new))?;
+    let replace = || {
+        fs::rename(&kept, &old)?;
+        fs::rename(&new, &kept)?;
+        segment::sync_folder(to)?;
+        fs::remove_dir_all(&old)
+    };
+    replace().map_err(|error| unusable(&kept, "replace", error))?;
+    Ok(verified)
 }
 
 /// Checks each line and each snapshot in the data folder `folder`, whose server may be running, and passes them to a reader. Changes
@@ -127,45 +154,56 @@ fn cut_unfinished_line(copy: &Path) -> io::Result<()> {
     files::change(&path)?.set_len(segment::read(&path)?.len() as u64)
 }
 
-/// Whether `copy` has a later segment than `log`, or a longer one.
-fn has_more(copy: &Path, log: &Path) -> io::Result<bool> {
-    let numbers = segment::list(copy)?;
-    let len = |folder: &Path, number| {
-        Some(fs::metadata(folder.join(segment::file_name(number))).ok()?.len())
-    };
-    let is_longer =
-        |number: &u64| len(log, *number).is_some_and(|bytes| len(copy, *number) > Some(bytes));
-    Ok(numbers.last() > segment::list(log)?.last() || numbers.iter().any(is_longer))
+/// Whether `kept` has a later segment than `log`, or one whose last line is not at the same offset in `log`.
+fn has_more(kept: &Path, log: &Path) -> io::Result<bool> {
+    let (numbers, in_log) = (segment::list(kept)?, segment::list(log)?);
+    for name in numbers.iter().filter(|it| in_log.contains(it)).map(|it| segment::file_name(*it)) {
+        let lines = segment::read(&kept.join(&name))?;
+        let last = lines.split_inclusive(|byte| *byte == b'\n').next_back().unwrap_or_default();
+        let (mut found, offset) = (vec![0; last.len()], (lines.len() - last.len()) as u64);
+        if files::read(&log.join(name))?.read_exact_at(&mut found, offset).is_err() || found != last
+        {
+            return Ok(true);
+        }
+    }
+    Ok(numbers.last() > in_log.last())
 }
 
-/// Copies the files of a log, and removes those from the copy that the log no longer has. `None` if the server removed some
-/// of them before the end.
-fn copy_all(log: &Path, copy: &Path) -> io::Result<Option<()>> {
-    let names = segment::names(log)?;
+/// Copies the files of a log to `new`, and removes those from it that the log no longer has. `kept` is the earlier backup. `None` if
+/// the server removed some of the files before the end.
+fn copy_all(log: &Path, forgets: bool, kept: &Path, new: &Path) -> io::Result<Option<()>> {
+    let first = recovery::first(log, forgets)?;
+    let mut names = segment::names(log)?;
+    for unused in segment::list_before(log, first)? {
+        names.remove(&unused);
+    }
     for name in &names {
-        match copy_file(&log.join(name), &copy.join(name)) {
+        match copy_file(&log.join(name), &kept.join(name), &new.join(name)) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             result => result?,
         }
     }
     let is_whole = names.is_subset(&segment::names(log)?);
-    for old in segment::names(copy)?.difference(&names).filter(|_| is_whole) {
-        fs::remove_file(copy.join(old))?;
+    for old in segment::names(new)?.difference(&names).filter(|_| is_whole) {
+        fs::remove_file(new.join(old))?;
     }
-    segment::sync_folder(copy)?;
+    segment::sync_folder(new)?;
     Ok(is_whole.then_some(()))
 }
 
-/// Copies what `to` lacks of `from`, which only grows.
-fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
+/// Copies `from`, which only grows, to `to`. Links to the file `kept` instead if that has the same length.
+fn copy_file(from: &Path, kept: &Path, to: &Path) -> io::Result<()> {
     // Only the name of any other file counts, so nothing has checked its contents.
-    let is_marker = from.extension().is_none_or(|kind| kind != "jsonl" && kind != "snapshot");
+    if from.extension().is_none_or(|kind| kind != "jsonl" && kind != "snapshot") {
+        return files::create_anew(to).map(drop);
+    }
     let mut from = files::read(from)?;
-    let mut to = files::own(files::options().append(true).create(true).open(to)?)?;
-    if is_marker {
+    let bytes = from.metadata()?.len();
+    let is_whole = |path| fs::symlink_metadata(path).is_ok_and(|found| found.len() == bytes);
+    if is_whole(to) || is_whole(kept) && fs::hard_link(kept, to).is_ok() {
         return Ok(());
     }
-    from.seek(SeekFrom::Start(to.metadata()?.len()))?;
+    let mut to = files::create_anew(to)?;
     io::copy(&mut from, &mut to)?;
     to.sync_data()
 }
@@ -299,6 +337,62 @@ mod tests {
                 .contains("another data folder")
         );
         assert!(back_up::<()>(&to.join("log"), &other, None).is_err());
+    }
+
+    /// Refuses a log with more than three records.
+    struct Short(usize);
+
+    impl Reader for Short {
+        fn new(_: &NodeId, _: &ClusterName, _: &str) -> Self {
+            Self(0)
+        }
+
+        fn snapshot(&mut self, _: Snapshot) {}
+
+        fn record(&mut self, _: Message) {
+            self.0 += 1;
+        }
+
+        fn finish(&mut self) -> Result<(), String> {
+            if self.0 > 3 { Err("it is too long".into()) } else { Ok(()) }
+        }
+    }
+
+    #[test]
+    fn only_a_verified_copy_that_continues_a_backup_replaces_it() {
+        let parent = tempfile::tempdir().unwrap();
+        let (from, to) = (parent.path().join("n1"), parent.path().join("copy"));
+        let mut rng = fastrand::Rng::with_seed(7);
+        DataFolder::open(&from, &"n1".into(), &"c".into(), "raft", &mut rng).unwrap();
+        let (log, kept) = (from.join("log"), to.join("log"));
+        fs::create_dir(&log).unwrap();
+        let write = |number, senders: &[&str]| {
+            let mut lines = Vec::new();
+            for sender in senders {
+                super::super::record::encode(&Message::new(MessageType::Noop, *sender), &mut lines);
+            }
+            fs::write(log.join(segment::file_name(number)), lines).unwrap();
+        };
+        write(1, &["a", "b"]);
+        back_up::<Short>(&from, &to, None).unwrap();
+        let before = contents(&kept);
+        for (senders, problem) in
+            [(&["a", "other", "c"][..], "has more than"), (&["a", "b", "c", "d"], "too long")]
+        {
+            write(1, senders);
+            let refused = back_up::<Short>(&from, &to, None).unwrap_err().to_string();
+            assert!(refused.contains(problem) && !refused.contains("delete"), "{refused}");
+            assert_eq!(contents(&kept), before);
+        }
+        // Files before the first segment are not copied. The previous backup ended between its two renames.
+        fs::rename(&kept, to.join("log.old")).unwrap();
+        write(3, &["c"]);
+        fs::write(log.join("00000003.first"), "").unwrap();
+        fs::write(log.join("00000001.jsonl"), "x".repeat(1000) + "\n").unwrap();
+        fs::create_dir(log.join("00000001.x-bytes")).unwrap();
+        assert_eq!(back_up::<Short>(&from, &to, None).unwrap().records, 1);
+        assert_eq!(contents(&kept).len(), 2);
+        assert!(!to.join("log.old").exists() && !to.join("log.new").exists());
     }
 
     #[test]
