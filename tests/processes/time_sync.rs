@@ -11,7 +11,7 @@ use crate::support::{program, wait_until};
 use roundtable::domain::content::TimeState;
 use tempfile::TempDir;
 
-const HOUR: Duration = Duration::from_secs(3600);
+const MINUTE: Duration = Duration::from_secs(60);
 /// How long a stop by ctrl-c may take. It takes 2 s on an idle machine.
 const STOP_LIMIT: Duration = Duration::from_secs(5);
 
@@ -58,17 +58,25 @@ fn unix_ms() -> u64 {
 
 #[test]
 fn messages_are_stamped_with_the_time_of_the_time_server() {
-    let cluster = server_with(&time_server(HOUR));
+    let cluster = server_with(&time_server(MINUTE));
     wait_synchronised(&cluster.servers[0]);
     let mut alice = RawClient::join(cluster.address(0), "alice");
     alice.join_room("lobby", 0);
     let before = unix_ms();
     alice.chat("lobby", "1", "what time is it?");
     let stamped = alice.chats(1)[0].timestamp.unwrap();
-    let hour = u64::try_from(HOUR.as_millis()).unwrap();
+    let ahead = u64::try_from(MINUTE.as_millis()).unwrap();
     // The error is half of the delay on loopback, plus a millisecond of rounding; a second is plenty.
-    let limits = before + hour - 1000..=unix_ms() + hour + 1000;
+    let limits = before + ahead - 1000..=unix_ms() + ahead + 1000;
     assert!(limits.contains(&stamped), "{stamped} is not in {limits:?}");
+}
+
+#[test]
+fn an_answer_that_is_far_from_the_system_clock_is_ignored() {
+    let (forged, good) = (time_server(6 * MINUTE), time_server(MINUTE));
+    let cluster = server_with(&format!("{forged},{good}"));
+    let time = wait_synchronised(&cluster.servers[0]);
+    assert!(matches!(&time, TimeState::Synchronised { server, .. } if *server == good), "{time}");
 }
 
 #[test]
@@ -77,7 +85,7 @@ fn the_first_server_that_answers_serves_and_the_status_shows_it() {
     let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
     let silent = silent.local_addr().unwrap().to_string();
     let closed = UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
-    let good = time_server(HOUR);
+    let good = time_server(MINUTE);
     let cluster = server_with(&format!("{silent},{closed},{good}"));
     let time = wait_synchronised(&cluster.servers[0]);
     let TimeState::Synchronised { server, offset_ms, delay_ms, .. } = time else {
@@ -85,7 +93,7 @@ fn the_first_server_that_answers_serves_and_the_status_shows_it() {
     };
     assert_eq!(server, good);
     // The error is at most half of the delay, plus a millisecond for the resolution of the clocks.
-    let error_ms = (offset_ms - 3_600_000.0).abs();
+    let error_ms = (offset_ms - 60_000.0).abs();
     assert!(error_ms <= delay_ms / 2.0 + 1.0, "offset {offset_ms} ms, delay {delay_ms} ms");
     let text = status_text(&cluster);
     let line = text.lines().find(|line| line.starts_with("time ")).unwrap_or_default();

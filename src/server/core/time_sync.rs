@@ -12,8 +12,8 @@
 //! Promise: timestamps are off by at most half the delay and the server's own error, plus some milliseconds of drift.
 //! Before the first answer, and an hour after the last one, the system clock is used, and the status says so.
 //! Price: one datagram a minute.
-//! Leaves out: comparing servers with each other. A wrong answer that looks plausible is believed, so use servers that
-//! you trust. Also left out: steering the clock's speed.
+//! Leaves out: comparing servers with each other. Answers have no authentication, so a wrong one is believed if it is
+//! within five minutes of the system clock. Also left out: steering the clock's speed.
 //!
 //! This module does no I/O. The thread `time-sync` of the [shell](crate::server::threads) asks the servers.
 //!
@@ -25,8 +25,6 @@ use crate::domain::content::TimeState;
 
 /// How long the last answer remains valid when no server answers any more.
 pub const HOLDOVER: Duration = Duration::from_secs(3600);
-/// An offset above this, in milliseconds, is logged as a warning: PANICT of RFC 5905.
-const OFFSET_STRANGE_MS: f64 = 1e6;
 
 /// The answer of a time server.
 #[derive(Clone, Debug)]
@@ -89,10 +87,6 @@ impl TimeSync {
                 if self.chosen.as_ref().is_none_or(|before| before.server != answer.server) {
                     let TimeAnswer { server, offset_ms, .. } = &answer;
                     log::info!("using the time of {server}: the system clock {offset_ms:+.3} ms");
-                    if offset_ms.abs() > OFFSET_STRANGE_MS {
-                        let seconds = offset_ms / 1000.0;
-                        log::warn!("the system clock or {server} is wrong by {seconds:.0} s");
-                    }
                 }
                 self.chosen = Some(answer);
             }

@@ -10,6 +10,7 @@ use rsntp::{Config, KissCode, LeapIndicator, ProtocolError, SntpClient};
 use rsntp::{SynchronizationError, SynchronizationResult};
 
 use super::Shell;
+use crate::domain::timestamp::AHEAD_MS_MAX;
 use crate::network::outgoing::is_timeout;
 use crate::server::core::time_sync::TimeAnswer;
 
@@ -90,12 +91,17 @@ fn ask(server: &str) -> Result<SynchronizationResult, SynchronizationError> {
 fn check(time: &SynchronizationResult) -> Result<(f64, f64), String> {
     // A short delay may be measured as negative, by the resolution of the two clocks.
     let delay_ms = time.round_trip_delay().as_secs_f64() * 1000.0;
+    let offset_ms = time.clock_offset().as_secs_f64() * 1000.0;
     if time.leap_indicator() == LeapIndicator::AlarmCondition || time.stratum() > 15 {
         Err("is not synchronised itself".into())
     } else if !(-1.0..=ANSWER_LIMIT.as_secs_f64() * 1000.0).contains(&delay_ms) {
         Err(format!("sent an invalid answer: the delay is {delay_ms:.3} ms"))
+    } else if offset_ms.abs() > AHEAD_MS_MAX as f64 {
+        // Anybody on the path can forge an answer, and the time decides when messages are dropped and tokens expire.
+        let seconds = offset_ms / 1000.0;
+        Err(format!("differs from the system clock by {seconds:.0} s, too much to be believed"))
     } else {
-        Ok((time.clock_offset().as_secs_f64() * 1000.0, delay_ms.max(0.0)))
+        Ok((offset_ms, delay_ms.max(0.0)))
     }
 }
 
