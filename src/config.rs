@@ -68,6 +68,12 @@ pub fn flags_of_file(path: &Path, given: &ArgMatches) -> Result<Vec<OsString>, S
             None => format!("{flag}={value}").into(),
         };
         match &value {
+            // Otherwise `"guests": false` would mean the default, which is yes.
+            Value::Bool(false) if !is_switch(&name) => {
+                return Err(format!(
+                    "`{name}` is no setting that can be false; see {flag} in --help"
+                ));
+            }
             Value::Null | Value::Bool(false) => {}
             Value::Bool(true) => flags.push(flag.into()),
             Value::Array(items) => flags.extend(items.iter().map(with)),
@@ -75,6 +81,12 @@ pub fn flags_of_file(path: &Path, given: &ArgMatches) -> Result<Vec<OsString>, S
         }
     }
     Ok(flags)
+}
+
+/// Whether the setting `name` is a flag without a value.
+fn is_switch(name: &str) -> bool {
+    let command = <Settings as clap::Args>::augment_args(clap::Command::new("server"));
+    command.get_arguments().any(|arg| arg.get_id() == name && !arg.get_action().takes_values())
 }
 
 impl Settings {

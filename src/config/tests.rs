@@ -53,6 +53,20 @@ fn a_web_host_is_a_name_alone() {
 }
 
 #[test]
+fn only_a_flag_without_a_value_can_be_false_in_the_file() {
+    for (name, is_switch) in [("guests", false), ("guest", false), ("insecure", true)] {
+        let (_dir, path) = file(&format!(r#"{{"id": "n1", "{name}": false}}"#));
+        assert_eq!(said(&format!("--config {}", path.display())).is_ok(), is_switch, "{name}");
+    }
+}
+
+#[test]
+fn a_key_in_place_of_its_file_is_not_shown() {
+    let refused = refusal("--id n1 --key-file roundtable-key-1-5ec2e7");
+    assert!(refused.contains("ROUNDTABLE_KEY") && !refused.contains("5ec2e7"), "{refused}");
+}
+
+#[test]
 fn flags_win_over_the_file_and_the_file_over_defaults() {
     let (_dir, path) = file(
         r#"{"id": "n2", "listen": "127.0.0.1:9002", "peers": ["a:1", "b:2"], "no_discovery": true, "insecure": true,

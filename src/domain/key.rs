@@ -19,7 +19,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 
 /// The prefix of a key file. Another version would have another format.
-const PREFIX: &str = "roundtable-key-1-";
+pub(crate) const PREFIX: &str = "roundtable-key-1-";
 /// The length of the secret, in bytes: that of the hash. A longer one would not be stronger.
 pub const SECRET_BYTES: usize = 32;
 const CHECKSUM_BYTES: usize = 4;
