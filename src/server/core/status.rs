@@ -30,7 +30,11 @@ const MEMBERS_TOLD: usize = 10;
 const MEMBERS_TOLD_ALONE: usize = 500;
 
 /// Removes the hashes of the applied entries. Two consecutive digests are enough to find a short private message by guessing.
+/// Rounds the bytes written down to MiB, since their growth is the length of a message.
 fn hide_digest(status: &mut Status) {
+    if let Some(written) = status.limits.get_mut("bytes_per_day") {
+        written.now -= written.now % (1 << 20);
+    }
     if let Some(storage) = &mut status.storage {
         (storage.digest, storage.head) = (String::new(), None);
     }

@@ -16,8 +16,8 @@
 //! new login can still be answered in time.
 //!
 //! Wrong passwords cost their source a pause that grows: for the same name soon, for all names together later. Other
-//! sources are not affected, so nobody can lock the owner of an account out from elsewhere. A user who has logged in from
-//! an address does not have to wait for others there who guess other names. Tokens and sessions that resume never wait.
+//! sources are not affected, so nobody can lock the owner of an account out from elsewhere. Where guests are allowed, a user who
+//! has logged in from an address does not have to wait for others there who guess other names. Tokens and sessions that resume never wait.
 //!
 //! Leaves out: protection against attackers with very many addresses, and against one who guesses all the time from the
 //! owner's own address, such as that of a proxy in front of the server: from there the owner needs a token.
@@ -199,6 +199,11 @@ impl Guesses {
             self.note_wrong((source, String::new()), FREE_OF_SOURCE, now);
         }
         self.note_wrong((source, name), FREE_GUESSES, now);
+    }
+
+    /// Forgets who has logged in from where. An exception from the pause would show a stranger which names have an account.
+    pub(super) fn forget_users(&mut self) {
+        self.known.clear();
     }
 
     fn note_wrong(&mut self, key: (IpAddr, String), free: u32, now: Instant) {

@@ -18,7 +18,7 @@
 //!
 //! Promise: only sessions that logged in can use a name with an account. Only an operator, an admin or an invitation
 //! creates accounts ([`accounts`](super::accounts)); a wrong password never does. Where guests are refused, no client can
-//! find out which names have an account, except those that have logged in from its own address. Clients that guess
+//! find out which names have an account. Clients that guess
 //! passwords or flood the server delay others by only a few checks ([`login_queue`](super::login_queue)).
 //!
 //! Price: one hash for each new session with a password, and an entry in the log for each connection.
@@ -392,6 +392,9 @@ impl LogEngine {
         } else {
             logins.wrong += u64::from(proof.is_none());
             logins.guesses.note(source, name, proof.is_some(), step.now);
+            if !core.takes_guests() {
+                logins.guesses.forget_users();
+            }
             Login::Hashed(proof)
         };
         let known = logins.by_conn.get_mut(&conn);

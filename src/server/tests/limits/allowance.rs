@@ -28,6 +28,8 @@ fn nobody_writes_more_in_a_day_than_the_setting_allows() {
             (1_000..1_100).contains(&now) && (most, refused) == (1_000, expected as u64),
             "{now}"
         );
+        let told = cluster.step(&"n1".into(), |node, step| node.status_without_rooms(step));
+        assert_eq!(told.limits["bytes_per_day"].now, 0, "strangers learn no lengths");
     }
 }
 
