@@ -148,7 +148,7 @@ pub enum Subcommand {
     /// Print the command with which others join the chat
     #[cfg(feature = "tls")]
     #[command(after_help = INVITE_EXAMPLES)]
-    Invite(ConnectArgs),
+    Invite(super::invite::InviteArgs),
     /// Copy the data folder of a server while it runs
     #[command(after_help = BACKUP_EXAMPLES)]
     Backup(BackupArgs),

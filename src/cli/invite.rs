@@ -12,6 +12,16 @@ use crate::network::tls::{Authority, Fingerprint};
 use crate::server::Design;
 use crate::visible::visible;
 
+/// The options of `roundtable invite`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct InviteArgs {
+    /// Print the secret password that all users of the design ring share, with --guests no
+    #[arg(long)]
+    password: bool,
+    #[command(flatten)]
+    connect: ConnectArgs,
+}
+
 /// What a client needs to find the servers of a cluster, and to recognise them.
 struct Invitation {
     servers: Vec<String>,
@@ -19,11 +29,16 @@ struct Invitation {
 }
 
 /// Asks a server for the addresses of all of them, and prints the invitation.
-pub(super) fn run(args: &ConnectArgs) -> Result<Outcome, StartError> {
+pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
+    let args = &invite.connect;
     let Some(key) = args.key()? else {
         let problem = "an invitation needs the key of the cluster: --key-file FILE";
         return Err(StartError::Usage(problem.into()));
     };
+    if invite.password {
+        say!("{}", key.shared_password());
+        return Ok(Outcome::Done);
+    }
     let failed = |error| StartError::Other(format!("cannot use the key: {error}"));
     let fingerprint = Authority::new(&key).map_err(failed)?.fingerprint();
     let status = Servers::find(args)?.ask(|address, tls| query_status(address, "", tls))?;
@@ -31,7 +46,7 @@ pub(super) fn run(args: &ConnectArgs) -> Result<Outcome, StartError> {
     let invitation = Invitation { servers: servers.collect(), fingerprint };
     say!("{}", visible(&invitation.to_string()));
     if status.design == Design::Ring.name() {
-        note!("With --guests no, the password is {}", key.shared_password());
+        note!("With --guests no, people also need what `roundtable invite --password` prints.");
     }
     Ok(Outcome::Done)
 }
