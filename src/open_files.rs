@@ -13,6 +13,8 @@ use crate::system_limits;
 /// Reserved for the log and its snapshots, the data folder, the listener and discovery (about 18 together), for dials,
 /// and for connections that are being refused.
 const NOT_FOR_CONNECTIONS: u64 = 40;
+/// Reserved for the server's own threads, besides an eighth of all threads for writers.
+const OWN_THREADS: usize = 32;
 /// The share of connections that is reserved for new connections, servers and operators: one in 16, but at least 8 and at most 512.
 const NEWCOMERS: (usize, usize, usize) = (16, 8, 512);
 /// A server cannot run with fewer: it needs files for its log, its sockets and a few connections.
@@ -54,7 +56,8 @@ impl Connections {
     /// `files` and `threads` allow. Each connection takes one file and one thread; a slow one takes two threads.
     fn within(wanted: Option<usize>, files: u64, threads: usize) -> Self {
         let files = files.saturating_sub(NOT_FOR_CONNECTIONS);
-        let most = usize::try_from(files).unwrap_or(usize::MAX).min(threads / 8 * 7);
+        let threads = (threads / 8 * 7).saturating_sub(OWN_THREADS);
+        let most = usize::try_from(files).unwrap_or(usize::MAX).min(threads);
         let (part, least, greatest) = NEWCOMERS;
         let newcomers = (most / part).clamp(least, greatest);
         let possible = most.saturating_sub(newcomers);
@@ -121,7 +124,7 @@ mod tests {
                 let all = Connections::within(None, files, threads);
                 assert!(0 < all.clients && all.clients < all.most, "{all:?}");
                 assert!(all.most as u64 + NOT_FOR_CONNECTIONS <= files, "{all:?} of {files}");
-                assert!(all.most < threads, "{all:?} of {threads}");
+                assert!(all.most + OWN_THREADS < threads, "{all:?} of {threads}");
                 assert_eq!(Connections::within(Some(usize::MAX), files, threads), all);
             }
         }

@@ -43,6 +43,9 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The least time between two answers, over all connections.
 const TURN: Duration = Duration::from_micros(500);
 
+/// The kernel's buffer for answers. By default it grows to megabytes for a client that does not read.
+const UNSENT_BYTES: usize = 32 * 1024;
+
 /// The maximum age of the cached status. So even many requests cannot keep the node busy.
 const STATUS_AGE_MAX: Duration = Duration::from_millis(200);
 
@@ -106,6 +109,7 @@ impl WebGateway {
     ) -> io::Result<Served> {
         loop {
             let Some(request) = receive(conn)? else { return Ok(Served::Closed) };
+            // This is short: only the few readers that may compute get here.
             std::thread::sleep(self.take_turn(Instant::now()));
             let for_chat = request.as_ref().ok().filter(|request| request.path != TRACE_PATH);
             let irc_protocol = for_chat.and_then(|request| request.irc_protocol);
@@ -118,6 +122,9 @@ impl WebGateway {
             };
             let is_head = matches!(&request, Ok(request) if request.method == Method::Head);
             let goes_on = matches!(&request, Ok(request) if request.keeps_alive);
+            if !response.is_upgrade() {
+                let _ = socket2::SockRef::from(conn.socket()).set_send_buffer_size(UNSENT_BYTES);
+            }
             conn.write_raw(&response.to_bytes(is_head, goes_on), REQUEST_TIMEOUT)?;
             if response.is_upgrade() && request.is_ok_and(|request| request.path == TRACE_PATH) {
                 stream::stream(conn, watch(!self.shows_all(look)), || self.shows_all(look))?;

@@ -9,7 +9,12 @@
 //! Each connection takes a file descriptor and a thread. The system's limits on both determine the size of the table of connections.
 //! Clients take at most [`clients_max`](super::ConnectionSettings::clients_max) of its entries; the rest is for new connections, other
 //! servers and operators. So clients cannot lock out an operator, and silent connections cannot lock out a client that identifies itself.
+//!
+//! Unidentified connections have a much lower [limit](super::ConnectionSettings::strangers_max) of their own, and take
+//! [turns](super::turns) to compute. At a limit, the address with the most of them loses its oldest. So a flood from one address does not
+//! close the connections of another.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, Read, Write};
 use std::net::{IpAddr, Ipv6Addr, Shutdown, TcpStream};
@@ -22,6 +27,7 @@ use parking_lot::Mutex;
 use super::connection_manager::ConnectionManager;
 use super::tcp_connection::TCPConnection;
 use super::transport::ConnId;
+use super::turns::{Source, Turns};
 use crate::domain::content::Limit;
 use crate::error::RequestError;
 use crate::{logging, threads};
@@ -31,6 +37,9 @@ const MAKE_WAY: usize = 64;
 
 /// How often a new connection checks whether there is room, and the pause between two checks.
 const MAKE_WAY_WAITS: (usize, Duration) = (100, Duration::from_millis(2));
+
+/// If this many readers of an address wait for a turn, the server is behind with that address.
+const TURNS_AWAITED_MAX: usize = 64;
 
 /// The last few rejected sockets stay open. Closing a socket with unread bytes sends a reset, and the other side would
 /// see that instead of the error.
@@ -42,8 +51,9 @@ const CUT_OFF_AT_ONCE: usize = 256;
 /// Unidentified connections, clients per address, and counters of what was refused.
 #[derive(Debug, Default)]
 pub(super) struct Door {
-    /// Accepted connections that have not identified themselves; the oldest has the lowest id. A leaf lock, like the others.
-    strangers: Mutex<BTreeSet<ConnId>>,
+    /// A leaf lock, like the others.
+    strangers: Mutex<Strangers>,
+    turns: Arc<Turns>,
     /// The number of clients of each source address. Loopback is not counted.
     sources: Mutex<BTreeMap<IpAddr, usize>>,
     turned_away: Mutex<VecDeque<TcpStream>>,
@@ -55,10 +65,55 @@ pub(super) struct Door {
     pub(super) cut_off: AtomicU64,
 }
 
+/// Accepted connections that have not identified themselves.
+#[derive(Debug, Default)]
+struct Strangers {
+    sources: BTreeMap<ConnId, Source>,
+    /// The oldest has the lowest id. No set is empty.
+    by_source: BTreeMap<Source, BTreeSet<ConnId>>,
+}
+
+impl Strangers {
+    fn insert(&mut self, source: Source, conn: ConnId) {
+        self.sources.insert(conn, source);
+        self.by_source.entry(source).or_default().insert(conn);
+    }
+
+    fn remove(&mut self, conn: ConnId) {
+        let Some(source) = self.sources.remove(&conn) else { return };
+        let conns = self.by_source.entry(source).or_default();
+        conns.remove(&conn);
+        if conns.is_empty() {
+            self.by_source.remove(&source);
+        }
+    }
+
+    fn take_oldest(&mut self, source: Source) -> Option<ConnId> {
+        let oldest = *self.by_source.get(&source)?.first()?;
+        self.remove(oldest);
+        Some(oldest)
+    }
+
+    /// The source with the most connections. Of several, the one with the oldest connection.
+    fn busiest(&self) -> Option<Source> {
+        let busiest = self.by_source.iter().max_by_key(|(_, it)| (it.len(), Reverse(it.first())));
+        busiest.map(|(source, _)| *source)
+    }
+
+    /// The source that has to lose a connection before one from `source` is added. `None` if there is room.
+    fn crowded(&self, source: Source, most: usize) -> Option<Source> {
+        let own = self.by_source.get(&source).map_or(0, BTreeSet::len);
+        if source.is_some() && own >= most / 2 {
+            return Some(source);
+        }
+        (self.sources.len() >= most).then(|| self.busiest())?
+    }
+}
+
 impl Door {
     /// Call when `conn` has identified itself, or has ended.
     pub(super) fn is_no_stranger(&self, conn: ConnId) {
-        self.strangers.lock().remove(&conn);
+        self.strangers.lock().remove(conn);
     }
 
     /// Counts a client of `ip` that connects (`comes`) or leaves.
@@ -76,26 +131,52 @@ impl Door {
 impl ConnectionManager {
     /// [`wrap_socket`](Self::wrap_socket) for a server, which has limits. Without room, it sends an error to the socket and closes it.
     pub fn admit(&self, socket: TcpStream) -> io::Result<Arc<TCPConnection>> {
-        if self.count() >= self.settings.connections_max && !self.make_way() {
-            self.turn_away(socket);
+        let source = source_of(socket.peer_addr()?.ip());
+        let most = self.settings.connections_max;
+        let refusal = if self.admits_stranger(source) {
+            let is_full = self.count() >= most && !self.make_way();
+            is_full.then(|| format!("this server has reached its limit of {most} connections"))
+        } else {
+            Some("too many new connections from your address wait already".into())
+        };
+        if let Some(reason) = refusal {
+            self.turn_away(socket, reason);
             return Err(io::Error::other("no room for another connection"));
         }
         let conn = self.wrap_socket(socket)?;
-        self.door.strangers.lock().insert(conn.id());
+        conn.turn.require(&self.door.turns, source);
+        self.door.strangers.lock().insert(source, conn.id());
         Ok(conn)
     }
 
-    /// Closes the oldest unidentified connections and waits briefly until there is room. False if there is still none.
-    fn make_way(&self) -> bool {
-        let oldest: Vec<ConnId> = {
-            let mut strangers = self.door.strangers.lock();
-            let count = strangers.len().div_ceil(MAKE_WAY);
-            std::iter::from_fn(|| strangers.pop_first()).take(count).collect()
-        };
+    /// Whether one more unidentified connection from `source` is accepted. At the limit it replaces an older one.
+    fn admits_stranger(&self, source: Source) -> bool {
+        let crowded = self.door.strangers.lock().crowded(source, self.settings.strangers_max);
+        let Some(crowded) = crowded else { return true };
+        // The older ones are waiting for this server. If each were replaced before it is served, nobody of a crowd would get in.
+        if crowded == source && self.door.turns.waiting(source) >= TURNS_AWAITED_MAX {
+            return false;
+        }
+        self.dismiss_oldest(crowded);
+        true
+    }
+
+    /// Closes the oldest unidentified connection of `source`.
+    fn dismiss_oldest(&self, source: Source) {
+        let oldest = self.door.strangers.lock().take_oldest(source);
+        let Some(conn) = oldest.and_then(|id| self.connection(id)) else { return };
         let reason = "this connection did not identify itself while others were waiting";
-        for conn in oldest.iter().filter_map(|id| self.connection(*id)) {
-            conn.dismiss(&too_many(reason.into()));
-            self.note_refusal();
+        conn.dismiss(&too_many(reason.into()));
+        self.door.turns.cancel(source, conn.id());
+        self.note_refusal(reason);
+    }
+
+    /// Closes some unidentified connections and waits briefly until there is room. False if there is still none.
+    fn make_way(&self) -> bool {
+        let count = self.door.strangers.lock().sources.len().div_ceil(MAKE_WAY);
+        for _ in 0..count {
+            let Some(busiest) = self.door.strangers.lock().busiest() else { break };
+            self.dismiss_oldest(busiest);
         }
         let (times, pause) = MAKE_WAY_WAITS;
         (0..times).any(|_| {
@@ -109,10 +190,8 @@ impl ConnectionManager {
     }
 
     /// Sends `socket` the error that there is no room. Never blocks, and needs no thread.
-    fn turn_away(&self, mut socket: TcpStream) {
-        self.note_refusal();
-        let most = self.settings.connections_max;
-        let reason = format!("this server has reached its limit of {most} connections");
+    fn turn_away(&self, mut socket: TcpStream, reason: String) {
+        self.note_refusal(&reason);
         let mut line = too_many(reason).to_message(&self.settings.sender_id).to_frame().to_vec();
         line.push(b'\n');
         // The error is lost if the socket is gone or cannot take it at once.
@@ -129,13 +208,13 @@ impl ConnectionManager {
         }
     }
 
-    fn note_refusal(&self) {
+    /// Counts a connection that was refused or closed for `reason`.
+    pub(super) fn note_refusal(&self, reason: &str) {
         let refused = self.door.refused.fetch_add(1, Ordering::Relaxed) + 1;
         // A flood of refusals makes only a few lines in the log.
         if refused.is_power_of_two() {
             log::warn!(
-                "too many connections: {refused} refused since the start; the limit is {}",
-                self.settings.connections_max
+                "too many connections: {refused} refused since the start; the last one: {reason}"
             );
         }
     }
@@ -187,7 +266,7 @@ impl ConnectionManager {
                 None => used = used.saturating_sub(conn.input_bytes()),
             }
         }
-        holders.sort_by_key(|(bytes, _)| std::cmp::Reverse(*bytes));
+        holders.sort_by_key(|(bytes, _)| Reverse(*bytes));
         // Free some more than necessary, or the next byte would cost the next client.
         let enough = budget.bytes_max() / 8 * 7;
         log::info!("the clients use {used} bytes of memory: closing those that use the most");

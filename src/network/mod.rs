@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Reading order: [`transport`] (what the algorithms see), [`framing`], [`translator`], `web_socket`, [`frames`], [`batch`], [`tls`],
-//! [`tcp_connection`], [`send_queue`], [`outgoing`], [`flusher`], [`connection_manager`], [`admission`], [`budget`],
+//! [`tcp_connection`], [`send_queue`], [`outgoing`], [`flusher`], [`connection_manager`], [`admission`], [`turns`], [`budget`],
 //! [`readers`], [`listener`], [`udp_handler`]. [`interfaces`] and [`health_check`] exchange no messages.
 
 pub mod transport;
@@ -43,6 +43,8 @@ pub mod budget;
 pub mod connection_manager;
 
 mod admission;
+
+mod turns;
 
 pub mod readers;
 

@@ -13,6 +13,7 @@ use super::tcp_connection::{Opening, TCPConnection};
 use crate::domain::Message;
 use crate::domain::message::without_secrets;
 use crate::error::RequestError;
+use crate::system_limits::THREADS_REMEDY;
 
 /// What a reader thread passes to its callback.
 #[derive(Debug)]
@@ -45,7 +46,8 @@ impl ConnectionManager {
     ) -> io::Result<()> {
         let (manager, reader) = (Arc::clone(self), Arc::clone(conn));
         let body = move || manager.read_connection(&reader, callback);
-        self.threads.spawn_spare(&format!("reader-{}", conn.peer()), body).inspect_err(|_| {
+        self.threads.spawn_spare(&format!("reader-{}", conn.peer()), body).inspect_err(|error| {
+            self.note_refusal(&format!("cannot start a thread: {error} ({THREADS_REMEDY})"));
             let reason = "this server cannot start a thread for another connection".into();
             conn.dismiss(&RequestError::TooManyConnections { message_id: String::new(), reason });
             self.forget(conn.id());

@@ -21,6 +21,7 @@ use super::frames::Blocks;
 use super::framing::{Decoder, Framing, SMALL_READ_BYTES};
 use super::outgoing::{Outgoing, Overflow, is_timeout};
 use super::transport::ConnId;
+use super::turns::Turn;
 use crate::domain::Message;
 use crate::domain::message::without_secrets;
 use crate::error::RequestError;
@@ -30,6 +31,7 @@ mod opening;
 #[cfg(any(feature = "irc", feature = "web"))]
 mod raw;
 mod settings;
+mod turn;
 #[cfg(feature = "web")]
 mod web;
 
@@ -88,6 +90,8 @@ pub struct TCPConnection {
     frame_bytes_max: AtomicUsize,
     /// How many more bytes are read while there is no party.
     stranger_bytes: AtomicUsize,
+    /// The reader's turn to compute, while there is no party.
+    pub(super) turn: Turn,
     /// The received bytes that are not decoded yet, in the budget of all clients.
     input: Share,
     /// Whether it is in the manager's list of connections to flush.
@@ -125,6 +129,7 @@ impl TCPConnection {
             unfinished_bytes: AtomicUsize::new(0),
             frame_bytes_max: AtomicUsize::new(settings.frame_bytes_max),
             stranger_bytes: AtomicUsize::new(usize::MAX),
+            turn: Turn::default(),
             input: Share::new(&settings.budget, 0),
             dirty: AtomicBool::new(false),
         };
@@ -156,6 +161,7 @@ impl TCPConnection {
 
     pub(super) fn set_party(&self, party: Party) {
         let _ = self.party.set(party);
+        self.end_turn();
     }
 
     /// Sets the queue limit, in bytes, and what happens when it is exceeded.
@@ -341,6 +347,7 @@ impl TCPConnection {
     /// bytes while it waits, because the kernel answers unread bytes with a reset.
     pub(super) fn finish(&self) {
         self.close_after_flush();
+        self.end_turn();
         let mut scrap = [0; 4096];
         loop {
             match (&*self.socket).read(&mut scrap) {
@@ -367,7 +374,7 @@ impl TCPConnection {
     ///
     /// An earlier resume counts, so the caller must check again whether it may continue.
     pub fn wait_resumed(&self) {
-        self.outgoing.wait_resumed();
+        self.between_turns(|| self.outgoing.wait_resumed());
     }
 
     /// Marks the connection as one to flush. True if it was not marked before.
@@ -470,6 +477,7 @@ impl TCPConnection {
 
     /// Waits for bytes from the socket. 0 at the end of the stream.
     fn read(&self, space: &mut [u8]) -> io::Result<usize> {
+        self.end_turn();
         loop {
             match (&*self.socket).read(space) {
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
@@ -478,7 +486,8 @@ impl TCPConnection {
                     self.reader_ended();
                     return Err(error);
                 }
-                read => return read,
+                Ok(0) => return Ok(0),
+                Ok(count) => return self.take_turn().map(|()| count),
             }
         }
     }

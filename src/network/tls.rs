@@ -218,7 +218,10 @@ fn accepting(
     reason = "it warns that a future quantum computer could decrypt recordings; the other provider takes minutes to build"
 )]
 fn provider() -> Arc<CryptoProvider> {
-    ring::default_provider().into()
+    let mut provider = ring::default_provider();
+    // Anybody could make a server compute it, for over a millisecond. All programs with TLS 1.3 have another group.
+    provider.kx_groups.retain(|group| group.name() != rustls::NamedGroup::secp384r1);
+    provider.into()
 }
 
 /// The authorities that this machine trusts.

@@ -35,7 +35,9 @@ pub(super) fn stream(
     };
     conn.set_read_timeout(Some(LISTEN))?;
     let mut numbering = Numbering::default();
-    while let Some(entries) = watch.next(QUIET) {
+    loop {
+        conn.end_turn();
+        let Some(entries) = watch.next(QUIET) else { break };
         let (mut lines, shows_all) = (String::new(), shows_all());
         for entry in entries {
             let event = numbering.event(entry);

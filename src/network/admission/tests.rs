@@ -91,7 +91,60 @@ fn silent_connections_lock_nobody_out_and_take_no_more_than_there_is() {
     assert_eq!((error.code.as_str(), error.retryable), ("TOO_MANY_CONNECTIONS", true));
     assert!(!client.is_closing() && server.manager.client("alice").is_some());
     assert!(server.limit("connections").refused >= 300 - 20);
-    assert!(server.manager.door.strangers.lock().len() < 20);
+    assert!(server.manager.door.strangers.lock().sources.len() < 20);
+}
+
+#[test]
+fn strangers_have_a_limit_of_their_own() {
+    let server = Server::new(|settings| settings.strangers_max = 4);
+    let clients: Vec<_> = (0..8).map(|n| server.client(&n.to_string())).collect();
+    let silent: Vec<_> = (0..6).map(|_| server.come(b"")).collect();
+    let closed: Vec<bool> =
+        silent.iter().map(|(it, _)| it.as_ref().unwrap().is_closing()).collect();
+    assert_eq!(closed, [true, true, false, false, false, false]);
+    assert!(clients.iter().all(|(conn, _)| !conn.is_closing()));
+}
+
+#[test]
+fn a_flood_from_one_address_closes_its_own_connections() {
+    let source = |last: u8| Some(IpAddr::from([192, 0, 2, last]));
+    let mut strangers = Strangers::default();
+    for (conn, last) in (1..).zip([1, 2, 2, 2]) {
+        strangers.insert(source(last), ConnId(conn));
+    }
+    assert_eq!(strangers.crowded(source(2), 6), Some(source(2)), "it has its half");
+    assert_eq!(strangers.crowded(source(1), 6), None);
+    assert_eq!(strangers.crowded(source(3), 4), Some(source(2)), "it has the most");
+    assert_eq!(strangers.take_oldest(source(2)), Some(ConnId(2)));
+}
+
+#[test]
+fn few_strangers_compute_at_once_and_a_crowd_that_waits_for_that_is_not_replaced() {
+    let most = TURNS_AWAITED_MAX + 2;
+    let server = Server::new(|settings| settings.strangers_max = most);
+    let (go_on, held) = crossbeam_channel::bounded::<()>(0);
+    let (report, computing) = crossbeam_channel::unbounded();
+    let crowd: Vec<TcpStream> = (0..most)
+        .map(|_| {
+            let mut far = TcpStream::connect(server.listener.local_addr().unwrap()).unwrap();
+            far.write_all(b"{\"type\":\"STATUS\"}\n").unwrap();
+            let conn = server.manager.admit(server.listener.accept().unwrap().0).unwrap();
+            let (report, held) = (report.clone(), held.clone());
+            let compute = move |_| {
+                let _ = (report.send(()), held.recv());
+                ControlFlow::Continue(())
+            };
+            server.manager.listen_to_connection(&conn, compute).unwrap();
+            far
+        })
+        .collect();
+    while computing.len() + server.manager.door.turns.waiting(None) < most {
+        std::thread::yield_now();
+    }
+    assert_eq!(computing.len(), 2);
+    assert!(server.come(b"").0.is_none(), "it has to try again");
+    drop(go_on);
+    assert!(crowd.iter().all(|_| computing.recv_timeout(LONG).is_ok()));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::net::Shutdown;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use log::{debug, warn};
+use log::{Level, debug, log};
 
 use super::{LINGER, Outgoing, TlsSession, is_timeout};
 
@@ -46,7 +46,9 @@ impl Outgoing {
             self.threads.spawn_spare(&name, body)
         };
         if let Err(error) = started {
-            warn!("closing {}: cannot start a thread to send its data: {error}", self.peer);
+            // Strangers must not be able to fill the log.
+            let level = if is_stranger { Level::Debug } else { Level::Warn };
+            log!(level, "closing {}: cannot start a thread to send its data: {error}", self.peer);
             self.close();
         }
     }

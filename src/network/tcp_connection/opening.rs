@@ -10,17 +10,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
-
 use super::{Decoder, TCPConnection};
 use crate::network::tls::{FIRST_BYTE, ServerTls, TlsSession};
 
 /// How long the TLS handshake of a dialled connection may take.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Held while a reader computes the TLS handshake of an accepted connection. Anybody can start thousands at once. Side by side they
-/// would leave no processor time for heartbeats.
-static HANDSHAKES: Mutex<()> = Mutex::new(());
 
 /// The most bytes that are decrypted at once: two records.
 pub(super) const RECORDS_BYTES: usize = 32 * 1024;
@@ -159,10 +153,7 @@ impl TCPConnection {
     pub(super) fn decrypt(&self, records: &[u8], decoder: &mut Decoder) -> io::Result<()> {
         let Some(tls) = self.outgoing.tls() else { return Ok(()) };
         let was_open = tls.is_open();
-        let is_accepted = self.framing.load(Ordering::Relaxed) == 0;
-        let turn = (!was_open && is_accepted).then(|| HANDSHAKES.lock());
         let received = tls.receive(records, |plain| decoder.push(plain));
-        drop(turn);
         if !was_open || received.is_err() {
             self.flush();
         }

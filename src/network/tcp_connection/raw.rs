@@ -31,7 +31,12 @@ impl TCPConnection {
     /// Writes all of `bytes` within `limit`, unframed. Blocks. Only the thread that receives may call this, before an upgrade.
     pub fn write_raw(&self, bytes: &[u8], limit: Duration) -> io::Result<()> {
         self.stranger_bytes.fetch_max(STRANGER_BYTES_MAX, Ordering::Relaxed);
-        self.outgoing.write_all(bytes, limit)
+        self.end_turn();
+        self.outgoing.write_all(bytes, limit).inspect_err(|_| {
+            // Otherwise the kernel would keep the unsent bytes for minutes after the socket is closed.
+            let _ = socket2::SockRef::from(self.socket()).set_linger(Some(Duration::ZERO));
+        })?;
+        self.take_turn()
     }
 
     /// From now on `translator` converts the messages for this client.
@@ -46,6 +51,6 @@ impl TCPConnection {
 
     /// [`wait_resumed`](Self::wait_resumed), at most until `deadline`.
     pub fn wait_resumed_until(&self, deadline: Instant) {
-        self.outgoing.wait_resumed_until(deadline);
+        self.between_turns(|| self.outgoing.wait_resumed_until(deadline));
     }
 }

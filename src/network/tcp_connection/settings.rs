@@ -6,6 +6,9 @@ use crate::network::budget::{BUFFER_BYTES_MAX, Budget};
 use crate::network::framing::FRAME_BYTES_MAX;
 use crate::network::tls::{ClientTls, ServerTls};
 
+/// The default limit for unidentified connections. Each can make the server hold about 100 KB, which no budget counts.
+const STRANGERS_MAX: usize = 2048;
+
 /// The settings of connections, shared by all connections of a program.
 #[derive(Clone, Debug)]
 pub struct ConnectionSettings {
@@ -21,6 +24,8 @@ pub struct ConnectionSettings {
     pub connections_max: usize,
     /// The most connections that may be clients.
     pub clients_max: usize,
+    /// The most connections that have not identified themselves. Half of them may be from one address of another machine.
+    pub strangers_max: usize,
     /// The most clients from one address. Clients on this machine are not counted.
     pub clients_per_address_max: Option<usize>,
     /// The limit on the memory of all clients together. Clones share it.
@@ -40,7 +45,7 @@ pub struct TlsSettings {
 
 impl ConnectionSettings {
     /// The defaults: frames of 1 MiB, queues of 8 MiB for a client and 64 MiB for a server, 256 MiB for all clients,
-    /// and any number of connections.
+    /// and any number of identified connections.
     pub fn new(sender_id: &str) -> Self {
         Self {
             frame_bytes_max: FRAME_BYTES_MAX,
@@ -49,6 +54,7 @@ impl ConnectionSettings {
             sender_id: sender_id.into(),
             connections_max: usize::MAX,
             clients_max: usize::MAX,
+            strangers_max: STRANGERS_MAX,
             clients_per_address_max: None,
             budget: Budget::new(BUFFER_BYTES_MAX),
             tls: TlsSettings::default(),

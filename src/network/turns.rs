@@ -1,0 +1,163 @@
+//! Turns to compute, for the readers of connections that have not identified themselves.
+//!
+//! ```text
+//!   read ──▶ take a turn ──▶ decrypt, parse, step ──▶ end the turn ──▶ read, write or wait
+//!
+//!   10.0.0.7   c1 │ c2 │ … │ c900        round-robin over source addresses
+//!   10.0.0.9   c901                      waits for one turn of 10.0.0.7, not for 900
+//! ```
+//!
+//! Anybody can open hundreds of connections, and send on all of them at once. Side by side their readers would leave no processor time
+//! for heartbeats. So only [`TURNS`] of them run at a time, whatever their protocol.
+//!
+//! A reader must end its turn before it waits for the other side, or for anything else that may take long.
+
+use std::collections::VecDeque;
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use crossbeam_channel::{Sender, bounded};
+use parking_lot::Mutex;
+
+use super::transport::ConnId;
+
+/// How many readers have a turn at once. One can compute a handshake while the other waits for the node.
+const TURNS: usize = 2;
+
+/// The [source](super::source_of) of a connection. `None` for this machine.
+pub(super) type Source = Option<IpAddr>;
+
+/// The readers of one source that wait, the oldest first.
+type Readers = VecDeque<(ConnId, Sender<()>)>;
+
+/// The turns of one server. A leaf lock.
+#[derive(Debug, Default)]
+pub(super) struct Turns(Mutex<Queue>);
+
+#[derive(Debug, Default)]
+struct Queue {
+    taken: usize,
+    /// The first source is next. No list is empty.
+    waiting: VecDeque<(Source, Readers)>,
+}
+
+impl Turns {
+    /// Waits for a turn. False if the wait was [cancelled](Self::cancel).
+    fn take(&self, source: Source, conn: ConnId) -> bool {
+        let mut queue = self.0.lock();
+        if queue.taken < TURNS {
+            queue.taken += 1;
+            return true;
+        }
+        let (give, turn) = bounded(1);
+        match queue.waiting.iter_mut().find(|(known, _)| *known == source) {
+            Some((_, readers)) => readers.push_back((conn, give)),
+            None => queue.waiting.push_back((source, [(conn, give)].into())),
+        }
+        drop(queue);
+        turn.recv().is_ok()
+    }
+
+    /// Gives a turn that has ended to the next reader.
+    fn pass_on(&self) {
+        let mut queue = self.0.lock();
+        let Some((source, mut readers)) = queue.waiting.pop_front() else {
+            queue.taken -= 1;
+            return;
+        };
+        let next = readers.pop_front();
+        if !readers.is_empty() {
+            queue.waiting.push_back((source, readers));
+        }
+        drop(queue);
+        if let Some((_, give)) = next {
+            // Its reader waits until it has received this.
+            let _ = give.send(());
+        }
+    }
+
+    /// Wakes the reader of the closed `conn` without a turn, so that its thread ends at once.
+    pub(super) fn cancel(&self, source: Source, conn: ConnId) {
+        self.0.lock().waiting.retain_mut(|(known, readers)| {
+            if *known == source {
+                readers.retain(|(id, _)| *id != conn);
+            }
+            !readers.is_empty()
+        });
+    }
+
+    /// The number of readers of `source` that wait.
+    pub(super) fn waiting(&self, source: Source) -> usize {
+        let queue = self.0.lock();
+        queue.waiting.iter().find(|(known, _)| *known == source).map_or(0, |(_, it)| it.len())
+    }
+}
+
+/// The turn of one connection.
+#[derive(Debug, Default)]
+pub(super) struct Turn {
+    /// Only accepted connections of a server take turns.
+    among: OnceLock<(Arc<Turns>, Source)>,
+    is_held: AtomicBool,
+}
+
+impl Turn {
+    /// From now on the connection, which comes from `source`, needs one of `turns`.
+    pub(super) fn require(&self, turns: &Arc<Turns>, source: Source) {
+        let _ = self.among.set((Arc::clone(turns), source));
+    }
+
+    /// Waits for a turn, if `conn` needs one. False if it gets none, because it `is_closing`.
+    pub(super) fn take(&self, conn: ConnId, is_closing: impl Fn() -> bool) -> bool {
+        let Some((turns, source)) = self.among.get() else { return true };
+        self.end();
+        if is_closing() || !turns.take(*source, conn) {
+            return false;
+        }
+        self.is_held.store(true, Ordering::Relaxed);
+        if is_closing() {
+            self.end();
+            return false;
+        }
+        true
+    }
+
+    /// Ends the turn, if the connection has one.
+    pub(super) fn end(&self) {
+        if self.is_held.load(Ordering::Relaxed)
+            && self.is_held.swap(false, Ordering::Relaxed)
+            && let Some((turns, _)) = self.among.get()
+        {
+            turns.pass_on();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sources_take_turns_and_a_closed_connection_leaves_the_queue() {
+        let turns = &Turns::default();
+        let (flood, other) = (Some([10, 0, 0, 7].into()), Some([10, 0, 0, 9].into()));
+        assert!((0..TURNS).all(|_| turns.take(flood, ConnId(0))));
+        let (report, served) = crossbeam_channel::unbounded();
+        std::thread::scope(|scope| {
+            for (conn, source) in [(1, flood), (2, flood), (3, flood), (4, other)] {
+                let (before, report) = (turns.waiting(source), report.clone());
+                scope.spawn(move || report.send((conn, turns.take(source, ConnId(conn)))));
+                while turns.waiting(source) == before {
+                    std::thread::yield_now();
+                }
+            }
+            turns.cancel(flood, ConnId(2));
+            assert_eq!(served.recv(), Ok((2, false)));
+            for next in [1, 4, 3] {
+                turns.pass_on();
+                assert_eq!(served.recv(), Ok((next, true)));
+            }
+        });
+    }
+}
