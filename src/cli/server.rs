@@ -24,6 +24,7 @@ use crate::server::recovery::LogOpening;
 use crate::server::settings::{Admission, ERASE_WITHIN, NodeConfig, Timing, UNCOMMITTED_BYTES_MAX};
 use crate::server::threads::ServerIo;
 use crate::server::{Failover, ServerNode};
+use crate::storage::refusers::Refusers;
 use crate::storage::{DataFolder, LogOptions, Seal};
 use crate::threads::Threads;
 use crate::trace::TraceFile;
@@ -126,6 +127,7 @@ impl PreparedServer {
             listener,
             irc_listener,
             log,
+            refusers: Refusers::in_folder(&config.data()),
             connections: connections(config, room, port)?,
             discovery_port: (!config.no_discovery).then_some(config.discovery_port),
             chosen_address: config.chosen_address(port),

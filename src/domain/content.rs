@@ -257,6 +257,9 @@ pub struct Hello {
     /// The dialling receiver's address as the sender sees it. If it is not the receiver's own, there is a proxy between them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seen_at: Option<SocketAddr>,
+    /// The answering sender's own address on this connection. If it is not the one dialled, a router has changed the destination.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reached_at: Option<SocketAddr>,
     /// The address that the sender has dialled, if it opened the connection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dialled: Option<String>,

@@ -374,11 +374,8 @@ impl Network for ConnectionManager {
         self.connection(conn).is_some_and(|conn| conn.is_translated())
     }
 
-    fn is_at(&self, conn: ConnId, addr: SocketAddr) -> bool {
-        // The same address may be written as IPv4 or IPv6.
-        let plain = |addr: SocketAddr| (addr.ip().to_canonical(), addr.port());
-        let own = self.connection(conn).and_then(|conn| conn.socket().local_addr().ok());
-        own.is_some_and(|own| plain(own) == plain(addr))
+    fn local_addr(&self, conn: ConnId) -> Option<SocketAddr> {
+        self.connection(conn)?.socket().local_addr().ok()
     }
 
     fn has_key(&self, conn: ConnId) -> bool {

@@ -104,9 +104,9 @@ pub trait Network: Transport {
         false
     }
 
-    /// Whether `addr` is the local address of `conn`. True where there are no sockets.
-    fn is_at(&self, _conn: ConnId, _addr: SocketAddr) -> bool {
-        true
+    /// This side's address on `conn`. `None` where there are no sockets.
+    fn local_addr(&self, _conn: ConnId) -> Option<SocketAddr> {
+        None
     }
 
     /// Whether the other side of `conn` has proven that it has the cluster's key. True where there are no sockets.
@@ -229,8 +229,8 @@ impl Network for Outbox {
     fn resume(&self, conn: ConnId) {
         self.push(Sent::Resume(conn));
     }
-    fn is_at(&self, _conn: ConnId, addr: SocketAddr) -> bool {
-        addr == OWN_ADDR
+    fn local_addr(&self, _conn: ConnId) -> Option<SocketAddr> {
+        Some(OWN_ADDR)
     }
     fn has_key(&self, conn: ConnId) -> bool {
         self.with_key.lock().contains(&conn)

@@ -59,6 +59,8 @@ pub(super) struct TestCluster {
     pub(super) longest_step: Duration,
     /// Addresses where a stranger relays all messages to a server.
     pub(super) strangers: BTreeMap<String, NodeId>,
+    /// Whether those strangers are routers, which change only the destination.
+    pub(super) relays_keep_source: bool,
     /// The events so far, in order, while a test listens.
     pub(super) story: Option<Vec<Event>>,
     ends: BTreeMap<End, End>,
@@ -353,6 +355,8 @@ impl TestCluster {
     fn dial(&mut self, id: &NodeId, address: &str) {
         let relayed = self.strangers.get(address).cloned();
         let seen_at = if relayed.is_some() { ([127, 0, 0, 9], 9).into() } else { OWN_ADDR };
+        let (seen_at, far) =
+            if self.relays_keep_source { (OWN_ADDR, seen_at) } else { (seen_at, OWN_ADDR) };
         let to = relayed.map_or_else(|| address.trim_end_matches(":1").parse(), Ok);
         let Some(to) = to.ok().filter(|to| self.nodes.contains_key(to)) else {
             let refused = self.down.iter().any(|down| address == format!("{down}:1"));
@@ -375,7 +379,7 @@ impl TestCluster {
         self.ends.insert((to.clone(), there), (id.clone(), here));
         self.step(&to, |node, step| node.handle_join(there, seen_at, None, step));
         let dialled = Some(address.to_string());
-        self.step(id, |node, step| node.handle_join(here, OWN_ADDR, dialled, step));
+        self.step(id, |node, step| node.handle_join(here, far, dialled, step));
     }
 
     /// Delivers messages until none are in transit.

@@ -5,6 +5,7 @@
 //!     lock        held while a server runs, empty
 //!     node.json   {"node_id":"n1","cluster":…,"design":…,"disk_id":…,"format":1,"starts":3}
 //!     log/        00000001.jsonl, 00000002.jsonl, …, 00000420.snapshot
+//!     no-guests/  one empty file for each other server that refuses guests
 //!     log.incomplete-3/    an inconsistent log that the third start set aside
 //! ```
 //!

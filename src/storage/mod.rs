@@ -38,6 +38,7 @@ pub mod memory_log;
 
 pub mod data_folder;
 mod identity;
+pub mod refusers;
 
 pub mod key_change;
 

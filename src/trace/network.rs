@@ -107,8 +107,8 @@ impl Network for Traced<'_> {
         self.cm.answers_late(conn)
     }
 
-    fn is_at(&self, conn: ConnId, addr: SocketAddr) -> bool {
-        self.cm.is_at(conn, addr)
+    fn local_addr(&self, conn: ConnId) -> Option<SocketAddr> {
+        self.cm.local_addr(conn)
     }
 
     fn has_key(&self, conn: ConnId) -> bool {

@@ -175,6 +175,7 @@ fn a_hello_of_another_cluster_or_design_is_answered_with_an_error() {
         merged: BTreeSet::new(),
         named: false,
         seen_at: None,
+        reached_at: None,
         dialled: None,
         refuses_guests: false,
     };

@@ -148,6 +148,7 @@ fn a_term_from_the_future_does_not_stick() {
         merged: std::collections::BTreeSet::new(),
         named: false,
         seen_at: None,
+        reached_at: None,
         dialled: None,
         refuses_guests: false,
     };

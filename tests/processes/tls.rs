@@ -9,7 +9,7 @@ use roundtable::threads::Threads;
 
 use crate::support::cluster::Cluster;
 use crate::support::wire::UPGRADE;
-use crate::support::{DEADLINE, run};
+use crate::support::{DEADLINE, run, wait_until};
 
 fn start(folder: &Path, count: usize, args: &[&str]) -> (Cluster, String) {
     let key = folder.join("cluster.key");
@@ -83,8 +83,9 @@ fn a_ring_without_guests_asks_for_the_password_of_the_invitation() {
     let (cluster, key) = start(folder.path(), 1, &["--design", "ring", "--guests", "no"]);
     let address = cluster.address(0).to_string();
     let printed = run(&["invite", "--key-file", &key, "--connect", &address], "");
-    let hint = String::from_utf8(printed.stderr).unwrap();
-    let password = hint.split_whitespace().last().unwrap();
+    let asked = run(&["invite", "--password", "--key-file", &key], "");
+    let password = std::str::from_utf8(&asked.stdout).unwrap().trim();
+    assert!(!format!("{printed:?}").contains(password), "it would end up in logs: {printed:?}");
     let client = ["client", "--connect", &address, "--name", "alice"];
     let with_password = |password: &str| {
         let file = folder.path().join("password");
@@ -97,4 +98,22 @@ fn a_ring_without_guests_asks_for_the_password_of_the_invitation() {
         assert!(!refused.status.success() && refused.stdout.is_empty(), "{refused:?}");
         assert!(String::from_utf8_lossy(&refused.stderr).contains("password"), "{refused:?}");
     }
+}
+
+#[test]
+fn a_server_without_the_flag_refuses_guests_after_a_restart_alone() {
+    let folder = tempfile::tempdir().unwrap();
+    let (mut cluster, _) = start(folder.path(), 2, &["--design", "ring", "--guests", "no"]);
+    let note = cluster.servers[1].data.join("no-guests").join("n1");
+    wait_until("n2 has noted n1", || note.exists().then_some(()));
+    for server in &mut cluster.servers {
+        server.kill();
+    }
+    let server = &mut cluster.servers[1];
+    server.args.retain(|word| word != "--guests" && word != "no");
+    server.start();
+    wait_until("n2 is ready", || server.status()?.not_ready.is_none().then_some(()));
+    let eve = run(&["client", "--connect", &server.address.to_string(), "--name", "eve"], "hi\n");
+    assert!(String::from_utf8_lossy(&eve.stderr).contains("password"), "{eve:?}");
+    assert!(server.log().contains("refuses guests because n1 does"));
 }

@@ -82,6 +82,11 @@ impl ServerNode {
             conn.login = logged_in.then(|| user.into());
             conn.account = self.core.accounts.of_newcomer(conn.addr.ip());
         }
+        if !logged_in && !self.core.takes_guests() {
+            // Guests were allowed when its login began.
+            self.core.end_guests(step);
+            return Ok(());
+        }
         step.cm.bind_client(conn, session);
         self.core.failure_detector.reset_timer(session, TimerType::Client, step.now);
         let mut welcome = Welcome {

@@ -18,6 +18,7 @@
 //! members](crate::server::replicated_log::membership), is stored in the log with them, and never changes.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 
 use crate::domain::content::{ClusterIds, Hello};
 use crate::domain::{ClusterId, Message, MessageType};
@@ -26,16 +27,22 @@ use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::step::Step;
 
-/// Whether the dialled connection `conn` leads directly to the sender of `hello`. A proxy, or a router that translates
-/// addresses, would connect to it from another address.
-pub(crate) fn is_direct(conn: ConnId, hello: &Hello, step: &Step) -> bool {
-    hello.seen_at.is_some_and(|addr| step.cm.is_at(conn, addr))
-}
-
 /// The most ids that are kept. The largest are dropped. Each further id comes from a merger by an operator.
 const IDS_MAX: usize = 64;
 
 impl Core {
+    /// Whether the dialled connection `conn` leads directly to the sender of `hello`: both ends see the same two addresses. A proxy, or a
+    /// router that translates addresses, changes one of them.
+    pub(crate) fn is_direct(&self, conn: ConnId, hello: &Hello, step: &Step) -> bool {
+        // The same address may be written as IPv4 or IPv6.
+        let plain = |addr: SocketAddr| (addr.ip().to_canonical(), addr.port());
+        let agrees =
+            |here: Option<SocketAddr>, there| here.is_none_or(|it| plain(it) == plain(there));
+        let far = self.conns.get(&conn).map(|conn| conn.addr);
+        hello.seen_at.is_some_and(|there| agrees(step.cm.local_addr(conn), there))
+            && hello.reached_at.is_none_or(|there| agrees(far, there))
+    }
+
     /// The id of the cluster that this server belongs to or is joining, once it is known.
     pub fn cluster_id(&self) -> Option<ClusterId> {
         self.founded.first().copied()
@@ -76,9 +83,9 @@ impl Core {
     ) {
         let Some(address) = dialled else {
             // Reply, so that the dialling end learns that the address is its own.
-            return step.cm.send_to_conn(conn, &self.hello(conn).to_frame());
+            return self.answer_hello(conn, step);
         };
-        if is_direct(conn, hello, step) {
+        if self.is_direct(conn, hello, step) {
             self.dials.is_own(&address);
         } else if self.dials.leads_back(&address) {
             log::warn!(

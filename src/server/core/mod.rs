@@ -42,6 +42,7 @@ pub mod dials;
 pub(crate) mod discovery;
 pub mod failure_detector;
 pub(crate) mod founding;
+mod guests;
 pub mod health_checks;
 pub(crate) mod heartbeat_stats;
 pub(crate) mod inbound;
@@ -92,6 +93,8 @@ pub struct Core {
     pub failover: Option<Failover>,
     /// How many servers were rejected because of [`SERVERS_MAX`](crate::server::core::neighbours::SERVERS_MAX).
     pub(crate) servers_refused: u64,
+    /// The other servers that refused guests when they were last connected.
+    pub(crate) refusers: BTreeSet<NodeId>,
     /// The open connections.
     pub(crate) conns: BTreeMap<ConnId, Conn>,
     /// The connections that are new or whose request waits. May contain others for a while. Each tick checks only
@@ -168,6 +171,7 @@ impl Core {
             time_sync: TimeSync::default(),
             failover: None,
             servers_refused: 0,
+            refusers: BTreeSet::new(),
             conns: BTreeMap::new(),
             unsettled: BTreeSet::new(),
             clients: IndexMap::new(),

@@ -18,7 +18,6 @@ use crate::server::core::Core;
 use crate::server::core::dials::Dials;
 use crate::server::core::failure_detector::{DetectorEvent, TimerType};
 use crate::server::engine::CoreEvent;
-use crate::server::settings::Admission;
 use crate::server::step::Step;
 
 /// The most servers that are remembered. Clusters are far smaller, since all servers connect to each other.
@@ -49,8 +48,6 @@ pub struct ServerInfo {
     pub conn: Option<ConnId>,
     /// Whether that connection was dialled by an address that its server does not advertise.
     pub(crate) is_by_alias: bool,
-    /// Whether it was started with `--guests no`.
-    pub(crate) refuses_guests: bool,
     /// How many bytes of an unfinished frame had arrived from it at the last check.
     pub(crate) unfinished_bytes: usize,
     /// Whether more of that frame had arrived than at the check before.
@@ -71,7 +68,6 @@ impl ServerInfo {
             liveness: Liveness::Dead,
             conn: None,
             is_by_alias: false,
-            refuses_guests: false,
             unfinished_bytes: 0,
             is_receiving: false,
             is_removed: false,
@@ -230,14 +226,7 @@ impl Core {
         info.address.clone_from(&hello.address);
         info.incarnation = Some(hello.incarnation.clone());
         info.disk_id = Some(hello.disk_id.clone());
-        info.refuses_guests = hello.refuses_guests;
         info
-    }
-
-    /// Whether users without an account may chat. One server that was started without `--guests no` must not let them in.
-    pub fn takes_guests(&self) -> bool {
-        self.config.admission == Admission::Everyone
-            && !self.servers.values().any(|info| info.refuses_guests && !info.is_removed)
     }
 
     /// Starts the failure detector for every connected server. The diagram's `StartFailureDetection`.

@@ -17,6 +17,7 @@
 //! *alias*, an address that its server does not advertise, gives way to one by the advertised address, and replaces no established one.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use crate::domain::content::{Coordinator, ErrorContent, Heartbeat, Hello, Liveness};
@@ -28,7 +29,6 @@ use crate::server::ServerNode;
 use crate::server::core::Core;
 use crate::server::core::clients::invalid;
 use crate::server::core::connections::Role;
-use crate::server::core::founding::is_direct;
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::engine::CoreEvent;
 use crate::server::settings::Admission;
@@ -72,24 +72,25 @@ impl ServerNode {
         self.core.dials.reached(&hello.address, &hello.id, true);
         let alias = dialled.as_deref().filter(|address| **address != *hello.address);
         if let Some(address) = alias {
-            self.core.dials.reached(address, &hello.id, is_direct(conn, &hello, step));
+            let is_direct = self.core.is_direct(conn, &hello, step);
+            self.core.dials.reached(address, &hello.id, is_direct);
         }
         let own = &*self.core.config.address;
         let is_by_alias = alias.is_some() || hello.dialled.as_ref().is_some_and(|it| it != own);
         if !self.core.wins(conn, (dialled.is_some(), is_by_alias), &hello, step.now) {
             if is_by_alias && dialled.is_none() {
                 // The other side learns where the alias leads, and stops dialling it.
-                step.cm.send_to_conn(conn, &self.core.hello(conn).to_frame());
+                self.core.answer_hello(conn, step);
             }
             self.core.close(conn, "another connection to the same server is kept", step);
             return Ok(());
         }
         self.engine.on_event(&mut self.core, CoreEvent::ClusterKnown(hello.cluster_ids()), step);
         if dialled.is_none() {
-            step.cm.send_to_conn(conn, &self.core.hello(conn).to_frame());
+            self.core.answer_hello(conn, step);
         }
         self.link_up(conn, &hello, is_by_alias, step);
-        if alias.is_some() && !is_direct(conn, &hello, step) {
+        if alias.is_some() && !self.core.is_direct(conn, &hello, step) {
             step.cm.dial(&hello.address);
         }
         Ok(())
@@ -145,6 +146,7 @@ impl ServerNode {
             self.recompute_ring(step);
         }
         self.engine.on_event(&mut self.core, CoreEvent::ServerReady(hello.clone().into()), step);
+        self.core.note_admission(hello, step);
         self.core.progress = true;
     }
 
@@ -227,6 +229,15 @@ impl ServerNode {
 impl Core {
     /// The HELLO that this server sends on `conn`.
     pub(crate) fn hello(&self, conn: ConnId) -> Message {
+        self.hello_from(conn, None)
+    }
+
+    /// Sends HELLO on the accepted connection `conn`.
+    pub(crate) fn answer_hello(&self, conn: ConnId, step: &Step) {
+        step.cm.send_to_conn(conn, &self.hello_from(conn, step.cm.local_addr(conn)).to_frame());
+    }
+
+    fn hello_from(&self, conn: ConnId, reached_at: Option<SocketAddr>) -> Message {
         let conn = self.conns.get(&conn);
         let dialled = conn.and_then(|conn| conn.dialled.as_deref());
         let mut hello = Hello {
@@ -245,6 +256,7 @@ impl Core {
             merged: BTreeSet::new(),
             named: false,
             seen_at: conn.filter(|_| dialled.is_none()).map(|conn| conn.addr),
+            reached_at,
             dialled: dialled.map(String::from),
             refuses_guests: self.config.admission != Admission::Everyone,
         };
@@ -396,8 +408,13 @@ pub(crate) fn has_valid_names(msg: &Message) -> bool {
 
 /// The typed content of `msg`.
 pub(crate) fn parse<T: serde::de::DeserializeOwned>(msg: &Message) -> Result<T, RequestError> {
-    msg.content.parse().map_err(|error| RequestError::InvalidField {
-        message_id: msg.message_id.clone(),
-        reason: format!("content of {}: {error}", msg.message_type),
+    msg.content.parse().map_err(|error| {
+        let mut problem = error.to_string();
+        // The parser quotes a text of the wrong type, and a faulty client may have put its password there.
+        if msg.message_type == MessageType::ClientJoin && problem.contains('"') {
+            problem = format!("invalid content at byte {}", error.column());
+        }
+        let reason = format!("content of {}: {problem}", msg.message_type);
+        RequestError::InvalidField { message_id: msg.message_id.clone(), reason }
     })
 }

@@ -325,3 +325,34 @@ fn a_server_refuses_guests_if_another_one_does() {
     cluster.advance(4000);
     assert!(!cluster.node("n1").takes_guests());
 }
+
+#[test]
+fn guests_leave_when_a_server_refuses_them_and_may_return_when_it_no_longer_does() {
+    let mut cluster = TestCluster::default();
+    cluster.start(config("n1", &[], 1));
+    cluster.advance(4000);
+    let eve = cluster.member("n1", "eve", "lobby");
+    let admission = crate::server::settings::Admission::Accounts;
+    cluster.start(NodeConfig { admission, ..config("n2", &["n1"], 1) });
+    cluster.advance(1000);
+    assert!(got(&mut cluster, &eve).contains(&"ERROR PASSWORD_NEEDED".into()));
+    assert!(cluster.node("n1").clients.is_empty());
+    let records = cluster.crash("n2");
+    cluster.advance(8000);
+    assert!(!cluster.node("n1").takes_guests());
+    cluster.start_with_log(config("n2", &["n1"], 2), records);
+    cluster.advance(1000);
+    assert!(cluster.node("n1").takes_guests());
+}
+
+#[test]
+fn a_router_that_changes_only_destinations_makes_no_servers_found_a_cluster_without_the_others() {
+    let (mut cluster, ids) = (TestCluster::default(), ["n1", "n2", "n3"]);
+    cluster.strangers = [("n3:1".into(), "n2".into())].into();
+    cluster.relays_keep_source = true;
+    for id in ["n1", "n2"] {
+        cluster.start(NodeConfig { design: "raft".into(), ..founder(id, &ids) });
+    }
+    cluster.advance(8000);
+    assert_eq!(ids_of(&cluster, &["n1", "n2"]), [None].into());
+}

@@ -8,11 +8,11 @@ use std::sync::Arc;
 use super::{Shell, UNTIMED_MAX};
 #[cfg(feature = "web")]
 use crate::gateway::web::{Served, refuse_plain};
+use crate::network::tcp_connection::Party;
 use crate::network::{Batch, ConnId, Inbound, Received, TCPConnection};
 use crate::server::server_node::ServerNode;
 use crate::server::step::{Flow, Step};
 use crate::server::threads::stepping::is_over;
-use crate::system_limits;
 
 impl Shell {
     /// Serves a connection. With `is_for_irc` it refuses all other protocols.
@@ -31,10 +31,7 @@ impl Shell {
                     received => shell.received(&reader, received),
                 };
                 if let Err(error) = self.cm.listen_to_connection(&conn, callback) {
-                    log::warn!(
-                        "cannot serve {addr}: cannot start a thread: {error} ({})",
-                        system_limits::THREADS_REMEDY
-                    );
+                    log::debug!("cannot serve {addr}: cannot start a thread: {error}");
                     self.step(|node, step| node.handle_closed(id, "cannot start a thread", step));
                 }
             }
@@ -84,7 +81,14 @@ impl Shell {
         received: Received,
     ) -> ControlFlow<()> {
         let flow = match received {
-            Received::Batch(batch) => self.take_batch(conn, &batch),
+            Received::Batch(batch) => {
+                let is_new = conn.party().is_none();
+                let flow = self.take_batch(conn, &batch);
+                if is_new && conn.party() == Some(Party::Server) {
+                    self.note_refuser(conn.id());
+                }
+                flow
+            }
             // Of accepted connections only, which have their own callback.
             #[cfg(feature = "web")]
             Received::Http => ControlFlow::Break(()),
@@ -97,6 +101,19 @@ impl Shell {
         };
         self.start_dials();
         flow
+    }
+
+    /// Notes on disk whether the server that has just connected with `conn` refuses guests.
+    fn note_refuser(&self, conn: ConnId) {
+        let known = self.step(|node, _| {
+            let (id, _) = node.servers.iter().find(|(_, info)| info.conn == Some(conn))?;
+            Some((id.clone(), node.refusers.contains(id)))
+        });
+        if let Some((id, refuses)) = known
+            && let Err(error) = self.refusers.note(&id, refuses)
+        {
+            log::warn!("cannot note in the data folder whether {id} refuses guests: {error}");
+        }
     }
 
     /// Serves a browser. If the connection becomes a WebSocket, the node treats it like a new connection.

@@ -52,6 +52,7 @@ use crate::network::{ConnId, ConnectionManager, UDPHandler};
 use crate::server::server_node::ServerNode;
 use crate::server::step::Step;
 use crate::storage::FileLog;
+use crate::storage::refusers::Refusers;
 use crate::threads::Threads;
 use crate::trace::TraceFile;
 use address::AddressWatch;
@@ -100,6 +101,8 @@ pub struct ServerIo {
     pub irc_listener: Option<TcpListener>,
     /// The log, already recovered into the node.
     pub log: FileLog,
+    /// Where it notes the other servers that refuse guests.
+    pub refusers: Refusers,
     /// The settings of the connections.
     pub connections: ConnectionSettings,
     /// The UDP port for discovery, if it is enabled.
@@ -143,6 +146,7 @@ struct Shell {
     stepped: Condvar,
     cm: Arc<ConnectionManager>,
     log: FileLog,
+    refusers: Refusers,
     udp: Option<(UDPHandler, u16)>,
     threads: Threads,
     /// The messages for `election`.
@@ -163,7 +167,11 @@ struct Shell {
 
 impl ServerNode {
     /// Starts the threads. The diagram's `start()`.
-    pub fn start(self, outside: ServerIo) -> Result<RunningServer, StartError> {
+    pub fn start(mut self, outside: ServerIo) -> Result<RunningServer, StartError> {
+        self.core.refusers = outside.refusers.read().map_err(|error| {
+            StartError::Other(format!("cannot read which servers refuse guests: {error}"))
+        })?;
+        self.core.warn_of_refusers();
         let address = local_address(&outside.listener)?;
         let udp = match outside.discovery_port {
             None => None,
@@ -185,6 +193,7 @@ impl ServerNode {
             stepped: Condvar::new(),
             cm: cm.into(),
             log: outside.log,
+            refusers: outside.refusers,
             udp,
             threads: threads.clone(),
             elections: bounded(ELECTION_QUEUE),

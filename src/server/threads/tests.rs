@@ -53,6 +53,7 @@ fn server_in(
         irc_listener: None,
         listener,
         log,
+        refusers: Refusers::in_folder(folder),
         connections: ConnectionSettings::new("n1"),
         discovery_port: None,
         chosen_address: None,

@@ -115,6 +115,37 @@ fn without_guests_everyone_needs_an_account_and_nobody_learns_who_has_one() {
 }
 
 #[test]
+fn without_guests_the_pause_of_an_address_is_the_same_for_all_names() {
+    let mut cluster = server(Admission::Accounts);
+    cluster.account("n1", "alice", "sesame");
+    let mut log_in = |name: &str, session: &str, password: &str| {
+        let (id, conn) = cluster.connect("n1");
+        let addr = ([192, 0, 2, 1], 1).into();
+        cluster.step(&id, |node, step| node.handle_join(conn, addr, None, step));
+        let join = Message::new(MessageType::ClientJoin, name).with_id("hello");
+        cluster.say(&(id.clone(), conn), join.with_content(&with_password(session, password)));
+        got(&mut cluster, &(id, conn))
+    };
+    assert_eq!(log_in("alice", "s", "sesame"), ["ACK"]);
+    for number in 0..60 {
+        log_in(&format!("name{number}"), "t", "guess");
+    }
+    for name in ["alice", "nobody"] {
+        assert_eq!(log_in(name, "t", "guess"), ["ERROR TOO_MANY_LOGINS"], "{name}");
+    }
+}
+
+#[test]
+fn a_password_in_a_wrong_field_is_not_quoted() {
+    let mut cluster = open();
+    let client = cluster.connect("n1");
+    let content = serde_json::json!({ "since": "sesame" });
+    cluster.say(&client, Message::new(MessageType::ClientJoin, "alice").with_content(&content));
+    let told = format!("{:?}", cluster.take(&client));
+    assert!(told.contains("INVALID_FIELD") && !told.contains("sesame"), "{told}");
+}
+
+#[test]
 fn a_session_that_showed_the_password_comes_back_with_its_secret_alone() {
     let mut cluster = with_alice();
     let alice = hello(&mut cluster, "alice", &with_password("s", "sesame"));

@@ -1,0 +1,51 @@
+//! The other servers that refuse guests: one empty file for each, in the folder `no-guests` of the data folder.
+//!
+//! A server that lacks `--guests no` must not admit guests after a restart, or after those servers were replaced.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use super::{files, segment};
+use crate::domain::NodeId;
+
+/// The name of the folder.
+pub const FOLDER: &str = "no-guests";
+
+/// The folder `no-guests`. It exists only once a server was noted.
+#[derive(Clone, Debug)]
+pub struct Refusers(PathBuf);
+
+impl Refusers {
+    /// The one in the data folder at `data`.
+    pub fn in_folder(data: &Path) -> Self {
+        Self(data.join(FOLDER))
+    }
+
+    /// The servers that are noted.
+    pub fn read(&self) -> io::Result<BTreeSet<NodeId>> {
+        if !self.0.try_exists()? {
+            return Ok(BTreeSet::new());
+        }
+        let mut servers = BTreeSet::new();
+        for entry in fs::read_dir(&self.0)? {
+            servers.extend(entry?.file_name().to_string_lossy().parse::<NodeId>());
+        }
+        Ok(servers)
+    }
+
+    /// Notes durably whether `server` refuses guests. Writes only if that is news.
+    pub fn note(&self, server: &NodeId, refuses: bool) -> io::Result<()> {
+        let file = self.0.join(server.as_str());
+        if file.try_exists()? == refuses {
+            return Ok(());
+        }
+        if refuses {
+            segment::create_folder(&self.0)?;
+            files::create_anew(&file)?;
+        } else {
+            fs::remove_file(&file)?;
+        }
+        segment::sync_folder(&self.0)
+    }
+}
