@@ -11,7 +11,7 @@
 //! servers and operators. So clients cannot lock out an operator, and silent connections cannot lock out a client that identifies itself.
 //!
 //! Unidentified connections have a much lower [limit](super::ConnectionSettings::strangers_max) of their own, and take
-//! [turns](super::turns) to compute. At a limit, the address with the most of them loses its oldest. So a flood from one address does not
+//! [turns](super::turns) to compute. At a limit, the address with the most of them loses one. So a flood from one address does not
 //! close the connections of another.
 
 use std::cmp::Reverse;
@@ -88,10 +88,11 @@ impl Strangers {
         }
     }
 
-    fn take_oldest(&mut self, source: Source) -> Option<ConnId> {
-        let oldest = *self.by_source.get(&source)?.first()?;
-        self.remove(oldest);
-        Some(oldest)
+    fn take(&mut self, source: Source, choose: fn(usize) -> usize) -> Option<ConnId> {
+        let conns = self.by_source.get(&source)?;
+        let chosen = *conns.iter().nth(choose(conns.len()))?;
+        self.remove(chosen);
+        Some(chosen)
     }
 
     /// The source with the most connections. Of several, the one with the oldest connection.
@@ -153,18 +154,19 @@ impl ConnectionManager {
     fn admits_stranger(&self, source: Source) -> bool {
         let crowded = self.door.strangers.lock().crowded(source, self.settings.strangers_max);
         let Some(crowded) = crowded else { return true };
-        // The older ones are waiting for this server. If each were replaced before it is served, nobody of a crowd would get in.
+        // The older ones are waiting for this server. Replacing one would waste the work that was done for it.
         if crowded == source && self.door.turns.waiting(source) >= TURNS_AWAITED_MAX {
             return false;
         }
-        self.dismiss_oldest(crowded);
+        // The older half stays until its timeouts, so a crowd of slow clients makes progress. The newer half lets a fast one in.
+        self.dismiss(crowded, |count| count / 2);
         true
     }
 
-    /// Closes the oldest unidentified connection of `source`.
-    fn dismiss_oldest(&self, source: Source) {
-        let oldest = self.door.strangers.lock().take_oldest(source);
-        let Some(conn) = oldest.and_then(|id| self.connection(id)) else { return };
+    /// Closes an unidentified connection of `source`. `choose` gets their number, and returns an index; the oldest is first.
+    fn dismiss(&self, source: Source, choose: fn(usize) -> usize) {
+        let chosen = self.door.strangers.lock().take(source, choose);
+        let Some(conn) = chosen.and_then(|id| self.connection(id)) else { return };
         let reason = "this connection did not identify itself while others were waiting";
         conn.dismiss(&too_many(reason.into()));
         self.door.turns.cancel(source, conn.id());
@@ -176,7 +178,7 @@ impl ConnectionManager {
         let count = self.door.strangers.lock().sources.len().div_ceil(MAKE_WAY);
         for _ in 0..count {
             let Some(busiest) = self.door.strangers.lock().busiest() else { break };
-            self.dismiss_oldest(busiest);
+            self.dismiss(busiest, |_| 0);
         }
         let (times, pause) = MAKE_WAY_WAITS;
         (0..times).any(|_| {

@@ -101,7 +101,7 @@ fn strangers_have_a_limit_of_their_own() {
     let silent: Vec<_> = (0..6).map(|_| server.come(b"")).collect();
     let closed: Vec<bool> =
         silent.iter().map(|(it, _)| it.as_ref().unwrap().is_closing()).collect();
-    assert_eq!(closed, [true, true, false, false, false, false]);
+    assert_eq!(closed, [false, false, true, true, false, false]);
     assert!(clients.iter().all(|(conn, _)| !conn.is_closing()));
 }
 
@@ -115,7 +115,7 @@ fn a_flood_from_one_address_closes_its_own_connections() {
     assert_eq!(strangers.crowded(source(2), 6), Some(source(2)), "it has its half");
     assert_eq!(strangers.crowded(source(1), 6), None);
     assert_eq!(strangers.crowded(source(3), 4), Some(source(2)), "it has the most");
-    assert_eq!(strangers.take_oldest(source(2)), Some(ConnId(2)));
+    assert_eq!(strangers.take(source(2), |_| 0), Some(ConnId(2)));
 }
 
 #[test]
