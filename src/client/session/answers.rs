@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::questions::given_up;
 use super::room_view::{Past, RoomView};
 use super::{Gone, Phase, Request, Resume, Session, Step};
 use crate::client::event::Event;
@@ -211,6 +212,11 @@ impl Session {
             }
             ("HELLO_TIMEOUT", _) => self.move_on(&error.reason),
             (_, Some(Request::Probe)) => Step::default(),
+            (_, Some(Request::Ask(question))) if error.retryable && question.is_sent_once() => {
+                let mut step = self.move_on(&error.reason);
+                step.events.push(given_up(msg.message_id.clone(), &error.reason));
+                step
+            }
             _ if error.retryable => self.move_on(&error.reason),
             (code, Some(Request::Hello)) => {
                 self.refusal = code.into();

@@ -82,6 +82,9 @@ fn a_change_of_a_room_is_not_kept_for_the_next_connection() {
     let mut play = Play::in_lobby();
     assert_eq!(play.session.ask(change.clone()).send.len(), 1);
     assert!(matches!(play.session.lost("cut")[..], [Event::Refused { .. }]));
-    assert!(matches!(play.session.ask(change).events[..], [Event::Refused { .. }]));
+    assert!(matches!(play.session.ask(change.clone()).events[..], [Event::Refused { .. }]));
     assert_eq!(play.online("b:1").send.len(), 1, "only the JOIN_ROOM");
+    let sent = play.session.ask(change).send.remove(0);
+    let told = play.refuse(&sent.message_id, "NOT_READY", true).events;
+    assert!(matches!(told[..], [Event::Refused { .. }]));
 }

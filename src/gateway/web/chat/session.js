@@ -344,8 +344,10 @@ export class Session {
       this.#authenticated = false;
       this.#move(reason);
     } else if (request?.kind === "probe") return;
-    else if (code === "HELLO_TIMEOUT" || (content?.retryable === true && code !== "STORAGE_FULL")) this.#move(reason);
-    else if (isHello) this.#end(code, reason);
+    else if (code === "HELLO_TIMEOUT" || (content?.retryable === true && code !== "STORAGE_FULL")) {
+      if (SENT_ONCE.includes(request?.message?.type)) this.#tell("refused", { reason });
+      this.#move(reason);
+    } else if (isHello) this.#end(code, reason);
     else if (request) this.#onRequestRefused(request, reason);
     else if (this.unsent.refuse(id, reason)) this.#tell("refused", { id });
     else if (code === "FRAME_TOO_LONG" && this.unsent.refuseLongest(reason)) this.#move(reason);
