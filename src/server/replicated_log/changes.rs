@@ -6,12 +6,13 @@
 //! ```
 //!
 //! Such a change can undo a later one. A stranger who relays an encrypted link can delay it, or cut the link so that it is forwarded
-//! again. So each one carries its [`Arrival`], and the leader drops it in two cases:
+//! again. So each one carries its [`Arrival`], and the leader drops it in three cases:
 //!
 //! * **It is late:** it reached its server more than [`WAIT_MAX`] ago. The time is by the leader's own clock, which the other server
 //!   knows from heartbeats. So the clocks need not agree, and a delay in either direction makes a change older. This also holds for MEMBER.
 //! * **It is a copy:** an entry after its arrival has the same session and id. Every server remembers these ids for longer than
 //!   [`WAIT_MAX`], because it may become the leader.
+//! * **It was overtaken:** its session has moved to another server after its arrival, and may have made later changes there.
 //!
 //! A dropped change gets no answer from the leader. Its server answers when it applies the first copy, or else sends the client away after
 //! [`WAIT_MAX`]. Nothing here is replicated state: an entry has the same effect in all versions.
@@ -34,7 +35,7 @@ const REMEMBERED: Duration = WAIT_MAX.saturating_mul(2);
 /// The changes that this server has applied lately.
 #[derive(Debug, Default)]
 pub(super) struct RecentChanges {
-    /// The index of each by session and id, in the present period and in the one before it.
+    /// The index of each by session and id, in the present period and in the one before it. The empty id stands for a new connection.
     periods: [BTreeMap<(String, String), Index>; 2],
     /// When the present period ends.
     ends_at: Option<Instant>,
@@ -45,20 +46,30 @@ pub(super) struct RecentChanges {
 impl RecentChanges {
     /// Remembers the applied `entry`, if it is a change.
     pub(super) fn note(&mut self, entry: &Message, now: Instant) {
-        if !is_change(entry) {
-            return;
+        if is_change(entry) {
+            self.insert(entry, &entry.message_id, now);
         }
+    }
+
+    /// Remembers the applied `entry`, with which a session has come to a server.
+    pub(super) fn note_connection(&mut self, entry: &Message, now: Instant) {
+        self.insert(entry, "", now);
+    }
+
+    fn insert(&mut self, entry: &Message, id: &str, now: Instant) {
         if self.ends_at.is_none_or(|at| now >= at) {
             self.ends_at = Some(now + REMEMBERED);
             self.periods[1] = mem::take(&mut self.periods[0]);
         }
-        self.periods[0].insert(key_of(entry), entry.seq.unwrap_or_default());
+        self.periods[0].insert(key_of(entry, id), entry.seq.unwrap_or_default());
     }
 
-    /// Whether the change `msg` may have been applied after the index `known`.
+    /// Whether the change `msg`, or a new connection of its session, may have been applied after the index `known`.
     fn may_have(&self, msg: &Message, known: Index) -> bool {
-        let key = key_of(msg);
-        self.unknown_until > known || self.periods.iter().any(|ids| ids.get(&key) > Some(&known))
+        let is_later = |key| self.periods.iter().any(|ids| ids.get(&key) > Some(&known));
+        self.unknown_until > known
+            || is_later(key_of(msg, &msg.message_id))
+            || is_later(key_of(msg, ""))
     }
 }
 
@@ -76,8 +87,8 @@ impl LogEngine {
         arrival.clock_ms = self.clocks.of(leader, step).saturating_sub(waited_ms);
     }
 
-    /// Leader: whether the log may have the change `msg` already. The forwarding knows the uncommitted entries of this term.
-    pub(super) fn is_copy(&self, msg: &Message) -> bool {
+    /// Leader: whether the change `msg` may be a copy, or was overtaken. The forwarding knows the uncommitted entries of this term.
+    pub(super) fn is_superseded(&self, msg: &Message) -> bool {
         let Some(arrival) = &msg.arrival else { return false };
         let waiting =
             self.storage.applied().max(arrival.applied).saturating_add(1)..=self.log.last();
@@ -99,6 +110,6 @@ fn is_change(msg: &Message) -> bool {
     matches!(msg.message_type, Account | Topic | Mode | Kick | Away)
 }
 
-fn key_of(msg: &Message) -> (String, String) {
-    (msg.session.clone().unwrap_or_default(), msg.message_id.clone())
+fn key_of(msg: &Message, id: &str) -> (String, String) {
+    (msg.session.clone().unwrap_or_default(), id.into())
 }

@@ -162,7 +162,7 @@ impl LogEngine {
     fn place(&mut self, from: &NodeId, msg: Cow<Message>, step: &Step) -> bool {
         let Some((session, message_id)) = msg.duplicate_key() else { return true };
         let is_chat = msg.message_type == MessageType::Chat;
-        if is_chat && self.storage.contains(session, message_id) || self.is_copy(&msg) {
+        if is_chat && self.storage.contains(session, message_id) || self.is_superseded(&msg) {
             return true;
         }
         if !step.log.takes_more() || !self.log.takes_proposals() {

@@ -179,8 +179,13 @@ impl LogEngine {
         if core.presence.is_one_too_many(session, user) {
             return Applied::Refused(Refusal::TooManySessions);
         }
+        let stays = core.presence.get(session).is_some_and(|it| it.server.as_ref() == Some(origin));
         if !core.joined(&node, session, (user, logged_in), connection.epoch, step) {
             return Applied::Refused(Refusal::Moved);
+        }
+        // At the same server, the changes of both connections are in one queue, in order.
+        if !stays {
+            self.recent.note_connection(entry, step.now);
         }
         self.end_former_owners(core, user, step);
         core.note_profile(session, connection.profile, step);

@@ -71,6 +71,20 @@ fn a_change_that_is_forwarded_again_does_not_undo_a_later_one() {
 }
 
 #[test]
+fn a_change_does_not_follow_those_that_its_session_made_at_the_next_server() {
+    let mut cluster = three();
+    let alice = cluster.member("n1", "alice", "lobby");
+    delayed(&mut cluster, 0, |cluster| {
+        set_topic(cluster, &alice, "old");
+        let alice = cluster.member("n3", "alice", "lobby");
+        let msg = Message::new(MessageType::Topic, "").with_id("u").in_room("lobby");
+        cluster.say(&alice, msg.with_content(&TopicChange { text: "new".into() }));
+        assert_eq!(topic(cluster), "new");
+    });
+    assert_eq!(topic(&cluster), "new");
+}
+
+#[test]
 fn a_new_leader_does_not_append_a_change_that_it_has_inherited() {
     let mut cluster = three();
     let alice = cluster.member("n1", "alice", "lobby");
