@@ -192,6 +192,10 @@ impl DataFolder {
         take: impl Fn(&mut T, Message),
     ) -> Result<(FileLog, T), StartError> {
         let path = self.log_path();
+        if !path.exists() && path.with_extension("old").exists() {
+            let problem = "a backup into this folder was interrupted; rename log.old to log".into();
+            return Err(StartError::Data { path, problem, source: None });
+        }
         if self.starts() > 1 && self.has_no_log(options) {
             log::warn!("the log in {} is gone, so this server counts as wiped", path.display());
             // Snapshots that are left get new checksums below.

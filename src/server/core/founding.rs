@@ -136,10 +136,13 @@ impl Core {
     }
 
     /// Datagrams of other servers may be lost in a flood. A new server must not take that for silence and found a cluster of its own.
-    pub(crate) fn note_udp_flood(&mut self, step: &Step) {
-        if self.cluster_id().is_none() && !self.dials.has_peers() {
+    /// Returns whether it waits because of the flood.
+    pub(crate) fn note_udp_flood(&mut self, step: &Step) -> bool {
+        let waits = self.cluster_id().is_none() && !self.dials.has_peers();
+        if waits {
             self.started_at = step.now;
         }
+        waits
     }
 
     /// Founds a cluster, unless this server belongs to one or a server with a lower id is live.

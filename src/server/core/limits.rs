@@ -395,8 +395,10 @@ impl Core {
         let share = self.config.limits.request_share;
         let Some(conn) = self.conns.get(&conn) else { return true };
         let shared = conn.payer().and_then(|payer| self.accounts.0.get(&payer));
-        let mut accounts = shared.into_iter().chain(is_long.then_some(&conn.account));
-        accounts.all(|account| account.debt(step.now, share) <= AT_ONCE)
+        // A history stops below the debt at which paused requests go on. Otherwise they would wait until it has ended.
+        let most = AT_ONCE.saturating_sub(2 * work_in(PAUSE_LEAST, share));
+        shared.is_none_or(|account| account.debt(step.now, share) <= most)
+            && (!is_long || conn.account.debt(step.now, share) <= AT_ONCE)
     }
 
     /// Charges `conn` for joining or leaving `room_id`, because all members are notified.

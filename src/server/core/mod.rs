@@ -120,7 +120,7 @@ pub struct Core {
     pub(crate) dials: Dials,
     /// Connections without the right cluster key, for the log.
     pub(crate) key_faults: KeyFaults,
-    /// When this server was started.
+    /// When this server was started. A [flood of datagrams](Self::note_udp_flood) can make it later.
     pub(crate) started_at: Instant,
     /// Whether clients are accepted: the other servers had time to answer, and there is a leader.
     pub(crate) ready: bool,

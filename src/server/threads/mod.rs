@@ -392,7 +392,15 @@ impl Shell {
             self.start_dials();
             ControlFlow::Continue(())
         };
-        let is_flooded = || self.step(|node, step| node.core.note_udp_flood(step));
+        let mut has_warned = false;
+        let is_flooded = || {
+            let waits = self.step(|node, step| node.core.note_udp_flood(step));
+            if waits && !std::mem::replace(&mut has_warned, true) {
+                log::warn!(
+                    "the discovery port is flooded, so this server founds no cluster; start it with --peers, or alone with --no-discovery"
+                );
+            }
+        };
         udp.listen_for_floods(self.threads.stopped(), receive, is_flooded);
     }
 }

@@ -104,3 +104,17 @@ fn a_client_leave_is_free_only_if_it_ends_the_connection() {
     cluster.advance(100);
     assert!(cluster.is_closed(&eve));
 }
+
+#[test]
+fn a_paused_request_goes_on_before_a_history_of_the_same_user() {
+    let mut cluster = server("raft", ClientLimits::default());
+    cluster.account("n1", "eve", "sesame");
+    let (laptop, phone) = (log_in(&mut cluster), log_in(&mut cluster));
+    cluster.step(&laptop.0, |node, step| node.charge_user(laptop.1, u64::MAX, step));
+    cluster.take(&phone);
+    cluster.say(&phone, Message::new(MessageType::Heartbeat, "").with_id("ping"));
+    while !cluster.step(&laptop.0, |node, step| node.may_be_told(laptop.1, false, step)) {
+        cluster.advance(50);
+    }
+    assert!(got(&mut cluster, &phone).contains(&"ACK ping".to_string()));
+}
