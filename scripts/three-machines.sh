@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows "Start it on three machines" in the guide: one copied file, and one command on each machine. The machines are
+# Follows "Start it on three machines" in the guide and the README: one copied file, and one command on each machine. The machines are
 # network namespaces. Two people chat, and nothing that they write may cross the network in plain text.
 # Needs root, ip and tcpdump. PROGRAM is the server to test.
 set -euo pipefail
@@ -41,6 +41,7 @@ until grep -q 'listening on' "$folder/tcpdump"; do sleep 0.1; done
 
 # The command of the guide, for the first machine; the others swap the numbers.
 command=$(grep -m 1 '^roundtable server --id n1 --design raft' src/guide/operating.md)
+grep -q -x -F "$command" README.md
 "$program" key create "$folder/host1/cluster.key"
 for machine in 1 2 3; do
     [ "$machine" = 1 ] || cp "$folder/host1/cluster.key" "$folder/host$machine/"
@@ -55,6 +56,15 @@ done
 invitation=$(on 1 "$program" invite --key-file "$folder/host1/cluster.key" --connect 10.77.0.1:7001)
 echo "$invitation"
 chat=$(sed 's/^roundtable //' <<<"$invitation")
+if on 2 "$program" $chat --name eve --room teahouse </dev/null >/dev/null 2>&1; then
+    echo "three-machines: a stranger got in without a password" >&2
+    exit 1
+fi
+echo 'open sesame' >"$folder/password"
+for name in alice bob; do
+    on 1 "$program" user add $name --new-password-file "$folder/password" --key-file "$folder/host1/cluster.key" --connect 10.77.0.1:7001
+done
+chat="$chat --password-file $folder/password"
 : >"$folder/bob"
 on 3 "$program" $chat --name bob --room teahouse --expect 2 --linger-ms 60000 </dev/null >"$folder/heard" 2>"$folder/bob" &
 bob=$!
@@ -67,7 +77,7 @@ grep -q 'alice: the parrot is green' "$folder/heard"
 # What is sent in plain text must be found, or the search proves nothing.
 on 1 bash -c 'echo the control bird >/dev/udp/10.77.0.2/9'
 until grep -q 'control bird' "$folder/wire"; do sleep 0.1; done
-for word in parrot alice teahouse message_id CHAT; do
+for word in parrot alice sesame teahouse message_id CHAT; do
     if grep -a -q "$word" "$folder/wire"; then
         echo "three-machines: \"$word\" crossed the network in plain text" >&2
         exit 1
