@@ -41,7 +41,7 @@ const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// The pause of a listener after each datagram: it handles at most 1,000 per second, and the system drops the others.
 const DATAGRAM_PAUSE: Duration = Duration::from_millis(1);
 
-/// So many datagrams within [`STOP_CHECK_INTERVAL`] are a flood. A server that starts sends about two in that time.
+/// The number of datagrams within [`STOP_CHECK_INTERVAL`] that counts as a flood. A server that starts sends about two in that time.
 const FLOOD_DATAGRAMS: u32 = 50;
 
 /// How long a listener pauses after its socket failed.
@@ -97,7 +97,7 @@ impl UDPHandler {
         self.listen_for_floods(stop, callback, || {});
     }
 
-    /// Like [`listen`](Self::listen). It also calls `is_flooded` again and again while so many datagrams come that some may be dropped.
+    /// Like [`listen`](Self::listen). During a flood it also calls `is_flooded` repeatedly, because the system may drop datagrams.
     #[expect(clippy::disallowed_methods, reason = "the shell reads the clock")]
     pub fn listen_for_floods(
         &self,

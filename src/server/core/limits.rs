@@ -88,7 +88,7 @@ pub struct ClientLimits {
     pub rooms_max: usize,
     /// The most rooms that one user may be in, and that one user or address may create on this server.
     pub rooms_per_user: usize,
-    /// The share of the server's time that one guest or user may use for requests other than CHAT, in percent.
+    /// The share of the server's time that one guest or user may use, in percent. The short CHATs of guests do not count.
     pub request_share: u32,
     /// How much one user or address may write to this server per day, in bytes.
     pub bytes_per_day: u64,
