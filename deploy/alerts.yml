@@ -89,9 +89,10 @@ groups:
           or increase(roundtable_threads_refused_total{job="roundtable"}[15m]) > 0
           or increase(roundtable_rooms_refused_total{job="roundtable"}[15m]) > 0
           or increase(roundtable_written_per_day_refused_total{job="roundtable"}[15m]) > 0
+          or roundtable_history_memory_bytes{job="roundtable"} > 0.75 * roundtable_history_memory_limit_bytes{job="roundtable"}
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} refuses clients or messages because of a limit."
+          summary: "{{ $labels.instance }} refuses clients or messages because of a limit, or its memory for messages is nearly full."
           remedy: The line "limits" of `roundtable status` says which one. `roundtable server --help` names the setting that raises it.
 
       - alert: RoundtableCertificateExpires

@@ -1,6 +1,6 @@
-//! The limit on the threads of this process.
+//! The limits on the threads and the memory of this process.
 //!
-//! Linux has four relevant limits: on memory maps (each thread takes four), and on the threads of the machine, of the
+//! Linux has four limits on threads: on memory maps (each thread takes four), and on the threads of the machine, of the
 //! user, and of the control group, which is the limit of a container. The lowest one applies. Some room is reserved for
 //! other memory maps and other processes.
 
@@ -16,7 +16,9 @@ pub const THREADS_REMEDY: &str = "see vm.max_map_count, kernel.threads-max, `uli
 const MAPS_A_THREAD: usize = 4;
 /// The default if the system does not report its limits.
 const THREADS_UNKNOWN: usize = 4000;
-/// The least result. A server cannot start with fewer threads, and then the system reports the error.
+/// The same for the memory, in bytes.
+const MEMORY_UNKNOWN: u64 = 8 << 30;
+/// The least number of threads. A server cannot start with fewer threads, and then the system reports the error.
 const THREADS_LEAST: usize = 64;
 
 /// The most threads that this process may have.
@@ -25,9 +27,22 @@ pub fn threads() -> usize {
     let of_machine = ["/proc/sys/kernel/threads-max", "/proc/sys/kernel/pid_max"].map(number_in);
     let of_user = getrlimit(Resource::Nproc).current.and_then(|most| usize::try_from(most).ok());
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let of_groups = group_files(&groups).into_iter().map(number_in);
+    let of_groups = group_files(&groups, "pids", "pids.max").into_iter().map(number_in);
     let limits = [maps, of_user].into_iter().chain(of_machine).chain(of_groups).flatten();
     limits.min().map_or(THREADS_UNKNOWN, |most| most / 8 * 7).max(THREADS_LEAST)
+}
+
+/// The memory of the machine, or of the container if that is less, in bytes.
+pub fn memory() -> u64 {
+    let info = fs::read_to_string("/proc/meminfo").unwrap_or_default();
+    let total = info.lines().find_map(|line| line.strip_prefix("MemTotal:")?.strip_suffix("kB"));
+    let of_machine = total.and_then(|kib| kib.trim().parse::<u64>().ok()?.checked_mul(1024));
+    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    // The names of the file in versions 2 and 1 of control groups.
+    let files = ["memory.max", "memory.limit_in_bytes"];
+    let files = files.into_iter().flat_map(|file| group_files(&groups, "memory", file));
+    let of_groups = files.filter_map(number_in).map(|bytes| bytes as u64);
+    of_groups.fold(of_machine.unwrap_or(MEMORY_UNKNOWN), u64::min)
 }
 
 /// The number in the file at `path`. `None` if it contains no number, such as `max`.
@@ -35,19 +50,20 @@ fn number_in(path: impl AsRef<Path>) -> Option<usize> {
     fs::read_to_string(path).ok()?.trim().parse().ok()
 }
 
-/// The files with the thread limits of the control groups that `/proc/self/cgroup` names, and of their parents.
-fn group_files(groups: &str) -> Vec<PathBuf> {
+/// The paths of `file` of `controller`, in the control groups that `/proc/self/cgroup` names and in their parents.
+fn group_files(groups: &str, controller: &str, file: &str) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for line in groups.lines() {
         let mut parts = line.splitn(3, ':').skip(1);
         let (Some(controllers), Some(group)) = (parts.next(), parts.next()) else { continue };
         let root = match controllers {
-            "" => "/sys/fs/cgroup",
-            _ if controllers.split(',').any(|name| name == "pids") => "/sys/fs/cgroup/pids",
+            "" => "",
+            _ if controllers.split(',').any(|name| name == controller) => controller,
             _ => continue,
         };
+        let root = Path::new("/sys/fs/cgroup").join(root);
         let group = Path::new(group.trim_start_matches('/'));
-        files.extend(group.ancestors().map(|group| Path::new(root).join(group).join("pids.max")));
+        files.extend(group.ancestors().map(|group| root.join(group).join(file)));
     }
     files
 }
@@ -66,9 +82,17 @@ mod tests {
     }
 
     #[test]
+    fn the_memory_is_in_bytes() {
+        assert!((64 << 20..1 << 46).contains(&memory()), "{}", memory());
+    }
+
+    #[test]
     fn the_limits_of_a_group_and_of_those_around_it_count() {
         let files = |groups: &str| -> Vec<String> {
-            group_files(groups).iter().map(|path| path.display().to_string()).collect()
+            group_files(groups, "pids", "pids.max")
+                .iter()
+                .map(|path| path.display().to_string())
+                .collect()
         };
         assert_eq!(files("0::/\n"), ["/sys/fs/cgroup/pids.max"]);
         assert_eq!(

@@ -156,7 +156,10 @@ impl ServerProcess {
         }
         command.args(["server", "--id", &self.id, "--listen", &self.address.to_string(), "--data"]);
         // A few test users write as much as many normal ones, so the daily limit is lifted.
-        command.arg(self.data()).args(["--bytes-per-day", &NUMBER_MAX.to_string()]);
+        command.arg(self.data());
+        for limit in ["--bytes-per-day", "--history-memory-max"] {
+            command.args([limit, &NUMBER_MAX.to_string()]);
+        }
         command.args(&self.flags).args(flags);
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
         self.child = Some(command.spawn()?);

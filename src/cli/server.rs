@@ -26,6 +26,7 @@ use crate::server::threads::ServerIo;
 use crate::server::{Failover, ServerNode};
 use crate::storage::refusers::Refusers;
 use crate::storage::{DataFolder, LogOptions, Seal};
+use crate::system_limits;
 use crate::threads::Threads;
 use crate::trace::TraceFile;
 
@@ -177,6 +178,9 @@ fn node_config(config: &Settings, folder: &DataFolder, address: &Address) -> Nod
             rooms_per_user: tuning.rooms_per_user,
             request_share: tuning.request_share,
             bytes_per_day: tuning.bytes_per_day,
+            history_memory_max: tuning
+                .history_memory_max
+                .unwrap_or_else(|| system_limits::memory() / 2),
             accounts_max: tuning.accounts_max,
         },
         seed: fastrand::Rng::new().get_seed(),

@@ -184,6 +184,9 @@ pub struct Tuning {
     /// Maximum data per day from one user or address to this server; a message counts as its text plus 256 bytes
     #[arg(long, value_name = "BYTES", default_value_t = usual().bytes_per_day, value_parser = at_least::<u64>(1))]
     pub bytes_per_day: u64,
+    /// Maximum memory for stored messages; above it, new ones are refused [default: half of the machine's or container's memory]
+    #[arg(long, value_name = "BYTES", value_parser = at_least::<u64>(1 << 20))]
+    pub history_memory_max: Option<u64>,
     /// Maximum number of accounts
     #[arg(long, value_name = "COUNT", default_value_t = usual().accounts_max, value_parser = at_least::<usize>(0))]
     pub accounts_max: usize,

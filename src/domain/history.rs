@@ -40,6 +40,9 @@ mod texts;
 /// The longest JSON of a message whose key is compared with that of a possible duplicate, in bytes.
 const COMPARED_BYTES_MAX: usize = 1024;
 
+/// The most memory that the index needs for a message, in bytes.
+pub const INDEX_BYTES: u64 = 48;
+
 /// The hash of a message that has no key.
 const NO_KEY: u64 = 0;
 

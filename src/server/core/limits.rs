@@ -27,6 +27,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::domain::checked::NUMBER_MAX;
 use crate::domain::{Chat, Content, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::{ConnId, source_of};
@@ -92,6 +93,8 @@ pub struct ClientLimits {
     pub request_share: u32,
     /// How much one user or address may write to this server per day, in bytes.
     pub bytes_per_day: u64,
+    /// The most memory for stored messages, in bytes.
+    pub history_memory_max: u64,
     /// The most accounts in the cluster.
     pub accounts_max: usize,
 }
@@ -103,6 +106,7 @@ impl Default for ClientLimits {
             rooms_per_user: 500,
             request_share: 10,
             bytes_per_day: 1 << 30,
+            history_memory_max: NUMBER_MAX,
             accounts_max: 100_000,
         }
     }

@@ -187,13 +187,7 @@ impl ServerNode {
             refused: self.core.rooms_made.refused,
         };
         limits.push(("rooms", rooms));
-        let bytes_per_day = self.core.config.limits.bytes_per_day;
-        let written = Limit {
-            now: self.core.written.most(bytes_per_day, step.now),
-            most: bytes_per_day,
-            refused: self.core.written.refused,
-        };
-        limits.push(("bytes_per_day", written));
+        limits.extend(self.core.written.limits(&self.core.config.limits, step.now));
         // No client reads a greater number.
         let told = |limit: Limit| Limit { most: limit.most.min(NUMBER_MAX), ..limit };
         limits.into_iter().map(|(name, limit)| (name.into(), told(limit))).collect()

@@ -1,4 +1,4 @@
-//! Limits how much each user may write.
+//! Limits how much each user may write, and how much all users may write together.
 //!
 //! ```text
 //!   written   ███████████▏              decays with time: a day's allowance is free again after a day
@@ -8,6 +8,9 @@
 //! Messages stay on the disks, and partly in memory. So each account has an allowance per server. A guest's belongs to the
 //! session, because the next guest may have the same name. Each address has one too, because a new session costs nothing. Users on the server's own machine are exempt from the limit per address: they
 //! may all come through a proxy.
+//!
+//! A server takes no further message while the stored ones need `--history-memory-max`. Reading, logging in and deleting still work. One
+//! user should not be able to cause that before an operator has noticed. So an allowance is at most a small part of the memory that is left.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -15,13 +18,26 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::domain::content::Limit;
 use crate::error::RequestError;
 use crate::network::{ConnId, source_of};
 use crate::server::core::Core;
+use crate::server::core::limits::ClientLimits;
 use crate::server::step::Step;
 
 /// What a message takes besides its text, in bytes: on disk, or in memory if it is short.
 const MESSAGE_BYTES: u64 = 256;
+
+/// The parts of the remaining memory that a user and an address may write in a day. An address has more, so that one user
+/// does not use up the allowance of an office.
+const USER_SHARE: u64 = 32;
+const ADDRESS_SHARE: u64 = 16;
+/// The remaining memory counts as at least this many bytes, so that users can still log in and delete.
+const LEFT_LEAST: u64 = 8 << 20;
+
+/// The precision with which the memory is counted, in bytes.
+const MEMORY_STEP: u64 = 1 << 20;
+const MEMORY_REMEDY: &str = "raise --history-memory-max if the machine has the memory, or drop old messages with --retain (not with ring)";
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -48,11 +64,23 @@ pub(crate) struct Written {
     /// When the whole allowance of each writer is free again. Then its entry is removed.
     free_at: BTreeMap<Writer, Instant>,
     /// How many messages were refused.
-    pub(crate) refused: u64,
+    refused: u64,
+    /// The memory that the stored messages need, in bytes.
+    memory: u64,
+    /// How many messages were refused because of that.
+    refused_for_memory: u64,
 }
 
 impl Written {
-    fn note(&mut self, writer: Writer, bytes: u64, bytes_per_day: u64, now: Instant) {
+    /// How many bytes `writer` may write in a day, from now on.
+    fn allowance(&self, writer: &Writer, limits: &ClientLimits) -> u64 {
+        let left = limits.history_memory_max.saturating_sub(self.memory).max(LEFT_LEAST);
+        let share = if matches!(writer, Writer::Address(_)) { ADDRESS_SHARE } else { USER_SHARE };
+        limits.bytes_per_day.min(left / share)
+    }
+
+    fn note(&mut self, writer: Writer, bytes: u64, limits: &ClientLimits, now: Instant) {
+        let bytes_per_day = self.allowance(&writer, limits);
         let micros = u128::from(bytes) * DAY.as_micros() / u128::from(bytes_per_day.max(1));
         let time = Duration::from_micros(u64::try_from(micros).unwrap_or(u64::MAX)).min(DAY);
         let free_at = self.free_at.entry(writer).or_insert(now);
@@ -68,12 +96,18 @@ impl Written {
         self.free_at.retain(|_, at| *at > now);
     }
 
-    /// The used allowance of the writer who wrote the most, in bytes.
-    pub(crate) fn most(&self, bytes_per_day: u64, now: Instant) -> u64 {
+    /// The use of both limits, for STATUS. That of the allowance is the use by the writer who wrote the most.
+    pub(crate) fn limits(&self, limits: &ClientLimits, now: Instant) -> [(&'static str, Limit); 2] {
+        let most = self.allowance(&Writer::Guest("".into()), limits);
         let last = self.free_at.values().max();
         let time = last.map_or(Duration::ZERO, |at| at.saturating_duration_since(now));
-        let bytes = u128::from(bytes_per_day) * time.as_micros() / DAY.as_micros();
-        u64::try_from(bytes).unwrap_or(u64::MAX)
+        let used = u128::from(most) * time.as_micros() / DAY.as_micros();
+        let daily = Limit { now: used.try_into().unwrap_or(most), most, refused: self.refused };
+        let (most, refused) = (limits.history_memory_max, self.refused_for_memory);
+        [
+            ("bytes_per_day", daily),
+            ("history_memory_bytes", Limit { now: self.memory, most, refused }),
+        ]
     }
 }
 
@@ -94,6 +128,35 @@ impl Core {
         iter::once(writer).chain(address.map(Writer::Address))
     }
 
+    /// Notes how much memory the stored messages need, in bytes. Warns when three quarters of the limit are reached.
+    pub(crate) fn note_history_memory(&mut self, bytes: u64) {
+        // In steps, because STATUS shows it: its growth is the length of a message, also of a private one.
+        let bytes = bytes - bytes % MEMORY_STEP;
+        let most = self.config.limits.history_memory_max;
+        let before = std::mem::replace(&mut self.written.memory, bytes);
+        if (before + 1..=bytes).contains(&(most / 4 * 3)) {
+            log::warn!(
+                "the stored messages need {bytes} of {most} bytes of memory; {MEMORY_REMEDY}"
+            );
+        }
+    }
+
+    /// Whether the server has the memory to store the message `message_id`.
+    pub(crate) fn may_store(&mut self, message_id: &str) -> Result<(), RequestError> {
+        let most = self.config.limits.history_memory_max;
+        if self.written.memory < most {
+            return Ok(());
+        }
+        let reason =
+            format!("the stored messages have reached the limit of {most} bytes of memory");
+        self.written.refused_for_memory += 1;
+        if self.written.refused_for_memory.is_power_of_two() {
+            log::warn!("{reason}; {MEMORY_REMEDY}");
+        }
+        let reason = format!("{reason} (--history-memory-max)");
+        Err(RequestError::LimitReached { message_id: message_id.into(), reason })
+    }
+
     /// Whether the user of `session` may write more.
     pub(crate) fn may_write(
         &mut self,
@@ -105,18 +168,21 @@ impl Core {
         let Some(writer) = writers.find(|writer| self.written.is_over(writer, step.now)) else {
             return Ok(());
         };
+        let bytes = self.written.allowance(&writer, &self.config.limits);
+        let setting = match bytes < self.config.limits.bytes_per_day {
+            true => "a part of what is left of --history-memory-max",
+            false => "--bytes-per-day",
+        };
         let writer = match writer {
             Writer::Account(user) => format!("the user {user}"),
             Writer::Guest(_) => "the session of a guest".into(),
             Writer::Address(address) => format!("the address {address}"),
         };
+        let reason = format!("{writer} has reached the limit of {bytes} bytes a day ({setting})");
         self.written.refused += 1;
         if self.written.refused.is_power_of_two() {
-            log::warn!("{writer} has reached the limit of --bytes-per-day");
+            log::warn!("{reason}");
         }
-        let bytes = self.config.limits.bytes_per_day;
-        let reason =
-            format!("{writer} has reached the limit of {bytes} bytes a day (--bytes-per-day)");
         Err(RequestError::LimitReached { message_id: message_id.into(), reason })
     }
 
@@ -130,7 +196,7 @@ impl Core {
     ) {
         let bytes = bytes as u64 + messages as u64 * MESSAGE_BYTES;
         for writer in self.writers(session) {
-            self.written.note(writer, bytes, self.config.limits.bytes_per_day, step.now);
+            self.written.note(writer, bytes, &self.config.limits, step.now);
         }
     }
 
@@ -142,7 +208,7 @@ impl Core {
     /// Counts a login of `writer` over `conn`. It creates a record like a message.
     pub(crate) fn note_login(&mut self, conn: ConnId, writer: Writer, step: &Step) {
         for writer in self.writers_at(conn, writer) {
-            self.written.note(writer, MESSAGE_BYTES, self.config.limits.bytes_per_day, step.now);
+            self.written.note(writer, MESSAGE_BYTES, &self.config.limits, step.now);
         }
     }
 }

@@ -11,6 +11,7 @@ use std::borrow::Cow;
 use super::accounts::{answer_change, not_allowed};
 use super::compaction::PendingAck;
 use super::copies::Hashes;
+use super::entry_log::size_of_entry;
 use super::forwarding::Outgoing;
 use super::history::deleted;
 use super::replicated::{Applied, Refusal, dropped_by};
@@ -195,6 +196,7 @@ impl LogEngine {
         let mut unsent = Unsent::default();
         for entry in committed {
             let _applying = Applying(entry.seq.unwrap_or_default());
+            self.bytes_since += size_of_entry(&entry) as u64;
             self.apply_entry(core, &entry, &mut unsent, step);
         }
         self.send_applied(core, &mut unsent, step);

@@ -40,6 +40,10 @@ use crate::storage::LogEvent;
 /// How long after the begin of a snapshot the next one may begin, if the disk had no room for it.
 const SNAPSHOT_AGAIN: Duration = Duration::from_secs(30);
 
+/// A snapshot is due when the entries since the last one take this part of `--history-memory-max`. The log also holds texts that were
+/// deleted or dropped, so the limit on messages does not bound it. It reaches back two snapshots.
+const LOG_SHARE: u64 = 8;
+
 /// An answer that waits until its session has received the earlier messages of the room.
 #[derive(Clone, Debug)]
 pub(super) struct PendingAck {
@@ -152,7 +156,7 @@ impl LogEngine {
         of_session.map(|(_, pending)| pending.len()).sum()
     }
 
-    /// Starts a snapshot if the log is long enough, or if the log time is in a new [period](super::erasure).
+    /// Starts a snapshot if the log is long or large enough, or if the log time is in a new [period](super::erasure).
     pub(super) fn compact_when_due(&mut self, core: &mut Core, step: &Step) {
         let applied: Index = self.storage.applied();
         let messages = self.storage.message_storage().len();
@@ -161,11 +165,13 @@ impl LogEngine {
         let now_ms = self.storage.log_time_ms();
         let period = |ms| period_of(ms, &core.config);
         let is_new_period = self.compacted_ms.is_some_and(|ms| period(ms) != period(now_ms));
-        if applied < due && !is_new_period || waits || !self.log.may_compact() {
+        let is_large = self.bytes_since > core.config.limits.history_memory_max / LOG_SHARE;
+        if applied < due && !is_large && !is_new_period || waits || !self.log.may_compact() {
             return;
         }
         let frozen = self.storage.freeze().with_online(Self::online(core));
         (self.compacted, self.compacted_ms, self.messages_then) = (applied, Some(now_ms), messages);
+        self.bytes_since = 0;
         if self.log.compact(applied, Box::new(move || frozen.to_bytes()), step) {
             log::info!("makes a snapshot of {messages} messages, after entry {applied}");
             self.no_snapshot_before = Some(step.now + SNAPSHOT_AGAIN);

@@ -88,6 +88,8 @@ pub struct LogEngine {
     pub(super) compacted_ms: Option<u64>,
     /// The number of messages at that index.
     pub(super) messages_then: u64,
+    /// The size of the entries that were applied after that index, in bytes.
+    pub(super) bytes_since: u64,
     /// When the next snapshot may begin, if the last one is not saved by then.
     pub(super) no_snapshot_before: Option<Instant>,
     /// How often snapshots were used.
@@ -141,6 +143,7 @@ impl LogEngine {
             compacted: 0,
             compacted_ms: None,
             messages_then: 0,
+            bytes_since: 0,
             no_snapshot_before: None,
             snapshots: SnapshotCounts::default(),
             forget_at: None,

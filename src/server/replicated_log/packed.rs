@@ -54,6 +54,12 @@ impl Block {
         matches!(self.text, Text::Packed { .. })
     }
 
+    /// Its size in memory, in bytes.
+    fn bytes(&self) -> usize {
+        let (Text::Plain(bytes) | Text::Packed { bytes, .. }) = &self.text;
+        bytes.len()
+    }
+
     /// Returns the block compressed; `None` if it is already, or has a long text.
     fn pack(&self) -> Option<Self> {
         let Text::Plain(text) = &self.text else { return None };
@@ -106,6 +112,8 @@ impl Reader {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Packed {
     blocks: VecDeque<Arc<Block>>,
+    /// The total size of the blocks, in bytes.
+    block_bytes: usize,
     /// The rows that are not sealed yet. Copied on write while a copy of this value exists.
     tail: Arc<Rows>,
     /// Rows up to this index are removed. The first block may still contain some of them.
@@ -113,6 +121,11 @@ pub(super) struct Packed {
 }
 
 impl Packed {
+    /// The size of all rows in memory, in bytes.
+    pub(super) fn bytes(&self) -> usize {
+        self.block_bytes + self.tail.bytes()
+    }
+
     /// Appends `msg` at `seq`, after all other rows, with the timestamp `ms` instead of its own.
     ///
     /// The newest block stays uncompressed, because the latest messages are read most. The one before it is compressed.
@@ -134,9 +147,12 @@ impl Packed {
         if let Some(before) = self.blocks.back_mut()
             && let Some(packed) = before.pack()
         {
+            self.block_bytes = self.block_bytes + packed.bytes() - before.bytes();
             *before = Arc::new(packed);
         }
-        self.blocks.push_back(Arc::new(full.seal()));
+        let block = full.seal();
+        self.block_bytes += block.bytes();
+        self.blocks.push_back(Arc::new(block));
     }
 
     /// The row at `seq`.
@@ -178,7 +194,9 @@ impl Packed {
             rows.replace(seq, msg);
             let copy = rows.seal();
             let packed = if block.is_packed() { copy.pack() } else { None };
-            *block = Arc::new(packed.unwrap_or(copy));
+            let new = packed.unwrap_or(copy);
+            self.block_bytes = self.block_bytes + new.bytes() - block.bytes();
+            *block = Arc::new(new);
         }
     }
 
@@ -195,13 +213,14 @@ impl Packed {
         {
             self.tail = Arc::new(copy_of(Reader::default().rows_from(&cut, 0), kept));
         }
+        self.block_bytes = self.blocks.iter().map(|block| block.bytes()).sum();
     }
 
     /// Removes the rows up to `seq`.
     pub(super) fn forget_up_to(&mut self, seq: Index) {
         self.forgotten = self.forgotten.max(seq);
         while self.blocks.front().is_some_and(|block| block.last <= seq) {
-            self.blocks.pop_front();
+            self.block_bytes -= self.blocks.pop_front().map_or(0, |block| block.bytes());
         }
         if self.tail.last() <= seq && !self.tail.is_empty() {
             self.tail = Arc::default();

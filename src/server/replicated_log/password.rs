@@ -8,7 +8,7 @@
 //! so each guess is made expensive.
 //!
 //! All functions here are deterministic. The caller provides the random bytes, and the threads for the expensive part:
-//! at most one hash per core at a time ([`threads`](crate::server::threads)), outside the node's lock.
+//! at most one hash for every two cores at a time ([`threads`](crate::server::threads)), outside the node's lock.
 //!
 //! Source: RFC 9106 (Argon2), the second recommendation scaled to 19 MiB as OWASP's cheat sheet does.
 

@@ -16,6 +16,7 @@ use std::time::Instant;
 use crate::domain::content::{
     ClusterIds, Heartbeat, Held, JoinRoom, Presence, Status, SyncContent,
 };
+use crate::domain::history::INDEX_BYTES;
 use crate::domain::ids::partners;
 use crate::domain::{Chat, Message, MessageType, NodeId, Room, Term, VectorClock};
 use crate::error::RequestError;
@@ -253,6 +254,8 @@ impl Engine for Ring {
         self.rehome_when_due(core, step);
         self.anti_entropy(core, step);
         self.forget_unwanted_rooms(core, step);
+        let messages: u64 = core.managed_rooms.values().map(Room::message_count).sum();
+        core.note_history_memory(messages * INDEX_BYTES);
     }
 
     fn settle(&mut self, core: &mut Core, step: &Step) -> bool {

@@ -1,4 +1,4 @@
-//! The threads that hash passwords: one per core, but at most [`HASHERS_MAX`]. Each hash reuses the memory of its
+//! The threads that hash passwords: one for every two cores, but at most [`HASHERS_MAX`]. Each hash reuses the memory of its
 //! thread.
 //!
 //! A hash takes tens of milliseconds and 19 MiB. It never runs under the node's lock or on a thread with other work, so
@@ -10,9 +10,9 @@ use super::{HASHERS_MAX, Shell};
 use crate::server::ServerNode;
 use crate::server::replicated_log::password::{HashMemory, Random};
 
-/// How many hashers a server has.
+/// How many hashers a server has. A flood of logins keeps all of them busy, and must leave cores for the chat.
 pub(super) fn count() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from).min(HASHERS_MAX)
+    std::thread::available_parallelism().map_or(1, usize::from).div_ceil(2).min(HASHERS_MAX)
 }
 
 impl Shell {

@@ -8,7 +8,7 @@
 //!   heartbeat-mon. ┤                 └────────────────────────────────────┘
 //!   timeout-checker┤
 //!   log-writer ────┤
-//!   hasher-<n> ────┤  one per core
+//!   hasher-<n> ────┤  one for every two cores
 //!   log-reader ────┤
 //!   backlog ───────┤  continues work that did not fit into a step
 //!   time-sync ─────┤  with --ntp

@@ -38,6 +38,9 @@ pub use room::{Room, RoomEntry};
 /// The size of a short message without its text in the log, in bytes.
 const ROW_BYTES: u64 = 200;
 
+/// The memory of a room or a conversation without its messages, in bytes.
+const ROOM_BYTES: u64 = 2048;
+
 /// The approximate size of `msg` on disk, in bytes.
 fn size_of(msg: &Message) -> u64 {
     ROW_BYTES + msg.content.text().len() as u64
@@ -63,6 +66,8 @@ pub struct MessageStorage {
     deleted: u64,
     /// The total size of the texts, in bytes.
     bytes: u64,
+    /// See [`memory_bytes`](Self::memory_bytes).
+    memory_bytes: u64,
 }
 
 impl MessageStorage {
@@ -73,16 +78,18 @@ impl MessageStorage {
         self.change(&msg.room_id, |room| room.store(seq, msg, Some(ms)));
     }
 
-    /// Changes the room `room_id`, which is created if there is none. Keeps the total size and `conversations` up to date.
+    /// Changes the room `room_id`, which is created if there is none. Keeps the totals and `conversations` up to date.
     fn change<T>(&mut self, room_id: &str, change: impl FnOnce(&mut Room) -> T) -> T {
         if !self.rooms.contains_key(room_id) {
             self.rooms.insert(room_id.into(), Room::default());
+            self.memory_bytes += ROOM_BYTES;
             self.public.extend(partners(room_id).is_none().then(|| room_id.to_string()));
         }
         let room = self.rooms.get_mut(room_id).expect("it is there, since above at the latest");
-        let (bytes, before) = (room.bytes(), room.last());
+        let (bytes, memory_bytes, before) = (room.bytes(), room.memory_bytes(), room.last());
         let changed = change(room);
         self.bytes = self.bytes + room.bytes() - bytes;
+        self.memory_bytes = self.memory_bytes + room.memory_bytes() - memory_bytes;
         let now = room.last();
         if let Some((first, last)) = partners(room_id).filter(|_| now != before) {
             for user in [first, last] {
@@ -260,6 +267,11 @@ impl MessageStorage {
     /// The number of messages, including tombstones.
     pub fn len(&self) -> u64 {
         self.len
+    }
+
+    /// The most memory that the messages need, in bytes. It includes their copies in snapshots.
+    pub fn memory_bytes(&self) -> u64 {
+        self.memory_bytes
     }
 
     /// Whether there are no messages.

@@ -75,3 +75,68 @@ fn a_deletion_counts_as_a_message() {
         assert_eq!(refused, 3, "{design}: {told:?}");
     }
 }
+
+/// A CHAT of 100 kB, which is not compressed.
+fn write_long(cluster: &mut TestCluster, client: &End, id: &str) -> String {
+    cluster.take(client);
+    cluster.say(client, chat(id, 100_000));
+    cluster.advance(200);
+    got(cluster, client).pop().unwrap()
+}
+
+#[test]
+fn one_user_takes_only_a_part_of_the_memory_that_is_left() {
+    let limits = ClientLimits { history_memory_max: 32 << 20, ..ClientLimits::default() };
+    for design in ["ring", "sequencer", "raft"] {
+        let mut cluster = server(design, limits);
+        let [eve, bob] = ["eve", "bob"].map(|name| cluster.member("n1", name, "lobby"));
+        let is_taken =
+            |n: &u32| write_long(&mut cluster, &eve, &format!("e{n}")).starts_with("ACK");
+        let taken = (0..20).take_while(is_taken).count();
+        assert!((9..=11).contains(&taken), "{design}: {taken}");
+        assert_eq!(write_long(&mut cluster, &bob, "b"), "ACK b");
+    }
+}
+
+#[test]
+fn a_server_whose_memory_is_full_takes_no_message_until_one_is_deleted() {
+    let limits = ClientLimits { history_memory_max: 1 << 20, ..ClientLimits::default() };
+    for design in ["sequencer", "raft"] {
+        let mut cluster = server(design, limits);
+        let [alice, bob] = ["alice", "bob"].map(|name| cluster.member("n1", name, "lobby"));
+        for (client, id) in [(&alice, "a"), (&bob, "b"), (&bob, "c")] {
+            assert_eq!(write_long(&mut cluster, client, id), format!("ACK {id}"));
+        }
+        assert_eq!(write_long(&mut cluster, &alice, "d"), "ERROR LIMIT_REACHED", "{design}");
+        let limits = cluster.step(&"n1".into(), |node, step| node.status("", step)).limits;
+        assert_eq!(
+            limits["history_memory_bytes"],
+            Limit { now: 1 << 20, most: 1 << 20, refused: 1 }
+        );
+        let deletion = Deletion { target: "a".into(), ..Deletion::default() };
+        let ask = Message::new(MessageType::Delete, "").with_id("x").in_room("lobby");
+        cluster.say(&alice, ask.with_content(&deletion));
+        cluster.advance(200);
+        assert_eq!(write_long(&mut cluster, &alice, "d"), "ACK d", "{design}");
+    }
+}
+
+#[test]
+fn deleted_texts_do_not_pile_up_in_the_log() {
+    let limits = ClientLimits { history_memory_max: 2 << 20, ..ClientLimits::default() };
+    let mut cluster = server("raft", limits);
+    for number in 0..30 {
+        let guest = cluster.member("n1", &format!("g{number}"), "lobby");
+        assert_eq!(write_long(&mut cluster, &guest, "a"), "ACK a");
+        let deletion = Deletion { target: "a".into(), ..Deletion::default() };
+        let ask = Message::new(MessageType::Delete, "").with_id("x").in_room("lobby");
+        cluster.say(&guest, ask.with_content(&deletion));
+        cluster.advance(200);
+    }
+    let texts = cluster.step(&"n1".into(), |node, _| {
+        let log = node.log_engine().unwrap().log.log();
+        let entries = (log.base() + 1..=log.last()).filter_map(|seq| log.read(seq));
+        entries.filter(|entry| entry.message_type == MessageType::Chat).count()
+    });
+    assert!(texts <= 6, "{texts}");
+}

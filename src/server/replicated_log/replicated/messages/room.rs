@@ -27,6 +27,13 @@ use crate::domain::{Content, Message, MessageType};
 use crate::server::replicated_log::Index;
 use crate::server::replicated_log::packed::{Packed, Reader, Row};
 
+/// The memory of an entry in the columns, in bytes.
+const ENTRY_BYTES: usize = 32;
+/// The memory of a deletion in the two maps, in bytes.
+const DELETION_BYTES: usize = 96;
+/// How often a row may be in memory: in the room, in the copy of the state that is being saved, and in two snapshots.
+const COPIES: usize = 4;
+
 /// An entry of a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RoomEntry {
@@ -140,6 +147,12 @@ impl Room {
     /// The total size of their texts, in bytes.
     pub(super) fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// The most memory that the room needs, in bytes.
+    pub(super) fn memory_bytes(&self) -> u64 {
+        let columns = self.len() * ENTRY_BYTES + self.history.gone.len() * DELETION_BYTES;
+        (columns + COPIES * self.history.messages.bytes()) as u64
     }
 
     /// The last index that was discarded; 0 if none was.
