@@ -178,7 +178,7 @@ pub struct Tuning {
     /// Maximum number of rooms that a user may join, and that a user or address may create on this server
     #[arg(long, value_name = "COUNT", default_value_t = usual().rooms_per_user, value_parser = at_least::<usize>(1))]
     pub rooms_per_user: usize,
-    /// Maximum share of the server's time for one user's requests, or one guest's except messages; above it, they wait
+    /// Maximum share of the server's time for the requests of one user or guest; above it, they wait
     #[arg(long, value_name = "PERCENT", default_value_t = usual().request_share, value_parser = at_least::<u32>(1))]
     pub request_share: u32,
     /// Maximum data per day from one user or address to this server; a message counts as its text plus 256 bytes

@@ -181,6 +181,7 @@ impl ServerNode {
     ) -> Result<usize, Blocked> {
         let Some(first) = chats.first() else { return Ok(0) };
         self.check_chat(session, first, step)?;
+        let chats = if self.core.is_crowded(session) { &chats[..1] } else { chats };
         let mut controls = 0;
         let ends_step = |chat: &Chat| {
             let before = controls;

@@ -19,8 +19,10 @@
 //! values. A running server also charges the time of each slow request, in case the estimate was too low.
 //!
 //! A user who has logged in pays for each message, too. That limits the user's rate to about 600 messages a second, after the
-//! first 3,000. The CHATs of guests are free, unless they are repeated, refused, long or have line breaks: a guest could take
-//! more names anyway. Only the number of unacknowledged ones is bounded.
+//! first 3,000. A guest could take more names, so the address pays for each message, too. While the address is over the limit, each
+//! of its clients may send about 30 messages a second, a few at a time: a flood is slowed down, but people who type at the same address are not.
+//! The server's own machine is exempt, because a proxy or a benchmark may run there. Its guests pay only for CHATs that are repeated,
+//! refused, long or have line breaks.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -66,6 +68,8 @@ pub(crate) const NOTICE_WORK: u64 = 50;
 
 /// The cost of a message or another entry of a user who has logged in, on all servers together.
 pub(crate) const ENTRY_WORK: u64 = 150;
+/// How many times a message costs its sender, while the sender's address is over the limit.
+const CROWDED_FACTOR: u64 = 20;
 /// The cost of a login to an account, without the hash of its password.
 const LOGIN_WORK: u64 = 2_000;
 /// How many bytes of a user's text cost a microsecond of work.
@@ -89,7 +93,7 @@ pub struct ClientLimits {
     pub rooms_max: usize,
     /// The most rooms that one user may be in, and that one user or address may create on this server.
     pub rooms_per_user: usize,
-    /// The share of the server's time that one guest or user may use, in percent. The short CHATs of guests do not count.
+    /// The share of the server's time that one guest or user may use, in percent.
     pub request_share: u32,
     /// How much one user or address may write to this server per day, in bytes.
     pub bytes_per_day: u64,
@@ -193,6 +197,8 @@ enum Payer {
     Strangers(Option<IpAddr>),
     /// The sessions of a user who has logged in.
     User(Arc<str>),
+    /// Clients from one address, for their messages. It pauses none of them: see [`CROWDED_FACTOR`].
+    Senders(IpAddr),
     /// Clients from one address that disconnected: the greatest debt among them.
     Former(Option<IpAddr>),
 }
@@ -330,7 +336,7 @@ impl Core {
             Payer::User(user) => {
                 self.presence.sessions_of(user).len().clamp(1, 1 + self.servers.len())
             }
-            Payer::Strangers(_) | Payer::Former(_) => 1,
+            Payer::Strangers(_) | Payer::Senders(_) | Payer::Former(_) => 1,
         };
         let (work, share) = (work.saturating_mul(servers as u64), self.config.limits.request_share);
         self.accounts.0.entry(payer).or_default().charge(work, step.now, share);
@@ -384,14 +390,42 @@ impl Core {
         if long > 0 {
             self.charge(conn, long as u64 / TEXT_BYTES, step);
         }
-        if self.conns.get(&conn).is_some_and(|conn| conn.login.is_some()) {
+        let Some(sender) = self.conns.get(&conn) else { return all };
+        let address = source_of(sender.addr.ip());
+        if sender.login.is_some() || address.is_some() {
             let told =
                 chats.first().map_or(0, |chat| self.presence.count_sessions_in(chat.room_id));
             let each = lines as u64 + all as u64 / TOLD_BYTES;
             let stored = chats.len() as u64 * ENTRY_WORK + all as u64 / WRITTEN_BYTES;
-            self.charge_user(conn, stored + told as u64 * each, step);
+            let work = stored + told as u64 * each;
+            self.charge_user(conn, work, step);
+            if let Some(address) = address {
+                self.charge_senders(conn, address, work, step);
+            }
         }
         all
+    }
+
+    /// Whether the address of `session` is over the limit for messages.
+    pub(crate) fn is_crowded(&self, session: &str) -> bool {
+        let conn = self.clients.get(session).and_then(|client| self.conns.get(&client.conn));
+        let payer = conn.and_then(|conn| source_of(conn.addr.ip())).map(Payer::Senders);
+        payer.and_then(|payer| self.accounts.0.get(&payer)).is_some_and(|shared| shared.is_over)
+    }
+
+    /// Charges `address` for messages of its client `conn`, and the client too if the address is over the limit.
+    fn charge_senders(&mut self, conn: ConnId, address: IpAddr, work: u64, step: &Step) {
+        let share = self.config.limits.request_share;
+        let shared = self.accounts.0.entry(Payer::Senders(address)).or_default();
+        shared.charge(work, step.now, share);
+        if shared.is_still_over(step.now, share)
+            && let Some(conn) = self.conns.get_mut(&conn)
+        {
+            // Many clients must not each have a burst of their own.
+            let debt = conn.account.debt(step.now, share);
+            let burst = (AT_ONCE.saturating_sub(work_in(PAUSE_LEAST, share))).saturating_sub(debt);
+            conn.account.charge(burst + work.saturating_mul(CROWDED_FACTOR), step.now, share);
+        }
     }
 
     /// Whether `conn` may be sent more of a history now. A guest waits only if the history `is_long`: it has long messages.

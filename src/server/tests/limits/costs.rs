@@ -118,3 +118,26 @@ fn a_paused_request_goes_on_before_a_history_of_the_same_user() {
     }
     assert!(got(&mut cluster, &phone).contains(&"ACK ping".to_string()));
 }
+
+#[test]
+fn guests_who_flood_from_one_address_wait_but_one_who_types_there_does_not() {
+    for design in ["ring", "raft"] {
+        let mut cluster = server(design, ClientLimits::default());
+        let [eve, mallory, bob] = ["eve", "mallory", "bob"].map(|name| {
+            let guest = client_from(&mut cluster, [10, 0, 0, 1], name, &ClientJoin::default());
+            cluster.advance(50);
+            enter(&mut cluster, &guest, name);
+            (guest, name)
+        });
+        let mut count_taken = |(guest, room): &(End, &str), most: u32| {
+            let is_taken = |number: &u32| {
+                cluster.chat(guest, room, &format!("m{number}"));
+                !cluster.take(guest).is_empty()
+            };
+            (0..most).take_while(is_taken).count()
+        };
+        assert!((3000..4000).contains(&count_taken(&eve, 5000)), "{design}");
+        assert!(count_taken(&mallory, 5000) < 10, "a new name does not help");
+        assert_eq!(count_taken(&bob, 3), 3);
+    }
+}
