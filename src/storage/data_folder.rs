@@ -61,6 +61,11 @@ impl DataFolder {
         close_to_others(path);
         let locks = lock(path)?;
         check_log(path)?;
+        // Before `node.json` is written, which would give the log other checksums.
+        if !path.join("log").exists() && path.join("log.old").exists() {
+            let problem = "a backup into this folder was interrupted; rename log.old to log".into();
+            return Err(StartError::Data { path: path.into(), problem, source: None });
+        }
         let new = Identity::new(node_id, cluster, design, rng);
         let known = Identity::read(path)?;
         // Decided once: somebody may make or remove the log at any moment.
@@ -192,10 +197,6 @@ impl DataFolder {
         take: impl Fn(&mut T, Message),
     ) -> Result<(FileLog, T), StartError> {
         let path = self.log_path();
-        if !path.exists() && path.with_extension("old").exists() {
-            let problem = "a backup into this folder was interrupted; rename log.old to log".into();
-            return Err(StartError::Data { path, problem, source: None });
-        }
         if self.starts() > 1 && self.has_no_log(options) {
             log::warn!("the log in {} is gone, so this server counts as wiped", path.display());
             // Snapshots that are left get new checksums below.

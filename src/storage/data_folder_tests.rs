@@ -46,6 +46,18 @@ fn each_start_is_another_incarnation_on_the_same_disk() {
 }
 
 #[test]
+fn a_start_on_an_interrupted_backup_changes_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path();
+    drop(open(path, "n1", "c", "raft").unwrap());
+    fs::rename(path.join("log"), path.join("log.old")).unwrap();
+    let before = fs::read(path.join("node.json")).unwrap();
+    let error = open(path, "n1", "c", "raft").unwrap_err();
+    assert!(error.contains("rename log.old to log"), "{error}");
+    assert_eq!(fs::read(path.join("node.json")).unwrap(), before);
+}
+
+#[test]
 fn a_second_process_is_refused_while_the_first_one_lives() {
     let folder = tempfile::tempdir().unwrap();
     let first = open(folder.path(), "n1", "c", "ring").unwrap();

@@ -212,7 +212,12 @@ impl FileLog {
         };
         let mut saving = None;
         loop {
-            match self.next_turn(saving.is_some()) {
+            let turn = self.next_turn(saving.is_some());
+            // A write has its own check, after the sync.
+            if !matches!(turn, Turn::Do(Task::Write(_)) | Turn::End) {
+                tail.check_name()?;
+            }
+            match turn {
                 Turn::Do(Task::Write(batch)) => {
                     if !self.write(&mut tail, batch, &mut on_event)? {
                         return Ok(());
@@ -220,7 +225,7 @@ impl FileLog {
                     self.save_piece(&mut saving, &mut on_event)?;
                 }
                 Turn::GoOn => self.save_piece(&mut saving, &mut on_event)?,
-                Turn::Look => tail.check_name()?,
+                Turn::Look => {}
                 Turn::Do(task) => {
                     // Only batches may overtake a snapshot, so finish it first.
                     while saving.is_some() {

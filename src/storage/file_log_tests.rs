@@ -415,6 +415,29 @@ fn a_log_whose_file_is_removed_acknowledges_nothing_more() {
 }
 
 #[test]
+fn a_log_whose_folder_is_replaced_by_a_link_changes_nothing_there() {
+    let (data, backup) = (tempfile::tempdir().unwrap(), filled());
+    let folder = data.path().join("log");
+    fill(&folder, small(), &chats(1..=10));
+    let before = names(backup.path());
+    let (log, _) = reopen(&folder, OnDamage::Refuse).unwrap();
+    fs::rename(&folder, data.path().join("moved")).unwrap();
+    std::os::unix::fs::symlink(backup.path(), &folder).unwrap();
+    log.forget_before(9);
+    log.close();
+    assert!(log.run_writer(|_| ()).is_err());
+    assert_eq!(names(backup.path()), before);
+}
+
+#[test]
+fn a_log_cannot_begin_where_the_numbers_of_segments_end() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join(segment::first_name(1 << 53)), "").unwrap();
+    let error = reopen(folder.path(), OnDamage::SetAside).unwrap_err().to_string();
+    assert!(error.contains("start with an empty one"), "{error}");
+}
+
+#[test]
 fn a_full_disk_takes_no_more_when_much_waits() {
     let disk = Arc::new(BadDisk { full_writes: usize::MAX.into(), ..BadDisk::default() });
     let running = Running::on(&disk, LogOptions { retry_interval: DEADLINE, ..small() });

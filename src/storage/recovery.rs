@@ -36,7 +36,11 @@ use super::scan::{End, scan};
 use super::seal::Seal;
 use super::{LogOptions, files, segment};
 use crate::domain::Message;
+use crate::domain::checked::NUMBER_MAX;
 use crate::error::StartError;
+
+/// The greatest number of a first segment. It leaves room for the numbers of all later ones.
+const FIRST_MAX: u64 = NUMBER_MAX / 2;
 
 /// How to handle a damaged log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,6 +116,11 @@ fn read(
 ) -> Result<(Recovered, Option<(u64, Damage)>), StartError> {
     let found = Found::look(folder, options.forgets);
     let found = found.map_err(|error| unusable(folder, "list", error))?;
+    if found.first > FIRST_MAX {
+        let problem = "no server has written a file with such a number; set this data folder aside, and start with an empty one";
+        let path = folder.join(segment::first_name(found.first));
+        return Err(StartError::Data { path, problem: problem.into(), source: None });
+    }
     let mut recovered = Recovered { tail: found.first, ..Recovered::default() };
     let damage = take_segments(folder, (&found, &options.seal), &mut recovered, take)?;
     Ok((recovered, damage.map(|damage| (found.first, damage))))

@@ -221,13 +221,20 @@ pub(super) struct SystemDisk;
 
 impl Disk for SystemDisk {}
 
+/// The device and the inode, which identify a file.
+fn file_id(file: &fs::Metadata) -> (u64, u64) {
+    (file.dev(), file.ino())
+}
+
 /// The last segment, open for appending.
 #[derive(Debug)]
 pub(super) struct Tail {
     disk: Arc<dyn Disk>,
     folder: PathBuf,
     number: u64,
+    path: PathBuf,
     file: File,
+    file_id: (u64, u64),
     /// The length of the complete batches in the file, in bytes.
     good_bytes: u64,
     segment_bytes: u64,
@@ -246,7 +253,7 @@ impl Tail {
         options: &LogOptions,
     ) -> io::Result<Self> {
         let path = folder.join(file_name(number));
-        let file = files::own(files::options().append(true).create(true).open(path)?)?;
+        let file = files::own(files::options().append(true).create(true).open(&path)?)?;
         file.sync_data()?;
         sync_folder(folder)?;
         let good_bytes = file.metadata()?.len();
@@ -255,6 +262,8 @@ impl Tail {
             disk,
             folder: folder.into(),
             number,
+            path,
+            file_id: file_id(&file.metadata()?),
             file,
             good_bytes,
             segment_bytes,
@@ -299,18 +308,20 @@ impl Tail {
         self.check_name()
     }
 
-    /// Fails if the file was removed. An open file without a name still accepts writes, but is lost when this process ends.
+    /// Fails if the file's path no longer leads to it. A removed file still accepts writes, but is lost when this process ends. And if the
+    /// folder was replaced, files must not be created or removed in the other one. A replacement just after this check goes unnoticed.
     pub(super) fn check_name(&self) -> io::Result<()> {
-        if self.file.metadata()?.nlink() > 0 {
+        if fs::symlink_metadata(&self.path).is_ok_and(|found| file_id(&found) == self.file_id) {
             return Ok(());
         }
-        let removed = "it was removed while the server was running; restart the server to fetch the data from the \
+        let removed = "it was removed while the server was running, or replaced; restart the server to fetch the data from the \
                        others";
         Err(self.explain("keep", &io::Error::new(ErrorKind::NotFound, removed)))
     }
 
     /// Begins the next segment. The current one is synced, as each batch is before the next one is written.
     fn rotate(&mut self) -> io::Result<()> {
+        self.check_name()?;
         match self.disk.create(&self.folder.join(length_name(self.number, self.good_bytes))) {
             Err(error) if error.kind() != ErrorKind::AlreadyExists => {
                 return Err(self.full_or_broken("note the length of", error));
@@ -320,6 +331,8 @@ impl Tail {
         let next = self.folder.join(file_name(self.number + 1));
         self.file =
             self.disk.create(&next).map_err(|error| self.full_or_broken("follow", error))?;
+        self.file_id = file_id(&self.file.metadata()?);
+        self.path = next;
         self.number += 1;
         self.good_bytes = 0;
         self.disk
@@ -337,6 +350,6 @@ impl Tail {
     }
 
     fn explain(&self, tried: &str, error: &io::Error) -> io::Error {
-        explain(tried, &self.folder.join(file_name(self.number)), error)
+        explain(tried, &self.path, error)
     }
 }
