@@ -1,6 +1,7 @@
 //! The thread `health-check`: connects to the other servers for [`Failover`](crate::server::Failover).
 
 use std::sync::Arc;
+use std::thread::Builder;
 use std::time::Duration;
 
 use super::Shell;
@@ -28,7 +29,7 @@ impl Shell {
         })?;
         std::thread::scope(|scope| {
             for (id, address) in &nodes {
-                scope.spawn(move || {
+                let check = move || {
                     let outcome = is_node_alive(address, timing.health_check_timeout);
                     if let Err(error) = &outcome {
                         log::debug!("health check of {id} at {address}: {error}");
@@ -38,7 +39,12 @@ impl Shell {
                             failover.checked(id, address, outcome.is_ok());
                         }
                     });
-                });
+                };
+                // `scope.spawn` would panic if the system refuses a thread.
+                let thread = Builder::new().name(format!("health-check-{id}"));
+                if let Err(error) = thread.spawn_scoped(scope, check) {
+                    log::debug!("no health check of {id}: cannot start a thread: {error}");
+                }
             }
         });
         Some(timing.health_check_interval)
