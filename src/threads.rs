@@ -22,8 +22,8 @@ use crate::system_limits;
 ///
 /// This is address space. A thread only uses the memory that it has touched: 12 KiB in a reader that handled a client's
 /// join, of which 5 KiB are for the thread itself. A smaller stack would save no memory, and a client may send JSON
-/// that is 128 levels deep.
-pub const SMALL_STACK_BYTES: usize = 256 * 1024;
+/// that is 128 levels deep. Code without optimisation needs several times as much for that.
+pub const SMALL_STACK_BYTES: usize = if cfg!(debug_assertions) { 2 << 20 } else { 256 << 10 };
 
 /// One in 16 threads is reserved for work that is not a client's: dials and the flusher.
 const SPARE: usize = 16;

@@ -187,6 +187,9 @@ fn node_config(config: &Settings, folder: &DataFolder, address: &Address) -> Nod
     }
 }
 
+/// One address may have this many clients by default, however few the server takes: a school has one address.
+const PER_ADDRESS_LEAST: usize = 1000;
+
 /// The settings of the server's connections, of which there is `room` for some.
 fn connections(
     config: &Settings,
@@ -197,7 +200,9 @@ fn connections(
     connections.frame_bytes_max = config.tuning.frame_bytes_max;
     connections.client_queue_bytes_max = config.tuning.client_queue_bytes;
     (connections.connections_max, connections.clients_max) = (room.most, room.clients);
-    connections.clients_per_address_max = config.tuning.connections_per_address;
+    let per_address = (room.clients / 4).max(PER_ADDRESS_LEAST);
+    connections.clients_per_address_max =
+        config.tuning.connections_per_address.or(Some(per_address));
     connections.budget = Budget::new(config.tuning.buffer_bytes_max);
     connections.tls = tls(config, port)?;
     Ok(connections)

@@ -166,7 +166,8 @@ pub struct Tuning {
     /// limits on files and threads]
     #[arg(long, value_name = "N", value_parser = at_least::<usize>(1))]
     pub connections_max: Option<usize>,
-    /// Maximum number of clients per IPv4 address or IPv6 network; clients on this machine do not count [default: no limit]
+    /// Maximum number of clients per IPv4 address or IPv6 network; clients on this machine do not count [default: a quarter of all
+    /// clients, at least 1000]
     #[arg(long, value_name = "N", value_parser = at_least::<usize>(1))]
     pub connections_per_address: Option<usize>,
     /// Maximum unread and partly received data of all clients; above it, the clients with the most are disconnected

@@ -41,6 +41,9 @@ const MAKE_WAY_WAITS: (usize, Duration) = (100, Duration::from_millis(2));
 /// If this many readers of an address wait for a turn, the server is behind with that address.
 const TURNS_AWAITED_MAX: usize = 64;
 
+/// If this many connections were closed to make room and have not ended, the address with the most gets no new one.
+const ENDING_MAX: usize = 64;
+
 /// The last few rejected sockets stay open. Closing a socket with unread bytes sends a reset, and the other side would
 /// see that instead of the error.
 const TURNED_AWAY_MAX: usize = 8;
@@ -71,6 +74,8 @@ struct Strangers {
     sources: BTreeMap<ConnId, Source>,
     /// The oldest has the lowest id. No set is empty.
     by_source: BTreeMap<Source, BTreeSet<ConnId>>,
+    /// Those that were closed to make room, and whose threads have not ended yet.
+    ending: BTreeMap<ConnId, Source>,
 }
 
 impl Strangers {
@@ -80,6 +85,7 @@ impl Strangers {
     }
 
     fn remove(&mut self, conn: ConnId) {
+        self.ending.remove(&conn);
         let Some(source) = self.sources.remove(&conn) else { return };
         let conns = self.by_source.entry(source).or_default();
         conns.remove(&conn);
@@ -92,6 +98,7 @@ impl Strangers {
         let conns = self.by_source.get(&source)?;
         let chosen = *conns.iter().nth(choose(conns.len()))?;
         self.remove(chosen);
+        self.ending.insert(chosen, source);
         Some(chosen)
     }
 
@@ -156,6 +163,10 @@ impl ConnectionManager {
         let Some(crowded) = crowded else { return true };
         // The older ones are waiting for this server. Replacing one would waste the work that was done for it.
         if crowded == source && self.door.turns.waiting(source) >= TURNS_AWAITED_MAX {
+            return false;
+        }
+        // Threads must not start faster than they end. An address with few connections still gets in.
+        if crowded == source && self.door.strangers.lock().ending.len() >= ENDING_MAX {
             return false;
         }
         // The older half stays until its timeouts, so a crowd of slow clients makes progress. The newer half lets a fast one in.

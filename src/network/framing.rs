@@ -127,6 +127,8 @@ pub struct Decoder {
     /// How much space the next read is offered, in bytes.
     window: usize,
     small_reads: u32,
+    /// The bytes of a client that no request has accounted for; see [`waste`].
+    unaccounted: usize,
     /// After an error that closes the connection, nothing more is decoded.
     failed: bool,
     /// Turns WebSocket frames into the lines that the buffer holds, once the connection is upgraded.
@@ -151,6 +153,7 @@ impl Decoder {
             scanned: 0,
             window: WINDOW_BYTES_MIN,
             small_reads: 0,
+            unaccounted: 0,
             failed: false,
             #[cfg(feature = "web")]
             web_socket: None,
@@ -185,12 +188,18 @@ impl Decoder {
         let wanted = self.end + room;
         if self.buffer.len() < wanted {
             self.buffer.resize(wanted, 0);
-        } else if self.end == 0 && self.buffer.len() > room {
-            self.buffer.truncate(room);
-            self.buffer.shrink_to_fit();
         }
-        let end = self.end + room;
-        &mut self.buffer[self.end..end]
+        &mut self.buffer[self.end..wanted]
+    }
+
+    /// Frees what the next reads do not need, and returns the memory that is left, in bytes. Call it before waiting for a read.
+    pub fn shrink(&mut self) -> usize {
+        let needed = self.buffered() + self.window.max(self.buffered());
+        if self.buffer.len() > 2 * needed {
+            self.buffer = self.pending().to_vec();
+            (self.start, self.end) = (0, self.buffer.len());
+        }
+        self.buffer.len()
     }
 
     /// Whether the decoder is idle: it holds no bytes, and the last reads were small. Then it has no buffer, and the
@@ -256,6 +265,9 @@ impl Decoder {
     pub fn take_raw(&mut self, count: usize) -> Option<Vec<u8>> {
         let bytes = self.pending().get(..count)?.to_vec();
         self.consume(count);
+        if bytes.ends_with(b"\n") {
+            self.account(count);
+        }
         Some(bytes)
     }
 
@@ -269,9 +281,13 @@ impl Decoder {
 
     /// [`next_message`](Self::next_message), appended to `batch`. False when there is none yet.
     pub fn next_into(&mut self, batch: &mut Batch) -> bool {
-        match self.next_frame(|frame| batch.decode(frame)) {
+        match self.next_frame(|frame| {
+            batch.decode(frame);
+            frame.len()
+        }) {
             None => return false,
-            Some(Ok(())) => {}
+            Some(Ok(bytes)) if bytes <= waste::ENVELOPE_BYTES => self.account(bytes),
+            Some(Ok(bytes)) => self.account_frame(bytes, batch.get(batch.len() - 1)),
             // A message before this frame can raise the limit. So the frame is checked again with the next batch.
             Some(Err(RequestError::FrameTooLong { .. })) if !batch.is_empty() => return false,
             Some(Err(error)) => batch.push(Err(error)),
@@ -356,6 +372,7 @@ impl Decoder {
 
 #[cfg(feature = "web")]
 mod upgrade;
+mod waste;
 
 #[cfg(test)]
 mod tests;

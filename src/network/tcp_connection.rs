@@ -90,7 +90,9 @@ pub struct TCPConnection {
     frame_bytes_max: AtomicUsize,
     /// How many more bytes are read while there is no party.
     stranger_bytes: AtomicUsize,
-    /// The reader's turn to compute, while there is no party.
+    /// Whether it is a client with some [waste](Decoder::waste).
+    is_wasteful: AtomicBool,
+    /// The reader's turn to compute, while there is no party or it is wasteful.
     pub(super) turn: Turn,
     /// The received bytes that are not decoded yet, in the budget of all clients.
     input: Share,
@@ -129,6 +131,7 @@ impl TCPConnection {
             unfinished_bytes: AtomicUsize::new(0),
             frame_bytes_max: AtomicUsize::new(settings.frame_bytes_max),
             stranger_bytes: AtomicUsize::new(usize::MAX),
+            is_wasteful: AtomicBool::new(false),
             turn: Turn::default(),
             input: Share::new(&settings.budget, 0),
             dirty: AtomicBool::new(false),
@@ -233,14 +236,14 @@ impl TCPConnection {
         self.outgoing.held_by_client().map(|unread| unread + self.input_bytes())
     }
 
-    /// The number of received bytes that are not decoded yet. Small numbers are reported as 0.
+    /// The memory for received bytes that are not decoded yet. Small numbers are reported as 0.
     pub(super) fn input_bytes(&self) -> usize {
         self.input.get()
     }
 
-    /// Updates the number of bytes in `decoder`: unfinished frames, and frames that wait for their turn.
-    fn count_input(&self, decoder: &Decoder) {
-        let bytes = decoder.buffered();
+    /// Updates the memory that `decoder` holds: for unfinished frames, and frames that wait for their turn.
+    fn count_input(&self, decoder: &mut Decoder) {
+        let bytes = decoder.shrink();
         self.input.set(if bytes < INPUT_COUNTED { 0 } else { bytes });
     }
 
@@ -435,15 +438,12 @@ impl TCPConnection {
         if self.has_said_goodbye(decoder) {
             return Ok(false);
         }
-        let allowed = self.stranger_bytes.load(Ordering::Relaxed);
-        if allowed == 0 && self.party().is_none() {
-            return Err(io::Error::other("it has sent too much without identifying itself"));
-        }
+        self.check_input(decoder)?;
         // An idle connection needs no buffer of its own: it reads into this one on the stack. That saves 1 KiB for each
         // connection.
         let mut small = [0; SMALL_READ_BYTES];
-        let is_at_rest = decoder.is_at_rest();
         self.count_input(decoder);
+        let is_at_rest = decoder.is_at_rest();
         let count = if let Some(tls) = self.outgoing.tls() {
             let mut large = vec![0; if is_at_rest { 0 } else { RECORDS_BYTES }];
             let records = if is_at_rest { &mut small[..] } else { &mut large[..] };
@@ -459,7 +459,7 @@ impl TCPConnection {
             decoder.filled(count);
             count
         };
-        self.stranger_bytes.store(allowed.saturating_sub(count), Ordering::Relaxed);
+        self.note_input(decoder, count);
         if count == 0 {
             self.reader_ended();
             return Ok(false);
@@ -474,23 +474,6 @@ impl TCPConnection {
             self.choose_framing(framing);
         }
         Ok(true)
-    }
-
-    /// Waits for bytes from the socket. 0 at the end of the stream.
-    fn read(&self, space: &mut [u8]) -> io::Result<usize> {
-        self.end_turn();
-        loop {
-            match (&*self.socket).read(space) {
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) if is_timeout(&error) => return Err(ErrorKind::TimedOut.into()),
-                Err(error) => {
-                    self.reader_ended();
-                    return Err(error);
-                }
-                Ok(0) => return Ok(0),
-                Ok(count) => return self.take_turn().map(|()| count),
-            }
-        }
     }
 }
 

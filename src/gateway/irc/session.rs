@@ -428,7 +428,7 @@ impl<'a> Session<'a> {
             }
             return Ok(());
         }
-        for target in line.param(0).split(',') {
+        for target in line.param(0).split(',').filter(|target| !target.is_empty()) {
             let number = if target.starts_with('#') { "404" } else { "401" };
             let Some(room_id) = self.room_of(target) else {
                 if !is_notice {

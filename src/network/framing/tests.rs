@@ -146,8 +146,10 @@ fn announcing_a_long_frame_costs_nothing_before_its_bytes_come() {
     decoder.push(&stream[..4]);
     assert!(decoder.next_message().is_none());
     assert!(decoder.space().len() <= 1024);
-    decoder.push(&stream[4..]);
+    // With the first byte of the next frame.
+    decoder.push(&[&stream[4..], &[0]].concat());
     assert_eq!(decoder.next_message().unwrap().unwrap().content.text(), text);
+    decoder.shrink();
     assert!(decoder.space().len() <= WINDOW_BYTES_MAX);
     assert!(decoder.buffer.capacity() <= 2 * WINDOW_BYTES_MAX, "the memory was given back");
 }

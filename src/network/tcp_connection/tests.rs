@@ -120,21 +120,56 @@ fn a_batch_has_one_frame_of_a_stranger_and_not_too_many_of_a_client() {
     }
 }
 
+/// Sends `bytes` a hundred times to the connection of a client. Returns how many frames it takes, and why it ends.
+fn receive_all(conn: &TCPConnection, mut far: TcpStream, bytes: &[u8]) -> (usize, String) {
+    conn.set_party(Party::Client);
+    std::thread::scope(|scope| {
+        scope.spawn(move || far.write_all(&bytes.repeat(100)));
+        let mut frames = 0;
+        let reason = loop {
+            match conn.receive_batch() {
+                Ok(batch) if batch.is_empty() => break String::new(),
+                Ok(batch) => frames += batch.len(),
+                Err(error) => break error.to_string(),
+            }
+        };
+        // The sender may still be writing.
+        let _ = io::copy(&mut conn.socket(), &mut io::sink());
+        (frames, reason)
+    })
+}
+
+#[test]
+fn a_client_is_disconnected_for_many_bytes_that_belong_to_no_request() {
+    let long = "x".repeat(20_000);
+    let chat = format!(r#"{{"type":"CHAT","message_id":"1","room_id":"a","content":"{long}"}}"#);
+    let (conn, far) = pair(None);
+    assert_eq!(receive_all(&conn, far, format!("{chat}\n\n").as_bytes()), (100, String::new()));
+    for waste in [
+        format!("{{\"type\":\"STATUS\"}}{}", "\n".repeat(20_000)),
+        format!("{{\"type\":\"STATUS\",\"unknown\":\"{long}\"}}\n"),
+        format!("{{\"type\":\"SHOUT\",\"content\":\"{long}\"}}\n"),
+    ] {
+        let (conn, far) = pair(None);
+        let (frames, reason) = receive_all(&conn, far, waste.as_bytes());
+        assert!(frames < 20 && reason.contains("no request"), "{frames}: {reason}");
+    }
+}
+
 #[test]
 #[cfg(feature = "web")]
-fn pongs_that_nobody_reads_count_against_the_budget() {
+fn a_client_that_does_not_read_gets_no_more_pongs() {
     let (conn, mut far) = pair(None);
     conn.set_party(Party::Client);
     conn.upgrade(false).unwrap();
-    let ping = [&[0x89, 0x80 + 125, 0, 0, 0, 0][..], &[b'a'; 125]].concat();
-    while conn.waiting() < 1 << 20 {
-        far.write_all(&ping.repeat(100)).unwrap();
-        conn.with_decoder(|decoder| conn.fill(decoder)).unwrap().unwrap();
-        conn.set_read_timeout(Some(Duration::from_millis(1))).unwrap();
-        assert!(conn.receive_batch().is_err(), "pings are no frames");
-        conn.set_read_timeout(None).unwrap();
+    while conn.waiting() < 100_000 {
+        conn.queue(&[b'x'; 50_000]);
+        conn.flush();
     }
-    assert!(conn.input.budget().used() >= 1 << 19);
+    let before = conn.waiting();
+    far.write_all(&[&[0x89, 0x80 + 125, 0, 0, 0, 0][..], &[b'a'; 125]].concat()).unwrap();
+    conn.with_decoder(|decoder| conn.fill(decoder)).unwrap().unwrap();
+    assert!(conn.waiting() <= before);
     conn.close();
 }
 

@@ -6,6 +6,9 @@ use super::{Decoder, Framing, TCPConnection};
 use crate::network::frames::Block;
 use crate::network::web_socket;
 
+/// A client gets no pong while more bytes wait for it.
+const PONGS_WAITING_MAX: usize = 4096;
+
 impl TCPConnection {
     /// From now on both sides send WebSocket frames, this side binary ones if `is_binary`. Only the thread that receives may call this.
     pub fn upgrade(&self, is_binary: bool) -> io::Result<()> {
@@ -20,8 +23,9 @@ impl TCPConnection {
     /// Answers pings.
     pub(super) fn send_pongs(&self, decoder: &mut Decoder) {
         let pongs = decoder.take_pongs();
-        // Who has not logged in and does not read gets no more answers.
-        if !pongs.is_empty() && (self.party().is_some() || self.waiting() == 0) {
+        // A side that does not read gets no more answers. Each one takes far more memory than its few bytes.
+        let waiting_max = if self.party().is_some() { PONGS_WAITING_MAX } else { 0 };
+        if !pongs.is_empty() && self.waiting() <= waiting_max {
             // Lost when the queue is full: then the other side does not read anyway.
             let mut pongs = Block::of_one(pongs);
             pongs.count(self.input.budget());
