@@ -37,7 +37,7 @@ pub enum StartError {
     /// A complete line of the log is damaged.
     #[error(
         "{} line {line} is damaged: {reason}; restore this folder from a copy, or start with --repair to set the \
-         damaged part aside and fetch it from the other servers; without other servers, it is lost",
+         damaged part aside and fetch it from the other servers, which --peers must then name; without other servers, it is lost",
         path.display()
     )]
     DamagedLog {

@@ -115,7 +115,9 @@ impl ServerNode {
         let core = &mut self.core;
         core.heartbeat_stats.beat(step.now, core.config.timing.detector.heartbeat_interval);
         core.heartbeat_stats.watch_disk(step.log.appended(), step.now);
-        let is_full = !step.log.takes_more() || step.log.fault().is_some();
+        let is_full = !step.log.takes_more()
+            || step.log.fault().is_some()
+            || core.heartbeat_stats.disk_hangs(step.now);
         if std::mem::replace(&mut core.failure_detector.own_status.is_full, is_full) != is_full {
             self.engine.on_event(core, CoreEvent::DisksChanged, step);
         }

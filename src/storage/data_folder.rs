@@ -20,7 +20,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::identity::{FORMAT, Identity};
-use super::key_change::{finish, reseal};
+use super::key_change::{BEGIN_ANEW, finish, named, reseal};
 use super::recovery::unusable;
 use super::seal::Seal;
 use super::{FileLog, LogOptions, OnDamage, files, segment, snapshot};
@@ -60,7 +60,6 @@ impl DataFolder {
         segment::create_folder(path).map_err(|error| not_writable(path, error))?;
         close_to_others(path);
         let locks = lock(path)?;
-        check_log(path)?;
         // Before `node.json` is written, which would give the log other checksums.
         if !path.join("log").exists() && path.join("log.old").exists() {
             let problem = "a backup into this folder was interrupted; rename log.old to log".into();
@@ -89,7 +88,7 @@ impl DataFolder {
             if owner != wanted {
                 let problem = format!(
                     "this folder belongs to {what} {owner:?}, not {wanted:?}; \
-                     start with {option} {owner}, or choose another --data"
+                     start with {option} {owner}, or choose another --data; never run two servers on copies of one folder"
                 );
                 return Err(StartError::Data { path: path.into(), problem, source: None });
             }
@@ -141,7 +140,8 @@ impl DataFolder {
         let problem = if found.is_of(seal) {
             self.check_format()?;
             if !found.to_seal.is_empty() {
-                finish(&self.path, found.clone(), seal)?;
+                finish(&self.path, found.clone(), seal)
+                    .map_err(|error| named(&self.path, error, BEGIN_ANEW))?;
                 self.identity.to_seal.clear();
             }
             self.is_trusted = true;
@@ -299,6 +299,7 @@ fn close_to_others(path: &Path) {
 /// Locks the folder at `path` for this process: both the file `lock`, which could be removed, and the folder itself.
 /// Some file systems cannot lock folders.
 pub(super) fn lock(path: &Path) -> Result<[File; 2], StartError> {
+    check_log(path)?;
     let file = files::options()
         .write(true)
         .create(true)
@@ -365,7 +366,6 @@ pub(super) fn copy_identity(
     let (identity, seal) = sealed_identity(from, key)?;
     segment::create_folder(to).map_err(|error| not_writable(to, error))?;
     let locks = lock(to)?;
-    check_log(to)?;
     match Identity::read(to)? {
         Some(known) if !known.is_of(&seal) => {
             return refuse(

@@ -26,7 +26,7 @@ use crate::domain::Key;
 use crate::error::StartError;
 
 /// The remedy if nobody can say any more what the log had.
-const BEGIN_ANEW: &str =
+pub(super) const BEGIN_ANEW: &str =
     "set this folder aside, and start with an empty one: the other servers have everything";
 
 /// The SHA-256 of the contents of each file, by its name.
@@ -89,7 +89,7 @@ pub fn change_key(path: &Path, old: OldKey, new: Option<&Key>) -> Result<(), Sta
 }
 
 /// `error`, with a remedy if it is a damaged log.
-fn named(folder: &Path, error: StartError, remedy: &str) -> StartError {
+pub(super) fn named(folder: &Path, error: StartError, remedy: &str) -> StartError {
     let StartError::DamagedLog { path, line, reason } = error else { return error };
     let problem = format!("{} line {line} is damaged: {reason}; {remedy}", path.display());
     StartError::Data { path: folder.into(), problem, source: None }

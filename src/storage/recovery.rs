@@ -309,7 +309,9 @@ fn cut(path: &Path, bytes: u64) -> io::Result<()> {
 
 /// The error for a log that cannot be used, because `tried` failed at `path`.
 pub(super) fn unusable(path: &Path, tried: &str, source: io::Error) -> StartError {
-    let problem = format!("cannot {tried} it; check its owner, its permissions and the disk");
+    let problem = format!(
+        "cannot {tried} it; check its owner, its permissions and the disk; if they are fine, set this data folder aside, and start with an empty one"
+    );
     StartError::Data { path: path.into(), problem, source: Some(source) }
 }
 

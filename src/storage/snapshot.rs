@@ -16,13 +16,12 @@
 //! kept. If the newest is damaged at a start, it is set aside, and the older one is used.
 //!
 //! The file may have been changed by hand. So a snapshot is limited to [`BYTES_MAX`] bytes, and must not contain the
-//! byte 0, which JSON never has. Otherwise a sparse file could claim terabytes that no disk holds. A forged snapshot
-//! that is really on the disk is still read into memory before its seal is checked.
+//! byte 0, which JSON never has. Otherwise a sparse file could claim terabytes that no disk holds.
 //!
 //! Leaves out: how far the log reaches back. The caller that removes records must know which snapshot still needs them.
 
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, ErrorKind, Read};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -40,6 +39,9 @@ use crate::error::StartError;
 pub(super) const PIECE_BYTES: usize = 1 << 20;
 /// The longest snapshot that is written, read, or accepted from another server, in bytes: the state after some 300 million messages.
 pub const BYTES_MAX: u64 = 64 << 30;
+/// A longer file is read twice, so that a forged one cannot fill the memory: first only to check its seal.
+const UNCHECKED_BYTES_MAX: u64 = if cfg!(test) { 4096 } else { 64 << 20 };
+const NO_SEAL: &str = "its end is not a seal of this cluster's key";
 /// The limit on the length of the header without its newline, in bytes.
 const HEADER_BYTES_MAX: usize = 100;
 /// The limit on the length of the line that describes the state, in bytes. The line names the members.
@@ -119,7 +121,28 @@ pub fn load(folder: &Path, seal: &Seal) -> Result<Option<Snapshot>, StartError> 
 pub(super) fn read(path: &Path, seq: u64, seal: &Seal) -> io::Result<Result<Snapshot, String>> {
     let file = files::read(path)?;
     let bytes = file.metadata()?.len();
+    if bytes > UNCHECKED_BYTES_MAX && !is_sealed(&file, bytes, seal)? {
+        return Ok(Err(NO_SEAL.into()));
+    }
     decode(BufReader::new(file), bytes, seq, seal)
+}
+
+/// Whether `file`, which has `bytes` bytes, ends with its seal or needs none. Keeps nothing of it in memory, and rewinds it.
+fn is_sealed(mut file: &File, bytes: u64, seal: &Seal) -> io::Result<bool> {
+    let Some(mut mac) = seal.of_snapshot().filter(|_| !seal.is_lost) else { return Ok(true) };
+    let mut covered = BufReader::new(file.take(bytes - SNAPSHOT_SEAL_BYTES as u64));
+    while let piece @ [_, ..] = covered.fill_buf()? {
+        if piece.contains(&0) {
+            return Ok(false);
+        }
+        mac.update(piece);
+        let read = piece.len();
+        covered.consume(read);
+    }
+    let mut written = [0; SNAPSHOT_SEAL_BYTES];
+    file.read_exact(&mut written)?;
+    file.rewind()?;
+    Ok(verifies(mac, &written))
 }
 
 /// Sets aside all damaged snapshots, also those that [`load`] does not need.
@@ -204,7 +227,7 @@ fn decode(
     let mut written = Vec::new();
     file.into_inner().take(SNAPSHOT_SEAL_BYTES as u64 + 1).read_to_end(&mut written)?;
     if mac.is_some_and(|mac| !seal.is_lost && !verifies(mac, &written)) {
-        return Ok(Err("its end is not a seal of this cluster's key".into()));
+        return Ok(Err(NO_SEAL.into()));
     }
     let contents = Contents { head, state: Arc::new(state) };
     // The checksum also covers the sequence number and the length, so the whole header must match.
@@ -288,10 +311,14 @@ impl Saving {
         older.pop();
         let older = older.into_iter().map(file_name);
         let left = segment::list_kind(&self.folder, "snapshot.new")?;
+        let mut removed = Ok(());
+        // One that cannot be removed must not keep the later ones.
         for name in older.chain(left.into_iter().map(temporary_name)) {
-            disk.remove(&self.folder.join(name))?;
+            let path = self.folder.join(name);
+            removed = removed
+                .and(disk.remove(&path).map_err(|it| segment::explain("remove", &path, &it)));
         }
-        Ok(())
+        removed
     }
 }
 

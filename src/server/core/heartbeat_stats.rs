@@ -12,6 +12,9 @@ use crate::domain::content::Lateness;
 use crate::domain::{NodeId, Term};
 use crate::storage::LogIndex;
 
+/// A disk that takes this long for one record counts as full, in milliseconds.
+const DISK_HANGS_MS: u64 = 3_000;
+
 /// The length of the parts into which the last minute is divided.
 const PART: Duration = Duration::from_secs(10);
 /// The number of parts in a minute.
@@ -74,6 +77,11 @@ impl HeartbeatStats {
     pub(crate) fn disk_wait_ms(&self, now: Instant) -> u64 {
         let waiting = self.unsynced.filter(|(index, _)| *index > self.synced);
         waiting.map_or(0, |(_, since)| now.saturating_duration_since(since).as_millis() as u64)
+    }
+
+    /// Whether a record has been waiting so long that other servers should not rely on this disk.
+    pub(crate) fn disk_hangs(&self, now: Instant) -> bool {
+        self.disk_wait_ms(now) >= DISK_HANGS_MS
     }
 
     /// Records a heartbeat sent at `now`. One is due every `interval`.

@@ -61,6 +61,10 @@ impl ServerNode {
             return Ok(());
         }
         self.core.check_cluster_id(&hello, dialled.as_deref())?;
+        if self.core.is_twin(&hello, step.now) {
+            self.core.close(conn, "an earlier start of this server still runs", step);
+            return Ok(());
+        }
         self.check_identity(&hello, msg, step)?;
         if !self.core.servers.contains_key(&hello.id) && !self.core.has_room_for_server() {
             let reason =
@@ -285,6 +289,17 @@ impl Core {
             return Err(RequestError::WrongCluster { reason });
         }
         Ok(())
+    }
+
+    /// Whether `hello` is a later start of a disk whose earlier start is still heard. Then it runs on a copy of the folder, and must not
+    /// make the original look like an old copy. After a real restart the earlier start falls silent.
+    fn is_twin(&self, hello: &Hello, now: Instant) -> bool {
+        let Some(info) = self.servers.get(&hello.id) else { return false };
+        let silence = self.failure_detector.last_heartbeat(&hello.id, now);
+        info.conn.is_some()
+            && info.disk_id.as_ref() == Some(&hello.disk_id)
+            && info.incarnation.as_ref().is_some_and(|it| it.start() < hello.incarnation.start())
+            && silence.is_some_and(|it| it < self.config.timing.detector.server_timeout / 2)
     }
 
     /// Whether to keep `conn` rather than the existing connection to the same server.

@@ -221,8 +221,9 @@ impl LogEngine {
         self.part_when_removed(core, step);
         self.forget_removed(core);
         self.log.tick(step);
-        if step.log.fault().is_some() && self.log.state() == ServerState::Leader {
-            // Other servers may have room on their disks.
+        let has_no_disk = step.log.fault().is_some() || core.heartbeat_stats.disk_hangs(step.now);
+        if has_no_disk && self.log.state() == ServerState::Leader {
+            // The disks of other servers may work.
             self.log.give_up_lead(step);
         }
         self.tell_what_is_missing(step.now);

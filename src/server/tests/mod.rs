@@ -1,5 +1,6 @@
 //! Tests of the whole server logic with a few servers at a time, one file per topic.
 
+mod bad_disks;
 mod clients;
 mod contradictions;
 mod founding;

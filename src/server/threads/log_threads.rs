@@ -5,6 +5,9 @@ use std::sync::Arc;
 use super::Shell;
 use crate::storage::LogEvent;
 
+const REMEDY: &str =
+    "if that happens again after a restart, check the disk, or start with an empty data folder";
+
 impl Shell {
     /// The body of `log-writer`.
     pub(super) fn write_log(self: &Arc<Self>) {
@@ -25,7 +28,7 @@ impl Shell {
         });
         if let Err(error) = written {
             // Never retried: a failed sync may have lost data, and a second one could report it as safe.
-            self.fail(format!("cannot write the log, so the node stops: {error}"));
+            self.fail(format!("cannot write the log, so the node stops: {error}; {REMEDY}"));
         }
     }
 
@@ -37,7 +40,7 @@ impl Shell {
             self.start_dials();
         });
         if let Err(error) = read {
-            self.fail(format!("cannot read the log, so the node stops: {error}"));
+            self.fail(format!("cannot read the log, so the node stops: {error}; {REMEDY}"));
         }
     }
 }

@@ -173,7 +173,6 @@ impl RaftNode {
         let is_there =
             |node_id: &NodeId| *node_id == self.id || leading.hears(node_id, timeout, now);
         match change {
-            MembershipChange::AddLearner { .. } => Ok(()),
             MembershipChange::Promote { node_id } => {
                 let caught_up = leading.progress.get(node_id).is_some_and(|known| known.caught_up);
                 let is_in_time = caught_up && is_there(node_id);
@@ -183,10 +182,9 @@ impl RaftNode {
                     ))
                 })
             }
-            // Removing a learner changes no majority.
-            MembershipChange::Remove { .. } if next.voters == self.configuration().voters => Ok(()),
-            MembershipChange::Remove { .. } if next.is_majority(is_there) => Ok(()),
-            MembershipChange::Remove { .. } => {
+            // A learner changes no majority, unless it replaces a wiped voter. That voter may still return with its true disk.
+            _ if next.voters == self.configuration().voters || next.is_majority(is_there) => Ok(()),
+            _ => {
                 let left: Vec<NodeId> = next.voters.keys().cloned().collect();
                 let missing = left.iter().filter(|node_id| !is_there(node_id)).cloned().collect();
                 Err(ChangeRefused::NoMajority { left, missing })
