@@ -89,6 +89,7 @@ groups:
           or increase(roundtable_threads_refused_total{job="roundtable"}[15m]) > 0
           or increase(roundtable_rooms_refused_total{job="roundtable"}[15m]) > 0
           or increase(roundtable_written_per_day_refused_total{job="roundtable"}[15m]) > 0
+          or increase(roundtable_history_memory_refused_total{job="roundtable"}[15m]) > 0
           or roundtable_history_memory_bytes{job="roundtable"} > 0.75 * roundtable_history_memory_limit_bytes{job="roundtable"}
         labels: { severity: warning }
         annotations:

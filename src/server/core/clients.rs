@@ -214,7 +214,7 @@ impl ServerNode {
         if is_topic(chat) {
             return Err(invalid(&chat.to_message(), "only a TOPIC sets the topic").into());
         }
-        self.core.may_store(chat.message_id)?;
+        self.core.may_store(session, chat.message_id)?;
         self.core.may_write(session, chat.message_id, step)?;
         let client = self.core.clients.get(&**session);
         if client.is_some_and(|client| client.waiting_bytes >= WAITING_BYTES_MAX) {

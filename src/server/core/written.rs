@@ -11,6 +11,7 @@
 //!
 //! A server takes no further message while the stored ones need `--history-memory-max`. Reading, logging in and deleting still work. One
 //! user should not be able to cause that before an operator has noticed. So an allowance is at most a small part of the memory that is left.
+//! Guests can have many addresses, so they may use only the first half of the memory.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -67,16 +68,18 @@ pub(crate) struct Written {
     refused: u64,
     /// The memory that the stored messages need, in bytes.
     memory: u64,
-    /// How many messages were refused because of that.
+    /// The number of other servers.
+    other_servers: u64,
+    /// How many messages were refused because of the memory.
     refused_for_memory: u64,
 }
 
 impl Written {
-    /// How many bytes `writer` may write in a day, from now on.
+    /// How many bytes `writer` may write in a day, from now on. It has as much at each of the other servers.
     fn allowance(&self, writer: &Writer, limits: &ClientLimits) -> u64 {
-        let left = limits.history_memory_max.saturating_sub(self.memory).max(LEFT_LEAST);
+        let left = limits.history_memory_max.saturating_sub(self.memory);
         let share = if matches!(writer, Writer::Address(_)) { ADDRESS_SHARE } else { USER_SHARE };
-        limits.bytes_per_day.min(left / share)
+        limits.bytes_per_day.min((left / (1 + self.other_servers)).max(LEFT_LEAST) / share)
     }
 
     fn note(&mut self, writer: Writer, bytes: u64, limits: &ClientLimits, now: Instant) {
@@ -112,9 +115,15 @@ impl Written {
 }
 
 impl Core {
+    /// Whether the client of `session` has logged in. Unlike presence, its connection knows that also if others do not see it.
+    fn has_logged_in(&self, session: &str) -> bool {
+        let conn = self.clients.get(session).and_then(|client| self.conns.get(&client.conn));
+        conn.is_some_and(|conn| conn.login.is_some())
+    }
+
     /// The account or guest of `session`, and its address.
     pub(crate) fn writers(&self, session: &str) -> impl Iterator<Item = Writer> + use<> {
-        let has_account = self.presence.get(session).is_some_and(|info| info.logged_in);
+        let has_account = self.has_logged_in(session);
         let client = self.clients.get(session);
         let writers = client.map(|client| {
             self.writers_at(client.conn, Writer::new(session, &client.user, has_account))
@@ -133,6 +142,7 @@ impl Core {
         // In steps, because STATUS shows it: its growth is the length of a message, also of a private one.
         let bytes = bytes - bytes % MEMORY_STEP;
         let most = self.config.limits.history_memory_max;
+        self.written.other_servers = self.servers.len() as u64;
         let before = std::mem::replace(&mut self.written.memory, bytes);
         if (before + 1..=bytes).contains(&(most / 4 * 3)) {
             log::warn!(
@@ -141,14 +151,19 @@ impl Core {
         }
     }
 
-    /// Whether the server has the memory to store the message `message_id`.
-    pub(crate) fn may_store(&mut self, message_id: &str) -> Result<(), RequestError> {
-        let most = self.config.limits.history_memory_max;
-        if self.written.memory < most {
+    /// Whether the server has the memory to store the message `message_id` of `session`.
+    pub(crate) fn may_store(
+        &mut self,
+        session: &str,
+        message_id: &str,
+    ) -> Result<(), RequestError> {
+        let (memory, most) = (self.written.memory, self.config.limits.history_memory_max);
+        if memory < most / 2 || memory < most && self.has_logged_in(session) {
             return Ok(());
         }
-        let reason =
-            format!("the stored messages have reached the limit of {most} bytes of memory");
+        let reason = format!(
+            "the stored messages need {memory} bytes of memory; the limit is {most}, and half of that for guests"
+        );
         self.written.refused_for_memory += 1;
         if self.written.refused_for_memory.is_power_of_two() {
             log::warn!("{reason}; {MEMORY_REMEDY}");
@@ -166,7 +181,11 @@ impl Core {
     ) -> Result<(), RequestError> {
         let mut writers = self.writers(session);
         let Some(writer) = writers.find(|writer| self.written.is_over(writer, step.now)) else {
-            return Ok(());
+            // Nobody could see this writer, or remove it from a room.
+            let reason = "this session can only read; connect again";
+            let unseen =
+                || RequestError::NotReady { message_id: message_id.into(), reason: reason.into() };
+            return self.presence.get(session).map(drop).ok_or_else(unseen);
         };
         let bytes = self.written.allowance(&writer, &self.config.limits);
         let setting = match bytes < self.config.limits.bytes_per_day {
@@ -202,6 +221,10 @@ impl Core {
 
     /// Whether `writer` may leave a record over `conn`, which has no session yet.
     pub(crate) fn may_log_in(&self, conn: ConnId, writer: Writer, step: &Step) -> bool {
+        let is_half_full = self.written.memory >= self.config.limits.history_memory_max / 2;
+        if is_half_full && matches!(writer, Writer::Guest(_)) {
+            return false;
+        }
         !self.writers_at(conn, writer).any(|writer| self.written.is_over(&writer, step.now))
     }
 

@@ -282,7 +282,7 @@ impl Engine for LogEngine {
 
     fn tick(&mut self, core: &mut Core, step: &Step) {
         self.check_log(core, step);
-        core.note_history_memory(self.storage.message_storage().memory_bytes());
+        core.note_history_memory(self.storage.memory_bytes());
     }
 
     fn settle(&mut self, core: &mut Core, step: &Step) -> bool {

@@ -160,7 +160,15 @@ pub struct ReplicatedStorage {
     pub(super) online: BTreeMap<String, Online>,
 }
 
+/// The memory of a session with its copies in snapshots, in bytes.
+const SESSION_BYTES: u64 = 1536;
+
 impl ReplicatedStorage {
+    /// The most memory that the messages and sessions need, in bytes.
+    pub fn memory_bytes(&self) -> u64 {
+        self.messages.memory_bytes() + self.sessions.len() as u64 * SESSION_BYTES
+    }
+
     /// The state before the first entry.
     pub fn new() -> Self {
         Self::default()

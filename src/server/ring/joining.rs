@@ -14,6 +14,8 @@ use crate::server::step::Step;
 
 /// Upper limit for the incarnations in a client's gap. Each message to that client carries all of them.
 const GAP_MAX: usize = 64;
+/// A client whose gaps in other rooms have this many entries in all is granted no further gap. They take some 100 KiB.
+const GAPS_MAX: usize = 512;
 
 impl Ring {
     /// Handles JOIN_ROOM. Once the room has a host and its history is here, the client becomes a member, and receives
@@ -127,7 +129,9 @@ impl Ring {
         if missing.is_empty() {
             return Ok(None);
         }
-        if accept_gap {
+        let gaps = core.clients.get(session).into_iter().flat_map(|client| &client.gaps);
+        let others = gaps.filter(|(room_id, _)| **room_id != msg.room_id);
+        if accept_gap && others.map(|(_, gap)| gap.timestamps.len()).sum::<usize>() < GAPS_MAX {
             // Include the gap that this client accepted before: the gaps of one connection add up.
             let mut all = missing.clone();
             let gap = core.clients.get(session).and_then(|client| client.gaps.get(&msg.room_id));

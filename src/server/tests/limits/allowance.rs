@@ -99,8 +99,8 @@ fn one_user_takes_only_a_part_of_the_memory_that_is_left() {
 }
 
 #[test]
-fn a_server_whose_memory_is_full_takes_no_message_until_one_is_deleted() {
-    let limits = ClientLimits { history_memory_max: 1 << 20, ..ClientLimits::default() };
+fn guests_fill_only_half_of_the_memory_until_a_message_is_deleted() {
+    let limits = ClientLimits { history_memory_max: 2 << 20, ..ClientLimits::default() };
     for design in ["sequencer", "raft"] {
         let mut cluster = server(design, limits);
         let [alice, bob] = ["alice", "bob"].map(|name| cluster.member("n1", name, "lobby"));
@@ -108,10 +108,16 @@ fn a_server_whose_memory_is_full_takes_no_message_until_one_is_deleted() {
             assert_eq!(write_long(&mut cluster, client, id), format!("ACK {id}"));
         }
         assert_eq!(write_long(&mut cluster, &alice, "d"), "ERROR LIMIT_REACHED", "{design}");
+        cluster.account("n1", "eve", "sesame");
+        let eve = costs::log_in(&mut cluster);
+        enter(&mut cluster, &eve, "lobby");
+        cluster.chat(&eve, "lobby", "c");
+        cluster.advance(50);
+        assert_eq!(got(&mut cluster, &eve), ["CHAT c", "ACK c"], "an account may use the rest");
         let limits = cluster.step(&"n1".into(), |node, step| node.status("", step)).limits;
         assert_eq!(
             limits["history_memory_bytes"],
-            Limit { now: 1 << 20, most: 1 << 20, refused: 1 }
+            Limit { now: 1 << 20, most: 2 << 20, refused: 1 }
         );
         let deletion = Deletion { target: "a".into(), ..Deletion::default() };
         let ask = Message::new(MessageType::Delete, "").with_id("x").in_room("lobby");
@@ -139,4 +145,20 @@ fn deleted_texts_do_not_pile_up_in_the_log() {
         entries.filter(|entry| entry.message_type == MessageType::Chat).count()
     });
     assert!(texts <= 6, "{texts}");
+}
+
+#[test]
+fn a_new_session_gives_an_account_no_new_allowance() {
+    let limits = ClientLimits { bytes_per_day: 50_000, ..ClientLimits::default() };
+    let mut cluster = server("raft", limits);
+    cluster.account("n1", "eve", "sesame");
+    let first = costs::log_in(&mut cluster);
+    enter(&mut cluster, &first, "lobby");
+    assert_eq!(write_long(&mut cluster, &first, "a"), "ACK a");
+    // The allowance is used up, except for what has been paid off since.
+    write_long(&mut cluster, &first, "b");
+    let unseen = costs::log_in(&mut cluster);
+    enter(&mut cluster, &unseen, "lobby");
+    assert_eq!(write_long(&mut cluster, &unseen, "d"), "ERROR LIMIT_REACHED");
+    assert!(cluster.log_of("n1").records().iter().all(|record| record.message_id != "d"));
 }

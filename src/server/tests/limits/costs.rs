@@ -42,7 +42,7 @@ fn the_watch_list_of_an_unseen_session_ends_with_its_connection() {
 }
 
 /// A new session of the account eve.
-fn log_in(cluster: &mut TestCluster) -> End {
+pub(super) fn log_in(cluster: &mut TestCluster) -> End {
     let session = cluster.connect("n1");
     let join = ClientJoin { password: Some("sesame".into()), ..ClientJoin::default() };
     let hello = Message::new(MessageType::ClientJoin, "eve").with_id("hello");
@@ -140,4 +140,19 @@ fn guests_who_flood_from_one_address_wait_but_one_who_types_there_does_not() {
         assert!(count_taken(&mallory, 5000) < 10, "a new name does not help");
         assert_eq!(count_taken(&bob, 3), 3);
     }
+}
+
+#[test]
+fn made_up_gaps_in_many_rooms_are_limited_together() {
+    let mut cluster = server("ring", ClientLimits::default());
+    let eve = cluster.client("n1", "eve");
+    let mut clock = VectorClock::new();
+    (0..64).for_each(|number| clock.raise(&format!("q{number}.1-0000").as_str().into(), 1));
+    for room in 0..12 {
+        let after = Some(Position::Clock(clock.clone()));
+        let join = JoinRoom { after, accept_gap: true, ..JoinRoom::default() };
+        cluster.join(&eve, &format!("r{room}"), join);
+        cluster.advance(100);
+    }
+    assert_eq!(cluster.node("n1").clients.values().next().unwrap().gaps.len(), 8);
 }

@@ -34,6 +34,14 @@ const DELETION_BYTES: usize = 96;
 /// How often a row may be in memory: in the room, in the copy of the state that is being saved, and in two snapshots.
 const COPIES: usize = 4;
 
+/// An escaped character takes up to six bytes in each of two snapshots. These may not compress, even if the rows do.
+const ESCAPE_BYTES: usize = 12;
+
+/// The number of characters in `text` that JSON escapes.
+fn count_escapes(text: &str) -> usize {
+    text.bytes().filter(|byte| (*byte < b' ') | (*byte == b'"') | (*byte == b'\\')).count()
+}
+
 /// An entry of a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RoomEntry {
@@ -79,6 +87,8 @@ pub struct Room {
     messages: u64,
     /// The total size of their texts.
     bytes: u64,
+    /// The number of characters in them that JSON escapes.
+    escapes: usize,
     /// The number of messages of each sender.
     senders: HashMap<Box<str>, u64>,
     last_ms: Option<u64>,
@@ -152,7 +162,7 @@ impl Room {
     /// The most memory that the room needs, in bytes.
     pub(super) fn memory_bytes(&self) -> u64 {
         let columns = self.len() * ENTRY_BYTES + self.history.gone.len() * DELETION_BYTES;
-        (columns + COPIES * self.history.messages.bytes()) as u64
+        (columns + COPIES * self.history.messages.bytes() + self.escapes * ESCAPE_BYTES) as u64
     }
 
     /// The last index that was discarded; 0 if none was.
@@ -264,6 +274,7 @@ impl Room {
     pub(super) fn store(&mut self, seq: Index, msg: &Message, ms: Option<u64>) {
         self.messages += 1;
         self.bytes += msg.content.text().len() as u64;
+        self.escapes += count_escapes(msg.content.text());
         match self.senders.get_mut(msg.sender_id.as_str()) {
             Some(count) => *count += 1,
             None => {
@@ -320,7 +331,7 @@ impl Room {
         else {
             return false;
         };
-        self.uncount(&msg.sender_id, msg.content.text().len());
+        self.uncount(&msg.sender_id, msg.content.text());
         (msg.message_type, msg.content) = (MessageType::Delete, Content::Empty);
         self.history.messages.replace(place, &msg);
         self.mark_gone(place, seq);
@@ -328,10 +339,11 @@ impl Room {
         true
     }
 
-    /// Subtracts a message of this sender, with a text of `bytes`, from the counts.
-    fn uncount(&mut self, sender_id: &str, bytes: usize) {
+    /// Subtracts a message of this sender, with this `text`, from the counts.
+    fn uncount(&mut self, sender_id: &str, text: &str) {
         self.messages -= 1;
-        self.bytes -= bytes as u64;
+        self.bytes -= text.len() as u64;
+        self.escapes -= count_escapes(text);
         if let Some(count) = self.senders.get_mut(sender_id) {
             *count -= 1;
             if *count == 0 {
@@ -387,9 +399,9 @@ impl Room {
 
     fn uncount_row(&mut self, row: Row) {
         if let Some(said) = row.said() {
-            self.uncount(said.sender_id, said.text.len());
+            self.uncount(said.sender_id, said.text);
         } else if let Some(msg) = row.to_message() {
-            self.uncount(&msg.sender_id, msg.content.text().len());
+            self.uncount(&msg.sender_id, msg.content.text());
         }
     }
 
