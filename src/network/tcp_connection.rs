@@ -50,6 +50,9 @@ const INPUT_COUNTED: usize = 16 * 1024;
 /// any number of readers busy with frames that need no answer.
 const STRANGER_BYTES_MAX: usize = 64 * 1024;
 
+/// How much is still read from a connection that is closing, in bytes: the rest of a frame that was too long, but not a flood.
+const DISCARDED_BYTES_MAX: u64 = 2 << 20;
+
 /// Why [`TCPConnection::receive`] returned no message.
 #[derive(Debug, thiserror::Error)]
 pub enum ReceiveError {
@@ -352,14 +355,7 @@ impl TCPConnection {
     pub(super) fn finish(&self) {
         self.close_after_flush();
         self.end_turn();
-        let mut scrap = [0; 4096];
-        loop {
-            match (&*self.socket).read(&mut scrap) {
-                Ok(0) => break,
-                Err(error) if error.kind() != ErrorKind::Interrupted => break,
-                _ => {}
-            }
-        }
+        let _ = io::copy(&mut (&*self.socket).take(DISCARDED_BYTES_MAX), &mut io::sink());
         self.reader_ended();
         self.outgoing.wait_closed();
     }

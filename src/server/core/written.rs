@@ -182,7 +182,7 @@ impl Core {
         let mut writers = self.writers(session);
         let Some(writer) = writers.find(|writer| self.written.is_over(writer, step.now)) else {
             // Nobody could see this writer, or remove it from a room.
-            let reason = "this session can only read; connect again";
+            let reason = "this session can only read, because a limit was reached when it logged in; connect again";
             let unseen =
                 || RequestError::NotReady { message_id: message_id.into(), reason: reason.into() };
             return self.presence.get(session).map(drop).ok_or_else(unseen);

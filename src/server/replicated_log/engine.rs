@@ -178,6 +178,7 @@ impl Engine for LogEngine {
                 if let Some(synced) = beat.synced {
                     self.log.membership.disks.note_synced(from, synced, beat.kept, step.now);
                 }
+                self.log.note_end(from, beat.kept, step.now);
                 if let Some(storage) = beat.storage {
                     let voters = || self.log.voters();
                     let is_checked = |id: &NodeId| self.log.has_checked(id);
@@ -243,6 +244,7 @@ impl Engine for LogEngine {
                 let voting = self.log.voting_disk(&hello.id).cloned();
                 self.log.membership.disks.note(&hello.id, mark_of(&hello), voting.as_deref(), step);
                 self.log.link_up(&hello.id, &hello.disk_id, step);
+                self.log.note_end(&hello.id, hello.log_end, step.now);
                 core.presence.follow_server(&hello.id, Some(&hello.incarnation), step.now);
                 // Messages forwarded over the previous connection may be lost.
                 self.forwards.restart();

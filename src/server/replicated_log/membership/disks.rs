@@ -23,8 +23,8 @@
 //! The notes themselves are not included in the record count that others see. Otherwise two servers would note each
 //! other's notes for ever.
 //!
-//! Not detected: a whole machine that is reset while the server runs; a copy of a leader that crashed, if it is newer than its last
-//! heartbeat; a copy if no reachable server knows of later records, also when that server returns after the copy has written as many and has
+//! Not detected: a whole machine that is reset while the server runs; a copy that is newer than what the others have noted (then the
+//! voters only prefer a longer log, if its server is connected); a copy if no reachable server knows of later records, also when that server returns after the copy has written as many and has
 //! restarted; copies of all servers from different times, which the operator
 //! accepts with `--repair`.
 

@@ -25,6 +25,7 @@
 //!   a snapshot of another cluster is refused at the start (see `origin`).
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use super::append::id_of;
 use super::progress::Progress;
@@ -37,6 +38,9 @@ use crate::server::replicated_log::Index;
 /// still remembers older confirmations.
 const RECENT_ROUNDS: u64 = 5;
 
+/// For how many election timeouts the voters wait for a server with a longer log to campaign.
+const LONGER_LOG_WAITS: u32 = 3;
+
 /// What this server knows of logs that contradict its own.
 #[derive(Debug, Default)]
 pub(super) struct Contradictions {
@@ -44,6 +48,8 @@ pub(super) struct Contradictions {
     pub(super) leaders: BTreeMap<NodeId, (Index, Option<u64>)>,
     /// The connected servers and their disks. None of these is known to be an old copy.
     pub(super) checked: BTreeMap<NodeId, String>,
+    /// The term and the index that the log of each server reaches at least, and when that was news.
+    ends: BTreeMap<NodeId, ((u64, Index), Instant)>,
 }
 
 impl RaftNode {
@@ -64,6 +70,32 @@ impl RaftNode {
     /// `node_id` is connected, and its disk `disk` is not known to be an old copy.
     pub(in crate::server::replicated_log) fn disk_checked(&mut self, node_id: &NodeId, disk: &str) {
         self.contradictions.checked.insert(node_id.clone(), disk.into());
+        self.contradictions.ends.remove(node_id);
+    }
+
+    /// The log of `node_id` reaches at least the term and the index `end`.
+    pub(in crate::server::replicated_log) fn note_end(
+        &mut self,
+        node_id: &NodeId,
+        end: Option<(u64, Index)>,
+        now: Instant,
+    ) {
+        let ends = &mut self.contradictions.ends;
+        if let Some(end) = end.filter(|end| ends.get(node_id).is_none_or(|(known, _)| end > known))
+        {
+            ends.insert(node_id.clone(), (end, now));
+        }
+    }
+
+    /// Whether a connected voter has lately reported a log that goes beyond `end`. That voter should lead. Raft does not need this rule. It saves
+    /// acknowledged messages if one log was cut, and another one lags: these two would be a majority.
+    pub(super) fn knows_longer_log(&self, end: (u64, Index), now: Instant) -> bool {
+        let Contradictions { checked, ends, .. } = &self.contradictions;
+        let wait = self.timing.election_timeout * LONGER_LOG_WAITS;
+        self.configuration().voters.iter().any(|(id, disk)| {
+            checked.get(id) == Some(disk)
+                && ends.get(id).is_some_and(|(its, at)| *its > end && now < *at + wait)
+        })
     }
 
     /// The term and the index of the last entry that is committed, and on this server's disk. No later log of this disk ends before it.

@@ -243,7 +243,9 @@ impl RaftNode {
         } else {
             term == self.current_term && voted_for.is_none_or(|voted_for| voted_for == from)
         };
-        let is_up_to_date = end >= self.log_end() || planted::vote_without_log_check();
+        let is_longest = transfer || !self.knows_longer_log(end, step.now);
+        let is_up_to_date =
+            end >= self.log_end() && is_longest || planted::vote_without_log_check();
         let vote_granted = is_heard && is_free && is_up_to_date;
         if vote_granted && !pre_vote {
             self.voted_for = Some(from.clone());

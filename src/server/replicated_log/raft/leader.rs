@@ -303,7 +303,8 @@ impl RaftNode {
         let Role::Leader(leading) = &mut self.role else { return None };
         let progress = leading.progress.get_mut(node_id)?;
         if progress.disk != disk {
-            progress.other_disk = Some(disk.into());
+            progress.other_disk.take_if(|(known, _)| known != disk);
+            progress.other_disk.get_or_insert_with(|| (disk.into(), now));
             return None;
         }
         (progress.heard, progress.round) = (now, progress.round.max(round));

@@ -170,8 +170,18 @@ impl RaftNode {
     ) -> Result<(), ChangeRefused> {
         let Role::Leader(leading) = &self.role else { return Ok(()) };
         let timeout = self.timing.election_timeout;
-        let is_there =
-            |node_id: &NodeId| *node_id == self.id || leading.hears(node_id, timeout, now);
+        // A voter that has just died is still heard. So a wiped one is replaced only if the others have answered since it appeared.
+        let since = match change {
+            MembershipChange::AddLearner { node_id, .. } => {
+                leading.progress.get(node_id).and_then(|it| Some(it.other_disk.as_ref()?.1))
+            }
+            _ => None,
+        };
+        let has_answered =
+            |node_id: &NodeId| leading.progress.get(node_id).map(|it| it.heard) >= since;
+        let is_there = |node_id: &NodeId| {
+            *node_id == self.id || leading.hears(node_id, timeout, now) && has_answered(node_id)
+        };
         match change {
             MembershipChange::Promote { node_id } => {
                 let caught_up = leading.progress.get(node_id).is_some_and(|known| known.caught_up);
@@ -223,7 +233,7 @@ impl RaftNode {
             let learner = configuration.learners.get(node_id);
             let promote = learner.is_none_or(|learner| learner.promote);
             let node_id = node_id.clone();
-            if let Some(disk) = progress.other_disk.clone() {
+            if let Some((disk, _)) = progress.other_disk.clone() {
                 return Some(MembershipChange::AddLearner { node_id, disk, promote });
             }
             (learner.is_some() && promote && progress.caught_up)

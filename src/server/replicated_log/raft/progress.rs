@@ -45,8 +45,8 @@ pub(super) enum Flow {
 pub(super) struct Progress {
     /// The disk id in the configuration. Answers from another disk do not count.
     pub(super) disk: String,
-    /// The id of another disk that answered: the server was wiped.
-    pub(super) other_disk: Option<String>,
+    /// The id of another disk that answered, and since when: the server was wiped.
+    pub(super) other_disk: Option<(String, Instant)>,
     /// The index of the next entry to send.
     pub(super) next_index: Index,
     /// Up to this index its log matches the leader's and is on its disk.
