@@ -163,7 +163,7 @@ fn a_client_that_does_not_read_gets_no_more_pongs() {
     conn.set_party(Party::Client);
     conn.upgrade(false).unwrap();
     while conn.waiting() < 100_000 {
-        conn.queue(&[b'x'; 50_000]);
+        conn.queue(&vec![b'x'; 50_000]);
         conn.flush();
     }
     let before = conn.waiting();

@@ -188,9 +188,10 @@ impl Core {
             return self.presence.get(session).map(drop).ok_or_else(unseen);
         };
         let bytes = self.written.allowance(&writer, &self.config.limits);
-        let setting = match bytes < self.config.limits.bytes_per_day {
-            true => "a part of what is left of --history-memory-max",
-            false => "--bytes-per-day",
+        let setting = if bytes < self.config.limits.bytes_per_day {
+            "a part of what is left of --history-memory-max"
+        } else {
+            "--bytes-per-day"
         };
         let writer = match writer {
             Writer::Account(user) => format!("the user {user}"),

@@ -39,7 +39,7 @@ const ESCAPE_BYTES: usize = 12;
 
 /// The number of characters in `text` that JSON escapes.
 fn count_escapes(text: &str) -> usize {
-    text.bytes().filter(|byte| (*byte < b' ') | (*byte == b'"') | (*byte == b'\\')).count()
+    text.bytes().filter(|byte| matches!(byte, ..b' ' | b'"' | b'\\')).count()
 }
 
 /// An entry of a room.
