@@ -16,7 +16,8 @@
 //! kept. If the newest is damaged at a start, it is set aside, and the older one is used.
 //!
 //! The file may have been changed by hand. So a snapshot is limited to [`BYTES_MAX`] bytes, and must not contain the
-//! byte 0, which JSON never has. Otherwise a sparse file could claim terabytes that no disk holds.
+//! byte 0, which JSON never has. Otherwise a sparse file could claim terabytes that no disk holds. Without a key there is no
+//! seal to check first, so a forged snapshot that is really on the disk is read into memory.
 //!
 //! Leaves out: how far the log reaches back. The caller that removes records must know which snapshot still needs them.
 
