@@ -171,7 +171,8 @@ deploy-check: ## check the files in deploy/ and test the alerts (pip, and promto
 alerts-test: build ## provoke each alert by a real fault, for some five minutes (root, and Debian's prometheus and nftables)
 	@exec deploy/test-alerts.py "$(PROGRAM)"
 
-lint: ## check format, lints, documentation and dependencies; warnings are errors
+lint: ## check format, lints, documentation and dependencies; warnings are errors (biome, ruff, mypy, shellcheck)
+	scripts/lint-scripts.sh
 	cargo fmt --check
 	cargo clippy --locked --workspace --all-targets -- -D warnings
 	RUSTDOCFLAGS='-D warnings' cargo doc --locked --workspace --no-deps --document-private-items
