@@ -20,15 +20,18 @@ use serde_json::Value;
 use crate::domain::Address;
 use crate::domain::ids::Name;
 use crate::error::StartError;
+use crate::input::text::read_text;
 use crate::server::settings::{Retain, Timing};
 
 mod addresses;
 pub mod key_file;
+mod more_settings;
 mod settings;
 
 use addresses::{advertised_ip, listed_web_hosts, resolve_listen};
 pub use addresses::{check_address, listed};
 pub(crate) use addresses::{is_loopback, listed_addresses};
+pub use more_settings::MoreSettings;
 pub use settings::{Settings, Tuning};
 
 /// The default UDP port for discovery.
@@ -37,11 +40,13 @@ pub const DISCOVERY_PORT: u16 = 5007;
 pub const CLUSTER: &str = "roundtable";
 /// The default limit for frames, in bytes.
 pub const FRAME_BYTES_MAX: usize = 1024 * 1024;
+/// The largest settings file, in bytes.
+const FILE_BYTES_MAX: u64 = 1024 * 1024;
 
 /// The settings in the JSON file at `path` as flags, without those that are `given` on the command line or in the environment. The file
 /// has the names of the flags in `snake_case`.
 pub fn flags_of_file(path: &Path, given: &ArgMatches) -> Result<Vec<OsString>, String> {
-    let text = std::fs::read_to_string(path).map_err(|error| error.to_string())?;
+    let text = read_text(path, FILE_BYTES_MAX).map_err(|error| error.to_string())?;
     let settings: BTreeMap<String, Value> =
         serde_json::from_str(&text).map_err(|error| error.to_string())?;
     let is_given = |name: &str| {
@@ -86,6 +91,7 @@ pub fn flags_of_file(path: &Path, given: &ArgMatches) -> Result<Vec<OsString>, S
 /// Whether the setting `name` is a flag without a value.
 fn is_switch(name: &str) -> bool {
     let command = <Settings as clap::Args>::augment_args(clap::Command::new("server"));
+    let command = <MoreSettings as clap::Args>::augment_args(command);
     command.get_arguments().any(|arg| arg.get_id() == name && !arg.get_action().takes_values())
 }
 

@@ -197,6 +197,7 @@ pub mod fuzzing;
 #[cfg(feature = "web")]
 pub mod gateway;
 pub mod guide;
+mod input;
 pub mod logging;
 pub mod network;
 pub mod open_files;

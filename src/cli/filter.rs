@@ -22,6 +22,7 @@ use super::render::{counted, delivery_line, notice};
 use super::{Outcome, interrupted};
 use crate::client::{ChatClient, Delivery, Event, SendError};
 use crate::error::StartError;
+use crate::input::text::Utf8;
 use crate::threads::Threads;
 use crate::visible::visible;
 
@@ -32,7 +33,7 @@ const NAMED_MAX: usize = 20;
 pub fn run(client: Arc<ChatClient>, options: ClientArgs) -> Result<Outcome, StartError> {
     let threads = Threads::new("cli");
     let interrupted = interrupted()?;
-    let input = BufReader::new(io::stdin());
+    let input = BufReader::new(Utf8::new(io::stdin()));
     let output = BufWriter::new(io::stdout());
     drive(client, options, input, output, io::stderr(), &threads, interrupted)
 }

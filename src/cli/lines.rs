@@ -2,7 +2,9 @@
 
 use std::io::{self, BufRead, Read};
 
-/// One line of input, without the line ending.
+use crate::input::text::BOM;
+
+/// One line of input, without the line ending and without a byte order mark.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Line {
     /// A valid line.
@@ -37,7 +39,8 @@ pub fn read_line(input: &mut impl BufRead, bytes_max: usize) -> io::Result<Line>
     if bytes.len() > bytes_max {
         return Ok(Line::TooLong);
     }
-    Ok(String::from_utf8(bytes).map_or(Line::NotText, Line::Text))
+    let text = str::from_utf8(&bytes);
+    Ok(text.map_or(Line::NotText, |text| Line::Text(text.trim_start_matches(BOM).into())))
 }
 
 #[cfg(test)]

@@ -57,7 +57,7 @@ use crate::logging;
 use crate::storage::{OldKey, change_key};
 use crate::threads::Threads;
 use crate::visible::visible_lines;
-use args::{Cli, ClientArgs, KeyCommand, Subcommand};
+use args::{Cli, ClientArgs, CommandLine, KeyCommand, More, Subcommand};
 use output::{note, show};
 
 /// The result of a command, and the exit code of the process.
@@ -73,7 +73,7 @@ pub enum Outcome {
 
 /// Parses `words` (the program's name first), runs the command, and returns the exit code.
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
-    run(words, |cli: Cli| dispatch(cli.command))
+    run(words, |CommandLine::<Cli> { cli, more }| dispatch_with(cli.command, more))
 }
 
 /// Parses `words` as `C`, passes the result to `dispatch`, and returns the exit code. Errors are printed.
@@ -185,9 +185,14 @@ fn explain_usage(error: &clap::Error) -> Outcome {
 
 /// Runs `command`.
 pub fn dispatch(command: Subcommand) -> Result<Outcome, StartError> {
+    dispatch_with(command, More::default())
+}
+
+/// Runs `command` with the further options of its [`CommandLine`].
+pub fn dispatch_with(command: Subcommand, more: More) -> Result<Outcome, StartError> {
     match command {
         Subcommand::Server(settings) => {
-            server::run(settings.resolve()?)?;
+            server::run(settings.resolve()?, &more.server)?;
             logging::finish(None);
             Ok(Outcome::Done)
         }

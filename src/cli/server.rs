@@ -8,7 +8,7 @@ use crossbeam_channel::{Receiver, bounded};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
 
 use super::on_signal;
-use crate::config::{Settings, is_loopback};
+use crate::config::{MoreSettings, Settings, is_loopback};
 use crate::domain::Address;
 use crate::error::StartError;
 use crate::logging::{self, NodeLabel};
@@ -31,11 +31,14 @@ use crate::threads::Threads;
 use crate::trace::TraceFile;
 
 /// Runs a server until ctrl-c, SIGTERM or SIGHUP. Returns why it could not start, or why it had to stop.
-pub(super) fn run(config: Settings) -> Result<(), StartError> {
+pub(super) fn run(config: Settings, more: &MoreSettings) -> Result<(), StartError> {
     let label = NodeLabel::new(&config.id);
     logging::init(config.tuning.log, label.clone())?;
     for warning in &config.warnings {
         log::warn!("{warning}");
+    }
+    if more.registration_open {
+        log::warn!("--registration open: anyone who reaches this server can take a free name");
     }
     #[cfg(feature = "planted-faults")]
     if let Some(name) = &config.plant

@@ -2,8 +2,8 @@
 //! can read.
 
 use std::ffi::OsString;
-use std::fs::{File, Metadata, OpenOptions};
-use std::io::{Read as _, Write as _};
+use std::fs::{Metadata, OpenOptions};
+use std::io::Write as _;
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
@@ -12,6 +12,7 @@ use super::{Settings, usage};
 use crate::domain::Key;
 use crate::domain::key::SECRET_BYTES;
 use crate::error::StartError;
+use crate::input::text::read_text;
 
 /// The variable that may hold the key itself, for containers.
 pub const KEY_VARIABLE: &str = "ROUNDTABLE_KEY";
@@ -45,10 +46,7 @@ fn read(path: &Path) -> Result<Key, StartError> {
     let refuse = |reason: &dyn std::fmt::Display| {
         StartError::Usage(format!("the key file {}: {reason}", path.display()))
     };
-    let mut text = String::new();
-    let read =
-        File::open(path).and_then(|file| file.take(FILE_BYTES_MAX).read_to_string(&mut text));
-    read.map_err(|error| refuse(&error))?;
+    let text = read_text(path, FILE_BYTES_MAX).map_err(|error| refuse(&error))?;
     text.parse().map_err(|fault| refuse(&fault))
 }
 

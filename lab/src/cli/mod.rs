@@ -19,11 +19,13 @@ mod files;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
+use roundtable::cli::args::CommandLine;
+
 use args::{Cli, Subcommand};
 
 /// Parses `words` (the program's name first), runs the command, and returns the exit code.
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
-    roundtable::cli::run(words, |cli: Cli| match cli.command {
+    roundtable::cli::run(words, |CommandLine::<Cli> { cli, more }| match cli.command {
         Subcommand::Demo(args) => demo::run(&args),
         Subcommand::Classroom(args) => classroom::run(&args),
         Subcommand::Torture(args) => torture::run(&args),
@@ -31,6 +33,6 @@ pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
         Subcommand::Bench(args) => bench::run(&args),
         Subcommand::Sim(args) => crate::sim::command::run(&args),
         Subcommand::Trace(args) => crate::trace::command::run(&args),
-        Subcommand::Chat(command) => roundtable::cli::dispatch(command),
+        Subcommand::Chat(command) => roundtable::cli::dispatch_with(command, more),
     })
 }

@@ -1,0 +1,67 @@
+//! The options of the terminal client.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use clap::builder::BoolishValueParser;
+
+use super::{ConnectArgs, Format};
+use crate::config;
+use crate::domain::ids::Name;
+
+/// The login name, and the number of the terminal: two terminals of one user get two names.
+fn default_name() -> Name {
+    let user = ["USER", "LOGNAME"].into_iter().find_map(|name| std::env::var(name).ok());
+    let terminal = rustix::termios::ttyname(std::io::stdin(), Vec::new()).ok();
+    let terminal = terminal.and_then(|path| path.into_string().ok()).unwrap_or_default();
+    let number = terminal.trim_start_matches(|c: char| !c.is_ascii_digit());
+    Name::resembling(&format!("{}-{number}", user.as_deref().unwrap_or("guest")))
+}
+
+/// The options of `roundtable client`.
+#[derive(Args, Clone, Debug)]
+pub struct ClientArgs {
+    /// Where the servers are.
+    #[command(flatten)]
+    pub connect: ConnectArgs,
+    /// Your name, unique in the cluster [default: login name and terminal number]
+    #[arg(long, default_value_t = default_name(), hide_default_value = true)]
+    pub name: Name,
+    /// Room to join
+    #[arg(long, default_value = "lobby")]
+    pub room: Name,
+    /// Number of earlier messages to show first [default: 50]
+    #[arg(long, value_name = "N")]
+    pub history: Option<u32>,
+    /// Read your password or token from the first line of FILE, or set `ROUNDTABLE_PASSWORD` (designs sequencer and
+    /// raft) [default: ask on the terminal]
+    #[arg(long, value_name = "FILE")]
+    pub password_file: Option<PathBuf>,
+    /// Connect to servers on other machines without encryption, if they have no key
+    #[arg(long, env = "ROUNDTABLE_INSECURE", hide_env = true, value_parser = BoolishValueParser::new())]
+    pub insecure: bool,
+    /// Maximum size of a message, as set on the servers
+    #[arg(long, value_name = "BYTES", default_value_t = config::FRAME_BYTES_MAX)]
+    pub frame_bytes_max: usize,
+    /// Output format: text, or json with one object per line
+    #[arg(long, value_enum, default_value_t, hide_possible_values = true)]
+    #[arg(help_heading = "With a pipe")]
+    pub format: Format,
+    /// Maximum wait for acknowledgements after the end of input
+    #[arg(long, value_name = "MS", default_value_t = 30_000, help_heading = "With a pipe")]
+    pub wait_ms: u64,
+    /// Continue to print messages for this long after the last acknowledgement
+    #[arg(long, value_name = "MS", help_heading = "With a pipe")]
+    pub linger_ms: Option<u64>,
+    /// Exit after this many printed messages, including history and your own; fail if fewer arrive within --linger-ms, or else --wait-ms
+    #[arg(long, value_name = "COUNT", help_heading = "With a pipe")]
+    pub expect: Option<u64>,
+}
+
+impl ClientArgs {
+    /// How long to continue after the last acknowledgement.
+    pub fn linger(&self) -> Option<Duration> {
+        self.linger_ms.map(Duration::from_millis).filter(|linger| !linger.is_zero())
+    }
+}

@@ -1,0 +1,50 @@
+//! The options with which a command finds the servers.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use crate::config::key_file::given_key;
+use crate::config::{self, listed_addresses};
+use crate::domain::{ClusterName, Key};
+use crate::error::StartError;
+use crate::network::tls::{ClientTls, Trust};
+
+/// The cluster, and how to connect to its servers.
+#[derive(Args, Clone, Debug)]
+pub struct ConnectArgs {
+    /// Servers to try in turn [default: discover one by UDP]
+    #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', global = true)]
+    pub connect: Vec<String>,
+    /// Name of the cluster to discover or to change
+    #[arg(long, value_name = "NAME", default_value = config::CLUSTER, global = true)]
+    pub cluster: ClusterName,
+    /// UDP port for discovery
+    #[arg(long, value_name = "PORT", default_value_t = config::DISCOVERY_PORT, global = true)]
+    pub discovery_port: u16,
+    /// Use TLS, and accept only servers with this fingerprint (see `roundtable invite`), or with public certificates: public
+    #[arg(long, value_name = "FINGERPRINT", global = true)]
+    pub tls: Option<Trust>,
+    /// File with the cluster key, for operators: to see rooms, and to change members and accounts. Or set `ROUNDTABLE_KEY`
+    #[arg(long, value_name = "FILE", global = true)]
+    pub key_file: Option<PathBuf>,
+}
+
+impl ConnectArgs {
+    /// The addresses given by `--connect`. If there are none, the client must discover a server.
+    pub fn addresses(&self) -> Result<Vec<String>, StartError> {
+        listed_addresses("--connect", &self.connect)
+    }
+
+    /// The key from the file or the environment, if there is one.
+    pub fn key(&self) -> Result<Option<Key>, StartError> {
+        given_key(self.key_file.as_deref())
+    }
+
+    /// How to connect: with TLS if there is a key or a fingerprint.
+    pub fn tls(&self) -> Result<Option<ClientTls>, StartError> {
+        let key = self.key()?;
+        let tls = key.as_ref().map(ClientTls::with_key).or_else(|| self.tls.map(ClientTls::new));
+        tls.transpose().map_err(|error| StartError::Other(format!("cannot use TLS: {error}")))
+    }
+}

@@ -1,0 +1,58 @@
+//! The options of the commands that work on data folders and keys, without a server.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+/// The options of `roundtable backup`.
+#[derive(Args, Clone, Debug)]
+pub struct BackupArgs {
+    /// Data folder of the server (its --data)
+    pub from: PathBuf,
+    /// Folder for the copy
+    pub to: PathBuf,
+    /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
+    #[arg(long, value_name = "FILE")]
+    pub key_file: Option<PathBuf>,
+}
+
+/// The options of `roundtable verify`.
+#[derive(Args, Clone, Debug)]
+pub struct VerifyArgs {
+    /// Data folder of the server (its --data), or a backup of it
+    pub folder: PathBuf,
+    /// Also prove that it has the entries up to this head, which `status` or an earlier `verify` has printed
+    #[cfg(feature = "replicated-log")]
+    #[arg(long, value_name = "INDEX:HASH")]
+    pub head: Option<crate::domain::ChainHead>,
+    /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
+    #[arg(long, value_name = "FILE")]
+    pub key_file: Option<PathBuf>,
+}
+
+/// What `roundtable key` can do.
+#[derive(Clone, Debug, clap::Subcommand)]
+pub enum KeyCommand {
+    /// Write a new random key to a file that only you can read
+    Create {
+        /// New file for the key [default: print the key]
+        file: Option<PathBuf>,
+    },
+    /// Let a stopped server go on with a new key, or with its first one
+    ///
+    /// With a key, a server refuses a log that somebody without the key has written or changed. This command trusts the log as it
+    /// is now, unless it needs the old key.
+    Seal {
+        /// Data folder of the server (its --data)
+        data: PathBuf,
+        /// File with the new key. Or set `ROUNDTABLE_KEY`. Without a key, the server can only listen on this machine
+        #[arg(long, value_name = "FILE")]
+        key_file: Option<PathBuf>,
+        /// File with the key so far, if there was one
+        #[arg(long, value_name = "FILE")]
+        old_key_file: Option<PathBuf>,
+        /// The key so far is lost: trust the log without checking who has written it
+        #[arg(long, conflicts_with = "old_key_file")]
+        old_key_lost: bool,
+    },
+}

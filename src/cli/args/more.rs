@@ -1,0 +1,56 @@
+//! Options that the public structs of options have no field for.
+//!
+//! A program may build or match those structs field by field, so they cannot grow. [`More`] can.
+
+use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser};
+
+use crate::config::MoreSettings;
+
+/// The whole command line: the commands of `C`, among which are those of [`Subcommand`](super::Subcommand), and their further options.
+#[derive(Debug)]
+pub struct CommandLine<C> {
+    /// The command.
+    pub cli: C,
+    /// Its further options.
+    pub more: More,
+}
+
+/// The further options of all commands.
+#[derive(Clone, Debug, Default)]
+pub struct More {
+    pub(crate) server: MoreSettings,
+}
+
+impl<C: CommandFactory> CommandFactory for CommandLine<C> {
+    fn command() -> Command {
+        C::command().mut_subcommands(|command| match command.get_name() {
+            "server" => MoreSettings::augment_args(command),
+            _ => command,
+        })
+    }
+
+    fn command_for_update() -> Command {
+        Self::command()
+    }
+}
+
+impl<C: FromArgMatches> FromArgMatches for CommandLine<C> {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let more = More { server: options_of(matches, "server")? };
+        Ok(Self { cli: C::from_arg_matches(matches)?, more })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|parsed| *self = parsed)
+    }
+}
+
+impl<C: Parser> Parser for CommandLine<C> {}
+
+/// The options of `command`, or their defaults if another command is given.
+fn options_of<T: FromArgMatches + Default>(
+    matches: &ArgMatches,
+    command: &str,
+) -> Result<T, clap::Error> {
+    matches.subcommand_matches(command).map_or_else(|| Ok(T::default()), T::from_arg_matches)
+}

@@ -1,0 +1,23 @@
+//! The settings of a server that [`Settings`](super::Settings) has no field for. New settings go here.
+
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+
+// Each default must equal that of the field's type: `cli::dispatch` runs a server with `MoreSettings::default()`.
+// A doc comment on the struct would replace the description of the command.
+#[expect(missing_docs, reason = "the module describes it")]
+#[derive(Args, Clone, Debug, Default)]
+#[command(next_help_heading = None::<&str>)]
+#[non_exhaustive]
+pub struct MoreSettings {
+    /// Whether the first password for a free name creates its account: open or closed
+    #[arg(
+        long = "registration",
+        id = "registration",
+        value_name = "HOW",
+        default_value = "closed"
+    )]
+    #[arg(action = clap::ArgAction::Set, hide_possible_values = true)]
+    #[arg(value_parser = PossibleValuesParser::new(["open", "closed"]).map(|how| how == "open"))]
+    pub registration_open: bool,
+}
