@@ -34,7 +34,8 @@ fn without_tests(path: &Path) -> String {
 fn no_file_is_too_long_to_be_read() {
     for folder in ["src", "lab", "tests", "examples", "benches", "fuzz/fuzz_targets"] {
         for path in files(&root().join(folder)) {
-            let lines = fs::read_to_string(&path).unwrap().lines().count();
+            let text = fs::read_to_string(&path).unwrap();
+            let lines = if text.starts_with("// @generated") { 0 } else { text.lines().count() };
             assert!(lines <= FILE_LINES_MAX, "{} has {lines} lines", path.display());
         }
     }
