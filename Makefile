@@ -113,7 +113,7 @@ planted: ## check that the simulator and real servers detect each planted fault
 scale: ## traffic of an idle cluster, by the number of servers
 	$(LAB) --example scale
 
-elections: ## race three elections, and renew the guide's tables and picture of it
+elections: ## race three elections, and renew their table and picture in docs/learn
 	$(LAB) --example elections write
 
 soak: ## kill, pause and cut off servers for a long time; ROUNDS=2 SOAK_SECONDS=30 is shorter
@@ -138,8 +138,8 @@ bench: ## how fast servers are, and what the machine could do; WORKLOADS=writes 
 pages: ## measure the chat page in a browser: the time until the first messages, and scrolling through 10,000
 	cargo test --locked --package roundtable-lab --test processes a_long_room -- --ignored --nocapture
 
-growth: ## measure how cost grows, for some five minutes, and renew the guide's tables and picture of it
-	@$(LAB) -- bench growth --design '$(DESIGN)' --into src/guide
+growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg
+	@$(LAB) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
 
 compare: ## measure the three designs under the same load and faults: a table, and a picture in SVG=compare.svg
 	@$(LAB) -- compare --nodes $(if $(filter file,$(origin NODES)),3,$(NODES)) --svg '$(SVG)'
@@ -152,7 +152,7 @@ package: ## make a package for Debian in target/package, and an archive of its f
 	cargo deb --locked --strip --package roundtable --output target/package/
 	dpkg-deb --fsys-tarfile target/package/roundtable_*.deb | gzip >target/package/roundtable.tar.gz
 
-package-test: ## follow the guide's page "Three machines" with the package, on three containers with systemd (root, Docker)
+package-test: ## follow docs/install.md with the package, on three containers with systemd (root, Docker)
 	@exec deploy/test-package.sh
 
 upgrade-test: ## upgrade and downgrade a busy cluster ten times, between the previous release and this version
@@ -178,10 +178,9 @@ lint: ## check format, lints, documentation and dependencies; warnings are error
 	RUSTDOCFLAGS='-D warnings' cargo doc --locked --workspace --no-deps --document-private-items
 	cargo check --locked --quiet --no-default-features --features ring
 	cargo check --locked --quiet --no-default-features --features replicated-log
-	sh scripts/check-picture.sh
 	sh scripts/check-dependencies.sh
 
-docs: ## build the documentation; start at target/doc/roundtable/index.html
+docs: ## build the documentation of the API; start at target/doc/roundtable/index.html
 	cargo doc --locked --workspace --no-deps --document-private-items
 
 clean: ## remove what was built; the data folders stay

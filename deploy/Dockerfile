@@ -13,8 +13,6 @@ FROM ${RUST_IMAGE} AS builder
 WORKDIR /build
 COPY Cargo.toml Cargo.lock ./
 COPY src ./src
-# The documentation contains them.
-COPY tests/scripts ./tests/scripts
 # Named in Cargo.toml, so they have to be there.
 COPY benches ./benches
 COPY examples ./examples

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows the guide's page "Three machines" word by word, with the package in target/package. The machines are containers with Debian,
+# Follows docs/install.md word by word, with the package in target/package. The machines are containers with Debian,
 # systemd and ssh, and nothing else. A fourth one is the computer of the operator. Then a server hangs, and systemd has to notice.
 # Needs root, a Docker engine and debootstrap.
 #
@@ -69,7 +69,7 @@ dpkg-deb --raw-extract target/package/roundtable_*.deb "$temp/next"
 sed -i 's/^Version: .*/&+next/' "$temp/next/DEBIAN/control"
 dpkg-deb --build "$temp/next" "$temp/next.deb" >/dev/null
 on laptop sh -c 'cat >/root/next.deb' <"$temp/next.deb"
-awk '/^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' src/guide/three_machines.md |
+awk '/^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' docs/install.md |
     sed -e '/^cargo install\|^make package/d' -e '0,/^for host/! s/^for host/cp \/root\/next.deb \/tmp\/roundtable.deb\n&/' >"$temp/page.sh"
 on laptop sh -c 'cat >/root/page.sh' <"$temp/page.sh"
 on laptop sh -c 'cd /root && bash -euxo pipefail page.sh 2>&1' | sed 's/^/       /'

@@ -1,11 +1,7 @@
-#![doc = include_str!("wire/protocol.md")]
-#![doc = "```text"]
-#![doc = include_str!("wire/transcript.txt")]
-#![doc = "```"]
-#![doc = include_str!("wire/messages.md")]
-#![doc = "```python"]
-#![doc = include_str!("wire/client.py")]
-#![doc = "```"]
+//! The wire protocol: each [`Message`](crate::domain::Message) is one JSON object, and [`content`](crate::domain::content) has the types
+//! of its content.
+//!
+//! In the source tree, `docs/protocol.md` has the framings and the rules, and `docs/messages.md` an example of every message.
 
 #[cfg(test)]
 mod tests;

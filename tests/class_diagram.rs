@@ -1,5 +1,5 @@
 //! Checks that every class, field, method and relation of the class diagram exists under its name. A missing one breaks the compilation, or
-//! is missing from the tables in the crate documentation. Private items are in `src/server/class_diagram_tests.rs`.
+//! is missing from the tables in `docs/learn/class-diagram.md`. Private items are in `src/server/class_diagram_tests.rs`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -29,15 +29,16 @@ use roundtable::server::{
     ServerNode, ServerState, Step,
 };
 
-#[path = "class_diagram/picture.rs"]
-mod picture;
+const PAGE: &str = include_str!("../docs/learn/class-diagram.md");
 
-const DIAGRAM: &str = include_str!("../src/guide/class-diagram.md");
-const LIB: &str = include_str!("../src/lib.rs");
+/// The source of the diagram, in the language of Mermaid.
+fn diagram() -> &'static str {
+    PAGE.split_once("```mermaid").unwrap().1.split_once("```").unwrap().0
+}
 
 /// Each class of the diagram with its members: `send()` for a method, `socket` for a field.
 fn classes() -> Vec<(&'static str, Vec<String>)> {
-    let classes = DIAGRAM.split("    class ").skip(1).map(|class| {
+    let classes = diagram().split("    class ").skip(1).map(|class| {
         let (name, rest) = class.split_once(" {").unwrap();
         let members = rest.split('}').next().unwrap().lines().map(str::trim);
         let members = members.filter(|member| !member.is_empty() && !member.starts_with("<<"));
@@ -54,31 +55,21 @@ fn classes() -> Vec<(&'static str, Vec<String>)> {
 /// The relations between them, such as `Room *-- VectorClock`.
 fn relations() -> Vec<&'static str> {
     let arrows = [" *-- ", " o-- ", " ..> "];
-    let lines = DIAGRAM.lines().filter(|line| arrows.iter().any(|arrow| line.contains(arrow)));
+    let lines = diagram().lines().filter(|line| arrows.iter().any(|arrow| line.contains(arrow)));
     lines.map(|line| line.split(" : ").next().unwrap().trim()).collect()
 }
 
-/// Whether lib.rs has a row that begins with `name` and continues with a link.
+/// Whether the page has a row that begins with `name` and continues with a link.
 fn is_told(name: &str) -> bool {
-    let row = format!("//! | `{name}` | ");
-    LIB.lines().any(|line| line.strip_prefix(&row).is_some_and(|rest| rest.contains("`](")))
+    let row = format!("| `{name}` | ");
+    PAGE.lines().any(|line| line.strip_prefix(&row).is_some_and(|rest| rest.contains("`](")))
 }
 
 #[test]
-fn the_guide_has_a_picture_of_the_diagram() {
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/src/guide/class-diagram.svg");
-    let picture = picture::draw(&classes(), &relations());
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        std::fs::write(file, &picture).unwrap();
-    }
-    assert!(std::fs::read_to_string(file).unwrap() == picture, "{file} is out of date");
-}
-
-#[test]
-fn the_crate_documentation_tells_where_each_class_and_member_is() {
+fn the_page_tells_where_each_class_and_member_is() {
     assert_eq!((classes().len(), relations().len()), (15, 17));
     for (class, members) in classes() {
-        assert!(is_told(class), "{class} is not in the table of classes");
+        assert!(PAGE.contains(&format!("# {class}\n")), "{class} has no section");
         for member in members {
             let name = format!("{class}.{member}");
             assert!(is_told(&name), "{name} is not in the table of fields and methods");
@@ -87,21 +78,21 @@ fn the_crate_documentation_tells_where_each_class_and_member_is() {
 }
 
 #[test]
-fn the_crate_documentation_tells_nothing_that_the_diagram_has_not() {
+fn the_page_tells_nothing_that_the_diagram_has_not() {
     let classes = classes();
     let members = classes
         .iter()
         .flat_map(|(class, members)| members.iter().map(move |member| format!("{class}.{member}")));
     let names = classes.iter().map(|(class, _)| *class).chain(relations()).map(str::to_string);
     let known: Vec<String> = names.chain(members).collect();
-    for row in LIB.lines().filter_map(|line| line.strip_prefix("//! | `")) {
+    for row in PAGE.lines().filter_map(|line| line.strip_prefix("| `")) {
         let name = row.split('`').next().unwrap_or_default();
         assert!(known.iter().any(|known| known == name), "the diagram has no {name}");
     }
 }
 
 #[test]
-fn the_crate_documentation_tells_where_each_relation_is() {
+fn the_page_tells_where_each_relation_is() {
     for relation in relations() {
         assert!(is_told(relation), "{relation} is not in the table of relations");
     }

@@ -85,19 +85,12 @@ fn each_design_can_be_read_in_an_evening() {
     check_reading_list("raft", REPLICATED_LOG_LINES_MAX);
 }
 
-/// Checks the reading list on the guide's page `name`: its figures are right, and it has at most `lines_max` lines.
+/// Checks that the files in the reading list of the design `name` have at most `lines_max` lines.
 fn check_reading_list(name: &str, lines_max: usize) {
-    let page = fs::read_to_string(root().join(format!("src/guide/{name}.md"))).unwrap();
-    let (_, list) = page.split_once("\n# Reading list\n").unwrap();
-    let list = list.split("\n# ").next().unwrap();
-    let mut all = 0;
-    for row in list.lines().filter(|line| line.starts_with("| `src/")) {
-        let cells: Vec<&str> = row.split('|').map(str::trim).collect();
-        let path = cells[1].trim_matches('`');
-        let lines = without_tests(&root().join(path)).lines().count();
-        let told: usize = cells[2].parse().unwrap();
-        assert!(told.abs_diff(lines) <= 20 + lines / 10, "{path} has {lines} lines, not {told}");
-        all += lines;
-    }
+    let page = fs::read_to_string(root().join(format!("docs/learn/{name}.md"))).unwrap();
+    let (_, list) = page.split_once("\n## Reading list\n").unwrap();
+    let rows = list.split("\n## ").next().unwrap().lines().filter(|line| line.starts_with("| ["));
+    let paths = rows.map(|row| row.split_once("](../../").unwrap().1.split_once(')').unwrap().0);
+    let all: usize = paths.map(|path| without_tests(&root().join(path)).lines().count()).sum();
     assert!((1_000..=lines_max).contains(&all), "the list of {name} has {all} lines");
 }

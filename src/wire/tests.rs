@@ -19,9 +19,14 @@ use crate::domain::content::{ClusterIds, Join, JoinAck, MembersContent};
 use crate::domain::{Address, Content, Incarnation, Message, MessageType, raft_content};
 use crate::error::RequestError;
 
-const MESSAGES: &str = include_str!("messages.md");
-const TRANSCRIPT: &str = include_str!("transcript.txt");
-const CLIENT: &str = include_str!("client.py");
+const MESSAGES: &str = include_str!("../../docs/messages.md");
+const PROTOCOL: &str = include_str!("../../docs/protocol.md");
+
+/// The code block of the protocol's page that begins with `start`, without `start`.
+fn block(start: &str) -> &'static str {
+    let (_, rest) = PROTOCOL.split_once(start).unwrap();
+    rest.split_once("```").unwrap().0
+}
 
 /// Each example, with the type of its content, which the sentence before it names.
 fn examples() -> Vec<(&'static str, &'static str)> {
@@ -30,9 +35,8 @@ fn examples() -> Vec<(&'static str, &'static str)> {
         if line.starts_with('{') {
             assert_ne!(content_type, "", "no type is named before {line}");
             found.push((content_type, line));
-        } else if let Some((_, link)) = line.split_once("](crate::domain::") {
-            let path = link.split_once(')').unwrap().0;
-            content_type = path.strip_prefix("content::").unwrap_or(path);
+        } else if let Some((before, _)) = line.split_once("`](../src/domain/") {
+            content_type = before.rsplit_once("[`").unwrap().1;
         } else if line.contains("(no type)") {
             content_type = "no type";
         }
@@ -90,15 +94,15 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "JoinAck" => rewrite::<JoinAck>(content),
         "MembersContent" => rewrite::<MembersContent>(content),
         "TermStart" => rewrite::<TermStart>(content),
-        "raft_content::RequestVote" => rewrite::<raft_content::RequestVote>(content),
-        "raft_content::AppendEntries" => rewrite::<raft_content::AppendEntries>(content),
-        "raft_content::InstallSnapshot" => rewrite::<raft_content::InstallSnapshot>(content),
-        "raft_content::TimeoutNow" => rewrite::<raft_content::TimeoutNow>(content),
-        "raft_content::NewLeader" => rewrite::<raft_content::NewLeader>(content),
-        "raft_content::Forget" => rewrite::<raft_content::Forget>(content),
-        "raft_content::Erase" => rewrite::<raft_content::Erase>(content),
-        "raft_content::ReadIndex" => rewrite::<raft_content::ReadIndex>(content),
-        "raft_content::Configuration" => rewrite::<raft_content::Configuration>(content),
+        "RequestVote" => rewrite::<raft_content::RequestVote>(content),
+        "AppendEntries" => rewrite::<raft_content::AppendEntries>(content),
+        "InstallSnapshot" => rewrite::<raft_content::InstallSnapshot>(content),
+        "TimeoutNow" => rewrite::<raft_content::TimeoutNow>(content),
+        "NewLeader" => rewrite::<raft_content::NewLeader>(content),
+        "Forget" => rewrite::<raft_content::Forget>(content),
+        "Erase" => rewrite::<raft_content::Erase>(content),
+        "ReadIndex" => rewrite::<raft_content::ReadIndex>(content),
+        "Configuration" => rewrite::<raft_content::Configuration>(content),
         other => panic!("{other} is no content"),
     }
 }
@@ -269,7 +273,7 @@ fn every_kind_of_content_has_an_example() {
         rest.split([' ', '(']).next()
     });
     for name in raft.filter(|name| !["SnapshotHead", "Learner", "HexBytes"].contains(name)) {
-        assert!(shown.contains(&*format!("raft_content::{name}")), "{name} has no example");
+        assert!(shown.contains(name), "{name} has no example");
     }
 }
 
@@ -354,7 +358,7 @@ fn no_error_is_missing_from_the_list_above() {
 #[test]
 fn the_transcript_is_made_of_messages() {
     let mut counts = (0, 0);
-    for line in TRANSCRIPT.lines().skip(1) {
+    for line in block("```text\n$ nc ").lines().skip(1) {
         let (mark, text) = line.split_at(2);
         let message = Message::deserialize(text).unwrap_or_else(|error| panic!("{error}: {text}"));
         match mark {
@@ -372,8 +376,11 @@ fn the_transcript_is_made_of_messages() {
 
 #[test]
 fn the_client_in_python_sends_types_that_exist() {
-    let types: Vec<&str> =
-        CLIENT.split("type=\"").skip(1).map(|rest| rest.split_once('"').unwrap().0).collect();
+    let types: Vec<&str> = block("```python")
+        .split("type=\"")
+        .skip(1)
+        .map(|rest| rest.split_once('"').unwrap().0)
+        .collect();
     assert!(types.len() > 3);
     for name in types {
         assert!(MessageType::ALL.iter().any(|known| known.as_str() == name), "{name}");

@@ -37,7 +37,7 @@ fn main() {
     let table = table(&rows);
     print!("{table}");
     if std::env::args().nth(1).is_some_and(|word| word == "write") {
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../src/guide");
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/learn");
         let picture = plot::svg(&rows).expect("a plot of numbers");
         for (name, text) in [("elections.txt", &table), ("elections.svg", &picture)] {
             let path = format!("{folder}/{name}");
@@ -146,8 +146,8 @@ delays    Hirschberg and Sinclair                       Bully            Raft
 mod tests {
     use super::*;
 
-    const TABLE: &str = include_str!("../../../src/guide/elections.txt");
-    const PICTURE: &str = include_str!("../../../src/guide/elections.svg");
+    const TABLE: &str = include_str!("../../../docs/learn/elections.txt");
+    const PICTURE: &str = include_str!("../../../docs/learn/elections.svg");
 
     /// The lines of the guide's table for `n` servers, without spaces that only align.
     fn lines_of(table: &str, n: usize) -> Vec<Vec<String>> {

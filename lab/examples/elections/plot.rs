@@ -32,7 +32,7 @@ struct Panel {
     highest: f64,
 }
 
-/// The picture as SVG, in the colour of the text around it where it has none of its own, so that it is seen on any ground.
+/// The picture as SVG. It has a white ground, so that it is seen on a dark page, too.
 pub(crate) fn svg(rows: &[Row]) -> Result<String, Box<dyn std::error::Error>> {
     let mut text = String::new();
     {
@@ -46,7 +46,7 @@ pub(crate) fn svg(rows: &[Row]) -> Result<String, Box<dyn std::error::Error>> {
     let ink = format!("#{:02X}{:02X}{:02X}", INK.0, INK.1, INK.2);
     let sized = format!("<svg width=\"{}\" height=\"{}\"", SIZE.0, SIZE.1);
     let fluid = "<svg role=\"img\" aria-label=\"Messages and delays of elections against the number of servers\" \
-                 style=\"max-width:100%;height:auto\"";
+                 style=\"background:#fff\"";
     Ok(text.replace(&ink, "currentColor").replace(&sized, fluid))
 }
 

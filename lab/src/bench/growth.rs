@@ -194,38 +194,7 @@ fn cpu_us(outcome: &Outcome, count: f64) -> Option<f64> {
 
 #[cfg(test)]
 mod tests {
-    use super::table::{Row, Table};
     use super::*;
-
-    /// The tables in the guide; `make growth` updates them.
-    const TABLES: &str = include_str!("../../../src/guide/growth.txt");
-    const PICTURE: &str = include_str!("../../../src/guide/growth.svg");
-
-    #[test]
-    fn the_guide_shows_all_rows_and_columns_of_each_axis() {
-        let settings = GrowthSettings {
-            design: Design::Ring,
-            axes: Axis::ALL.to_vec(),
-            lasts: Duration::from_secs(1),
-            quick: false,
-            history_max: HISTORY_MAX,
-        };
-        let words = |line: &str| line.split_whitespace().map(str::to_string).collect::<Vec<_>>();
-        let mut lines = TABLES.lines().map(words);
-        for axis in Axis::ALL {
-            let row = |at| Row { at, figures: vec![None; axis.shape().1.len()] };
-            let rows = axis.steps(&settings).into_iter().map(row).collect();
-            let wanted = Table::new(axis, String::new(), rows).text();
-            let mut wanted = wanted.lines().skip(2).map(words);
-            let heads = wanted.next().unwrap();
-            assert!(lines.any(|line| line == heads), "{heads:?}: run `make growth`");
-            for step in wanted {
-                let line = lines.next().unwrap();
-                assert_eq!(line[0], step[0], "{axis}: run `make growth`");
-            }
-            assert!(PICTURE.contains(&format!("\n{}\n", plot::title_of(axis))), "{axis}");
-        }
-    }
 
     #[test]
     fn rows_are_fewer_when_it_is_quick_and_history_ends_where_it_is_told() {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr, VariantArray};
 
 /// The type of a message; on the wire in SCREAMING_SNAKE_CASE. Each says how a loss between servers is repaired.
-/// [`guide::ring`](crate::guide::ring#reading-list) lists what to change to add one.
+/// `docs/development.md` lists what to change to add one.
 #[derive(
     Clone,
     Copy,

@@ -1,0 +1,10 @@
+//! Holds the manual against the code: its links, quotations, commands and settings, and its length.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod commands;
+mod links;
+mod outline;
+mod page;
+mod quotations;
+mod settings;

@@ -1,0 +1,59 @@
+//! Each page is whole, the manual is short, and pages of one kind have one outline.
+
+use crate::commands::commands;
+use crate::page::{Page, assert_none, manual, read};
+
+/// The most words in the manual, without the course, the protocol and the changelog.
+const MANUAL_WORDS_MAX: usize = 12_000;
+const CHANGELOG_WORDS_MAX: usize = 600;
+
+/// Counts as `wc -w` does, without the bars of tables.
+fn words(text: &str) -> usize {
+    text.split_whitespace().filter(|word| !word.starts_with('|')).count()
+}
+
+#[test]
+fn the_manual_is_short() {
+    let apart = ["docs/learn", "docs/protocol.md", "docs/messages.md", "CHANGELOG.md"];
+    let mut pages = manual();
+    pages.retain(|page| !apart.iter().any(|path| page.path.starts_with(path)));
+    let counts: Vec<_> = pages.iter().map(|page| (&page.path, words(&page.text))).collect();
+    let all: usize = counts.iter().map(|(_, count)| count).sum();
+    assert!(all <= MANUAL_WORDS_MAX, "the manual has {all} words: {counts:?}");
+    let changelog = words(&read("CHANGELOG.md"));
+    assert!(changelog <= CHANGELOG_WORDS_MAX, "the changelog has {changelog} words");
+}
+
+#[test]
+fn each_page_has_one_title_and_is_no_fragment() {
+    let is_whole = |page: &Page| {
+        let titles = page.headings.iter().filter(|(level, _)| *level == 1).count();
+        let last = page.text.trim_end().lines().last().unwrap_or_default();
+        page.text.starts_with("# ") && titles == 1 && !last.ends_with(':') && !last.starts_with('#')
+    };
+    let parts = manual().into_iter().filter(|page| !is_whole(page));
+    assert_none(parts.map(|page| format!("{} lacks its title or its end", page.path.display())));
+}
+
+#[test]
+fn ten_exercises_have_a_command_and_a_question_each() {
+    let page = read("docs/learn/exercises.md");
+    let exercises: Vec<&str> = page.split("\n## ").skip(1).collect();
+    assert_eq!(exercises.len(), 10);
+    for (number, exercise) in (1..).zip(exercises) {
+        assert!(exercise.starts_with(&format!("{number}. ")), "{exercise}");
+        assert!(!commands(exercise).is_empty() || exercise.contains("git diff"), "{exercise}");
+        assert!(exercise.contains("\n*Question*: "), "{exercise}");
+    }
+}
+
+#[test]
+fn each_design_has_the_same_outline() {
+    let outline = ["Idea", "One message", "Promise", "Price", "What breaks it", "What is left out"];
+    for design in ["ring", "sequencer", "raft"] {
+        let page = read(format!("docs/learn/{design}.md"));
+        let headings = page.lines().filter_map(|line| line.strip_prefix("## "));
+        let common: Vec<&str> = headings.filter(|heading| outline.contains(heading)).collect();
+        assert_eq!(common, outline, "{design}");
+    }
+}
