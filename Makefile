@@ -19,7 +19,7 @@ SVG = compare.svg
 NODES = 5
 # The servers that a client tries, in turn: those that `make cluster` started last, on whatever ports.
 CONNECT = $(shell cat data/addresses 2>/dev/null || echo '$(ADDRESSES)')
-# More options for every server, such as OPTIONS="--log debug".
+# More options for every server, such as OPTIONS="--log debug", or for `cargo install`.
 OPTIONS =
 # Who chats; empty: the login name, with the terminal's number.
 NAME =
@@ -35,7 +35,7 @@ PROGRAM = $${CARGO_TARGET_DIR:-target}/debug/roundtable
 SERVER_OPTIONS = --design '$(DESIGN)' --discovery-port '$(DISCOVERY)' $(OPTIONS)
 SERVER = exec $(PROGRAM) server --peers '$(ADDRESSES)' $(SERVER_OPTIONS)
 
-.PHONY: help demo classroom cluster node1 node2 node3 client status explain build test sim year planted scale elections soak torture
+.PHONY: help demo classroom cluster node1 node2 node3 client status explain build install test sim year planted scale elections soak torture
 .PHONY: bench fuzz pages growth check build-tests test-units test-processes lint-last compare compare-ack
 .PHONY: package package-test upgrade-test deploy-test deploy-check alerts-test lint docs clean
 
@@ -79,6 +79,10 @@ explain: build ## diagnose the cluster: can clients write, and if not, why
 
 build: ## build the program
 	@cargo build --locked
+
+install: ## build roundtable and roundtable-lab with optimisation, and put them into ~/.cargo/bin
+	cargo install --locked --path . $(OPTIONS)
+	cargo install --locked --path lab $(OPTIONS)
 
 test: build-tests ## run all tests
 	@$(MAKE) --no-print-directory -j 2 --output-sync=target test-units test-processes

@@ -3,7 +3,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 
-commands=$(awk '/^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' README.md)
+commands=$(awk '/^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' README.md | sed 's/ *#.*//')
 log=$(mktemp)
 cluster=
 stop() {
@@ -31,6 +31,7 @@ while IFS= read -r command; do
     echo "README: $command"
     case $command in
     'make test') ;; # The caller of this script has run the tests.
+    'make install') make --dry-run install ;; # A release build takes too long.
     'make cluster'*)
         sh -c "exec $command" >"$log" 2>&1 </dev/null &
         cluster=$!

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::Parser;
+use roundtable::cli::args::CommandLine;
 use roundtable::server::planted::Planted;
 use roundtable_lab::cli::args::Cli;
 
@@ -49,7 +50,7 @@ fn check_roundtable(line: &str) {
         words.drain(at..at + 2);
     }
     // To ask for help is an error without a fault.
-    if let Err(error) = Cli::try_parse_from(words)
+    if let Err(error) = CommandLine::<Cli>::try_parse_from(words)
         && error.exit_code() != 0
     {
         panic!("{line}\n{error}");

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use clap::{Arg, CommandFactory};
-use roundtable::cli::args::Cli;
+use roundtable::cli::args::{Cli, CommandLine};
 
 use crate::page::{read, root};
 
@@ -27,10 +27,12 @@ fn row(arg: &Arg) -> String {
 
 /// One table for each heading of `roundtable server --help`.
 fn tables() -> String {
-    let program = Cli::command();
+    let program = CommandLine::<Cli>::command();
     let flags = program.find_subcommand("server").unwrap().get_arguments();
+    let mut flags: Vec<&Arg> = flags.filter(|flag| !flag.is_hide_set()).collect();
+    flags.sort_by_key(|flag| flag.get_help_heading());
     let (mut text, mut last) = (String::new(), "");
-    for flag in flags.filter(|flag| !flag.is_hide_set()) {
+    for flag in flags {
         let heading = flag.get_help_heading().unwrap_or("Options");
         if heading != last {
             write!(text, "\n## {heading}\n\n| flag | default | meaning |\n|---|---|---|\n")
