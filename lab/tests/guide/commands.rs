@@ -19,8 +19,7 @@ pub(crate) fn commands(page: &str) -> Vec<String> {
         if line.starts_with("```") {
             is_code = !is_code;
         } else if is_code {
-            let line = line.strip_prefix("$ ").unwrap_or(line);
-            found.push(line.split(" # ").next().unwrap().to_string());
+            found.push(line.strip_prefix("$ ").unwrap_or(line).to_string());
         } else {
             let spans = line.split('`').skip(1).step_by(2);
             found.extend(
@@ -39,10 +38,15 @@ pub(crate) fn commands(page: &str) -> Vec<String> {
     found
 }
 
+fn words_of(line: &str) -> Vec<String> {
+    shlex::split(line).unwrap_or_else(|| panic!("{line}: a quote is not closed"))
+}
+
 /// Whether `line` is a command that `roundtable` takes. A fault is planted only in builds that have any: it is looked up.
 fn check_roundtable(line: &str) {
     let command = line.split(" | ").next().unwrap();
-    let mut words: Vec<&str> = command.split_whitespace().collect();
+    let words = words_of(command);
+    let mut words: Vec<&str> = words.iter().map(String::as_str).collect();
     if let Some(at) = words.iter().position(|word| *word == "--plant") {
         let all = [&Planted::ALL[..], &Planted::SEQUENCER, &Planted::RAFT];
         let name = words[at + 1];
@@ -61,11 +65,10 @@ fn check_make(line: &str, makefile: &str) {
     let rules = makefile.lines().filter(|rule| !rule.starts_with(['\t', '#']));
     let targets: Vec<&str> =
         rules.filter_map(|rule| rule.split_once(':')).flat_map(|rule| rule.0.split(' ')).collect();
-    // A value in quotes may have spaces.
-    for word in line.split(['"', '\'']).next().unwrap().split_whitespace().skip(1) {
+    for word in &words_of(line)[1..] {
         let is_defined = match word.split_once('=') {
             Some((variable, _)) => makefile.contains(&format!("$({variable})")),
-            None => targets.contains(&word),
+            None => targets.contains(&word.as_str()),
         };
         assert!(is_defined, "{line}: the Makefile has no {word}");
     }
