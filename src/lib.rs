@@ -46,7 +46,6 @@ pub mod error;
 pub mod explain;
 #[cfg(any(test, fuzzing))]
 pub mod fuzzing;
-#[cfg(feature = "web")]
 pub mod gateway;
 pub mod guide;
 mod input;

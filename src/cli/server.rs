@@ -37,7 +37,7 @@ pub(super) fn run(config: Settings, more: &MoreSettings) -> Result<(), StartErro
     for warning in &config.warnings {
         log::warn!("{warning}");
     }
-    if more.registration_open {
+    if more.registration_open && config.design.has_one_order() {
         log::warn!("--registration open: anyone who reaches this server can take a free name");
     }
     #[cfg(feature = "planted-faults")]
@@ -50,8 +50,9 @@ pub(super) fn run(config: Settings, more: &MoreSettings) -> Result<(), StartErro
     let signals = Threads::new("signals");
     let stop = stop_on_signals(&signals)?;
     loop {
-        let PreparedServer { node, outside, mut folder } =
+        let PreparedServer { mut node, outside, mut folder } =
             PreparedServer::new(&config, room, label.clone())?;
+        node.core.is_registration_open = more.registration_open;
         match node.run(outside, &stop) {
             Err(StartError::OldCopy(reason)) => {
                 log::error!(

@@ -19,8 +19,8 @@ mod old;
 pub use conversation::{conversation, partner, partners};
 pub use name::{Name, NameFault};
 pub use old::renewed;
-pub(crate) use old::renewed_id;
 use old::renewed_incarnation;
+pub(crate) use old::{Named, renewed_id};
 
 /// Longest name of a node, a room or a user, in characters.
 pub const NAME_CHARS_MAX: usize = 64;

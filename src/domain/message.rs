@@ -272,12 +272,16 @@ impl Message {
     /// message may be older than this rule, so `decode` does not apply it.
     pub fn receive(frame: &[u8]) -> Result<Self, RequestError> {
         let msg = Self::decode(frame)?;
+        msg.check_id().map(|()| msg)
+    }
+
+    /// Refuses a `message_id` that is not well-formed.
+    pub(crate) fn check_id(&self) -> Result<(), RequestError> {
         let fault =
-            Some(&msg.message_id).filter(|id| !id.is_empty()).and_then(|id| message_id_fault(id));
-        Fault::check("the message id", &msg.message_id, fault).map_err(|fault| {
+            Some(&self.message_id).filter(|id| !id.is_empty()).and_then(|id| message_id_fault(id));
+        Fault::check("the message id", &self.message_id, fault).map_err(|fault| {
             RequestError::InvalidField { message_id: String::new(), reason: fault.to_string() }
-        })?;
-        Ok(msg)
+        })
     }
 
     /// The stamp of a CHAT: its origin, and its number among that origin's messages. `None` if it is not stamped.

@@ -2,6 +2,7 @@
 //!
 //! A gateway runs on the reader thread of its connection. It must not depend on the server: the caller passes in what it needs.
 
+pub(crate) mod first;
 #[cfg(feature = "irc")]
 pub mod irc;
 #[cfg(feature = "web")]

@@ -33,6 +33,8 @@ enum Frame {
     },
     Message(Box<Message>),
     Fault(Box<RequestError>),
+    /// A message whose only fault is its id.
+    OddId(Box<(RequestError, Message)>),
 }
 
 /// A frame that was received.
@@ -74,7 +76,24 @@ impl Batch {
             Frame::Chat { start, ends } => Inbound::Chat(self.chat(*start, ends)),
             Frame::Message(msg) => Inbound::Message(msg),
             Frame::Fault(error) => Inbound::Fault(error),
+            Frame::OddId(odd) => Inbound::Fault(&odd.0),
         })
+    }
+
+    /// The last frame, as the request that it is for a gateway that accepts any id.
+    pub(super) fn last_request(&self) -> Option<Inbound<'_>> {
+        match self.frames.last()? {
+            Frame::OddId(odd) => Some(Inbound::Message(&odd.1)),
+            _ => self.get(self.len() - 1),
+        }
+    }
+
+    /// A copy of the message at `index`, even if its id is invalid.
+    pub(crate) fn with_any_id(&self, index: usize) -> Option<Message> {
+        match self.frames.get(index)? {
+            Frame::OddId(odd) => Some(odd.1.clone()),
+            _ => self.get(index)?.to_message().ok(),
+        }
     }
 
     fn chat(&self, mut start: usize, ends: &[usize; 4]) -> Chat<'_> {
@@ -105,9 +124,12 @@ impl Batch {
         }
         // The CHATs of a server have stamps.
         let plain = if self.party == Some(Party::Server) { None } else { Chat::decode(frame) };
-        match plain {
-            Some(chat) => self.push_chat(&chat),
-            None => self.push(Message::receive(frame)),
+        if let Some(chat) = plain {
+            return self.push_chat(&chat);
+        }
+        match Message::decode(frame).map(|msg| (msg.check_id(), msg)) {
+            Ok((Err(error), msg)) => self.frames.push(Frame::OddId((error, msg).into())),
+            decoded => self.push(decoded.map(|(_, msg)| msg)),
         }
     }
 

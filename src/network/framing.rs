@@ -287,7 +287,7 @@ impl Decoder {
         }) {
             None => return false,
             Some(Ok(bytes)) if bytes <= waste::ENVELOPE_BYTES => self.account(bytes),
-            Some(Ok(bytes)) => self.account_frame(bytes, batch.get(batch.len() - 1)),
+            Some(Ok(bytes)) => self.account_frame(bytes, batch.last_request()),
             // A message before this frame can raise the limit. So the frame is checked again with the next batch.
             Some(Err(RequestError::FrameTooLong { .. })) if !batch.is_empty() => return false,
             Some(Err(error)) => batch.push(Err(error)),

@@ -20,6 +20,7 @@ use super::budget::Share;
 use super::frames::Blocks;
 use super::framing::{Decoder, Framing, SMALL_READ_BYTES};
 use super::outgoing::{Outgoing, Overflow, is_timeout};
+use super::translator::Translator;
 use super::transport::ConnId;
 use super::turns::Turn;
 use crate::domain::Message;
@@ -218,8 +219,13 @@ impl TCPConnection {
         self.close();
     }
 
+    /// From now on `translator` converts the messages for this client.
+    pub fn translate_with(&self, translator: Arc<dyn Translator>) {
+        self.outgoing.translate_with(translator);
+    }
+
     /// Whether messages are converted for this client.
-    pub(super) fn is_translated(&self) -> bool {
+    pub(crate) fn is_translated(&self) -> bool {
         self.outgoing.translator().is_some()
     }
 

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::domain::content::{ClientJoin, Hello, JoinRoom, Status, Welcome};
+use crate::domain::ids::{Name, Named};
 use crate::domain::{Address, Chat, ClusterId, Message, MessageType, NodeId, Term};
 use crate::error::RequestError;
 use crate::network::ConnId;
@@ -228,6 +229,17 @@ pub(super) trait Engine: Debug + Recovery + Send {
 
     /// Whether the room or the conversation `room_id` exists.
     fn has_room(&self, core: &Core, room_id: &str) -> bool;
+
+    /// The name that the user or room `old` of data format 0 got, to stay apart from one that differs only in case.
+    fn kept_apart(&self, core: &Core, named: Named, old: &str) -> Option<Name> {
+        let name = (named == Named::Room && !Name::is_valid(old)).then(|| Name::with_checksum(old));
+        name.filter(|name| self.has_room(core, name) || core.managed_rooms.contains_key(&**name))
+    }
+
+    /// The hash of the password with which `user` logs in.
+    fn verifier(&self, _user: &str) -> Option<&str> {
+        None
+    }
 
     /// Whether `reader` may know of the room `room_id`.
     fn may_know(&self, _core: &Core, _reader: Reader, _room_id: &str) -> bool {

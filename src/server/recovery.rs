@@ -7,9 +7,15 @@
 use crate::domain::Message;
 use crate::error::StartError;
 use crate::server::ServerNode;
+#[cfg(feature = "replicated-log")]
+use crate::server::replicated_log::offline::Replay;
 use crate::server::terms::term_limit;
 use crate::storage::snapshot::{self, Contents};
 use crate::storage::{DataFolder, FileLog, LogOptions, OnDamage};
+
+/// Without the replicated log there is nothing to check besides the lines.
+#[cfg(not(feature = "replicated-log"))]
+type Replay = ();
 
 /// How a log is opened.
 pub(crate) struct LogOpening {
@@ -91,7 +97,7 @@ impl LogOpening {
         rng: &mut fastrand::Rng,
         make: &impl Fn(&DataFolder) -> ServerNode,
     ) -> Result<(FileLog, ServerNode), StartError> {
-        folder.check_seal(&self.options.seal)?;
+        folder.check_and_convert::<Replay>(&self.options.seal)?;
         let snapshot = snapshot::load(&folder.log_path(), &folder.log_seal())?;
         let make = |folder: &DataFolder| {
             let mut node = make(folder);

@@ -23,7 +23,7 @@ use super::identity::Identity;
 use super::recovery::{self, unusable};
 use super::seal::Seal;
 use super::snapshot::Snapshot;
-use super::{LogOptions, files, segment, snapshot};
+use super::{LogOptions, Stored, files, first_format, segment, snapshot};
 use crate::domain::content::MembersContent;
 use crate::domain::{ClusterId, ClusterName, Key, Message, MessageType, NodeId};
 use crate::error::StartError;
@@ -208,7 +208,27 @@ fn copy_file(from: &Path, kept: &Path, to: &Path) -> io::Result<()> {
     to.sync_data()
 }
 
+/// Like [`read_log`], but the reader gets the present format.
 fn verify_log<R: Reader>(
+    log: &Path,
+    (identity, seal): (&Identity, &Seal),
+    remedy: &str,
+) -> Result<(Verified, R), StartError> {
+    if !identity.has_first_format() {
+        return read_log(log, (identity, seal), remedy);
+    }
+    let (verified, mut stored) = read_log::<Stored>(log, (identity, seal), remedy)?;
+    let reader = first_format::convert(&mut stored).and_then(|()| stored.pass_to());
+    reader.map(|reader| (verified, reader)).map_err(|reason| damaged(log, &reason, remedy))
+}
+
+fn damaged(path: &Path, reason: &str, remedy: &str) -> StartError {
+    let problem = format!("{reason}, so it was damaged or changed; {remedy}");
+    StartError::Data { path: path.into(), problem, source: None }
+}
+
+/// Checks the log in the folder `log`, and passes it to a reader. Errors end with `remedy`.
+pub(super) fn read_log<R: Reader>(
     log: &Path,
     (identity, seal): (&Identity, &Seal),
     remedy: &str,
@@ -216,10 +236,7 @@ fn verify_log<R: Reader>(
     let Identity { node_id, cluster, design, .. } = identity;
     let (mut verified, mut reader) = (Verified::default(), R::new(node_id, cluster, design));
     let seal = identity.log_seal(seal);
-    let damaged = |path: &Path, reason: &str| {
-        let problem = format!("{reason}, so it was damaged or changed; {remedy}");
-        StartError::Data { path: path.into(), problem, source: None }
-    };
+    let damaged = |path: &Path, reason: &str| damaged(path, reason, remedy);
     let list = |kind| segment::list_kind(log, kind).map_err(|error| unusable(log, "list", error));
     if list("jsonl")?.is_empty() {
         return Err(damaged(log, "it has no segment"));

@@ -19,11 +19,11 @@ use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::identity::{FORMAT, Identity};
+use super::identity::Identity;
 use super::key_change::{BEGIN_ANEW, finish, named, reseal};
 use super::recovery::unusable;
 use super::seal::Seal;
-use super::{FileLog, LogOptions, OnDamage, files, segment, snapshot};
+use super::{FileLog, LogOptions, OnDamage, Reader, files, first_format, segment, snapshot};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::{ClusterName, Incarnation, Key, Message, NodeId};
 use crate::error::StartError;
@@ -130,19 +130,28 @@ impl DataFolder {
     }
 
     /// Refuses a folder that was not written with the key of `seal`. A new log gets this key. Call it before anything of the log is
-    /// read.
+    /// read. Converts a log of data format 0.
     pub fn check_seal(&mut self, seal: &Seal) -> Result<(), StartError> {
+        self.check_and_convert::<()>(seal)
+    }
+
+    /// Like [`check_seal`](Self::check_seal), but converts only a log in which `R` misses nothing.
+    pub(crate) fn check_and_convert<R: Reader>(&mut self, seal: &Seal) -> Result<(), StartError> {
         self.seal = seal.clone();
         if self.is_trusted {
             return self.identity.write(&self.path, seal);
         }
         let found = &self.found;
         let problem = if found.is_of(seal) {
-            self.check_format()?;
             if !found.to_seal.is_empty() {
                 finish(&self.path, found.clone(), seal)
                     .map_err(|error| named(&self.path, error, BEGIN_ANEW))?;
                 self.identity.to_seal.clear();
+            }
+            if self.identity.has_first_format() {
+                self.found.to_seal.clear();
+                first_format::convert_folder::<R>(&self.path, &mut self.found, seal)?;
+                self.identity.format = self.found.format;
             }
             self.is_trusted = true;
             return Ok(());
@@ -157,16 +166,6 @@ impl DataFolder {
             "was written without a key, so somebody else may have changed it; if you trust it: roundtable key seal --help"
         };
         Err(StartError::Data { path: self.log_path(), problem: problem.into(), source: None })
-    }
-
-    fn check_format(&self) -> Result<(), StartError> {
-        if self.found.design != "sequencer" || self.found.format >= FORMAT {
-            return Ok(());
-        }
-        let problem = "an earlier version wrote this log of the design sequencer, and this version cannot read it; go on \
-                       with that version, or give every server of the cluster a new --data and begin anew"
-            .into();
-        Err(StartError::Data { path: self.path.clone(), problem, source: None })
     }
 
     /// Makes the checksums of the log.

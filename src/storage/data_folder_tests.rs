@@ -87,14 +87,14 @@ fn the_folder_of_a_server_whose_names_are_valid_no_more_is_found_under_new_ones(
 }
 
 #[test]
-fn an_old_log_of_the_sequencer_is_refused_with_the_remedy_and_not_changed() {
+fn a_later_format_is_refused_with_the_remedy_and_not_changed() {
     let folder = tempfile::tempdir().unwrap();
-    let old = r#"{"node_id":"n1","cluster":"c","design":"sequencer","disk_id":"391502ca03afe4db","starts":3}"#;
+    let later = r#"{"node_id":"n1","cluster":"c","design":"sequencer","disk_id":"391502ca03afe4db","format":99,"starts":3}"#;
     fs::create_dir(folder.path().join("log")).unwrap();
-    fs::write(folder.path().join("node.json"), old).unwrap();
+    fs::write(folder.path().join("node.json"), later).unwrap();
     let refusal = open(folder.path(), "n1", "c", "sequencer").unwrap_err();
-    assert!(refusal.contains("go on with that version, or give every server"), "{refusal}");
-    assert_eq!(fs::read_to_string(folder.path().join("node.json")).unwrap(), old);
+    assert!(refusal.contains("has data format 99, and this program reads up to"), "{refusal}");
+    assert_eq!(fs::read_to_string(folder.path().join("node.json")).unwrap(), later);
     let new = tempfile::tempdir().unwrap();
     for starts in 1..=2 {
         assert_eq!(open(new.path(), "n1", "c", "sequencer").unwrap().starts(), starts);

@@ -40,9 +40,9 @@ pub(super) struct Identity {
     /// Another one for each new log of this server.
     #[serde(default)]
     pub(super) log_id: String,
-    /// See [`FORMAT`]; 0 in folders of earlier versions.
-    #[serde(default)]
-    pub(super) format: u32,
+    /// See [`FORMAT`]. Absent in format 0. Version 0.2.0 wrote 0 into such a folder, and went on in it with format 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) format: Option<u32>,
     pub(super) starts: u64,
     /// The folder is a backup that no server has used yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -72,7 +72,7 @@ impl Identity {
             design: design.into(),
             disk_id: draw_id(rng),
             log_id: draw_id(rng),
-            format: FORMAT,
+            format: Some(FORMAT),
             starts: 0,
             is_backup: false,
             has_former_log: false,
@@ -89,6 +89,11 @@ impl Identity {
     /// From now on the lines of the log so far do not count, unless they get new checksums.
     pub(super) fn renew_log(&mut self, rng: &mut fastrand::Rng) {
         (self.log_id, self.has_former_log) = (draw_id(rng), false);
+    }
+
+    /// Whether the log has to be [converted](super::first_format). Version 0.2.0 could not go on with one of `sequencer`.
+    pub(super) fn has_first_format(&self) -> bool {
+        self.format.is_none_or(|format| format == 0 && self.design == "sequencer")
     }
 
     /// Whether it has an HMAC at all.
@@ -138,6 +143,12 @@ impl Identity {
         let is_disk_id =
             |id: &str| id.len() == ID_DIGITS && id.bytes().all(|byte| byte.is_ascii_hexdigit());
         let error = match from_json::<Self>(&text) {
+            Ok(Self { format: Some(format), .. }) if format > FORMAT => {
+                let problem = format!(
+                    "has data format {format}, and this program reads up to {FORMAT}; start the later version that wrote it"
+                );
+                return fault(&problem, None);
+            }
             Ok(identity)
                 if is_disk_id(&identity.disk_id)
                     && (identity.log_id.is_empty() || is_disk_id(&identity.log_id)) =>

@@ -6,7 +6,7 @@
 //! Reading order: [`record`] (a line), [`seal`] (who wrote it), `files` (how files are opened), [`segment`] (a file), `scan` (reading it), [`recovery`] (after a
 //! crash), `places` (the position of each record), [`packed_bytes`] (compressed memory), [`snapshot`] (the state instead of the history),
 //! [`file_log`] (the log and its writer), [`log_reader`] (reading back), [`memory_log`] (without a disk), [`data_folder`] (everything under
-//! `--data`), `identity` (whose it is), [`key_change`] (another key), [`backup`] (a copy of that), [`stored`] (all of it in memory).
+//! `--data`), `identity` (whose it is), `first_format` (older folders), [`key_change`] (another key), [`backup`] (a copy of that), [`stored`] (all of it in memory).
 
 use std::fmt::Debug;
 
@@ -37,6 +37,7 @@ pub mod log_reader;
 pub mod memory_log;
 
 pub mod data_folder;
+mod first_format;
 mod identity;
 pub mod refusers;
 

@@ -14,6 +14,7 @@
 //! server cut its log there, it would lose records that other servers rely on. So the start fails, and changes nothing. When a version adds
 //! a type of record, or a meaning that must not be ignored, it writes the version that can read the record into it: `"needs":"0.3.0"`.
 
+use super::first_format;
 use super::seal::{LinePlace, Seal};
 use crate::domain::Message;
 
@@ -95,7 +96,8 @@ pub fn decode(line: &[u8]) -> Result<Message, String> {
 /// The message in `line`, whose checksum is right. The error says why this version does not understand it.
 pub(super) fn message(line: &[u8]) -> Result<Message, String> {
     // A message ignores the unknown field `crc`.
-    Message::decode(line).map_err(|error| error.to_string())
+    let of_first_format = || first_format::record(line.get(PREFIX_BYTES..)?);
+    Message::decode(line).or_else(|error| of_first_format().ok_or_else(|| error.to_string()))
 }
 
 /// The version of this program that can read `line`, if the line names one.

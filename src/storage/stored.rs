@@ -5,7 +5,9 @@ use std::path::Path;
 
 use super::data_folder::not_writable;
 use super::snapshot::Snapshot;
-use super::{DataFolder, LogEvent, LogOptions, OnDamage, Reader, Seal, Storage, Verified, verify};
+use super::{
+    DataFolder, FileLog, LogEvent, LogOptions, OnDamage, Reader, Seal, Storage, Verified, verify,
+};
 use crate::domain::{ClusterName, Key, Message, NodeId};
 use crate::error::StartError;
 
@@ -39,20 +41,39 @@ impl Stored {
         let options = LogOptions::default();
         let (log, ()) =
             folder.open_log(&options, |()| OnDamage::Refuse, rng, |_| (), |(), _| ())?;
+        self.write_to(&log, path)?;
+        verify::<()>(path, key).map(|(verified, ())| verified)
+    }
+
+    /// Writes only a new log, in the folder `path`, with the checksums of `seal`.
+    pub(super) fn write_log(self, path: &Path, seal: &Seal) -> Result<(), StartError> {
+        let options = LogOptions { seal: seal.clone(), ..LogOptions::default() };
+        self.write_to(&FileLog::open(path, options, OnDamage::Refuse, drop)?, path)
+    }
+
+    /// Fills and closes the new `log`. Errors name `path`.
+    fn write_to(self, log: &FileLog, path: &Path) -> Result<(), StartError> {
         self.snapshots.into_iter().for_each(|it| log.save_snapshot(it.seq, it.contents));
-        self.records.iter().for_each(|record| _ = log.append(record));
+        self.records.into_iter().for_each(|record| _ = log.append(&record));
         log.close();
         let mut is_whole = true;
         let written = log.run_writer(|event| {
             is_whole &= !matches!(event, LogEvent::Full(_) | LogEvent::SnapshotNotSaved { .. });
         });
         written.map_err(|error| not_writable(path, error))?;
-        if !is_whole {
-            return refuse(
-                "is incomplete, because the disk is full; delete it, free space, and try again",
-            );
-        }
-        verify::<()>(path, key).map(|(verified, ())| verified)
+        let problem =
+            "is incomplete, because the disk is full; delete it, free space, and try again";
+        let incomplete =
+            || StartError::Data { path: path.into(), problem: problem.into(), source: None };
+        is_whole.then_some(()).ok_or_else(incomplete)
+    }
+
+    /// Passes a copy to a new reader. The error says what it misses.
+    pub(super) fn pass_to<R: Reader>(&self) -> Result<R, String> {
+        let mut reader = R::new(&self.node_id, &self.cluster, &self.design);
+        self.snapshots.iter().for_each(|snapshot| reader.snapshot(snapshot.clone()));
+        self.records.iter().for_each(|record| reader.record(record.clone()));
+        reader.finish().map(|()| reader)
     }
 }
 

@@ -10,6 +10,7 @@ use super::ServerAddress;
 use crate::domain::Address;
 use crate::domain::cluster_id::ClusterId;
 use crate::domain::ids::{Incarnation, NodeId};
+use crate::domain::raft_content::{Configuration, Learner};
 
 /// ACK to a JOIN.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,6 +80,16 @@ impl Members {
     pub fn get(&self, id: &NodeId) -> Option<&Member> {
         self.voters.get(id).or_else(|| self.learners.get(id))
     }
+
+    /// The same servers, as the log names them.
+    pub(crate) fn configuration(&self) -> Configuration {
+        let learner = |it: &Member| Learner { disk: it.disk_id.clone(), promote: false };
+        Configuration {
+            voters: self.voters.iter().map(|(id, it)| (id.clone(), it.disk_id.clone())).collect(),
+            learners: self.learners.iter().map(|(id, it)| (id.clone(), learner(it))).collect(),
+            removed: BTreeMap::new(),
+        }
+    }
 }
 
 /// JOIN: a server introduces itself and asks for the members.
@@ -92,7 +103,7 @@ pub struct Join {
 }
 
 /// MEMBERS, as a message and as a record. As an entry of the log it has a
-/// [`Configuration`](crate::domain::raft_content::Configuration).
+/// [`Configuration`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum MembersContent {

@@ -68,10 +68,13 @@ impl Name {
     /// assert_eq!(Name::of_old("Bob Smith").as_str(), "bob-smith-fde0ea30");
     /// ```
     pub fn of_old(old: &str) -> Self {
-        old.parse().unwrap_or_else(|_| {
-            let sum = format!("-{:08x}", crc32fast::hash(old.as_bytes()));
-            Self((resembling(old, NAME_CHARS_MAX - sum.len()) + &sum).into())
-        })
+        old.parse().unwrap_or_else(|_| Self::with_checksum(old))
+    }
+
+    /// Like [`of_old`](Self::of_old), but always with the checksum: `Ops` stays apart from `ops`.
+    pub(crate) fn with_checksum(old: &str) -> Self {
+        let sum = format!("-{:08x}", crc32fast::hash(old.as_bytes()));
+        Self((resembling(old, NAME_CHARS_MAX - sum.len()) + &sum).into())
     }
 }
 

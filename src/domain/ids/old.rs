@@ -1,12 +1,20 @@
 //! Conversion of names and ids in logs that are older than their present grammar.
 
 use super::{Incarnation, Name, name_fault};
-use crate::domain::checked::Fault;
+use crate::domain::checked::{Fault, id_fault};
 use crate::domain::{Message, VectorClock};
+
+/// What has a [`Name`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Named {
+    User,
+    Room,
+}
 
 /// The id that replaces `old`, if the first version accepted `old` as the id of a node or a cluster. Every server gets the same result.
 pub(crate) fn renewed_id(old: &str) -> Option<String> {
-    name_fault(old).is_none().then(|| Name::of_old(old).into())
+    let is_old = name_fault(old).is_none();
+    is_old.then(|| if id_fault(old).is_none() { old.into() } else { Name::of_old(old).into() })
 }
 
 /// The same for an incarnation of such a node.

@@ -1,12 +1,10 @@
 //! The bytes of a connection that uses another protocol: HTTP or IRC.
 
 use std::io;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use super::{STRANGER_BYTES_MAX, TCPConnection};
-use crate::network::translator::Translator;
 
 impl TCPConnection {
     /// Waits until `take` finds what it looks for in the bytes that were received. It returns that, and how many bytes it takes. `None`
@@ -37,11 +35,6 @@ impl TCPConnection {
             let _ = socket2::SockRef::from(self.socket()).set_linger(Some(Duration::ZERO));
         })?;
         self.take_turn()
-    }
-
-    /// From now on `translator` converts the messages for this client.
-    pub fn translate_with(&self, translator: Arc<dyn Translator>) {
-        self.outgoing.translate_with(translator);
     }
 
     /// Queues a line of the client's own protocol for the next [`flush`](Self::flush). It ends with `\r`.

@@ -46,10 +46,12 @@ impl ServerNode {
         }
         // Without a secret, the session cannot be resumed. Its id is unique, because incarnations and connection ids
         // are never reused.
-        let session = join.secret.as_ref().map_or_else(
-            || Secret::id_without(&format!("{} {}", self.core.config.incarnation, conn.0)),
-            Secret::session_id,
-        );
+        let lasting = join.secret.as_ref().map(Secret::session_id);
+        let lasting = lasting.or_else(|| self.core.first_client(conn)?.session_id());
+        let may_return = lasting.is_some();
+        let session = lasting.unwrap_or_else(|| {
+            Secret::id_without(&format!("{} {}", self.core.config.incarnation, conn.0))
+        });
         let (session, user) = (session.as_str(), msg.sender_id.as_str());
         if let Some(reason) = step.cm.why_no_client(conn, session) {
             let message_id = msg.message_id.clone();
@@ -68,7 +70,6 @@ impl ServerNode {
         // Events about earlier connections of the session must not end what begins now.
         self.handle_events(step);
         log::info!("{user} connected");
-        let may_return = join.secret.is_some();
         let client = LocalClient {
             conn,
             user: user.into(),

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use crate::domain::{Message, MessageType, NodeId, VectorClock};
 use crate::error::RequestError;
+use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::limits::{Account, REQUEST_WORK};
@@ -68,6 +69,8 @@ pub(crate) struct Conn {
     pub(crate) account: Account,
     /// The user as whom its client has logged in.
     pub(crate) login: Option<Arc<str>>,
+    /// Its gateway, if the client uses the first protocol.
+    pub(crate) first: Option<Arc<FirstClient>>,
 }
 
 /// A request that cannot be handled yet. Its connection is not read.
@@ -143,6 +146,11 @@ impl Core {
     /// Whether another server is at the other end of `conn`.
     pub(crate) fn is_server(&self, conn: ConnId) -> bool {
         self.conns.get(&conn).is_some_and(|conn| matches!(conn.role, Role::Peer(_)))
+    }
+
+    /// The gateway of `conn`, if its client uses the first protocol.
+    pub(crate) fn first_client(&self, conn: ConnId) -> Option<&FirstClient> {
+        self.conns.get(&conn)?.first.as_deref()
     }
 
     /// Completes a request: it is done, has to wait, or is refused with an error.

@@ -140,6 +140,8 @@ pub struct Core {
     pub(crate) hands_over: bool,
     /// Whether passwords are waiting to be checked.
     pub(crate) has_passwords: bool,
+    /// Whether the first password for a free name creates its account (`--registration open`).
+    pub(crate) is_registration_open: bool,
     /// The random id of this server's cluster, in designs where it never changes.
     pub(crate) cluster_id: Option<ClusterId>,
     /// Whether the engine had more work to do after the last step.
@@ -195,6 +197,7 @@ impl Core {
             has_diverged: false,
             hands_over: false,
             has_passwords: false,
+            is_registration_open: false,
             cluster_id: None,
             has_more_to_do: false,
             events: VecDeque::new(),
@@ -253,8 +256,17 @@ impl Core {
         let dials_out = dialled.is_some();
         let (role, opened_at) = (Role::New, step.now);
         let (heard_at, waiting, account) = (None, None, Account::default());
-        let opened =
-            Conn { role, addr, dialled, opened_at, heard_at, waiting, account, login: None };
+        let opened = Conn {
+            role,
+            addr,
+            dialled,
+            opened_at,
+            heard_at,
+            waiting,
+            account,
+            login: None,
+            first: None,
+        };
         self.conns.insert(conn, opened);
         self.unsettled.insert(conn);
         if dials_out {

@@ -12,7 +12,7 @@ use crate::domain::content::{
     ClientJoin, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit, Position, Presence,
     Release, Rule, Status, UserStatus, UsersRequest, Welcome,
 };
-use crate::domain::ids::partners;
+use crate::domain::ids::{Name, Named, partners};
 use crate::domain::{Chat, Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::ConnId;
@@ -304,6 +304,14 @@ impl Engine for LogEngine {
 
     fn has_room(&self, core: &Core, room_id: &str) -> bool {
         self.is_used(core, room_id)
+    }
+
+    fn kept_apart(&self, _: &Core, named: Named, old: &str) -> Option<Name> {
+        self.storage.kept_apart(named, old).cloned()
+    }
+
+    fn verifier(&self, user: &str) -> Option<&str> {
+        self.storage.account(user)?.password()
     }
 
     fn may_know(&self, core: &Core, reader: Reader, room_id: &str) -> bool {

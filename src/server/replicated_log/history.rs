@@ -263,6 +263,16 @@ impl LogEngine {
         self.replay_turns.end(&self.replays, &portion);
     }
 
+    /// Whether `conn` uses the first protocol, in which HISTORY needs no JOIN_ROOM, and its `session` could join the room.
+    fn may_look_in(&self, core: &Core, conn: ConnId, session: &str, room_id: &str) -> bool {
+        let client = core.clients.get(session).filter(|_| core.first_client(conn).is_some());
+        client.is_some_and(|client| {
+            let members = core.presence.count_in(room_id);
+            self.storage.why_not_join((session, &client.user), room_id, None, members).is_none()
+                && self.storage.may_read(session, room_id)
+        })
+    }
+
     /// HISTORY: a page of a room's messages since a time. Waits like JOIN_ROOM, for the same reason.
     pub(in crate::server) fn answer_history(
         &mut self,
@@ -273,7 +283,11 @@ impl LogEngine {
         step: &Step,
     ) -> Result<(), Blocked> {
         // A member that is still sent the room's history is not in the list yet. This says nothing about conversations.
-        if !(Name::is_valid(&msg.room_id) && self.is_replaying(session, &msg.room_id)) {
+        let is_known = || {
+            self.is_replaying(session, &msg.room_id)
+                || self.may_look_in(core, conn, session, &msg.room_id)
+        };
+        if !(Name::is_valid(&msg.room_id) && is_known()) {
             self.must_be_in(core, session, msg)?;
         }
         let asked: HistoryRequest = parse(msg)?;

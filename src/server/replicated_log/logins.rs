@@ -17,7 +17,7 @@
 //! keeps its progress.
 //!
 //! Promise: only sessions that logged in can use a name with an account. Only an operator, an admin or an invitation
-//! creates accounts ([`accounts`](super::accounts)); a wrong password never does. Where guests are refused, no client can
+//! creates accounts ([`accounts`](super::accounts)); a password does only with `--registration open`. Where guests are refused, no client can
 //! find out which names have an account. Clients that guess
 //! passwords or flood the server delay others by only a few checks ([`login_queue`](super::login_queue)).
 //!
@@ -38,6 +38,7 @@ use crate::domain::secret::password_fault;
 use crate::domain::timestamp::not_before;
 use crate::domain::{Message, MessageType, Token, TokenId};
 use crate::error::RequestError;
+use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::clients::{invalid, not_ready};
@@ -163,7 +164,9 @@ impl LogEngine {
             _ => {}
         }
         // The id of a session without a secret proves nothing: it may repeat after a disk was replaced.
-        let is_known = join.secret.is_some() && self.storage.is_logged_in(session, user);
+        let is_own =
+            join.secret.is_some() || core.first_client(conn).is_some_and(FirstClient::has_token);
+        let is_known = is_own && self.storage.is_logged_in(session, user);
         let proof = if !is_known && join.password.is_some() {
             Some(self.check_password(core, conn, msg, join, step)?)
         } else {
@@ -289,7 +292,7 @@ impl LogEngine {
     fn proof_of_token(&self, msg: &Message, join: &ClientJoin, step: &Step) -> Option<Proof> {
         let (token, invites) = self.token_of(msg, join, step)?;
         let checked = self.storage.applied();
-        (!invites).then_some(Proof { checked, token: Some(token), verifier: None })
+        (!invites).then_some(Proof { checked, token: Some(token), ..Proof::default() })
     }
 
     /// The valid token that a client gave instead of a password, and whether it is an invitation.
@@ -332,6 +335,7 @@ impl LogEngine {
         let Some(attempt) = self.logins.by_conn.get(&conn).map(|known| known.number) else {
             return Ok(());
         };
+        let registers = self.registers(core, conn, msg, password)?;
         let (source, logins) = (source_of(address), &mut self.logins);
         // Nobody can guess an invitation.
         if invitation.is_none()
@@ -354,7 +358,12 @@ impl LogEngine {
             name: name.clone(),
             password: password.into(),
             verifier,
-            proof: Proof { checked: self.storage.applied(), token: invitation, ..Proof::default() },
+            proof: Proof {
+                checked: self.storage.applied(),
+                token: invitation,
+                registers,
+                verifier: None,
+            },
         };
         let (is_taken, displaced) = logins.queue.push(&account, job);
         if let Some(displaced) = displaced {

@@ -97,7 +97,7 @@ pub type Index = u64;
 
 /// The first entry of the term of `leader`: a no-op for the chat, which also converts old names.
 pub(in crate::server) fn first_of_term(leader: &NodeId, wall_ms: u64) -> Message {
-    let noop = Message::new(MessageType::Noop, leader.as_str());
+    let noop = Message::new(MessageType::Noop, leader.as_str()).with_id(replicated::KEEPS_APART);
     // The first log time of a cluster is its first leader's.
     Message { timestamp: Some(wall_ms), ..noop }
         .with_content(&TermStart { converts_names: true, ..TermStart::default() })

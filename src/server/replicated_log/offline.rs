@@ -253,9 +253,10 @@ impl OfflineLog {
         Stored { snapshots: self.snapshot.into_iter().collect(), records, ..stored }
     }
 
-    /// The state after the last entry.
+    /// The state after the last entry, with the names that a server would give it.
     pub fn into_state(mut self) -> ReplicatedStorage {
         self.entries.iter().for_each(|entry| _ = self.state.apply(entry));
+        self.state.convert_names(true);
         self.state
     }
 }

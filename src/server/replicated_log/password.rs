@@ -116,7 +116,9 @@ pub(super) struct Proof {
     pub(super) checked: Index,
     /// The token or invitation that was used instead of a password.
     pub(super) token: Option<TokenId>,
-    /// The hash of the new password, if it was an invitation.
+    /// Whether the password creates its account.
+    pub(super) registers: bool,
+    /// The hash of the new password, if it was an invitation or creates its account.
     pub(super) verifier: Option<String>,
 }
 
@@ -127,7 +129,8 @@ impl HashJob {
             is_right(&self.password, verifier, memory).then_some(self.proof)
         } else {
             let verifier = Some(verifier_of(&self.password, salt, memory));
-            self.proof.token.is_some().then_some(Proof { verifier, ..self.proof })
+            (self.proof.token.is_some() || self.proof.registers)
+                .then_some(Proof { verifier, ..self.proof })
         };
         let Self { conn, attempt, source, name, .. } = self;
         Hashed { conn, attempt, source, name, proof }

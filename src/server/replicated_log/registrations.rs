@@ -4,9 +4,12 @@ use super::LogEngine;
 use super::forwarding::Outgoing;
 use super::replicated::SESSION_KEPT_MS;
 use crate::domain::content::Registration;
+use crate::domain::secret::password_fault;
 use crate::domain::{Message, MessageType};
 use crate::error::RequestError;
+use crate::network::ConnId;
 use crate::server::core::Core;
+use crate::server::core::clients::invalid;
 use crate::server::step::Step;
 
 /// A connected session is registered again after this much silence, in milliseconds.
@@ -44,6 +47,25 @@ impl LogEngine {
             return Err(RequestError::NotReady { message_id, reason });
         }
         Ok(is_known)
+    }
+
+    /// Whether the `password` in `msg`, a CLIENT_JOIN, creates an account. In the first protocol it may be short.
+    pub(super) fn registers(
+        &self,
+        core: &Core,
+        conn: ConnId,
+        msg: &Message,
+        password: &str,
+    ) -> Result<bool, RequestError> {
+        let registers = core.is_registration_open
+            && self.storage.account(&msg.sender_id).is_none()
+            && !self.storage.is_erasing(&msg.sender_id)
+            && self.storage.count_accounts() < core.config.limits.accounts_max;
+        let may_be_short = !password.is_empty() && core.first_client(conn).is_some();
+        match password_fault(password) {
+            Some(fault) if registers && !may_be_short => Err(invalid(msg, &fault)),
+            _ => Ok(registers),
+        }
     }
 
     /// Renews the registration of connected sessions that have been silent for long.

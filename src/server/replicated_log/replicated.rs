@@ -64,6 +64,8 @@ pub use accounts::{Account, Login};
 use chain::Chain;
 pub use dropped::{Erasure, dropped_by};
 pub use messages::{MessageStorage, Room, RoomEntry};
+pub(super) use names::KEEPS_APART;
+use names::OldNames;
 use rooms::{ALL_ROOMS, Notes};
 pub use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS, Session, Sessions};
 pub use snapshot::{FrozenStorage, Online, SnapshotError};
@@ -156,6 +158,7 @@ pub struct ReplicatedStorage {
     /// The removed accounts whose messages are not all deleted yet, oldest first.
     erasures: Vec<Erasure>,
     chain: Chain,
+    old_names: OldNames,
     /// The online sessions in the snapshot from which this state was loaded. The server takes them.
     pub(super) online: BTreeMap<String, Online>,
 }
@@ -216,7 +219,7 @@ impl ReplicatedStorage {
         if session.has_forgotten(message_id) {
             return Applied::Refused(Refusal::Expired);
         }
-        if Self::is_of_others(&entry.room_id, &session.user)
+        if Self::is_of_others(&entry.room_id, &session.user) && !self.old_names.are_in_use()
             || !self.may_speak(id, &session.user, &entry.room_id)
         {
             return Applied::Refused(Refusal::NotAllowed);

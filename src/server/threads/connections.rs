@@ -204,7 +204,8 @@ impl Shell {
                 continue;
             }
             let is_request = !is_server && !matches!(frame, Inbound::Chat(_));
-            let process = |node: &mut ServerNode| node.process_next(conn, batch, *taken, step);
+            let process =
+                |node: &mut ServerNode| self.process_next(node, conn, (batch, *taken), step);
             let (count, flow) =
                 if is_request { timed(node, conn, step, process) } else { process(node) };
             if flow != Flow::Done {

@@ -64,6 +64,7 @@ mod backlog;
 mod certificate;
 mod connections;
 mod elections;
+mod first;
 #[cfg(feature = "replicated-log")]
 mod hasher;
 mod health_check;

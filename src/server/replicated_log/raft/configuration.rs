@@ -1,5 +1,6 @@
 //! The members according to the log: each MEMBERS entry takes effect when it is appended (thesis 4.1).
 
+use crate::domain::content::MembersContent;
 use crate::domain::raft_content::Configuration;
 use crate::domain::{Message, MessageType};
 use crate::server::replicated_log::Index;
@@ -33,10 +34,14 @@ impl Configurations {
     pub(super) fn appended(&mut self, entry: &Message) {
         let Some(seq) = entry.seq else { return };
         self.cut_after(seq - 1);
-        if entry.message_type == MessageType::Members
-            && let Ok(configuration) = entry.content.parse()
-        {
+        if entry.message_type != MessageType::Members {
+            return;
+        }
+        if let Ok(configuration) = entry.content.parse() {
             self.history.push((seq, configuration));
+        } else if let Ok(MembersContent::Valid { members }) = entry.content.parse() {
+            // The `sequencer` of data format 0 wrote this.
+            self.history.push((seq, members.configuration()));
         }
     }
 

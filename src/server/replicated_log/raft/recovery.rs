@@ -15,6 +15,7 @@
 
 use super::{RaftNode, Snapshot};
 use crate::domain::content::MembersContent;
+use crate::domain::ids::renewed_id;
 use crate::domain::raft_content::{InstallSnapshot, RequestVote, SnapshotHead};
 use crate::domain::{Message, MessageType};
 use crate::server::replicated_log::{Entry, Index};
@@ -36,7 +37,10 @@ impl RaftNode {
         self.journal.synced += 1;
         match record.message_type {
             MessageType::RequestVote => {
-                if record.sender_id != self.id.as_str() {
+                let is_own = |id: &str| id == self.id.as_str();
+                if !is_own(&record.sender_id)
+                    && !renewed_id(&record.sender_id).is_some_and(|id| is_own(&id))
+                {
                     self.mark_log_lost(format!("this is the log of {}", record.sender_id));
                 }
                 if let Ok(RequestVote::Voted { term, voted_for }) = record.content.parse() {

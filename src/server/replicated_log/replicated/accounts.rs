@@ -223,10 +223,14 @@ impl ReplicatedStorage {
         let Some(verifier) = registration.verifier else { return Ok(login) };
         let now_ms = self.log_time_ms;
         match (self.accounts.get_mut(user), registration.token) {
-            // Up to version 0.1, the first password of a name created its account.
+            // With `--registration open`, the first password of a name creates its account.
             (None, None) => {
+                // Logins to a removed account of this name must not count. Those of data format 0 were all checked at index 0.
+                let password_since = if registration.checked == 0 { 0 } else { seq };
+                let login = login.map(|login| Login { checked: password_since, ..login });
                 let account = Account::new(seq, Role::default());
-                let account = Account { verifier: Some(verifier), password_since: 0, ..account };
+                let account = Account { verifier: Some(verifier), password_since, ..account };
+                self.forget_notes(user);
                 self.sessions.free_name(user);
                 self.accounts.insert(user.into(), account);
                 Ok(login)

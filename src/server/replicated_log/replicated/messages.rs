@@ -207,10 +207,9 @@ impl MessageStorage {
         Ok(())
     }
 
-    /// The names of all rooms and senders; a name may appear several times.
-    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
-        let senders = self.rooms.values().flat_map(Room::senders);
-        self.rooms.keys().map(String::as_str).chain(senders)
+    /// The names of all senders; a name may appear several times.
+    pub(super) fn senders(&self) -> impl Iterator<Item = &str> {
+        self.rooms.values().flat_map(Room::senders)
     }
 
     /// Returns the same messages with other names. Rooms that get the same name are merged in order.

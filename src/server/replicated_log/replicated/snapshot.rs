@@ -24,7 +24,7 @@ use super::chain::{Chain, Link};
 use super::messages::{RoomEntry, RoomHistory, time_and_size};
 use super::rooms::{Notes, RoomRules, UserNotes};
 use super::sessions::{SavedSession, Session};
-use super::{Access, Account, Erasure, ReplicatedStorage};
+use super::{Access, Account, Erasure, OldNames, ReplicatedStorage};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
 use crate::domain::{Incarnation, Message};
@@ -72,6 +72,9 @@ struct Head {
     forgotten_ms: u64,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     erasures: Vec<Erasure>,
+    /// Absent if there never were any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    old_names: Option<OldNames>,
     /// The number of lines that follow, to detect a snapshot that was truncated between two lines.
     lines: usize,
 }
@@ -221,6 +224,7 @@ impl ReplicatedStorage {
             access: self.access.clone(),
             forgotten_ms: self.forgotten_ms,
             erasures: self.erasures.clone(),
+            old_names: self.old_names.to_saved(),
             lines: self.sessions.len() + notes + forgotten.len() + places,
         };
         FrozenStorage {
@@ -279,6 +283,7 @@ impl ReplicatedStorage {
             log_time_ms: head.log_time_ms,
             forgotten_ms: head.forgotten_ms,
             erasures: head.erasures,
+            old_names: head.old_names.unwrap_or_else(|| OldNames::of_version(head.version)),
             chain: Chain::new(head.chain, head.digest),
             accounts: head.accounts,
             access: head.access,

@@ -1,0 +1,116 @@
+//! Data folders of format 0, which the first release (0.1.0) wrote.
+//!
+//! ```text
+//!   log/ ── read, convert, check ──▶ log.converted/ ── exchanged with log/ ──▶ node.json: format 1
+//!   └──────────── the first release still opens the folder ────────────┘
+//! ```
+//!
+//! The first start converts the folder. `verify`, `backup`, `restore` and `export` convert what they read, and change nothing. A converted log
+//! converts to itself, so a crash after the exchange needs no repair.
+//!
+//! | design | conversion |
+//! |---|---|
+//! | `ring` | users and rooms get valid names |
+//! | `sequencer` | the log becomes one of Raft: see [`sequencer`] |
+//! | `raft` | none |
+//!
+//! In `sequencer` and `raft` an entry of the log converts the names, at the same index on every server.
+//!
+//! Price: the whole log is in memory, and on the disk twice.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::{fs, io};
+
+use super::backup::read_log;
+use super::data_folder::not_writable;
+use super::identity::{FORMAT, Identity};
+use super::{Reader, Seal, Stored, segment};
+use crate::domain::ids::Name;
+use crate::error::StartError;
+
+mod sequencer;
+
+pub(super) use sequencer::record;
+
+/// Converts the data folder at `path`, which is locked, if `R` misses nothing in the result.
+pub(super) fn convert_folder<R: Reader>(
+    path: &Path,
+    identity: &mut Identity,
+    seal: &Seal,
+) -> Result<(), StartError> {
+    let (log, new) = (path.join("log"), path.join("log.converted"));
+    let remedy =
+        "nothing was converted; start version 0.1.0 on this folder once, which says what to do";
+    let (_, mut stored) = read_log::<Stored>(&log, (identity, seal), remedy)?;
+    if identity.design == "ring" {
+        tell_renamed(&stored);
+    }
+    let checked = convert(&mut stored).and_then(|()| stored.pass_to::<R>().map(drop));
+    checked.map_err(|reason| StartError::Data {
+        path: log.clone(),
+        problem: format!("{reason}; {remedy}"),
+        source: None,
+    })?;
+    let failed = |error| not_writable(path, error);
+    if new.exists() {
+        fs::remove_dir_all(&new).map_err(failed)?;
+    }
+    let written = stored.write_log(&new, &identity.log_seal(seal));
+    let exchanged = written.and_then(|()| exchange(&log, &new).map_err(failed));
+    // After the exchange this is the old log. It must not stay: deleted texts have to leave the disk.
+    let removed = if new.exists() { fs::remove_dir_all(&new) } else { Ok(()) };
+    exchanged?;
+    removed.map_err(failed)?;
+    identity.format = Some(FORMAT);
+    identity.write(path, seal)?;
+    log::info!("converted {} from data format 0 to {FORMAT}", path.display());
+    Ok(())
+}
+
+/// Converts the contents of a folder of format 0. The error says what is missing.
+pub(super) fn convert(stored: &mut Stored) -> Result<(), String> {
+    match stored.design.as_str() {
+        "sequencer" => sequencer::convert(stored)?,
+        // No server has all rooms, so none knows whether `Ops` has to stay apart from some `ops`.
+        "ring" => {
+            for chat in stored.records.iter_mut().filter(|record| !record.room_id.is_empty()) {
+                for name in [&mut chat.sender_id, &mut chat.room_id] {
+                    if !Name::is_valid(name) {
+                        *name = Name::with_checksum(name).into();
+                    }
+                }
+            }
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Logs the new names in a log of `ring`.
+fn tell_renamed(stored: &Stored) {
+    let chats = stored.records.iter().filter(|record| !record.room_id.is_empty());
+    let names = chats.flat_map(|chat| [("user", &chat.sender_id), ("room", &chat.room_id)]);
+    for (what, old) in names.filter(|(_, old)| !Name::is_valid(old)).collect::<BTreeSet<_>>() {
+        log::info!("the {what} {old:?} is called {} from now on", Name::with_checksum(old));
+    }
+}
+
+/// Durably exchanges two folders that have the same parent.
+fn exchange(log: &Path, new: &Path) -> io::Result<()> {
+    #[cfg(any(target_os = "linux", target_os = "macos"))]
+    let is_done = {
+        use rustix::fs::{CWD, RenameFlags, renameat_with};
+        renameat_with(CWD, log, CWD, new, RenameFlags::EXCHANGE).is_ok()
+    };
+    #[cfg(not(any(target_os = "linux", target_os = "macos")))]
+    let is_done = false;
+    if !is_done {
+        // Some file systems cannot do it in one step. A start that finds only `log.old` says how to go on.
+        let old = log.with_extension("old");
+        fs::rename(log, &old)?;
+        fs::rename(new, log).inspect_err(|_| _ = fs::rename(&old, log))?;
+        fs::rename(&old, new)?;
+    }
+    segment::sync_folder(log.parent().unwrap_or(log))
+}
