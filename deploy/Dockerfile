@@ -2,7 +2,7 @@
 #
 #   docker build --file deploy/Dockerfile --tag roundtable .
 #
-# README.md beside this file says how to run it.
+# docs/containers.md says how to run it.
 
 ARG BASE_IMAGE=debian:bookworm-slim
 # The version that rust-toolchain.toml names.

@@ -111,8 +111,8 @@ struct Handles {
 
 impl Handles {
     /// Adds a handle, and from time to time removes those of ended threads, since each keeps a part of its stack.
-    /// Checking all handles for each new thread took a third of the server's time when ten thousand clients connected.
-    /// Now at most one in seventeen is of an ended thread.
+    /// Checking all handles for each new thread would take quadratic time when many clients connect.
+    /// At most one in seventeen is of an ended thread.
     fn add(&mut self, handle: JoinHandle<()>) {
         if self.all.len() >= self.prune_at.max(PRUNE_FIRST) {
             self.all.retain(|handle| !handle.is_finished());

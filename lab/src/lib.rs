@@ -8,7 +8,7 @@
 //! | [`torture`] | real servers are killed, paused, cut off and wiped under load; users judge | `make torture` |
 //! | [`mod@bench`] | how fast servers are, at what price | `make bench` |
 //! | [`compare`] | the three designs side by side | `make compare` |
-//! | [`by_the_book`] | the total-order document's protocol as it is written, and how it breaks | `cargo test` |
+//! | [`by_the_book`] | a naive sequencer, and how it breaks | `cargo test` |
 //! | [`trace`] | what servers wrote down, in one causal order, as a picture | `roundtable-lab trace` |
 //!
 //! [`local_cluster`] starts the servers for all of them.

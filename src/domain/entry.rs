@@ -5,8 +5,7 @@
 //!                              └─▶ APPEND_ENTRIES                                          └─▶ message
 //! ```
 //!
-//! So each server serialises or parses an entry once. Most of the time that a write took was spent on escaping the same
-//! texts for each receiver.
+//! So each server serialises or parses an entry once, and does not escape the same texts for each receiver.
 
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};

@@ -10,8 +10,8 @@
 //!   by origin    n1 → 0 2 3 …   n2 → 1 …                               8 bytes
 //! ```
 //!
-//! A message costs about 35 bytes for ever, and its text only while it is among the latest. The cache stores the log's JSON in large
-//! allocations. An earlier version cached [`Message`]s, with seven small allocations each; these dominated the profile of a busy server.
+//! A message costs a few numbers for ever, and its text only while it is among the latest. The cache stores the log's JSON in large
+//! allocations, because a [`Message`] needs seven small ones.
 //! Members receive a part of that JSON. The count of a stamp is not stored: the nth message of an origin, in the order of delivery, has
 //! count n.
 //!

@@ -5,8 +5,8 @@
 //!   n2's 7th message is delivered                    ──▶ m is looked at again
 //! ```
 //!
-//! The queue is indexed by the awaited message. An earlier version searched the whole queue at each delivery, which took seconds when a
-//! replica was far behind.
+//! The queue is indexed by the awaited message. To search the whole queue at each delivery would take quadratic time when a
+//! replica is far behind.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -45,7 +45,7 @@ use super::tcp_connection::TCPConnection;
 use crate::threads::Threads;
 
 /// The rounds that a thread flushes before it hands over: its own client waits too. With one round, the helper is woken
-/// so often that a busy room takes a tenth more processor time.
+/// too often in a busy room.
 const ROUNDS_MAX: usize = 2;
 
 /// How often a thread yields before a further round, so that what other threads are about to queue joins it.

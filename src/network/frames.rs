@@ -5,7 +5,7 @@
 //!                └──── {…}\n {…}\n {…}\n   built when the first connection needs lines ──▶ one Block for those
 //! ```
 //!
-//! A busy step sends hundreds of messages to the same members. One allocation for each message took more time than filling it.
+//! A busy step sends hundreds of messages to the same members. One allocation for each message would cost more than filling it.
 
 use std::sync::Arc;
 

@@ -1,8 +1,6 @@
 //! Checks whether another node accepts connections on its port.
 //!
 //! No data is sent: the other side sees a connection that closes at once.
-//!
-//! Source: raft-messaging.txt, `_is_node_alive`.
 
 use std::io::{self, ErrorKind};
 use std::net::ToSocketAddrs;
@@ -10,7 +8,7 @@ use std::time::Duration;
 
 use super::connection_manager::dial;
 
-/// The document's `_is_node_alive`: succeeds if `address` (`host:port`) accepts a connection. Blocks up to `timeout`,
+/// Succeeds if `address` (`host:port`) accepts a connection. Blocks up to `timeout`,
 /// and while the system resolves the name. Of a name with several addresses it tries the first.
 pub fn is_node_alive(address: &str, timeout: Duration) -> io::Result<()> {
     let no_address = || io::Error::new(ErrorKind::NotFound, "the name has no address");

@@ -6,14 +6,8 @@
 //!
 //! # Lock order
 //!
-//! 1. a queue of readers (`StepCombiner`): held by the reader that locks the node next, until it has unlocked it. The queue of TLS
-//!    handshakes (`HANDSHAKES`) has the same rank;
-//! 2. the node (`Shell::node`): held for one batch of steps, never across a blocking call;
-//! 3. leaf locks, one at a time and only briefly: the maps of `ConnectionManager`, the queue of each connection, the
-//!    buffer and the index of `FileLog`, the handles of `Threads`, the label of the log, the step of a
-//!    [`Tracer`](crate::trace::Tracer) and the end of its channel.
-//!
-//! No lock is taken while a leaf lock is held. While the node is held, channels are used only with `try_send`.
+//! The queues of readers come first, then the node, then the locks of the connections, then leaves. `docs/learn/threads.md` has the whole
+//! order. The node is held for one batch of steps, never across a blocking call, and meanwhile channels are used only with `try_send`.
 
 pub mod step;
 

@@ -123,7 +123,7 @@ pub enum AckRule {
     /// When it is on the disks of a majority of the voters. It survives the failure of any minority.
     #[default]
     Majority,
-    /// When it is on the leader's disk: the rule of total-order-chat.txt, for comparison. Messages that the leader has
+    /// When it is on the leader's disk: the rule of a naive sequencer, for comparison. Messages that the leader has
     /// not replicated when it fails are lost.
     Leader,
 }

@@ -1,4 +1,4 @@
-//! The protocol of total-order-chat.txt exactly as it is written: a naive sequencer.
+//! A naive sequencer.
 //!
 //! ```text
 //!   n1 ── CHAT ──▶ n3, the leader         seq = ++last_seq, write to the log, display
@@ -23,8 +23,7 @@
 //! | `a_repeated_request` | a message is displayed twice | duplicates are recognised |
 //! | `a_restart_forgets_the_term` | a term has two leaders | the term is on disk before it is used |
 //!
-//! Source: total-order-chat.txt, sections 3 to 6. Where the document says nothing, this code does the simplest thing: a
-//! server that hears of a leader asks it for the messages that it lacks.
+//! `docs/learn/sequencer.md` states its five rules.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -32,9 +31,9 @@ use std::fmt;
 #[cfg(test)]
 mod play;
 
-/// `heartbeat_interval_ms` of the document.
+/// How often the leader sends a heartbeat.
 pub const HEARTBEAT_INTERVAL_MS: u64 = 800;
-/// `leader_timeout_ms` of the document.
+/// How long the leader may be silent before a follower starts an election.
 pub const LEADER_TIMEOUT_MS: u64 = 2500;
 /// How long a candidate waits for ELECTION_OK, and then for COORDINATOR.
 pub const ELECTION_TIMEOUT_MS: u64 = 1000;
@@ -88,7 +87,7 @@ impl fmt::Display for Message {
     }
 }
 
-/// One server: the document's `node.py` with its managers.
+/// One server.
 #[derive(Debug, Default)]
 pub struct Node {
     id: Id,
@@ -114,7 +113,7 @@ pub struct Node {
 impl Node {
     /// The server `id`, which starts at `now` with the `log` from its disk.
     pub fn new(id: Id, peers: Vec<Id>, log: Vec<Entry>, now: u64) -> Self {
-        // "On startup, read log to find last_seq": the term is only known from the last message.
+        // Only the log is on disk: the term is only known from the last message.
         let term = log.last().map_or(0, |entry| entry.term);
         Self { id, peers, term, log, last_seen_time: now, ..Self::default() }
     }
@@ -201,7 +200,7 @@ impl Node {
         self.broadcast(&Message::Coordinator(self.term));
     }
 
-    /// Routes `message` of `from` as the document's `on_receive_message` does.
+    /// Handles `message` of `from`.
     pub fn on_receive_message(&mut self, from: Id, message: Message, now: u64) {
         match message {
             Message::Election if from < self.id => {
@@ -214,7 +213,7 @@ impl Node {
                 self.is_outranked = true;
                 self.election_until = Some(now + 2 * ELECTION_TIMEOUT_MS);
             }
-            // "Messages with old terms are ignored."
+            // Messages with old terms are ignored.
             Message::Coordinator(term) | Message::Heartbeat(term) if term >= self.term => {
                 let is_new = self.leader_id != Some(from);
                 (self.term, self.leader_id, self.last_seen_time) = (term, Some(from), now);
@@ -236,7 +235,7 @@ impl Node {
         }
     }
 
-    /// The follower role of the document's `ordering.py`.
+    /// A follower displays messages in the order of their numbers.
     fn on_seq_chat(&mut self, entry: Entry) {
         if entry.term < self.term || entry.seq_no <= self.last_seq() {
             return;

@@ -16,20 +16,6 @@
 //! This module does no I/O. The thread `health-check` of the [shell](crate::server::threads) connects to all
 //! [`cluster_nodes`](Failover::cluster_nodes) at once without holding a lock, and reports the results. So a node that
 //! does not answer delays the check of no other.
-//!
-//! | `Failover` in the document | here |
-//! |---|---|
-//! | `cluster_nodes` | [`cluster_nodes`](Failover::cluster_nodes), kept up to date by [`update_cluster_nodes`](Failover::update_cluster_nodes), without this server |
-//! | `current_leader` | [`current_leader`](Failover::current_leader), kept up to date by the thread |
-//! | `healthy_nodes` | [`healthy_nodes`](Failover::healthy_nodes); initially all, as in the document |
-//! | `stop_event` | [`Threads::stopped`](crate::threads::Threads::stopped), the same for all threads |
-//! | `monitor_thread` | the thread `health-check`, joined with the others by [`Threads::join`](crate::threads::Threads::join) |
-//! | `health_check_interval` | [`HealthTiming::health_check_interval`], by default 1 s; the document has 3 s, and 2 s for the connection |
-//! | `_check_node_health()` | `Shell::check_node_health`: one round, which ends with [`checked`](Failover::checked) |
-//! | `_is_node_alive()` | [`is_node_alive`](crate::network::health_check::is_node_alive): one connection |
-//! | "with proper locking" | it is part of [`ServerNode`](crate::server::ServerNode), under the node's lock, which no check holds |
-//!
-//! Source: raft-messaging.txt, "Failover Logic".
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -53,7 +39,7 @@ impl HealthTiming {
     };
 }
 
-/// The document's `Failover`, without its thread. See the [module](self).
+/// The results of the health checks. See the [module](self).
 #[derive(Debug)]
 pub struct Failover {
     /// The other servers of the cluster, and the addresses to check, `host:port`.

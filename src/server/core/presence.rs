@@ -108,8 +108,7 @@ pub struct Presence {
     sessions: IndexMap<String, SessionInfo>,
     /// The sessions of each user name. More than one for an account, or while a clash is being resolved.
     names: BTreeMap<String, Vec<String>>,
-    /// The sessions that are away. Ten thousand idle clients took 16 % of a core, half of it to check all sessions at
-    /// each tick.
+    /// The sessions that are away, so that a tick need not check all sessions.
     away: BTreeSet<String>,
     /// The sessions in each room.
     rooms: BTreeMap<String, BTreeSet<String>>,

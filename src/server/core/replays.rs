@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
-/// The most messages of histories processed in one step. One takes about 2 µs.
+/// The most messages of histories processed in one step.
 pub(crate) const STEP_MESSAGES: usize = 256;
 /// The most bytes of frames sent for histories in one step. The last frame may exceed it.
 pub(crate) const STEP_BYTES: usize = 256 * 1024;

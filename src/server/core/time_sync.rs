@@ -17,7 +17,7 @@
 //!
 //! This module does no I/O. The thread `time-sync` of the [shell](crate::server::threads) asks the servers.
 //!
-//! Source: raft-messaging.txt, "Time Synchronization"; RFC 4330.
+//! Source: RFC 4330.
 
 use std::time::{Duration, Instant};
 

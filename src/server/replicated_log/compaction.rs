@@ -13,11 +13,10 @@
 //! the state, so each member is sent the history after its last message. Acknowledgements wait for that: a client whose
 //! message is acknowledged has received it.
 //!
-//! Price, with 200,000 messages (51 MB serialized): the node's lock is held for 0.02 ms to copy the state, which shares
-//! its blocks of messages and its sessions with the copy. The first message of each session after that costs 1 µs more.
-//! Discarding the entries takes 0.4 ms. Serializing takes 100 ms, outside the lock. Loading a snapshot, at a start or
-//! from the leader, takes 0.2 s under the lock: no client is answered during that time. (`cargo run --release --example
-//! snapshot_pause`, on two cores.) All times are proportional to the size of the state. So the next snapshot
+//! Price: the node's lock is held briefly to copy the state, which shares its blocks of messages and its sessions with
+//! the copy. Serializing happens outside the lock. Loading a snapshot, at a start or from the leader, happens under it:
+//! no client is answered during that time. `cargo run --release --example snapshot_pause` measures these times. They
+//! are proportional to the size of the state. So the next snapshot
 //! follows after 2 N entries, where N is the number of messages in the last one, but at least
 //! [`COMPACT_AFTER`](crate::server::settings::COMPACT_AFTER). In total, each message is then written about once more.
 //! Leaves out: incremental snapshots.

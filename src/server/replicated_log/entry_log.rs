@@ -9,7 +9,7 @@
 //!
 //! It does not write to disk: the caller that accepts an entry also appends it to the journal. Replaying the journal in
 //! order rebuilds the same log, removals included. Old entries are [packed](EntryLog::pack), for followers that lag: they
-//! then take a tenth of the memory.
+//! then take much less memory.
 //!
 //! Source: Ongaro and Ousterhout (2014), section 5.3; design rule "tails are cut only where they conflict".
 

@@ -27,7 +27,7 @@ use crate::server::step::Step;
 
 /// The first release that knows ERASE.
 const ERASE_SINCE: Release = Release(0, 2);
-/// At most this many messages are read at a tick, which takes about 2 ms.
+/// At most this many messages are read at a tick, because the node is locked meanwhile.
 const READ_MAX: usize = 1000;
 /// The same in bytes of text.
 const READ_BYTES_MAX: usize = 1 << 20;

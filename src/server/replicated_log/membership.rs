@@ -19,42 +19,6 @@
 //! **Later.** The first voters become the first entry of the log. From then on the log's own
 //! [configuration](crate::server::replicated_log::raft) counts. A server that is missing there sends JOIN again every
 //! second.
-//!
-//! Source: total-order-chat.txt, "Membership Manager". Its components and operations in the code; the protocol as the
-//! document describes it runs in the laboratory (`lab/src/by_the_book`):
-//!
-//! | document | here |
-//! |---|---|
-//! | `TransportLayer` | [`ConnectionManager`](crate::network::ConnectionManager), seen as [`Transport`] |
-//! | `start_server()` | [`ServerNode::start`](crate::server::ServerNode::start) |
-//! | `connect()` | [`ConnectionManager::connect_to`](crate::network::ConnectionManager::connect_to), asked for with [`Network::dial`](crate::network::transport::Network::dial) |
-//! | `send_to()` | [`Transport::send_to_node`] |
-//! | `broadcast()` | [`Transport::broadcast_to_all`] |
-//! | `MembershipManager` | [`MembershipManager`], and the configuration in the log |
-//! | `node_id`, `peers` | [`MembershipManager::node_id`], [`MembershipManager::peers`] |
-//! | `leader_id` | [`RaftNode::leader`]: each fact is stored once |
-//! | `seed_peers` | `--peers`, dialled by [`ServerNode`](crate::server::ServerNode) |
-//! | `add_peer()` | [`MembershipManager::add_peer`] |
-//! | `get_higher_priority_peers()` | [`LeaderPolicy::Bully`] asks all voters: a lower id may have more of the log |
-//! | `bootstrap_join()` | [`MembershipManager::bootstrap_join`] |
-//! | `FailureDetector` | the leader's heartbeat and the election timeout of [`RaftNode`] |
-//! | `ElectionManager` | [`LeaderPolicy::Bully`], and a majority of votes |
-//! | `OrderingManager` | [`RaftNode`] |
-//! | on CHAT | [`RaftNode::propose`] |
-//! | on SEQ_CHAT, on CATCHUP_REQ | [`RaftNode::handle_message`]: APPEND_ENTRIES and its answers |
-//! | "Deliver message" | [`RaftNode::take_committed`] |
-//! | `StorageManager` | [`Storage`](crate::storage::Storage) and [`EntryLog`](crate::server::replicated_log::EntryLog) |
-//! | `append_message()` | [`Storage::append`](crate::storage::Storage::append) |
-//! | `load_messages()` | [`RaftNode::recover`], a record at a time |
-//! | `get_messages_after(seq)` | [`EntryLog::between`](crate::server::replicated_log::EntryLog::between) |
-//!
-//! [`RaftNode`]: crate::server::replicated_log::raft::RaftNode
-//! [`RaftNode::leader`]: crate::server::replicated_log::raft::RaftNode::leader
-//! [`RaftNode::propose`]: crate::server::replicated_log::raft::RaftNode::propose
-//! [`RaftNode::handle_message`]: crate::server::replicated_log::raft::RaftNode::handle_message
-//! [`RaftNode::take_committed`]: crate::server::replicated_log::raft::RaftNode::take_committed
-//! [`RaftNode::recover`]: crate::server::replicated_log::raft::RaftNode::recover
-//! [`LeaderPolicy::Bully`]: crate::server::replicated_log::raft::LeaderPolicy::Bully
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -74,7 +38,7 @@ use disks::Disks;
 /// How often JOIN and proposals are sent again.
 const JOIN_AGAIN: Duration = Duration::from_secs(1);
 
-/// The document's `MembershipManager`, until there is a log.
+/// The members of the cluster, until there is a log.
 #[derive(Debug)]
 pub struct MembershipManager {
     /// This server's id.
@@ -141,14 +105,14 @@ impl MembershipManager {
         }
     }
 
-    /// The document's `add_peer`: stores the address and disk of `id`.
+    /// Stores the address and disk of `id`.
     pub fn add_peer(&mut self, id: &NodeId, member: Member) {
         if *id != self.node_id {
             self.peers.insert(id.clone(), member);
         }
     }
 
-    /// The document's `bootstrap_join`: sends JOIN to `to`, or to all connected servers.
+    /// Sends JOIN to `to`, or to all connected servers.
     pub fn bootstrap_join(&self, to: Option<&NodeId>, cm: &dyn Transport) {
         let cluster_id = self.members().map(|members| members.cluster_id);
         let join = Join { member: self.me.clone(), cluster_id };

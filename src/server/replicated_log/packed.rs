@@ -7,14 +7,14 @@
 //!   Block   the same bytes         ── pack() ──▶     Block   compressed (LZ4), decompressed for reading
 //! ```
 //!
-//! As an `Arc<Message>`, a message of 64 letters takes seven allocations and about 700 bytes. As a row it takes 100
-//! bytes, and 60 compressed if it is natural language; random letters do not compress.
+//! As an `Arc<Message>`, a message takes seven allocations, and many times the memory of a short text. As a row it
+//! takes little more than its text, and less once it is compressed.
 //!
 //! To find a row by its index, at most 31 rows are skipped after the last ▸ before it. A CHAT has a compact form, also
 //! after its deletion; any other entry is stored as JSON.
 //!
 //! Blocks are immutable and shared: to copy a history means to copy a pointer per block. A compressed block is
-//! decompressed as a whole to read from it, 64 KiB in 30 µs. A [`Reader`] caches the last one, for sequential reads.
+//! decompressed as a whole to read from it. A [`Reader`] caches the last one, for sequential reads.
 //!
 //! A text that is longer than a block gets its own one, which is not compressed above 80 KiB. So it costs nothing to read or replace other rows, or
 //! to read who sent it.

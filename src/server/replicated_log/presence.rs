@@ -34,7 +34,7 @@
 //!
 //! Price: an entry for each login and for each room that a client enters, of about 250 bytes. They are batched like
 //! messages, and the next snapshot replaces them, so they do not count for `--bytes-per-day`. A copy of the state for a
-//! snapshot takes the node's lock for about 0.3 µs for each session.
+//! snapshot takes the node's lock for a time that grows with the sessions.
 
 use std::collections::BTreeMap;
 use std::mem;

@@ -36,7 +36,7 @@ pub(crate) const SYNC_BATCH_MESSAGES: usize = 256;
 pub(crate) const SYNC_BATCH_BYTES: usize = 64 * 1024;
 /// How often replicas compare clocks, unless these are known to be equal.
 const ANTI_ENTROPY_INTERVAL: Duration = Duration::from_secs(1);
-/// The most rooms compared in one step. One takes about 2 µs.
+/// The most rooms compared in one step.
 const COMPARED_MAX: usize = 1000;
 /// A batch that has not arrived after this time is considered lost.
 const BATCH_TIMEOUT: Duration = Duration::from_secs(10);

@@ -9,12 +9,12 @@ use crate::network::health_check::is_node_alive;
 use crate::server::core::neighbours::ServerInfo;
 
 impl Shell {
-    /// The body of `health-check`: the document's `monitor_thread`.
+    /// The body of `health-check`.
     pub(super) fn monitor_nodes(self: &Arc<Self>) {
         while self.check_node_health().is_some_and(|interval| self.threads.wait(interval)) {}
     }
 
-    /// One round of checks, all at once: the document's `_check_node_health`. Returns the time until the next round.
+    /// One round of checks, all at once. Returns the time until the next round.
     /// `None` if there are no health checks.
     fn check_node_health(self: &Arc<Self>) -> Option<Duration> {
         let (nodes, timing) = self.step(|node, _| {

@@ -25,7 +25,7 @@ const EFFORT_MAX: usize = 64;
 /// How much an entry of this type can take to apply, in parts of [`EFFORT_MAX`]. Messages are limited by their bytes.
 fn effort_of(message_type: MessageType) -> usize {
     match message_type {
-        // A deletion rewrites a block of 64 KiB, which takes a third of a millisecond. The others notify everybody who shares a
+        // A deletion rewrites a block of 64 KiB, which is slow. The others notify everybody who shares a
         // room with the user.
         MessageType::Delete | MessageType::Erase | MessageType::Away | MessageType::Rename => {
             EFFORT_MAX / 8

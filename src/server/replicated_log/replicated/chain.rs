@@ -19,8 +19,7 @@
 //!
 //! Price: two hashes (`BLAKE2b`) for each entry.
 //!
-//! Source: total-order-chat.txt, which leaves signed messages to the future; Schneier and Kelsey (1999), "Secure Audit Logs to Support
-//! Computer Forensics".
+//! Source: Schneier and Kelsey (1999), "Secure Audit Logs to Support Computer Forensics".
 
 use blake2::{Blake2b256, Digest};
 use serde::{Deserialize, Serialize};
