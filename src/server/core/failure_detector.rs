@@ -22,6 +22,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use serde::Serialize;
+
 use crate::domain::content::{Heartbeat, Liveness, MetadataVersion, StorageStatus};
 use crate::domain::{Message, MessageType, NodeId, Term};
 use crate::network::Transport;
@@ -198,11 +200,23 @@ impl FailureDetector {
         metadata: Option<MetadataVersion>,
         term: Option<&Term>,
     ) {
+        self.send_beat(cm, &self.heartbeat(metadata, term));
+    }
+
+    /// The content of the next heartbeat.
+    pub(crate) fn heartbeat(
+        &self,
+        metadata: Option<MetadataVersion>,
+        term: Option<&Term>,
+    ) -> Heartbeat {
         let OwnStatus { synced, kept, storage, clock_ms, is_full } = self.own_status.clone();
         let term = term.cloned();
-        let beat =
-            Heartbeat { term, metadata, synced, kept, storage, clock_ms, disk_full: is_full };
-        let msg = Message::new(MessageType::Heartbeat, self.node.as_str()).with_content(&beat);
+        Heartbeat { term, metadata, synced, kept, storage, clock_ms, disk_full: is_full }
+    }
+
+    /// [`send_heartbeat`](Self::send_heartbeat) with a content that a design has extended.
+    pub(crate) fn send_beat(&mut self, cm: &dyn Transport, beat: &impl Serialize) {
+        let msg = Message::new(MessageType::Heartbeat, self.node.as_str()).with_content(beat);
         let everyone = self.beats.is_multiple_of(FAR);
         self.beats = self.beats.wrapping_add(1);
         for (id, timer) in &self.server_timers {

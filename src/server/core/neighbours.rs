@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Every server computes the ring from the servers that it considers live. These views may differ for a moment.
-//! Elections carry terms and time out, so they complete once the views agree.
+//! Elections carry terms and time out, so they complete once the views agree. While a link is cut they never agree, so
+//! the design `ring` leaves the ends of that link out of its elections.
 
 use std::time::Instant;
 
@@ -82,7 +83,7 @@ impl ServerInfo {
 }
 
 impl ServerNode {
-    /// Recomputes the neighbours after a server joined or left, and informs the election and the engine.
+    /// Recomputes the neighbours after a server joined or left, and informs the engine.
     pub(crate) fn recompute_ring(&mut self, step: &Step) {
         let (left, right) = self.core.get_neighbors(&self.core.server_id);
         let ids = |neighbor: &Option<RingNeighbor>| neighbor.as_ref().map(|n| n.server_id.clone());
@@ -95,7 +96,6 @@ impl ServerNode {
             let ring: Vec<String> = self.core.ring().iter().map(NodeId::to_string).collect();
             log::info!("ring: {}", ring.join(" -> "));
         }
-        self.core.election_module.members_changed(&self.core.ring(), step.now, step.cm);
         let leader = self.leader_id();
         self.core.watch_near_servers(leader.as_ref(), step);
         self.engine.on_event(&mut self.core, CoreEvent::RingChanged, step);

@@ -214,9 +214,6 @@ impl ServerNode {
     }
 
     fn handle_heartbeat(&mut self, from: &NodeId, heartbeat: &Heartbeat, step: &Step) {
-        if let Some(term) = &heartbeat.term {
-            self.core.election_module.observe_term(term);
-        }
         if let Some(info) = self.core.servers.get_mut(from)
             && std::mem::replace(&mut info.disk_full, heartbeat.disk_full) != heartbeat.disk_full
         {

@@ -300,6 +300,13 @@ impl Election for BullyElection {
         self.leader = None;
     }
 
+    fn withdraw(&mut self) {
+        self.stage = None;
+        if let Some(term) = self.term.take() {
+            self.conclude(term);
+        }
+    }
+
     fn state(&self) -> ServerState {
         match self.leader() {
             _ if self.stage.is_some() => ServerState::ElectionInProgress,

@@ -391,6 +391,13 @@ impl Election for ElectionModule {
         self.leader = None;
     }
 
+    fn withdraw(&mut self) {
+        self.drop_candidacy();
+        if let Some(term) = self.term.take() {
+            self.conclude(term);
+        }
+    }
+
     fn state(&self) -> ServerState {
         match self.leader() {
             _ if self.is_candidate => ServerState::ElectionInProgress,

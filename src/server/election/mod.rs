@@ -59,6 +59,9 @@ pub trait Election: Debug + Send {
     /// Forgets a leader that is gone. There is none until the next result. The term stays.
     fn forget_leader(&mut self);
 
+    /// Ends this server's campaign without a result, and follows the winner of the last known term again.
+    fn withdraw(&mut self) {}
+
     /// The role of this server.
     fn state(&self) -> ServerState;
 

@@ -1,15 +1,17 @@
 //! When to hold an election, and what a change of leader triggers.
 //!
 //! An [`Election`](crate::server::election::Election) only finds a winner. These rules decide when to hold one: when no
-//! leader is known, when the leader is dead, and when this server's id is higher than the leader's. So the highest live
-//! id eventually leads. A server that has just started first waits for others.
+//! leader is known, when the leader is dead or no [candidate](super::candidates), and when this server's id is higher than
+//! the leader's. So the candidate with the highest id eventually leads. A server that has just started first waits for
+//! others.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::domain::content::Heartbeat;
 use crate::domain::{Message, NodeId};
 use crate::server::core::Core;
 use crate::server::core::connections::WAIT_MAX;
-use crate::server::core::neighbours::ServerInfo;
 use crate::server::ring::Ring;
 use crate::server::ring::metadata::{MetadataStore, View};
 use crate::server::step::Step;
@@ -27,20 +29,69 @@ impl Ring {
     /// Accepts clients once the cluster is founded, and starts an election if one is due.
     pub(crate) fn check_leadership(&mut self, core: &mut Core, step: &Step) {
         self.check_ready(core, step);
+        let candidates = self.candidates.ids();
+        if !candidates.contains(&core.server_id) {
+            return stand_aside(core, candidates);
+        }
         if !core.may_elect(step) || core.election_module.is_under_way() {
             return;
         }
-        let due = match core.election_module.leader() {
-            None => true,
-            Some(leader) if leader == core.server_id => false,
-            Some(leader) => {
-                let live = core.servers.get(&leader).is_some_and(ServerInfo::is_live);
-                !live || leader < core.server_id
-            }
-        };
-        if due {
+        let leader = core.election_module.leader();
+        if leader.is_none_or(|leader| !candidates.contains(&leader) || leader < core.server_id) {
             log::info!("campaigns for leadership");
             core.election_module.start_election(step.now, step.cm);
+        }
+    }
+
+    /// Notices links that were cut or repaired.
+    pub(crate) fn check_candidates(&mut self, core: &mut Core, step: &Step) {
+        // After a partition each link has its own pause between dials. One that comes back late would count as cut.
+        for id in self.candidates.doubted() {
+            if let Some(info) = core.servers.get(id).filter(|info| info.incarnation.is_some()) {
+                core.dials.want_again(&info.address, step.now);
+            }
+        }
+        if !self.candidates.update(core, step.now) {
+            return;
+        }
+        if self.candidates.is_on_its_own() {
+            log::warn!("no server reaches all others, so this one leads itself");
+        } else {
+            let ids: Vec<&str> = self.candidates.ids().iter().map(NodeId::as_str).collect();
+            log::info!("servers that reach all others: {}", ids.join(" "));
+        }
+        self.act_on_candidates(core, step);
+    }
+
+    /// Gives the election its new ring. A leader moves the rooms of servers that are not in it.
+    pub(crate) fn act_on_candidates(&mut self, core: &mut Core, step: &Step) {
+        let candidates = self.candidates.ids();
+        if !candidates.contains(&core.server_id) {
+            stand_aside(core, candidates);
+        }
+        let ring: Vec<NodeId> = candidates.iter().cloned().collect();
+        core.election_module.members_changed(&ring, step.now, step.cm);
+        self.recollect_rooms(core, step);
+        self.reconcile_rooms(core, step);
+    }
+
+    /// Catches up with the map and the term that a heartbeat of `from` announces.
+    pub(crate) fn follow_heartbeat(
+        &mut self,
+        core: &mut Core,
+        from: &NodeId,
+        beat: &Heartbeat,
+        step: &Step,
+    ) {
+        if self.candidates.is_on_its_own() {
+            return;
+        }
+        let leads = core.election_module.leader().as_ref() == Some(from);
+        if leads && self.metadata_store.is_behind(beat.metadata.as_ref()) {
+            self.metadata_store.sync_with_leader(from, &core.managed_rooms, step.cm);
+        }
+        if let Some(term) = &beat.term {
+            core.election_module.observe_term(term);
         }
     }
 
@@ -114,7 +165,7 @@ impl Ring {
     }
 
     /// Leader: asks all servers again which rooms they hold, after a server joined or left.
-    pub(crate) fn recollect_rooms(&mut self, core: &mut Core, step: &Step) {
+    fn recollect_rooms(&mut self, core: &mut Core, step: &Step) {
         if core.election_module.leader().as_ref() != Some(&core.server_id) {
             return;
         }
@@ -137,8 +188,9 @@ impl Ring {
         step: &Step,
         change: impl FnOnce(&mut MetadataStore, View) -> Vec<String>,
     ) {
-        let (live, term) = (core.live(), core.election_module.term().cloned());
-        let view = View { live: &live, term: term.as_ref(), held: &core.managed_rooms };
+        let term = core.election_module.term().cloned();
+        let view =
+            View { live: self.candidates.ids(), term: term.as_ref(), held: &core.managed_rooms };
         let changed = change(&mut self.metadata_store, view);
         // A leader's map can arrive before its announcement. Remember its term: otherwise this server could win an
         // older one, and every server would reject its maps.
@@ -151,5 +203,14 @@ impl Ring {
             self.reconcile_room(core, room_id, step);
         }
         core.progress |= !changed.is_empty();
+    }
+}
+
+/// Keeps a server with a cut link out of elections. It follows the last winner, if that is one of the `candidates`.
+fn stand_aside(core: &mut Core, candidates: &BTreeSet<NodeId>) {
+    let election = &mut core.election_module;
+    election.withdraw();
+    if election.leader().is_some_and(|leader| !candidates.contains(&leader)) {
+        election.forget_leader();
     }
 }

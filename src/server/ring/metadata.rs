@@ -32,7 +32,7 @@ use crate::network::Transport;
 /// The state of the rest of the server at the time of a call.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
-    /// The servers that are not dead, this one included.
+    /// The servers that may host rooms: those that are not dead, except for the ends of a cut link.
     pub live: &'a BTreeSet<NodeId>,
     /// The term of the last election.
     pub term: Option<&'a Term>,

@@ -4,6 +4,7 @@
 //!   CHAT ──▶ publish ──▶ multicast ──▶ replicas          rooms        which servers replicate a room, what members are shown
 //!                    └──▶ log                            sync         catch-up of replicas that lack messages
 //!   leader ──▶ metadata: which server hosts which room   leadership   when to elect, and what a new leader does
+//!                                                        candidates   which servers may lead while a link is cut
 //! ```
 //!
 //! Source: the class diagram.
@@ -13,9 +14,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::domain::content::{
-    ClusterIds, Heartbeat, Held, JoinRoom, Presence, Status, SyncContent,
-};
+use crate::domain::content::{ClusterIds, Held, JoinRoom, Presence, Status, SyncContent};
 use crate::domain::history::INDEX_BYTES;
 use crate::domain::ids::partners;
 use crate::domain::{Chat, Message, MessageType, NodeId, Room, Term, VectorClock};
@@ -26,6 +25,7 @@ use crate::server::core::connections::Blocked;
 use crate::server::core::peers::parse;
 use crate::server::core::replays::{ReplayKey, RoundRobin, count_of};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader};
+use crate::server::ring::candidates::{Candidates, RingHeartbeat};
 use crate::server::ring::log_reads::LogReads;
 use crate::server::ring::metadata::MetadataStore;
 use crate::server::ring::multicast::CausalMulticastHandler;
@@ -34,6 +34,7 @@ use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 use crate::storage::{LogEvent, LogIndex};
 
+pub(crate) mod candidates;
 pub(crate) mod chat;
 pub(crate) mod joining;
 pub(crate) mod leadership;
@@ -56,6 +57,8 @@ pub struct Ring {
     pub metadata_store: MetadataStore,
     /// Orders and replicates messages.
     pub causal_multicast_handler: CausalMulticastHandler,
+    /// Which servers may lead and host rooms.
+    pub(crate) candidates: Candidates,
     /// Rooms that a client here wants to join, and when it last asked. This server replicates them already.
     pub(crate) wanted_rooms: BTreeMap<String, Instant>,
     /// When this server last requested each room from the leader.
@@ -95,6 +98,7 @@ impl Ring {
                 config.incarnation.clone(),
                 config.log_tail_bytes,
             ),
+            candidates: Candidates::new(&config.server_id),
             wanted_rooms: BTreeMap::new(),
             room_requests: BTreeMap::new(),
             sync_requests: BTreeMap::new(),
@@ -163,6 +167,7 @@ impl Engine for Ring {
         match msg.message_type {
             // Only the leader changes the map, and no server forwards an update.
             MessageType::MetadataUpdate if msg.sender_id != from.as_str() => {}
+            MessageType::MetadataUpdate if self.candidates.is_on_its_own() => {}
             MessageType::MetadataUpdate => self.handle_metadata(core, msg, step),
             MessageType::Chat => self.handle_peer_chat(core, from, msg, step),
             MessageType::Sync => match parse(msg)? {
@@ -190,12 +195,14 @@ impl Engine for Ring {
                 core.merge_clusters(&parse::<ClusterIds>(msg)?.cluster_ids, step);
             }
             MessageType::Heartbeat => {
-                let beat: Heartbeat = parse(msg)?;
-                let leads = core.election_module.leader().as_ref() == Some(from);
-                if leads && self.metadata_store.is_behind(beat.metadata.as_ref()) {
-                    self.metadata_store.sync_with_leader(from, &core.managed_rooms, step.cm);
-                }
+                self.candidates.note(from, parse(msg)?);
+                self.follow_heartbeat(core, from, &parse(msg)?, step);
                 return Ok(false);
+            }
+            // An election is among the candidates. Its other messages are dropped.
+            MessageType::Election | MessageType::ElectionOk | MessageType::Coordinator => {
+                let ids = self.candidates.ids();
+                return Ok(!ids.contains(from) || !ids.contains(&core.server_id));
             }
             _ => return Ok(false),
         }
@@ -208,8 +215,8 @@ impl Engine for Ring {
             CoreEvent::RoomChanged(room_id) => self.reconcile_room(core, &room_id, step),
             CoreEvent::DisksChanged => self.reconcile_rooms(core, step),
             CoreEvent::RingChanged => {
-                self.recollect_rooms(core, step);
-                self.reconcile_rooms(core, step);
+                self.candidates.update(core, step.now);
+                self.act_on_candidates(core, step);
                 self.anti_entropy_at = step.now;
             }
             CoreEvent::ServerMet(node_id) => {
@@ -246,10 +253,13 @@ impl Engine for Ring {
 
     fn heartbeat(&mut self, core: &mut Core, step: &Step) {
         let (metadata, term) = (self.metadata_store.version(), core.election_module.term());
-        core.failure_detector.send_heartbeat(step.cm, metadata.cloned(), term);
+        let heartbeat = core.failure_detector.heartbeat(metadata.cloned(), term);
+        let links = self.candidates.links(core, step.now);
+        core.failure_detector.send_beat(step.cm, &RingHeartbeat { heartbeat, links });
     }
 
     fn tick(&mut self, core: &mut Core, step: &Step) {
+        self.check_candidates(core, step);
         self.check_leadership(core, step);
         self.rehome_when_due(core, step);
         self.anti_entropy(core, step);

@@ -25,7 +25,7 @@ impl Ring {
         if let Some(host) = self.metadata_store.host(room_id) {
             replicas.extend(core.keepers_of(host));
         }
-        if self.wanted_rooms.contains_key(room_id) {
+        if self.wanted_rooms.contains_key(room_id) || self.candidates.is_on_its_own() {
             replicas.insert(core.server_id.clone());
         }
         replicas.retain(|id| {
