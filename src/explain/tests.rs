@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::domain::content::{
-    HeldBack, Liveness, OrderStatus, RoomStatus, ServerStatus, StorageStatus, TimeState,
+    HeldBack, Limit, Liveness, OrderStatus, RoomStatus, ServerStatus, StorageStatus, TimeState,
 };
 
 /// The address of the server `id`.
@@ -173,7 +173,7 @@ fn an_election_is_under_way() {
     assert_eq!(lines(said), [expected]);
     let said = ALL.map(|id| ring(id, "", &ALL, &[])).into();
     let expected =
-        "· You can write in rooms that exist. No leader is known, so no room can be made.";
+        "· No room can be made now: no leader is known. The rooms that exist still work.";
     assert_eq!(lines(said), [expected]);
 }
 
@@ -237,6 +237,57 @@ fn a_ring_in_two_parts() {
             "· n3 is alone: new messages are on its disk only, and unavailable while it is down.",
         ]
     );
+}
+
+/// The link between n1 and n3 is cut, and the servers follow these leaders.
+fn one_link_cut(leaders: [&str; 3]) -> Vec<Status> {
+    vec![
+        ring("n1", leaders[0], &["n1", "n2"], &["n3"]),
+        ring("n2", leaders[1], &ALL, &[]),
+        ring("n3", leaders[2], &["n2", "n3"], &["n1"]),
+    ]
+}
+
+#[test]
+fn with_a_cut_link_you_can_write_once_all_reach_the_leader() {
+    let verdicts = [
+        (["n3", "n3", "n3"], "! New rooms work only on n2 and n3: n1 cannot reach its leader n3."),
+        (["", "n3", "n3"], "! New rooms work only on n2 and n3: n1 knows no leader."),
+        (
+            ["", "n3", ""],
+            "! No room can be made now: n1 knows no leader; n2 follows n3, which does not lead; n3 knows no leader.",
+        ),
+        (["n2", "n2", "n2"], "✓ You can write: n2 leads in term 4, 3 servers are up."),
+    ];
+    for (leaders, verdict) in verdicts {
+        assert_eq!(lines(one_link_cut(leaders))[0], verdict);
+    }
+}
+
+#[test]
+fn a_follower_is_cut_off_from_its_leader_or_still_starts() {
+    let mut said = vec![
+        ordered("n1", "", &["n1", "n2"], &["n3"], 5),
+        ordered("n2", "n3", &ALL, &[], 5),
+        ordered("n3", "n3", &["n2", "n3"], &["n1"], 5),
+    ];
+    assert_eq!(lines(said.clone())[0], "! New rooms work only on n2 and n3: n1 knows no leader.");
+    said[0] =
+        Status { not_ready: Some("it is starting".into()), ..ordered("n1", "n3", &ALL, &[], 5) };
+    let expected =
+        "! New rooms work only on n2 and n3: n1 takes no clients, because it is starting.";
+    assert_eq!(lines(said)[0], expected);
+}
+
+#[test]
+fn the_limit_of_rooms_is_reached() {
+    for mut status in [ring("n1", "n1", &["n1"], &[]), ordered("n1", "n1", &ALL, &[], 5)] {
+        status.limits.insert("rooms".into(), Limit { now: 49, most: 50, refused: 0 });
+        assert!(lines(vec![status.clone()])[0].starts_with("✓ You can write"));
+        status.limits.insert("rooms".into(), Limit { now: 50, most: 50, refused: 0 });
+        let expected = "! No room can be made: the cluster has reached its limit of 50.";
+        assert_eq!(lines(vec![status])[0], expected);
+    }
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::servers::SLOW_DISK_MS;
 use super::{Answer, Finding, names};
-use crate::domain::content::{Liveness, OrderStatus, Status};
+use crate::domain::content::{Liveness, OrderStatus, ServerStatus, Status};
 use crate::domain::{ClusterId, NodeId};
 
 /// No server answered.
@@ -116,8 +116,48 @@ pub(super) fn of_one_order(said: &[&Status]) -> Finding {
         );
         return Finding::trouble(what, "Repair the disks that are named below.");
     }
-    let leader = names(&newest.leader);
-    Finding::fine(format!("You can write: {leader} leads in term {}, {voters_here}.", newest.term))
+    let leads = format!("{} leads in term {}, {voters_here}", names(&newest.leader), newest.term);
+    no_new_rooms(said).unwrap_or_else(|| Finding::fine(format!("You can write: {leads}.")))
+}
+
+/// A server would refuse a new room. Every verdict that says "You can write" has checked this.
+fn no_new_rooms(said: &[&Status]) -> Option<Finding> {
+    let mut rooms = said.iter().filter_map(|status| status.limits.get("rooms"));
+    if let Some(full) = rooms.find(|rooms| rooms.now >= rooms.most) {
+        return Some(Finding::trouble(
+            format!("No room can be made: the cluster has reached its limit of {}.", full.most),
+            "The rooms that exist still work. For more, raise --rooms-max on all servers.",
+        ));
+    }
+    let refusing = said.iter().filter_map(|it| Some((&it.node, why_no_new_rooms(it, said)?)));
+    let (refusing, reasons): (Vec<&NodeId>, Vec<String>) = refusing.unzip();
+    if refusing.is_empty() {
+        return None;
+    }
+    let others: Vec<&NodeId> =
+        said.iter().map(|status| &status.node).filter(|id| !refusing.contains(id)).collect();
+    let place = match others.as_slice() {
+        [] => "No room can be made now".into(),
+        _ => format!("New rooms work only on {}", names(others)),
+    };
+    Some(Finding::trouble(
+        format!("{place}: {}.", reasons.join("; ")),
+        "Servers find a leader within seconds, and clients move to a server that has one. If this persists, see below.",
+    ))
+}
+
+/// Why the server of `status` would refuse a new room: that takes a leader that it reaches, and that still leads.
+fn why_no_new_rooms(status: &Status, said: &[&Status]) -> Option<String> {
+    let node = &status.node;
+    let Some(leader) = &status.leader else { return Some(format!("{node} knows no leader")) };
+    let is_live = |server: &ServerStatus| server.id == *leader && server.state != Liveness::Dead;
+    if !status.servers.iter().any(is_live) {
+        return Some(format!("{node} cannot reach its leader {leader}"));
+    }
+    if said.iter().any(|it| it.node == *leader && it.leader.as_ref() != Some(leader)) {
+        return Some(format!("{node} follows {leader}, which does not lead"));
+    }
+    status.not_ready.as_ref().map(|reason| format!("{node} takes no clients, because {reason}"))
 }
 
 /// Too few voters still have the log to elect a leader.
@@ -194,11 +234,14 @@ pub(super) fn of_ring(said: &[&Status]) -> Finding {
             parts.entry(leader).or_default().insert(&status.node);
         }
     }
+    if let Some(refusal) = no_new_rooms(said).filter(|_| !parts.is_empty()) {
+        return refusal;
+    }
     let term = said.iter().map(|status| status.term).max().unwrap_or_default();
     let mut leaders = parts.iter();
     match (leaders.next(), leaders.next()) {
         (None, _) => Finding::note(
-            "You can write in rooms that exist. No leader is known, so no room can be made.".into(),
+            "No room can be made now: no leader is known. The rooms that exist still work.".into(),
             "An election takes less than a second. If this persists, the servers cannot reach each other.",
         ),
         (Some((leader, _)), None) => {
