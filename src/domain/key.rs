@@ -54,7 +54,7 @@ impl Key {
     pub fn is_shared_password(&self, text: &str) -> bool {
         self.verify(
             "equal",
-            text.as_bytes(),
+            super::secret::normal_password(text).as_bytes(),
             &self.seal("equal", self.shared_password().as_bytes()),
         )
     }

@@ -14,6 +14,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use unicode_normalization::UnicodeNormalization as _;
 
 /// The secret of a session: 32 hexadecimal digits on the wire. `Debug` never shows it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,8 +54,13 @@ const PASSWORD_CHARS_MIN: usize = 8;
 
 /// Says why nobody may choose this password; `None` if it is allowed.
 pub fn password_fault(password: &str) -> Option<String> {
-    let is_short = password.chars().count() < PASSWORD_CHARS_MIN;
+    let is_short = normal_password(password).chars().count() < PASSWORD_CHARS_MIN;
     is_short.then(|| format!("a password has at least {PASSWORD_CHARS_MIN} characters"))
+}
+
+/// `password` as it is compared: without white space or a byte order mark around it, and with composed accents (NFC, as in RFC 8265).
+pub(crate) fn normal_password(password: &str) -> String {
+    password.trim_matches(|c: char| c.is_whitespace() || c == '\u{feff}').nfc().collect()
 }
 
 /// The first 128 bits of a hash; `use_of` separates the uses.

@@ -32,8 +32,8 @@ impl Token {
 
     /// The token in `text`, if it has the form of one.
     pub fn parse(text: &str) -> Option<Self> {
-        let digits = text.trim().strip_prefix(PREFIX)?;
-        FromHex::from_hex(digits).ok().map(Self)
+        let text = super::secret::normal_password(text);
+        FromHex::from_hex(text.strip_prefix(PREFIX)?).ok().map(Self)
     }
 
     /// The text that its owner keeps.

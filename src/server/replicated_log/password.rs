@@ -17,9 +17,11 @@ use std::net::IpAddr;
 
 use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
 use argon2::{ARGON2ID_IDENT, Algorithm, Argon2, Block, Params, Version};
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::Index;
 use crate::domain::TokenId;
+use crate::domain::secret::normal_password;
 use crate::network::ConnId;
 
 /// A random salt.
@@ -44,7 +46,7 @@ impl HashMemory {
 
 /// Returns the verifier, against which later logins with `password` are checked.
 pub fn verifier_of(password: &str, salt: &Random, memory: &mut HashMemory) -> String {
-    let verifier = try_verifier_of(password, salt, memory);
+    let verifier = try_verifier_of(&normal_password(password), salt, memory);
     // Fails only for passwords of gigabytes and salts of other lengths.
     verifier.expect("a frame's worth of password is hashed").to_string()
 }
@@ -60,13 +62,28 @@ fn try_verifier_of(password: &str, salt: &Random, memory: &mut HashMemory) -> Op
     })
 }
 
+/// The forms in which `password` may have been hashed, one to three. New verifiers have the first. Those of versions before 0.3 have the
+/// bytes that the device sent.
+fn forms(password: &str) -> Vec<String> {
+    let normal = normal_password(password);
+    let decomposed: String = normal.nfd().collect();
+    let mut forms = vec![normal];
+    for form in [password.into(), decomposed] {
+        if !forms.contains(&form) {
+            forms.push(form);
+        }
+    }
+    forms
+}
+
 /// Whether `password` is the one that `verifier` was made from.
 pub fn is_right(password: &str, verifier: &str, memory: &mut HashMemory) -> bool {
     let Ok(known) = PasswordHash::new(verifier) else { return false };
     let Ok(params) = Params::try_from(&known) else { return false };
     let (Some(salt), Some(hash)) = (known.salt, known.hash) else { return false };
     // The comparison takes constant time.
-    known.algorithm == ARGON2ID_IDENT && memory.hash(password, &salt, params) == Some(hash)
+    let is_it = |form: &String| memory.hash(form, &salt, params.clone()) == Some(hash);
+    known.algorithm == ARGON2ID_IDENT && forms(password).iter().any(is_it)
 }
 
 /// Whether `verifier` is a hash that this program could have made. Another one could cost each login much memory.
@@ -123,12 +140,15 @@ pub(super) struct Proof {
 }
 
 impl HashJob {
-    /// Always hashes exactly once, so that a wrong password and an unknown name take the same time.
+    /// A wrong password and an unknown name take the same time: one hash for each of the password's [`forms`].
     pub fn run(self, salt: &Random, memory: &mut HashMemory) -> Hashed {
         let proof = if let Some(verifier) = &self.verifier {
             is_right(&self.password, verifier, memory).then_some(self.proof)
         } else {
             let verifier = Some(verifier_of(&self.password, salt, memory));
+            for form in &forms(&self.password)[1..] {
+                std::hint::black_box(try_verifier_of(form, salt, memory));
+            }
             (self.proof.token.is_some() || self.proof.registers)
                 .then_some(Proof { verifier, ..self.proof })
         };
@@ -165,6 +185,25 @@ mod tests {
         assert!(!is_right("open sesame", "no verifier", memory));
         assert_eq!(memory.0.len(), 19 * 1024, "used again");
         assert_ne!(verifier, verifier_of("open sesame", &[8; 16], memory), "another salt");
+    }
+
+    #[test]
+    fn a_password_is_the_same_however_a_device_sends_it() {
+        let memory = &mut HashMemory::default();
+        let (composed, decomposed) =
+            ("cr\u{e8}me br\u{fb}l\u{e9}e", "cre\u{300}me bru\u{302}le\u{301}e");
+        let saved = format!("\u{feff}{decomposed} ");
+        let verifier = verifier_of(&saved, &[7; 16], memory);
+        for typed in [composed, decomposed, &saved] {
+            assert!(is_right(typed, &verifier, memory), "{typed:?}");
+        }
+        assert!(!is_right("creme brulee", &verifier, memory));
+        // Verifiers of the bytes as they were sent stay valid.
+        for (chosen, typed) in [(decomposed, composed), (composed, decomposed), (&saved, &saved)] {
+            let verifier = try_verifier_of(chosen, &[7; 16], memory).unwrap().to_string();
+            assert!(is_right(typed, &verifier, memory), "{chosen:?}");
+        }
+        assert_eq!(forms("open sesame"), ["open sesame"], "most passwords cost one hash");
     }
 
     #[test]
