@@ -289,7 +289,7 @@ impl DataFolder {
 
 /// Denies other users access to the data folder at `path`, which somebody else may have made. Changes no other folder.
 fn close_to_others(path: &Path) {
-    let is_empty = fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_none());
+    let is_empty = files::looks_empty(path).unwrap_or(false);
     if is_empty || path.join("node.json").exists() {
         files::close_to_others(path);
     }

@@ -91,6 +91,33 @@ pub(crate) fn close_to_others(path: &Path) {
     }
 }
 
+/// What file systems, file managers and version control leave in a folder that nobody has put anything into.
+const LEFT_BY_TOOLS: [&str; 11] = [
+    "lost+found",
+    ".DS_Store",
+    ".fseventsd",
+    ".Spotlight-V100",
+    ".Trashes",
+    "Thumbs.db",
+    "desktop.ini",
+    ".directory",
+    ".gitignore",
+    ".gitkeep",
+    ".keep",
+];
+
+/// Whether a person would call the folder at `path` empty.
+pub(super) fn looks_empty(path: &Path) -> io::Result<bool> {
+    for entry in fs::read_dir(path)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        let is_left = LEFT_BY_TOOLS.iter().any(|left| left.eq_ignore_ascii_case(&name));
+        if !is_left && !name.starts_with("._") && !name.starts_with(".Trash-") {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,12 +1,12 @@
 //! The contents of a data folder in memory, for commands that work without a server.
 
-use std::fs;
 use std::path::Path;
 
 use super::data_folder::not_writable;
 use super::snapshot::Snapshot;
 use super::{
-    DataFolder, FileLog, LogEvent, LogOptions, OnDamage, Reader, Seal, Storage, Verified, verify,
+    DataFolder, FileLog, LogEvent, LogOptions, OnDamage, Reader, Seal, Storage, Verified, files,
+    verify,
 };
 use crate::domain::{ClusterName, Key, Message, NodeId};
 use crate::error::StartError;
@@ -32,7 +32,7 @@ impl Stored {
         let refuse = |problem: &str| {
             Err(StartError::Data { path: path.into(), problem: problem.into(), source: None })
         };
-        if fs::read_dir(path).is_ok_and(|mut files| files.next().is_some()) {
+        if files::looks_empty(path).is_ok_and(|is_empty| !is_empty) {
             return refuse("is not empty; move it away, or choose another folder");
         }
         let rng = &mut fastrand::Rng::new();
