@@ -8,29 +8,27 @@
 //! The command line is parsed first. Then [`flags_of_file`] turns the settings file into further flags. So each setting is described
 //! and checked in one place, [`Settings`].
 
-use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-
-use clap::ArgMatches;
-use clap::parser::ValueSource;
-use serde_json::Value;
+use std::time::Duration;
 
 use crate::domain::Address;
-use crate::domain::ids::Name;
 use crate::error::StartError;
-use crate::input::text::read_text;
-use crate::server::settings::{Retain, Timing};
+use crate::input::address::SERVER_PORT;
+use crate::input::name;
+use crate::server::settings::Retain;
 
 mod addresses;
+mod file;
 pub mod key_file;
 mod more_settings;
+pub(crate) mod old;
 mod settings;
 
-use addresses::{advertised_ip, listed_web_hosts, resolve_listen};
+use addresses::{advertised_ip, clean_address, listed_web_hosts, resolve_listen};
 pub use addresses::{check_address, listed};
 pub(crate) use addresses::{is_loopback, listed_addresses};
+pub use file::flags_of_file;
 pub use more_settings::MoreSettings;
 pub use settings::{Settings, Tuning};
 
@@ -40,60 +38,8 @@ pub const DISCOVERY_PORT: u16 = 5007;
 pub const CLUSTER: &str = "roundtable";
 /// The default limit for frames, in bytes.
 pub const FRAME_BYTES_MAX: usize = 1024 * 1024;
-/// The largest settings file, in bytes.
-const FILE_BYTES_MAX: u64 = 1024 * 1024;
-
-/// The settings in the JSON file at `path` as flags, without those that are `given` on the command line or in the environment. The file
-/// has the names of the flags in `snake_case`.
-pub fn flags_of_file(path: &Path, given: &ArgMatches) -> Result<Vec<OsString>, String> {
-    let text = read_text(path, FILE_BYTES_MAX).map_err(|error| error.to_string())?;
-    let settings: BTreeMap<String, Value> =
-        serde_json::from_str(&text).map_err(|error| error.to_string())?;
-    let is_given = |name: &str| {
-        given.ids().any(|id| id == name)
-            && given.value_source(name) != Some(ValueSource::DefaultValue)
-    };
-    let mut flags = Vec::new();
-    for (name, value) in settings {
-        let is_said = match name.as_str() {
-            // Each start with `--repair` has to be a decision.
-            "config" | "repair" => return Err(format!("`{name}` can only be a flag")),
-            "discovery_port" | "no_discovery" => {
-                is_given("discovery_port") || is_given("no_discovery")
-            }
-            "key_file" => is_given(&name) || key_file::in_environment().is_some(),
-            _ => is_given(&name),
-        };
-        if is_said {
-            continue;
-        }
-        let flag = format!("--{}", name.replace('_', "-"));
-        let with = |value: &Value| match value.as_str() {
-            Some(text) => format!("{flag}={text}").into(),
-            None => format!("{flag}={value}").into(),
-        };
-        match &value {
-            // Otherwise `"guests": false` would mean the default, which is yes.
-            Value::Bool(false) if !is_switch(&name) => {
-                return Err(format!(
-                    "`{name}` is no setting that can be false; see {flag} in --help"
-                ));
-            }
-            Value::Null | Value::Bool(false) => {}
-            Value::Bool(true) => flags.push(flag.into()),
-            Value::Array(items) => flags.extend(items.iter().map(with)),
-            value => flags.push(with(value)),
-        }
-    }
-    Ok(flags)
-}
-
-/// Whether the setting `name` is a flag without a value.
-fn is_switch(name: &str) -> bool {
-    let command = <Settings as clap::Args>::augment_args(clap::Command::new("server"));
-    let command = <MoreSettings as clap::Args>::augment_args(command);
-    command.get_arguments().any(|arg| arg.get_id() == name && !arg.get_action().takes_values())
-}
+/// The port of a time server, if none is given.
+const NTP_PORT: u16 = 123;
 
 impl Settings {
     /// Checks the settings together, and adds what follows from them: the key, the addresses and the warnings.
@@ -114,21 +60,36 @@ impl Settings {
 
     /// [`resolve`](Self::resolve) without the key.
     pub(crate) fn check(&mut self) -> Result<(), StartError> {
+        self.adapt_old_values();
+        self.listen = clean_address("--listen", &self.listen, None)?;
         self.listen_at = resolve_listen("--listen", &self.listen)?;
         self.advertise_ip = advertised_ip(self.listen_at.ip(), self.advertise.is_some())?;
         let advertised = self.advertise.as_ref().map(Address::to_string);
         let own = [Some(self.listen.clone()), Some(self.listen_at.to_string()), advertised];
-        self.peers = listed_addresses("--peers", &self.peers)?;
+        self.peers = listed_addresses("--peers", &self.peers, SERVER_PORT)?;
         self.peers.retain(|peer| !own.contains(&Some(peer.clone())));
-        self.ntp = listed_addresses("--ntp", &self.ntp)?;
+        self.ntp = listed_addresses("--ntp", &self.ntp, NTP_PORT)?;
         self.web_host = listed_web_hosts(&self.web_host)?;
-        let rooms = listed(&self.rooms);
-        self.rooms = rooms.iter().map(|room| parse_room(room)).collect::<Result<_, _>>()?;
+        self.check_rooms()?;
+        self.tuning.retain_room.retain(|room| room.age < Duration::MAX);
         if self.tls_cert.is_some() != self.tls_key.is_some() {
             return usage("--tls-cert and --tls-key belong together; give both".into());
         }
         self.check_design()?;
         self.tuning.check()
+    }
+
+    /// Replaces the rooms as they were typed with their names.
+    fn check_rooms(&mut self) -> Result<(), StartError> {
+        for text in listed(&std::mem::take(&mut self.rooms)) {
+            let room =
+                name::room(&text).or_else(|fault| usage(format!("--rooms {text:?} {fault}")))?;
+            if name::is_converted(&text, &room) {
+                self.warnings.push(format!("--rooms: {text:?} is called {room}"));
+            }
+            self.rooms.push(room.into());
+        }
+        Ok(())
     }
 
     /// Refuses settings that the design does not support.
@@ -139,23 +100,9 @@ impl Settings {
         } else if self.design.elects_by_itself() && self.election.is_some() {
             "has its own leader election; remove --election and ROUNDTABLE_ELECTION"
         } else {
-            return self.check_heartbeats();
+            return Ok(());
         };
         usage(format!("the design {} {problem}", self.design))
-    }
-
-    /// Refuses heartbeats that are too rare for the leader of a replicated log: a late one would cost it the leadership.
-    fn check_heartbeats(&self) -> Result<(), StartError> {
-        let timeout = Timing::default().leader_timeout(self.design).as_millis();
-        let (interval, most) = (self.tuning.heartbeat_interval_ms, timeout / 3);
-        if !self.design.has_one_order() || u128::from(interval) <= most {
-            return Ok(());
-        }
-        usage(format!(
-            "--heartbeat-interval-ms {interval} is too long: the design {} replaces a leader that is silent for {timeout} ms; \
-             use {most} or less",
-            self.design
-        ))
     }
 
     /// The data folder. It need not exist.
@@ -217,11 +164,6 @@ impl Tuning {
 
 fn usage<T>(text: String) -> Result<T, StartError> {
     Err(StartError::Usage(text))
-}
-
-fn parse_room(room: &str) -> Result<String, StartError> {
-    let name = room.parse::<Name>();
-    name.map(String::from).or_else(|fault| usage(format!("--rooms {room:?} {fault}")))
 }
 
 #[cfg(test)]

@@ -5,14 +5,16 @@
 
 use std::path::Path;
 
-use crate::cli::args::{Cli, Subcommand};
+use crate::cli::args::{Cli, CommandLine, Subcommand};
 use crate::domain::content::{
     ClientJoin, Coordinator, DiscoveryContent, ElectionContent, Heartbeat, Hello, HistoryPage,
     JoinAck, JoinRoom, MemberContent, MembersContent, MetadataContent, Status, SyncContent,
 };
-use crate::domain::{Chat, Key, Message, raft_content};
+use crate::domain::{Chat, Key, Message, NodeId, raft_content};
+use crate::input::{self, address::TypedAddress};
 use crate::network::Batch;
 use crate::network::framing::Decoder;
+use crate::server::settings::{Retain, RoomAge};
 pub use crate::server::test_cluster::fuzzing::{cluster, folder};
 
 /// Decodes the bytes of a connection. The messages must not depend on how the bytes are divided into reads.
@@ -93,17 +95,36 @@ pub fn irc(data: &[u8]) {
 pub fn files(data: &[u8]) {
     let Some((which, data)) = data.split_first() else { return };
     if *which == b'k' {
-        let _ = String::from_utf8_lossy(data).parse::<Key>();
+        let _ = input::text::decode(data).map(|text| text.parse::<Key>());
         return;
     }
     let file = tempfile::NamedTempFile::new_in(memory()).expect("a file");
     std::fs::write(file.path(), data).expect("a file that can be written");
     let path = file.path().as_os_str().to_owned();
     let words = ["roundtable", "server", "--config"].map(Into::into);
-    let cli = crate::cli::parse::<Cli>(words.into_iter().chain([path]));
-    if let Ok(Cli { command: Subcommand::Server(mut settings) }) = cli {
+    let cli = crate::cli::parse::<CommandLine<Cli>>(words.into_iter().chain([path]));
+    if let Ok(Cli { command: Subcommand::Server(mut settings) }) = cli.map(|line| line.cli) {
         let _ = settings.check();
     }
+}
+
+/// Reads a value as people type it. What is accepted must read the same in its clean form.
+pub fn values(data: &[u8]) {
+    let Ok(text) = input::text::decode(data) else { return };
+    if let Ok(bytes) = input::size(&text) {
+        assert_eq!(input::size(&bytes.to_string()), Ok(bytes));
+    }
+    if let Ok(retain) = text.parse::<Retain>() {
+        assert_eq!(retain.to_string().parse(), Ok(retain));
+    }
+    let address = |text: &str| TypedAddress::parse(text)?.with_port(Some(1));
+    if let Ok(clean) = address(&text) {
+        assert_eq!(address(&clean), Ok(clean));
+    }
+    if let Ok(name) = input::name::room(&text) {
+        assert_eq!(input::name::user(&name), Ok(name));
+    }
+    let _ = (input::duration(&text), text.parse::<RoomAge>(), input::name::server::<NodeId>(&text));
 }
 
 /// A folder in memory, where files need no disk.
@@ -127,6 +148,7 @@ mod tests {
         ("frames", frames),
         #[cfg(feature = "irc")]
         ("irc", irc),
+        ("values", values),
         #[cfg(feature = "web")]
         ("web", web),
     ];

@@ -48,7 +48,7 @@ pub mod explain;
 pub mod fuzzing;
 pub mod gateway;
 pub mod guide;
-mod input;
+pub mod input;
 pub mod logging;
 pub mod network;
 pub mod open_files;

@@ -4,7 +4,8 @@ use jiff::{ToSpan, Zoned};
 
 use crate::client::Change;
 use crate::domain::content::{AccessChange, Away, Kick, Mode, ModeChange, Rename, TopicChange};
-use crate::domain::ids::{Name, NameFault};
+use crate::domain::ids::Name;
+use crate::input::{duration, keyword, name::new_user};
 
 /// A start time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,22 +38,8 @@ impl Since {
             let is_time = (0..24).contains(&hour) && (0..60).contains(&minute);
             return is_time.then_some(Self::Clock(hour, minute));
         }
-        duration_ms(text).map(Self::Ago)
+        duration(text).ok().map(|ago| Self::Ago(ago.as_millis() as u64))
     }
-}
-
-/// Parses `15m`, `90s`, `2h` or `1d` to milliseconds.
-pub(super) fn duration_ms(text: &str) -> Option<u64> {
-    let unit = text.chars().last()?;
-    let count: u64 = text[..text.len() - unit.len_utf8()].parse().ok()?;
-    let unit_ms = match unit {
-        's' => 1000,
-        'm' => 60_000,
-        'h' => 60 * 60_000,
-        'd' => 24 * 60 * 60_000,
-        _ => return None,
-    };
-    count.checked_mul(unit_ms)
 }
 
 /// The text of `/help`, one line per command.
@@ -123,7 +110,7 @@ pub fn split(line: &str) -> Option<(&str, &str)> {
 /// Splits words that begin with the name of a user.
 pub fn user_and_rest(words: &str) -> Result<(Name, &str), String> {
     let (name, rest) = words.split_once(char::is_whitespace).unwrap_or((words, ""));
-    let user = name.parse().map_err(|fault: NameFault| format!("the user name {fault}"))?;
+    let user = new_user(name).map_err(|fault| format!("the user name {fault}"))?;
     Ok((user, rest.trim()))
 }
 
@@ -150,11 +137,12 @@ pub fn change(word: &str, argument: &str) -> Result<Change, String> {
 
 /// Parses the argument of `/access`.
 pub fn access_change(text: &str) -> Option<AccessChange> {
+    let text = keyword(text);
     Some(match text.split_once(char::is_whitespace) {
-        Some(("invite", name)) => AccessChange::Invite(name.trim().parse().ok()?),
-        Some(("exclude", name)) => AccessChange::Exclude(name.trim().parse().ok()?),
+        Some(("invite", name)) => AccessChange::Invite(new_user(name).ok()?),
+        Some(("exclude", name)) => AccessChange::Exclude(new_user(name).ok()?),
         Some(_) => return None,
-        None => match text {
+        None => match text.as_str() {
             "public" => AccessChange::Public,
             "private" => AccessChange::Private,
             "open" => AccessChange::Open,
@@ -208,7 +196,7 @@ mod tests {
         assert_eq!(at("12:30"), ms("2026-03-28T12:30+01:00[+01:00]"), "yesterday");
         assert_eq!(at("2h"), ms("2026-03-29T10:00+01:00[+01:00]"));
         assert_eq!(at("99999999d"), 0);
-        for wrong in ["", "m", "24:00", "10:60", "10:30:1", "1w", "-1m", "99999999999999999d", "5é"]
+        for wrong in ["", "m", "24:00", "10:60", "10:30:1", "1x", "-1m", "99999999999999999d", "5é"]
         {
             assert_eq!(Since::parse(wrong), None, "{wrong:?}");
         }

@@ -28,6 +28,8 @@ use crate::visible::visible;
 
 /// The most unacknowledged messages that are listed.
 const NAMED_MAX: usize = 20;
+/// How long joining the room may take with `--wait-ms 0`.
+const JOIN_LIMIT: Duration = Duration::from_secs(30);
 
 /// Connects standard input and output to a room until the input ends or a signal arrives.
 pub fn run(client: Arc<ChatClient>, options: ClientArgs) -> Result<Outcome, StartError> {
@@ -180,9 +182,10 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
         }
     }
 
-    /// Whether the room is joined, its history printed, all input sent, and every message acknowledged.
+    /// Whether the room is joined, its history printed, all input sent, and, unless `--wait-ms` is 0, acknowledged.
     fn is_settled(&self) -> bool {
-        let is_acknowledged = self.sent.is_some_and(|sent| self.settled >= sent);
+        let waits = self.options.wait_ms > 0;
+        let is_acknowledged = self.sent.is_some_and(|sent| !waits || self.settled >= sent);
         self.joined && self.history_left == 0 && is_acknowledged
     }
 
@@ -198,7 +201,11 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
     fn deadline(&self) -> Option<Instant> {
         self.sent?;
         let linger = self.options.linger().filter(|_| self.is_settled());
-        Some(self.quiet_since + linger.unwrap_or(Duration::from_millis(self.options.wait_ms)))
+        let wait = match self.options.wait_ms {
+            0 if !self.is_settled() => JOIN_LIMIT,
+            ms => Duration::from_millis(ms),
+        };
+        Some(self.quiet_since + linger.unwrap_or(wait))
     }
 
     fn give_up(&mut self) -> Outcome {

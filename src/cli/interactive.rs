@@ -32,6 +32,7 @@ use crate::domain::ChatText;
 use crate::domain::content::AccountContent;
 use crate::domain::ids::{Name, conversation, partners};
 use crate::error::StartError;
+use crate::input::name;
 use crate::threads::Threads;
 use crate::visible::{visible, visible_lines};
 
@@ -151,9 +152,7 @@ impl TerminalClient {
             return Ok(true);
         };
         let named = || {
-            let name =
-                argument.parse::<Name>().map_err(|fault| format!("the room name {fault}"))?;
-            Ok::<_, String>(name.to_string())
+            name::room(argument).map(String::from).map_err(|fault| format!("the room name {fault}"))
         };
         let room = || if argument.is_empty() { here() } else { named() };
         match (word, argument) {
@@ -362,7 +361,7 @@ mod tests {
         let terminal = terminal(&server);
         assert_eq!(terminal.window.lock().prompt(), "alice> ");
         terminal.enter("lobby", None);
-        assert!(terminal.obey("/join kitchen").unwrap());
+        assert!(terminal.obey("/join #Kitchen").unwrap());
         assert_eq!(terminal.window.lock().prompt(), "[kitchen] alice> ");
         terminal.obey("tea?").unwrap();
         assert!(terminal.client.wait_acknowledged(Duration::from_secs(20)));
@@ -464,8 +463,8 @@ mod tests {
             "/msg Bob+Eve hi",
             "/kick",
             "/op bob eve",
-            "/join my room",
-            "/who lobby\u{200b}",
+            "/join #",
+            "/who lob\u{7}by",
             "/history many",
             "/history -1",
             "/history since",

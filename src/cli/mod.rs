@@ -30,8 +30,10 @@ pub mod interactive;
 mod backup;
 mod connect;
 mod editor;
+mod environment;
 #[cfg(feature = "tls")]
 mod invite;
+mod laboratory;
 mod password;
 #[cfg(feature = "replicated-log")]
 pub mod restore;
@@ -73,6 +75,10 @@ pub enum Outcome {
 
 /// Parses `words` (the program's name first), runs the command, and returns the exit code.
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
+    let words: Vec<OsString> = words.into_iter().collect();
+    if let Err(error) = laboratory::pass_on(&words) {
+        return ExitCode::from(failure(&error) as u8);
+    }
     run(words, |CommandLine::<Cli> { cli, more }| dispatch_with(cli.command, more))
 }
 
@@ -83,17 +89,24 @@ pub fn run<C: Parser>(
     words: impl IntoIterator<Item = OsString>,
     dispatch: impl FnOnce(C) -> Result<Outcome, StartError>,
 ) -> ExitCode {
+    let command = environment::with_variables(C::command());
+    for warning in environment::warnings(&command, std::env::vars_os()) {
+        warn(&warning);
+    }
     let outcome = match parse(words) {
-        Ok(cli) => dispatch(cli).unwrap_or_else(|error| {
-            complain(&error);
-            match error {
-                StartError::Usage(_) => Outcome::WrongUsage,
-                _ => Outcome::Failed,
-            }
-        }),
+        Ok(cli) => dispatch(cli).unwrap_or_else(|error| failure(&error)),
         Err(error) => explain_usage(&error),
     };
     ExitCode::from(outcome as u8)
+}
+
+/// Prints `error`, and returns its outcome.
+fn failure(error: &StartError) -> Outcome {
+    complain(error);
+    match error {
+        StartError::Usage(_) => Outcome::WrongUsage,
+        _ => Outcome::Failed,
+    }
 }
 
 /// Parses `words`. A server also takes the settings in the file that `--config` names.
@@ -101,7 +114,7 @@ pub(crate) fn parse<C: Parser>(
     words: impl IntoIterator<Item = OsString>,
 ) -> Result<C, clap::Error> {
     let mut words: Vec<OsString> = words.into_iter().collect();
-    let mut command = with_environment(C::command());
+    let mut command = environment::with_variables(C::command());
     let matches = command.try_get_matches_from_mut(&words)?;
     let server = matches.subcommand_matches("server");
     let file = server.and_then(|given| Some((given, given.get_one::<PathBuf>("config")?)));
@@ -122,17 +135,6 @@ fn text_of(error: &clap::Error) -> String {
     text.strip_prefix("error: ").unwrap_or(&text).trim_end().into()
 }
 
-/// Adds the environment variables of the options to `command` and its subcommands.
-fn with_environment(command: clap::Command) -> clap::Command {
-    command.mut_subcommands(with_environment).mut_args(|arg| {
-        let long = arg.get_long().filter(|_| arg.get_action().takes_values());
-        match long.map(|long| format!("ROUNDTABLE_{}", long.to_uppercase().replace('-', "_"))) {
-            Some(variable) => arg.env(variable).hide_env(true),
-            None => arg,
-        }
-    })
-}
-
 /// Prints a failure in the format of all commands.
 pub fn complain(problem: &dyn std::fmt::Display) {
     // The text may contain words of a server, so escape it.
@@ -140,6 +142,11 @@ pub fn complain(problem: &dyn std::fmt::Display) {
     if !logging::finish(Some(&problem)) {
         note!("roundtable: {problem}");
     }
+}
+
+/// Prints a remark on the input, with which the command goes on.
+fn warn(remark: &str) {
+    note!("roundtable: warning: {}", visible_lines(remark));
 }
 
 /// A channel that is disconnected on ctrl-c or SIGTERM.

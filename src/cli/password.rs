@@ -1,18 +1,22 @@
 //! Reads passwords from a file, the environment, standard input or a prompt. They never come from the command line,
 //! which every user of the machine can read.
 
-use std::io::IsTerminal;
+use std::io::{BufReader, IsTerminal};
 use std::path::Path;
 
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
+use super::lines::{Line, read_line};
 use super::output::show;
 use crate::client::Password;
 use crate::domain::secret::password_fault;
 use crate::error::StartError;
+use crate::input::text::{BOM, Utf8, decode, read_bytes};
 
 /// The environment variable for the password.
-const VARIABLE: &str = "ROUNDTABLE_PASSWORD";
+pub(super) const VARIABLE: &str = "ROUNDTABLE_PASSWORD";
+/// The largest password file, and the longest line of standard input, in bytes.
+const BYTES_MAX: usize = 1024 * 1024;
 
 /// The password from the first line of `file`, or from the environment. `None` when neither is given.
 pub(super) fn given(file: Option<&Path>) -> Result<Option<Password>, StartError> {
@@ -23,13 +27,16 @@ pub(super) fn given(file: Option<&Path>) -> Result<Option<Password>, StartError>
     first_line(path).map(|line| Some(Password::new(line)))
 }
 
+/// The first line as it stands, even with a byte order mark: an existing password may have been set with it. The servers ignore it otherwise.
 fn first_line(path: &Path) -> Result<String, StartError> {
     let refuse = |reason: &dyn std::fmt::Display| {
         StartError::Usage(format!("the password file {}: {reason}", path.display()))
     };
-    let text = std::fs::read_to_string(path).map_err(|error| refuse(&error))?;
+    let bytes = read_bytes(path, BYTES_MAX as u64).map_err(|error| refuse(&error))?;
+    let text = decode(&bytes).map_err(|error| refuse(&error))?;
+    let mark = if bytes.starts_with(BOM.to_string().as_bytes()) { &BOM.to_string() } else { "" };
     match text.lines().next().filter(|line| !line.is_empty()) {
-        Some(line) => Ok(line.into()),
+        Some(line) => Ok(format!("{mark}{line}")),
         None => Err(refuse(&"its first line is empty; write the password there")),
     }
 }
@@ -50,14 +57,23 @@ pub(super) fn chosen(name: &str, file: Option<&Path>) -> Result<String, StartErr
         }
         first
     } else {
-        let mut line = String::new();
-        let read = std::io::stdin().read_line(&mut line);
-        read.map_err(|error| StartError::Other(format!("cannot read standard input: {error}")))?;
-        line.trim_end_matches(['\r', '\n']).into()
+        piped()?
     };
     match password_fault(&password) {
         Some(fault) => Err(StartError::Usage(fault)),
         None => Ok(password),
+    }
+}
+
+/// The first line of standard input.
+fn piped() -> Result<String, StartError> {
+    let refuse = |why: &str| StartError::Usage(format!("the password on standard input {why}"));
+    match read_line(&mut BufReader::new(Utf8::new(std::io::stdin())), BYTES_MAX) {
+        Ok(Line::Text(line)) => Ok(line),
+        Ok(Line::End) => Ok(String::new()),
+        Ok(Line::TooLong) => Err(refuse("is too long")),
+        Ok(Line::NotText) => Err(refuse("is not text in UTF-8 or UTF-16")),
+        Err(error) => Err(StartError::Other(format!("cannot read standard input: {error}"))),
     }
 }
 

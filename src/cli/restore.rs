@@ -11,11 +11,14 @@ use crate::config::key_file::given_key;
 use crate::domain::Key;
 use crate::domain::ids::Name;
 use crate::error::StartError;
+use crate::input::options::number;
+use crate::input::{name, trim};
 use crate::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
 use crate::storage::{Stored, verify};
 
 pub(super) const RESTORE_EXAMPLES: &str = "\
-The new folder starts a new cluster. The servers of the old cluster cannot join it with their old folders.
+The new folder starts a new cluster.
+The servers of the old cluster cannot join it with their old folders.
 
 Examples:
   roundtable restore /backup/n1 data/n1 --key-file cluster.key
@@ -32,7 +35,7 @@ pub struct RestoreArgs {
     #[arg(long = "until", value_name = "TIME", value_parser = local_ms)]
     pub until_ms: Option<u64>,
     /// Leave out these entries, because the servers crash when they apply them; their log names the index
-    #[arg(long, value_name = "INDEX,…", value_delimiter = ',')]
+    #[arg(long, value_name = "INDEX,…", value_delimiter = ',', value_parser = number::<u64>(0))]
     pub skip: Vec<u64>,
     /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
     #[arg(long, value_name = "FILE")]
@@ -45,6 +48,7 @@ pub struct ExportArgs {
     /// Data folder of a server, which may be running, or a backup of it
     pub folder: PathBuf,
     /// The account
+    #[arg(value_parser = name::user)]
     pub name: Name,
     /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
     #[arg(long, value_name = "FILE")]
@@ -97,7 +101,7 @@ fn read(
 
 /// Parses a local time to milliseconds since 1970.
 fn local_ms(text: &str) -> Result<u64, String> {
-    let time = text.parse::<jiff::civil::DateTime>().ok();
+    let time = trim(text).parse::<jiff::civil::DateTime>().ok();
     let time = time.and_then(|time| time.to_zoned(jiff::tz::TimeZone::system()).ok());
     let ms = time.and_then(|time| time.timestamp().as_millisecond().try_into().ok());
     ms.ok_or_else(|| "give a time such as '2026-12-22 14:30'".into())

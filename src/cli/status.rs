@@ -19,6 +19,8 @@ use crate::visible::visible;
 
 /// A name that no room can have.
 const NO_ROOM: &str = "\n";
+/// The most pages of rooms that are fetched. If there are more, the status says where they begin.
+const PAGES_MAX: usize = 1000;
 
 /// Prints the first answer of the servers, or the result of a check.
 pub fn run(args: &StatusArgs) -> Result<Outcome, StartError> {
@@ -31,12 +33,24 @@ pub fn run(args: &StatusArgs) -> Result<Outcome, StartError> {
         say!("{}", servers.ask(check)?);
         return Ok(Outcome::Done);
     }
-    let status = servers.ask(|address, tls| query_status(address, &args.after, tls))?;
+    let status = servers.ask(|address, tls| with_all_rooms(address, &args.after, tls))?;
     match args.format {
         Format::Text => show!("{}", table(&status)),
         Format::Json => show!("{}", json_line(&status)),
     }
     Ok(Outcome::Done)
+}
+
+/// The status of the server at `address` with all rooms after the name `after`. One answer has only a page of them.
+fn with_all_rooms(address: &str, after: &str, tls: Option<&ClientTls>) -> Result<Status, AskError> {
+    let mut status = query_status(address, after, tls)?;
+    for _ in 1..PAGES_MAX {
+        let Some(after) = status.next.take() else { break };
+        let page = query_status(address, &after, tls)?;
+        status.rooms.extend(page.rooms);
+        status.next = page.next;
+    }
+    Ok(status)
 }
 
 /// A line for a server that is `wanted` (alive or ready), or the reason why it is not.

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::config::Settings;
+use crate::domain::content::AccountContent;
 use clap::CommandFactory;
 
 fn cli(words: &str) -> Result<Cli, clap::Error> {
@@ -10,7 +11,7 @@ fn cli(words: &str) -> Result<Cli, clap::Error> {
 
 #[test]
 fn the_definition_is_sound() {
-    Cli::command().debug_assert();
+    CommandLine::<Cli>::command().debug_assert();
 }
 
 #[test]
@@ -26,14 +27,14 @@ fn a_client_has_defaults() {
 
 #[test]
 fn bad_names_and_addresses_are_wrong_usage() {
-    for bad in ["", "Bob Smith", "2nd", "alice\u{200b}"] {
+    for bad in ["", " ", "al\nice"] {
         for flag in ["--name", "--room"] {
             let error = Cli::try_parse_from(["roundtable", "client", flag, bad]).unwrap_err();
             assert!(error.to_string().contains("begins with a letter, such as "), "{error}");
             assert_eq!(explain_usage(&error), Outcome::WrongUsage);
         }
     }
-    let words = "roundtable client --name Alice --connect localhost";
+    let words = "roundtable client --name Alice --connect 7001";
     let Subcommand::Client(args) = cli(words).unwrap().command else {
         panic!("a client was asked for")
     };
@@ -68,4 +69,45 @@ fn unknown_words_are_wrong_usage() {
     }
     let help = cli("roundtable --help").unwrap_err();
     assert_eq!(explain_usage(&help), Outcome::Done);
+}
+
+#[test]
+fn options_are_read_as_people_type_them() {
+    let words = "roundtable client --name @Alice --room #Lobby --format JSON --wait-ms 5s --expect 1,000 \
+                 --connect https://127.0.0.1:7002/,localhost, --frame-bytes-max 2MiB";
+    let Subcommand::Client(args) = cli(words).unwrap().command else { panic!("{words}") };
+    assert_eq!((args.name.as_str(), args.room.as_str()), ("alice", "lobby"));
+    assert_eq!((args.format, args.wait_ms), (args::Format::Json, 5000));
+    assert_eq!((args.expect, args.frame_bytes_max), (Some(1000), 2 << 20));
+    assert_eq!(args.connect.addresses().unwrap(), ["127.0.0.1:7002", "localhost:7001"]);
+    assert!(args.connect.tls().unwrap().is_none());
+
+    let request = |words| user::typed(words).unwrap().request;
+    assert_eq!(request("role @Bob Admin"), request("role bob admin"));
+    for (words, minutes) in [("token bot --for 6mo", 180 * 24 * 60), ("token bot --for 6m", 6)] {
+        let AccountContent::Token { token, .. } = request(words) else { panic!("{words}") };
+        assert_eq!(token.lasts_ms, Some(minutes * 60_000));
+    }
+}
+
+#[test]
+fn an_address_with_https_is_never_reached_without_tls() {
+    let Subcommand::Top(args) =
+        cli("roundtable top --connect https://chat.example").unwrap().command
+    else {
+        panic!("top was asked for")
+    };
+    assert_eq!(args.addresses().unwrap(), ["chat.example:443"]);
+    // It is an error on a system without certificate authorities.
+    assert!(!matches!(args.tls(), Ok(None)));
+}
+
+/// At 100 columns the texts below the options would be wrapped in the middle of their lines.
+#[test]
+fn no_line_of_the_examples_is_too_long() {
+    let command = Cli::command();
+    let texts = command.get_subcommands().chain([&command]).filter_map(|it| it.get_after_help());
+    for text in texts.map(ToString::to_string) {
+        text.lines().for_each(|line| assert!(line.chars().count() < 100, "{line}"));
+    }
 }

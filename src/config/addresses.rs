@@ -1,10 +1,12 @@
-//! Addresses as people write them.
+//! The addresses among the settings.
 
-use std::net::{IpAddr, Ipv6Addr, SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 
 use super::usage;
 use crate::domain::Address;
 use crate::error::StartError;
+use crate::input::address::{TypedAddress, each_of};
+use crate::input::trim;
 use crate::network::interfaces::outward_ip;
 
 /// Splits `host:port`; the host may be a name that only others can resolve.
@@ -21,14 +23,30 @@ pub fn check_address(flag: &str, address: &str) -> Result<(String, u16), StartEr
 
 /// Removes empty items from a list. A trailing comma or an empty variable creates them.
 pub fn listed(items: &[String]) -> Vec<String> {
-    items.iter().map(|item| item.trim().to_string()).filter(|item| !item.is_empty()).collect()
+    items.iter().map(|item| trim(item).to_string()).filter(|item| !item.is_empty()).collect()
 }
 
-/// The addresses of a list. Checks that each has the form `host:port`.
-pub(crate) fn listed_addresses(flag: &str, said: &[String]) -> Result<Vec<String>, StartError> {
-    let addresses = listed(said);
-    addresses.iter().try_for_each(|address| check_address(flag, address).map(drop))?;
-    Ok(addresses)
+/// `text` as `host:port`, with `usual_port` if it has none.
+pub(super) fn clean_address(
+    flag: &str,
+    text: &str,
+    usual_port: Option<u16>,
+) -> Result<String, StartError> {
+    let address = TypedAddress::parse(text).and_then(|address| address.with_port(usual_port));
+    address.or_else(|problem| usage(format!("{flag} {text:?} {problem}")))
+}
+
+/// The addresses of a list as `host:port`, to connect to.
+pub(crate) fn listed_addresses(
+    flag: &str,
+    said: &[String],
+    usual_port: u16,
+) -> Result<Vec<String>, StartError> {
+    let checked = |text| {
+        let address = clean_address(flag, text, Some(usual_port))?;
+        check_address(flag, &address).map(|_| address)
+    };
+    each_of(said).map(checked).collect()
 }
 
 /// Whether `address`, a `host:port`, is on this machine alone. A name other than `localhost` can be anything.
@@ -40,6 +58,7 @@ pub(crate) fn is_loopback(address: &str) -> bool {
 
 /// Parses the value of `--advertise`.
 pub(super) fn check_advertise(address: &str) -> Result<Address, StartError> {
+    let address = &clean_address("--advertise", address, None)?;
     let (host, _) = check_address("--advertise", address)?;
     let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
     if ip.is_ok_and(|ip| ip.is_unspecified()) {
@@ -51,20 +70,13 @@ pub(super) fn check_advertise(address: &str) -> Result<Address, StartError> {
     address.parse().or_else(|fault| usage(format!("--advertise: {fault}")))
 }
 
-/// The names that were said. Refuses what cannot be a host in the address bar of a browser.
+/// The hosts of the addresses that were said. Refuses what cannot be a host in the address bar of a browser.
 pub(super) fn listed_web_hosts(said: &[String]) -> Result<Vec<String>, StartError> {
-    let names = listed(said);
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
-    let is_host = |name: &String| {
-        let ipv6 = name.strip_prefix('[').and_then(|name| name.strip_suffix(']'));
-        ipv6.map_or(name.bytes().all(is_allowed), |ip| ip.parse::<Ipv6Addr>().is_ok())
+    let host = |text| match TypedAddress::parse(text) {
+        Ok(TypedAddress { host, .. }) if host.is_ascii() && !host.contains('%') => Ok(host),
+        _ => usage(format!("--web-host {text:?} is not a name such as chat.example.org")),
     };
-    match names.iter().find(|name| !is_host(name)) {
-        None => Ok(names),
-        Some(name) => usage(format!(
-            "--web-host {name:?} is no name, such as chat.example.org; leave out https:// and the port"
-        )),
-    }
+    each_of(said).map(host).collect()
 }
 
 pub(super) fn resolve_listen(flag: &str, address: &str) -> Result<SocketAddr, StartError> {
@@ -78,7 +90,7 @@ pub(super) fn resolve_listen(flag: &str, address: &str) -> Result<SocketAddr, St
 
 /// Parses the value of `--listen-irc`.
 pub(super) fn resolve_listen_irc(address: &str) -> Result<SocketAddr, StartError> {
-    resolve_listen("--listen-irc", address)
+    resolve_listen("--listen-irc", &clean_address("--listen-irc", address, None)?)
 }
 
 /// What to tell others: where we listen, or for a wildcard the address that [`outward_ip`] chooses.

@@ -13,6 +13,7 @@ use crate::domain::Key;
 use crate::domain::key::SECRET_BYTES;
 use crate::error::StartError;
 use crate::input::text::read_text;
+use crate::input::trim;
 
 /// The variable that may hold the key itself, for containers.
 pub const KEY_VARIABLE: &str = "ROUNDTABLE_KEY";
@@ -26,7 +27,7 @@ pub fn given_key(file: Option<&Path>) -> Result<Option<Key>, StartError> {
     }
     match in_environment() {
         None => Ok(None),
-        Some(text) => match text.to_str().unwrap_or_default().parse() {
+        Some(text) => match trim(text.to_str().unwrap_or_default()).parse() {
             Ok(key) => Ok(Some(key)),
             Err(fault) => usage(format!("{KEY_VARIABLE} is not a valid key: {fault}")),
         },

@@ -3,6 +3,8 @@
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
+use crate::input::options::Keyword;
+
 // Each default must equal that of the field's type: `cli::dispatch` runs a server with `MoreSettings::default()`.
 // A doc comment on the struct would replace the description of the command.
 #[expect(missing_docs, reason = "the module describes it")]
@@ -18,6 +20,6 @@ pub struct MoreSettings {
         default_value = "closed"
     )]
     #[arg(action = clap::ArgAction::Set, hide_possible_values = true)]
-    #[arg(value_parser = PossibleValuesParser::new(["open", "closed"]).map(|how| how == "open"))]
+    #[arg(value_parser = Keyword(PossibleValuesParser::new(["open", "closed"])).map(|how| how == "open"))]
     pub registration_open: bool,
 }

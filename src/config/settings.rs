@@ -17,16 +17,15 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::Args;
-use clap::builder::{
-    BoolishValueParser, PossibleValuesParser, RangedU64ValueParser, TypedValueParser,
-};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use log::LevelFilter;
 
 use super::addresses::{check_advertise, resolve_listen_irc};
 use super::{CLUSTER, DISCOVERY_PORT, FRAME_BYTES_MAX};
-use crate::domain::checked::{Fault, MESSAGE_BYTES_LIMIT, NUMBER_MAX};
-use crate::domain::ids::renewed_id;
+use crate::domain::ids::Name;
 use crate::domain::{Address, ClusterId, ClusterName, Key, NodeId};
+use crate::input::options::{Keyword, bytes, millis, number, percent};
+use crate::input::{name, trim, yes_or_no};
 use crate::network::budget::BUFFER_BYTES_MAX;
 use crate::server::Design;
 use crate::server::core::limits::ClientLimits;
@@ -38,7 +37,7 @@ use crate::server::settings::{AckRule, COMPACT_AFTER, Retain, RoomAge, TAIL_BYTE
 #[derive(Args, Clone, Debug)]
 pub struct Settings {
     /// Server id, unique in the cluster
-    #[arg(long, required = false, required_unless_present = "config", value_parser = id::<NodeId>)]
+    #[arg(long, required = false, required_unless_present = "config", value_parser = name::server::<NodeId>)]
     pub id: NodeId,
     /// Address to listen on, for servers and clients
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:7001")]
@@ -53,29 +52,29 @@ pub struct Settings {
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     pub web_host: Vec<String>,
     /// Design to run: ring, sequencer or raft
-    #[arg(long, default_value_t, value_parser = Design::from_str)]
+    #[arg(long, default_value_t, value_parser = Keyword(Design::from_str))]
     pub design: Design,
     /// Leader election: hs (Hirschberg-Sinclair) or bully; only for the design ring [default: hs]
     #[arg(long, value_name = "NAME", value_parser = one_of::<ElectionKind, 2>(["hs", "bully"]), hide_possible_values = true)]
     pub election: Option<ElectionKind>,
     /// Name of the cluster; servers with another name are rejected
-    #[arg(long, value_name = "NAME", default_value = CLUSTER, value_parser = id::<ClusterName>)]
+    #[arg(long, value_name = "NAME", default_value = CLUSTER, value_parser = name::id::<ClusterName>)]
     pub cluster: ClusterName,
     /// Some other servers, if broadcast does not reach them
     #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',')]
     pub peers: Vec<String>,
     /// UDP port for discovery
-    #[arg(long, value_name = "PORT", default_value_t = DISCOVERY_PORT)]
+    #[arg(long, value_name = "PORT", default_value_t = DISCOVERY_PORT, value_parser = number::<u16>(0))]
     pub discovery_port: u16,
     /// Disable UDP discovery; use only --peers
-    #[arg(long, env = "ROUNDTABLE_NO_DISCOVERY", hide_env = true, value_parser = BoolishValueParser::new())]
+    #[arg(long, env = "ROUNDTABLE_NO_DISCOVERY", hide_env = true, value_parser = yes_or_no)]
     #[arg(conflicts_with = "discovery_port")]
     pub no_discovery: bool,
     /// File with the cluster key, the same on all servers; see `roundtable key`. Or set `ROUNDTABLE_KEY` to the key itself
     #[arg(long, value_name = "FILE")]
     pub key_file: Option<PathBuf>,
     /// Allow other machines to connect without a key, or with a key without TLS; without a key anyone there can act as a server
-    #[arg(long, env = "ROUNDTABLE_INSECURE", hide_env = true, value_parser = BoolishValueParser::new())]
+    #[arg(long, env = "ROUNDTABLE_INSECURE", hide_env = true, value_parser = yes_or_no)]
     pub insecure: bool,
     /// Certificate for browsers, with its chain (PEM); loaded again when the file changes
     #[arg(long, value_name = "FILE")]
@@ -90,20 +89,20 @@ pub struct Settings {
     #[arg(long)]
     pub repair: bool,
     /// Whether users without a password may chat: yes or no
-    #[arg(long, value_name = "WHETHER", default_value = "yes", value_parser = ["yes", "no"], hide_possible_values = true)]
+    #[arg(long, value_name = "WHETHER", default_value = "yes", value_parser = guests)]
     pub guests: String,
     /// Rooms that exist from the start
     #[arg(long, value_name = "ROOM,…", value_delimiter = ',')]
     pub rooms: Vec<String>,
     /// Number of servers that form a new cluster (designs sequencer and raft) [default: this one and those in --peers]
-    #[arg(long, value_name = "N", value_parser = at_least::<usize>(1))]
+    #[arg(long, value_name = "N", value_parser = number::<usize>(1))]
     pub bootstrap_expect: Option<usize>,
     /// Id of this server's cluster, once the other servers' disks are lost for good: start a new cluster with the messages of
     /// this server (designs sequencer and raft)
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = Keyword(ClusterId::from_str))]
     pub recover: Option<ClusterId>,
     /// Disks that must store a message before it is acknowledged: majority or leader (designs sequencer and raft)
-    #[arg(long, value_name = "RULE", default_value = "majority")]
+    #[arg(long, value_name = "RULE", default_value = "majority", value_parser = Keyword(AckRule::from_str))]
     pub ack: AckRule,
     /// JSON file with settings; flags and environment variables override it
     #[arg(long, value_name = "FILE")]
@@ -144,73 +143,72 @@ pub struct Settings {
 #[command(next_help_heading = "Tuning")]
 pub struct Tuning {
     /// Interval between heartbeats
-    #[arg(long, value_name = "MS", default_value = "100", value_parser = at_least::<u64>(10))]
+    #[arg(long, value_name = "MS", default_value = "100", value_parser = millis(10))]
     pub heartbeat_interval_ms: u64,
     /// Silence after which a server counts as dead
-    #[arg(long, value_name = "MS", default_value = "800", value_parser = at_least::<u64>(30))]
+    #[arg(long, value_name = "MS", default_value = "800", value_parser = millis(30))]
     pub server_timeout_ms: u64,
     /// Interval between health checks (design raft)
-    #[arg(long, value_name = "MS", default_value = "1000", value_parser = at_least::<u64>(10))]
+    #[arg(long, value_name = "MS", default_value = "1000", value_parser = millis(10))]
     pub health_check_interval_ms: u64,
     /// Timeout of a health check (design raft)
-    #[arg(long, value_name = "MS", default_value = "500", value_parser = at_least::<u64>(10))]
+    #[arg(long, value_name = "MS", default_value = "500", value_parser = millis(10))]
     pub health_check_timeout_ms: u64,
     /// Maximum size of a frame
-    #[arg(long, value_name = "BYTES", default_value_t = FRAME_BYTES_MAX)]
-    #[arg(value_parser = RangedU64ValueParser::<usize>::new().range(4096..=MESSAGE_BYTES_LIMIT as u64 - 1))]
+    #[arg(long, value_name = "BYTES", default_value_t = FRAME_BYTES_MAX, value_parser = bytes::<usize>(4096))]
     pub frame_bytes_max: usize,
     /// Maximum unread data of a client; above it, the client is disconnected
-    #[arg(long, value_name = "BYTES", default_value = "8388608", value_parser = at_least::<usize>(4096))]
+    #[arg(long, value_name = "BYTES", default_value = "8388608", value_parser = bytes::<usize>(4096))]
     pub client_queue_bytes: usize,
     /// Maximum number of clients; connections for servers and operators are reserved [default: set by the system's
     /// limits on files and threads]
-    #[arg(long, value_name = "N", value_parser = at_least::<usize>(1))]
+    #[arg(long, value_name = "N", value_parser = number::<usize>(1))]
     pub connections_max: Option<usize>,
     /// Maximum number of clients per IPv4 address or IPv6 network; clients on this machine do not count [default: a quarter of all
     /// clients, at least 1000]
-    #[arg(long, value_name = "N", value_parser = at_least::<usize>(1))]
+    #[arg(long, value_name = "N", value_parser = number::<usize>(1))]
     pub connections_per_address: Option<usize>,
     /// Maximum unread and partly received data of all clients; above it, the clients with the most are disconnected
-    #[arg(long, value_name = "BYTES", default_value_t = BUFFER_BYTES_MAX, value_parser = at_least::<usize>(4096))]
+    #[arg(long, value_name = "BYTES", default_value_t = BUFFER_BYTES_MAX, value_parser = bytes::<usize>(4096))]
     pub buffer_bytes_max: usize,
     /// Maximum number of rooms
-    #[arg(long, value_name = "COUNT", default_value_t = usual().rooms_max, value_parser = at_least::<usize>(1))]
+    #[arg(long, value_name = "COUNT", default_value_t = usual().rooms_max, value_parser = number::<usize>(1))]
     pub rooms_max: usize,
     /// Maximum number of rooms that a user may join, and that a user or address may create on this server
-    #[arg(long, value_name = "COUNT", default_value_t = usual().rooms_per_user, value_parser = at_least::<usize>(1))]
+    #[arg(long, value_name = "COUNT", default_value_t = usual().rooms_per_user, value_parser = number::<usize>(1))]
     pub rooms_per_user: usize,
     /// Maximum share of the server's time for the requests of one user or guest; above it, they wait
-    #[arg(long, value_name = "PERCENT", default_value_t = usual().request_share, value_parser = at_least::<u32>(1))]
+    #[arg(long, value_name = "PERCENT", default_value_t = usual().request_share, value_parser = percent(1))]
     pub request_share: u32,
     /// Maximum data per day from one user or address to this server; a message counts as its text plus 256 bytes
-    #[arg(long, value_name = "BYTES", default_value_t = usual().bytes_per_day, value_parser = at_least::<u64>(1))]
+    #[arg(long, value_name = "BYTES", default_value_t = usual().bytes_per_day, value_parser = bytes::<u64>(1))]
     pub bytes_per_day: u64,
     /// Maximum memory for stored messages; above it, new ones are refused [default: half of the machine's or container's memory]
-    #[arg(long, value_name = "BYTES", value_parser = at_least::<u64>(1 << 20))]
+    #[arg(long, value_name = "BYTES", value_parser = bytes::<u64>(1 << 20))]
     pub history_memory_max: Option<u64>,
     /// Maximum number of accounts
-    #[arg(long, value_name = "COUNT", default_value_t = usual().accounts_max, value_parser = at_least::<usize>(0))]
+    #[arg(long, value_name = "COUNT", default_value_t = usual().accounts_max, value_parser = number::<usize>(0))]
     pub accounts_max: usize,
     /// Size at which a new log file begins
-    #[arg(long, value_name = "BYTES", default_value = "67108864", value_parser = at_least::<u64>(4096))]
+    #[arg(long, value_name = "BYTES", default_value = "67108864", value_parser = bytes::<u64>(4096))]
     pub segment_bytes: u64,
     /// Minimum number of entries between snapshots; it grows with the number of messages (designs sequencer and raft)
-    #[arg(long, value_name = "ENTRIES", default_value_t = COMPACT_AFTER, value_parser = at_least::<u64>(1))]
+    #[arg(long, value_name = "ENTRIES", default_value_t = COMPACT_AFTER, value_parser = number::<u64>(1))]
     pub compact_after: u64,
     /// Size of the latest log records kept in memory, for new members and lagging servers (design ring)
-    #[arg(long, value_name = "BYTES", default_value_t = TAIL_BYTES)]
+    #[arg(long, value_name = "BYTES", default_value_t = TAIL_BYTES, value_parser = bytes::<usize>(0))]
     pub log_tail_bytes: usize,
     /// History to keep: a size (1GiB), an age (30d) or everything; the design ring always keeps everything
     #[arg(long, value_name = "HOW_MUCH", default_value = "everything", value_parser = retain)]
     pub retain: Retain,
     /// Rooms that keep their messages for a shorter time, such as lobby=7d (designs sequencer and raft)
-    #[arg(long, value_name = "ROOM=AGE,…", value_delimiter = ',')]
+    #[arg(long, value_name = "ROOM=AGE,…", value_delimiter = ',', value_parser = room_age)]
     pub retain_room: Vec<RoomAge>,
     /// Maximum time for which deleted texts stay on the disk (designs sequencer and raft) [default: 7d]
     #[arg(long, value_name = "AGE", value_parser = parse_age)]
     pub erase_within: Option<Duration>,
     /// Approximate maximum size of the trace; FILE.old has the older part [default: no limit]
-    #[arg(long, value_name = "BYTES")]
+    #[arg(long, value_name = "BYTES", value_parser = bytes::<u64>(0))]
     pub trace_bytes_max: Option<u64>,
     /// Log level: error, warn, info, debug, trace or off [default: `RUST_LOG`, or info]
     #[arg(long, value_name = "LEVEL", hide_possible_values = true)]
@@ -222,26 +220,24 @@ fn usual() -> ClientLimits {
     ClientLimits::default()
 }
 
-/// Accepts whole numbers from `least` up to the greatest one that every program can read in a status.
-fn at_least<T: TryFrom<u64>>(least: u64) -> RangedU64ValueParser<T> {
-    RangedU64ValueParser::new().range(least..=NUMBER_MAX)
-}
-
 /// Accepts one of `names`.
 fn one_of<T, const N: usize>(names: [&'static str; N]) -> impl TypedValueParser<Value = T>
 where
     T: FromStr<Err: std::error::Error + Send + Sync + 'static> + Clone + Send + Sync + 'static,
 {
-    PossibleValuesParser::new(names).try_map(|name| name.parse::<T>())
+    Keyword(PossibleValuesParser::new(names).try_map(|name| name.parse::<T>()))
 }
 
-/// Parses the id of a node or the name of a cluster. If only an earlier version accepted `text`, the error gives the new name that its data
-/// folder has now.
-fn id<T: FromStr<Err = Fault>>(text: &str) -> Result<T, String> {
-    text.parse().map_err(|fault: Fault| match renewed_id(text) {
-        Some(id) => format!("{fault}; earlier versions allowed it, and it is now called {id}"),
-        None => fault.to_string(),
-    })
+/// Parses an item of `--retain-room`. A trailing comma makes an empty one, which limits nothing.
+fn room_age(text: &str) -> Result<RoomAge, String> {
+    if trim(text).is_empty() {
+        return Ok(RoomAge { room_id: Name::resembling(""), age: Duration::MAX });
+    }
+    text.parse()
+}
+
+fn guests(text: &str) -> Result<String, String> {
+    yes_or_no(text).map(|yes| if yes { "yes" } else { "no" }.into())
 }
 
 fn retain(text: &str) -> Result<Retain, String> {

@@ -1,15 +1,23 @@
 //! Settings from flags and the file: which wins, and what is refused.
 
 use super::*;
-use crate::cli::args::{Cli, Subcommand};
+use crate::cli::args::{Cli, CommandLine, Subcommand};
 use crate::domain::NodeId;
 use crate::server::Design;
 use crate::server::election::ElectionKind;
 
+mod as_typed;
+mod old;
+
 /// The settings that `words` say on the command line.
 fn said(words: &str) -> Result<Settings, StartError> {
-    let words = "roundtable server ".split_whitespace().chain(words.split_whitespace());
-    match crate::cli::parse::<Cli>(words.map(Into::into)) {
+    said_as(&words.split_whitespace().collect::<Vec<_>>())
+}
+
+/// The same for words that may have spaces.
+fn said_as(words: &[&str]) -> Result<Settings, StartError> {
+    let words = ["roundtable", "server"].iter().chain(words);
+    match crate::cli::parse::<CommandLine<Cli>>(words.map(Into::into)).map(|line| line.cli) {
         Ok(Cli { command: Subcommand::Server(settings) }) => settings.resolve(),
         Ok(other) => panic!("{other:?}"),
         Err(error) => usage(error.to_string()),
@@ -23,7 +31,7 @@ fn refusal(words: &str) -> String {
     }
 }
 
-fn file(text: &str) -> (tempfile::TempDir, PathBuf) {
+fn file(text: impl AsRef<[u8]>) -> (tempfile::TempDir, PathBuf) {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("settings.json");
     std::fs::write(&path, text).unwrap();
@@ -40,24 +48,6 @@ fn an_id_is_enough() {
     assert_eq!((config.election, config.bootstrap_expect), (None, None));
     assert_eq!((config.discovery_port, config.no_discovery), (5007, false));
     assert!(config.peers.is_empty() && config.rooms.is_empty() && config.tuning.log.is_none());
-}
-
-#[test]
-fn a_web_host_is_a_name_alone() {
-    let config = said("--id n1 --web-host chat.example,[::1]").unwrap();
-    assert_eq!(config.web_host, ["chat.example", "[::1]"]);
-    for wrong in ["https://chat.example", "chat.example:443", "a;b", "[::"] {
-        let refused = refusal(&format!("--id n1 --web-host {wrong}"));
-        assert!(refused.contains("leave out https:// and the port"), "{refused}");
-    }
-}
-
-#[test]
-fn only_a_flag_without_a_value_can_be_false_in_the_file() {
-    for (name, is_switch) in [("guests", false), ("guest", false), ("insecure", true)] {
-        let (_dir, path) = file(&format!(r#"{{"id": "n1", "{name}": false}}"#));
-        assert_eq!(said(&format!("--config {}", path.display())).is_ok(), is_switch, "{name}");
-    }
 }
 
 #[test]
@@ -97,7 +87,7 @@ fn what_is_retained_is_everything_a_size_or_an_age() {
     }
     let (_dir, path) = file(r#"{"design": "sequencer", "retain": "2d", "segment_bytes": 8192}"#);
     let config = said(&format!("--id n1 --config {}", path.display())).unwrap();
-    let two_days = std::time::Duration::from_secs(2 * 86_400);
+    let two_days = Duration::from_secs(2 * 86_400);
     assert_eq!(config.tuning.retain, Retain::Age(two_days));
     assert_eq!(config.tuning.segment_bytes, 8192);
 }
@@ -132,25 +122,17 @@ fn what_cannot_be_is_refused_with_the_flag_and_a_remedy() {
         ("--config /dev/null", "EOF"),
         ("--id a/b", "characters other than"),
         ("--id ..", "begin with a letter"),
-        ("--id n1 --cluster Büro", "is now called b-ro-"),
         ("--id n1 --listen nonsense", "such as 127.0.0.1:7001"),
         ("--id n1 --listen 127.0.0.1:70000", "such as 127.0.0.1:7001"),
-        ("--id n1 --peers 127.0.0.1", "--peers \"127.0.0.1\" is not HOST:PORT"),
+        ("--id n1 --peers 7002", "--peers \"7002\" is not HOST:PORT"),
         ("--id n1 --peers a:0", "port 0"),
         ("--id n1 --advertise 0.0.0.0:7001", "that others can connect to"),
         ("--id n1 --advertise [::]:7001", "that others can connect to"),
         ("--id n1 --election dice", "[possible values: hs, bully]"),
         ("--id n1 --design raft --election bully", "remove --election"),
-        ("--id n1 --design sequencer --election bully", "remove --election"),
         ("--id n1 --design star", "\"star\" does not exist; this version has: ring"),
         ("--id n1 --heartbeat-interval-ms 1000 --server-timeout-ms 2000", "less than 3000"),
-        (
-            "--id n1 --design raft --heartbeat-interval-ms 334 --server-timeout-ms 9000",
-            "use 333 or less",
-        ),
-        ("--id n1 --design sequencer --heartbeat-interval-ms 201", "use 200 or less"),
-        ("--id n1 --frame-bytes-max 10", "10 is not in 4096..=16777215"),
-        ("--id n1 --frame-bytes-max 16777216", "is not in 4096..=16777215"),
+        ("--id n1 --frame-bytes-max 10", "10 is not in 4096..="),
         ("--id n1 --client-queue-bytes 5000", "--frame-bytes-max"),
         ("--id n1 --segment-bytes 100", "100 is not in 4096..="),
         ("--id n1 --bytes-per-day 9007199254740993", "is not in 1..=9007199254740992"),
@@ -160,11 +142,12 @@ fn what_cannot_be_is_refused_with_the_flag_and_a_remedy() {
         ("--id n1 --guests no", "the design ring has no accounts"),
         ("--id n1 --bootstrap-expect 0", "0 is not in 1..="),
         ("--id n1 --log loud", "[possible values: error, warn"),
-        ("--id n1 --ntp time.example", "--ntp \"time.example\" is not HOST:PORT"),
         ("--id n1 --ntp t:123,u:0", "--ntp u:0: nobody can connect to port 0"),
         ("--id n1 --health-check-timeout-ms 2000", "is less than 2000, --health-check-timeout-ms"),
         ("--id n1 --health-check-timeout-ms 0", "0 is not in 10..="),
-        ("--id n1 --rooms my.room", "a name has 1 to 32 of"),
+        ("--id n1 --rooms #", "a name has 1 to 32 of"),
+        ("--id n1 --web-host [::", "is not a name such as"),
+        ("--id n1 --guests maybe", "is neither yes nor no"),
     ] {
         let refusal = refusal(words);
         assert!(refusal.contains(said), "{words}: {refusal}");
@@ -236,7 +219,7 @@ fn servers_that_others_reach_need_a_key() {
         let config = said(&format!("--id n1 {words}")).unwrap();
         assert!(config.key.is_none() && config.warnings.is_empty(), "{words}");
     }
-    let (_dir, path) = file(&format!(r#"{{"key_file": {:?}}}"#, key.display().to_string()));
+    let (_dir, path) = file(format!(r#"{{"key_file": {:?}}}"#, key.display().to_string()));
     let config = said(&format!("--id n1 --config {}", path.display())).unwrap();
     assert!(config.key.is_some());
 }

@@ -8,6 +8,7 @@ mod bad_input;
 mod bad_starts_and_disks;
 mod catch_up;
 mod cluster;
+mod command_line;
 mod erasure;
 #[cfg(feature = "irc")]
 mod irc;

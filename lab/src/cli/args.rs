@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, Parser};
 use roundtable::cli::args::Format;
+use roundtable::input::duration;
 use roundtable::server::Design;
 
 use crate::torture::fault::Fault;
@@ -59,7 +60,7 @@ pub struct Cli {
 /// What the program can do.
 #[derive(Debug, clap::Subcommand)]
 pub enum Subcommand {
-    /// Show a failover: three real servers, two clients, half a minute, no typing
+    /// Show a failover: three real servers, two clients, no typing
     #[command(after_help = DEMO_EXAMPLES)]
     Demo(DemoArgs),
     /// Run a cluster for a lesson: a live diagram in the browser, with buttons that break servers
@@ -112,7 +113,7 @@ pub struct TortureArgs {
     #[arg(long, default_value_t = Design::Ring)]
     pub design: Design,
     /// Duration of the faults: 90s, 5m
-    #[arg(long = "for", value_name = "TIME", default_value = "60s", value_parser = parse_time)]
+    #[arg(long = "for", value_name = "TIME", default_value = "60s", value_parser = duration)]
     pub lasts: Duration,
     /// Number of servers
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
@@ -148,7 +149,7 @@ pub struct CompareArgs {
     #[arg(long, value_name = "COUNT", default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..=200))]
     pub clients: u16,
     /// Duration of each measurement, at light load and at full load
-    #[arg(long = "for", value_name = "TIME", default_value = "8s", value_parser = parse_time)]
+    #[arg(long = "for", value_name = "TIME", default_value = "8s", value_parser = duration)]
     pub phase: Duration,
     /// Number of leader crashes and of partitions; the median is reported
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=99))]
@@ -159,19 +160,4 @@ pub struct CompareArgs {
     /// Output format: text or json
     #[arg(long, value_enum, default_value_t, hide_possible_values = true)]
     pub format: Format,
-}
-
-/// Parses `90s`, `5m` or `1h`.
-pub(super) fn parse_time(text: &str) -> Result<Duration, String> {
-    let wrong = || format!("{text:?} is not a duration such as 90s or 5m");
-    let (number, unit) =
-        text.split_at(text.len() - text.chars().next_back().map_or(0, char::len_utf8));
-    let seconds = match unit {
-        "s" => 1,
-        "m" => 60,
-        "h" => 3600,
-        _ => return Err(wrong()),
-    };
-    let count: u64 = number.parse().map_err(|_| wrong())?;
-    count.checked_mul(seconds).map(Duration::from_secs).ok_or_else(wrong)
 }

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 
-use super::args::parse_time;
 use super::growth::GrowthArgs;
 use crate::bench::figures::{Figures, table};
 use crate::bench::{self, BenchSettings, Progress, Servers, Workload, Writes};
@@ -13,6 +12,7 @@ use roundtable::cli::args::Format;
 use roundtable::cli::{Outcome, complain, interrupted};
 use roundtable::config::{check_address, listed};
 use roundtable::error::StartError;
+use roundtable::input::duration;
 use roundtable::server::Design;
 
 /// The width of the progress bar, in characters.
@@ -59,7 +59,7 @@ pub struct BenchArgs {
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..=9))]
     pub nodes: Option<u8>,
     /// Duration of each workload: 5s, 1m
-    #[arg(long = "for", value_name = "TIME", default_value = "5s", value_parser = parse_time)]
+    #[arg(long = "for", value_name = "TIME", default_value = "5s", value_parser = duration)]
     pub lasts: Duration,
     /// Measure running servers of any design instead of starting some; skips failover. The rooms bench-… remain on them
     #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', conflicts_with = "nodes")]

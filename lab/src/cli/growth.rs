@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::args::parse_time;
 use super::bench::Show;
 use super::files::Prepared;
 use crate::bench::growth::table::Growth;
@@ -14,6 +13,7 @@ use crate::bench::growth::{self, Axis, GrowthSettings, plot};
 use roundtable::cli::args::Format;
 use roundtable::cli::{Outcome, complain, interrupted};
 use roundtable::error::StartError;
+use roundtable::input::duration;
 use roundtable::server::Design;
 use roundtable::show;
 
@@ -45,7 +45,7 @@ pub struct GrowthArgs {
     #[arg(long, default_value_t = Design::Ring)]
     pub design: Design,
     /// Duration of each row [default: 3s; 1s with --quick]
-    #[arg(long = "for", value_name = "TIME", value_parser = parse_time)]
+    #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     pub lasts: Option<Duration>,
     /// Measure only the first rows of each axis, as a quick check
     #[arg(long)]

@@ -4,11 +4,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use clap::builder::BoolishValueParser;
 
 use super::{ConnectArgs, Format};
+use crate::cli::warn;
 use crate::config;
-use crate::domain::ids::Name;
+use crate::domain::ids::{Name, NameFault};
+use crate::input::options::{bytes, choice, millis, number};
+use crate::input::{name, yes_or_no};
 
 /// The login name, and the number of the terminal: two terminals of one user get two names.
 fn default_name() -> Name {
@@ -19,6 +21,20 @@ fn default_name() -> Name {
     Name::resembling(&format!("{}-{number}", user.as_deref().unwrap_or("guest")))
 }
 
+fn user(text: &str) -> Result<Name, NameFault> {
+    name::user(text).inspect(|name| warn_if_converted(text, name))
+}
+
+fn room(text: &str) -> Result<Name, NameFault> {
+    name::room(text).inspect(|name| warn_if_converted(text, name))
+}
+
+fn warn_if_converted(text: &str, name: &Name) {
+    if name::is_converted(text, name) {
+        warn(&format!("{text:?} is called {name}"));
+    }
+}
+
 /// The options of `roundtable client`.
 #[derive(Args, Clone, Debug)]
 pub struct ClientArgs {
@@ -26,36 +42,35 @@ pub struct ClientArgs {
     #[command(flatten)]
     pub connect: ConnectArgs,
     /// Your name, unique in the cluster [default: login name and terminal number]
-    #[arg(long, default_value_t = default_name(), hide_default_value = true)]
+    #[arg(long, default_value_t = default_name(), hide_default_value = true, value_parser = user)]
     pub name: Name,
     /// Room to join
-    #[arg(long, default_value = "lobby")]
+    #[arg(long, default_value = "lobby", value_parser = room)]
     pub room: Name,
     /// Number of earlier messages to show first [default: 50]
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = number::<u32>(0))]
     pub history: Option<u32>,
-    /// Read your password or token from the first line of FILE, or set `ROUNDTABLE_PASSWORD` (designs sequencer and
-    /// raft) [default: ask on the terminal]
+    /// Read your password or token from the first line of FILE, or set `ROUNDTABLE_PASSWORD` [default: ask on the terminal]
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
     /// Connect to servers on other machines without encryption, if they have no key
-    #[arg(long, env = "ROUNDTABLE_INSECURE", hide_env = true, value_parser = BoolishValueParser::new())]
+    #[arg(long, env = "ROUNDTABLE_INSECURE", hide_env = true, value_parser = yes_or_no)]
     pub insecure: bool,
     /// Maximum size of a message, as set on the servers
-    #[arg(long, value_name = "BYTES", default_value_t = config::FRAME_BYTES_MAX)]
+    #[arg(long, value_name = "BYTES", default_value_t = config::FRAME_BYTES_MAX, value_parser = bytes::<usize>(0))]
     pub frame_bytes_max: usize,
     /// Output format: text, or json with one object per line
-    #[arg(long, value_enum, default_value_t, hide_possible_values = true)]
+    #[arg(long, value_enum, value_parser = choice::<Format>(), default_value_t, hide_possible_values = true)]
     #[arg(help_heading = "With a pipe")]
     pub format: Format,
-    /// Maximum wait for acknowledgements after the end of input
-    #[arg(long, value_name = "MS", default_value_t = 30_000, help_heading = "With a pipe")]
+    /// Maximum wait for acknowledgements after the end of input; 0: do not wait
+    #[arg(long, value_name = "MS", value_parser = millis(0), default_value_t = 30_000, help_heading = "With a pipe")]
     pub wait_ms: u64,
     /// Continue to print messages for this long after the last acknowledgement
-    #[arg(long, value_name = "MS", help_heading = "With a pipe")]
+    #[arg(long, value_name = "MS", value_parser = millis(0), help_heading = "With a pipe")]
     pub linger_ms: Option<u64>,
     /// Exit after this many printed messages, including history and your own; fail if fewer arrive within --linger-ms, or else --wait-ms
-    #[arg(long, value_name = "COUNT", help_heading = "With a pipe")]
+    #[arg(long, value_name = "COUNT", value_parser = number::<u64>(0), help_heading = "With a pipe")]
     pub expect: Option<u64>,
 }
 

@@ -4,6 +4,9 @@ use clap::{Args, ValueEnum};
 
 use super::{ConnectArgs, Format};
 use crate::domain::{Address, NodeId};
+use crate::input::address::{SERVER_PORT, TypedAddress};
+use crate::input::name;
+use crate::input::options::{choice, millis};
 
 /// The options of `roundtable status`.
 #[derive(Args, Clone, Debug)]
@@ -12,13 +15,13 @@ pub struct StatusArgs {
     #[command(flatten)]
     pub connect: ConnectArgs,
     /// Output format: text or json
-    #[arg(long, value_enum, default_value_t, hide_possible_values = true)]
+    #[arg(long, value_enum, value_parser = choice::<Format>(), default_value_t, hide_possible_values = true)]
     pub format: Format,
-    /// Show the rooms after NAME; a status lists at most 100
+    /// Show only the rooms after NAME
     #[arg(long, value_name = "NAME", default_value = "", hide_default_value = true)]
     pub after: String,
     /// Print one line; exit with 0 if a server answers (alive) or accepts clients (ready), else with 1
-    #[arg(long, value_enum, value_name = "WHAT", hide_possible_values = true)]
+    #[arg(long, value_enum, value_parser = choice::<Check>(), value_name = "WHAT", hide_possible_values = true)]
     #[arg(conflicts_with = "format")]
     pub check: Option<Check>,
 }
@@ -39,7 +42,7 @@ pub struct ExplainArgs {
     #[command(flatten)]
     pub connect: ConnectArgs,
     /// Output format: text or json
-    #[arg(long, value_enum, default_value_t, hide_possible_values = true)]
+    #[arg(long, value_enum, value_parser = choice::<Format>(), default_value_t, hide_possible_values = true)]
     pub format: Format,
 }
 
@@ -49,18 +52,25 @@ pub enum MemberCommand {
     /// Add a server; it becomes a voter when it has caught up
     Add {
         /// The server's id
+        #[arg(value_parser = name::server::<NodeId>)]
         id: NodeId,
         /// Its address, if the others are not connected to it
-        #[arg(value_name = "HOST:PORT")]
+        #[arg(value_name = "HOST:PORT", value_parser = address)]
         address: Option<Address>,
     },
     /// Remove a voter or learner, even the leader
     Remove {
         /// The server's id
+        #[arg(value_parser = name::server::<NodeId>)]
         id: NodeId,
     },
     /// List voters and learners, and how far each lags
     List,
+}
+
+fn address(text: &str) -> Result<Address, String> {
+    let address = TypedAddress::parse(text)?.with_port(Some(SERVER_PORT))?;
+    address.parse().map_err(|fault| format!("{fault}"))
 }
 
 /// The options of `roundtable member`.
@@ -70,9 +80,9 @@ pub struct MemberArgs {
     #[command(flatten)]
     pub connect: ConnectArgs,
     /// Maximum wait until the change is committed; 0: do not wait
-    #[arg(long, value_name = "MS", default_value_t = 30_000, global = true)]
+    #[arg(long, value_name = "MS", value_parser = millis(0), default_value_t = 30_000, global = true)]
     pub wait_ms: u64,
     /// Output format: text or json
-    #[arg(long, value_enum, default_value_t, hide_possible_values = true, global = true)]
+    #[arg(long, value_enum, value_parser = choice::<Format>(), default_value_t, hide_possible_values = true, global = true)]
     pub format: Format,
 }

@@ -1,13 +1,17 @@
 //! The options with which a command finds the servers.
 
 use std::path::PathBuf;
+use std::str::FromStr;
 
 use clap::Args;
 
 use crate::config::key_file::given_key;
-use crate::config::{self, listed_addresses};
+use crate::config::{self, is_loopback, listed_addresses};
 use crate::domain::{ClusterName, Key};
 use crate::error::StartError;
+use crate::input::address::{SERVER_PORT, TypedAddress, each_of};
+use crate::input::name;
+use crate::input::options::{Keyword, number};
 use crate::network::tls::{ClientTls, Trust};
 
 /// The cluster, and how to connect to its servers.
@@ -18,12 +22,14 @@ pub struct ConnectArgs {
     pub connect: Vec<String>,
     /// Name of the cluster to discover or to change
     #[arg(long, value_name = "NAME", default_value = config::CLUSTER, global = true)]
+    #[arg(value_parser = name::id::<ClusterName>)]
     pub cluster: ClusterName,
     /// UDP port for discovery
     #[arg(long, value_name = "PORT", default_value_t = config::DISCOVERY_PORT, global = true)]
+    #[arg(value_parser = number::<u16>(0))]
     pub discovery_port: u16,
     /// Use TLS, and accept only servers with this fingerprint (see `roundtable invite`), or with public certificates: public
-    #[arg(long, value_name = "FINGERPRINT", global = true)]
+    #[arg(long, value_name = "FINGERPRINT", global = true, value_parser = Keyword(Trust::from_str))]
     pub tls: Option<Trust>,
     /// File with the cluster key, for operators: to see rooms, and to change members and accounts. Or set `ROUNDTABLE_KEY`
     #[arg(long, value_name = "FILE", global = true)]
@@ -33,7 +39,7 @@ pub struct ConnectArgs {
 impl ConnectArgs {
     /// The addresses given by `--connect`. If there are none, the client must discover a server.
     pub fn addresses(&self) -> Result<Vec<String>, StartError> {
-        listed_addresses("--connect", &self.connect)
+        listed_addresses("--connect", &self.connect, SERVER_PORT)
     }
 
     /// The key from the file or the environment, if there is one.
@@ -41,10 +47,17 @@ impl ConnectArgs {
         given_key(self.key_file.as_deref())
     }
 
-    /// How to connect: with TLS if there is a key or a fingerprint.
+    /// How to connect: with TLS if there is a key or a fingerprint, or if an address asks for it.
     pub fn tls(&self) -> Result<Option<ClientTls>, StartError> {
         let key = self.key()?;
-        let tls = key.as_ref().map(ClientTls::with_key).or_else(|| self.tls.map(ClientTls::new));
+        let trust = self.tls.or_else(|| self.names_https().then_some(Trust::Public));
+        let tls = key.as_ref().map(ClientTls::with_key).or_else(|| trust.map(ClientTls::new));
         tls.transpose().map_err(|error| StartError::Other(format!("cannot use TLS: {error}")))
+    }
+
+    /// Whether another machine is named with `https://`. On this machine a server needs no TLS, and has no public certificate.
+    fn names_https(&self) -> bool {
+        let mut addresses = each_of(&self.connect).flat_map(TypedAddress::parse);
+        addresses.any(|it| it.is_encrypted && !is_loopback(&format!("{}:0", it.host)))
     }
 }

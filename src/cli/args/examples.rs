@@ -2,21 +2,23 @@
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  roundtable server --id n1                                start a server; others find it by broadcast
-  roundtable client --name alice                           chat in the lobby
-  roundtable status                                        show the status of the cluster
-  roundtable explain                                       diagnose the cluster
+  roundtable server --id n1         start a server; others find it by broadcast
+  roundtable client --name alice    chat in the lobby
+  roundtable status                 show the status of the cluster
+  roundtable explain                diagnose the cluster
 
 Most options can also be set in the environment: --listen is ROUNDTABLE_LISTEN.
-Exit codes: 0 done, 1 failed while running, 2 wrong usage.";
+Exit codes: 0 done, 1 failed while running, 2 wrong usage.
+Demos, simulations and benchmarks are in the program roundtable-lab.";
 
 pub(super) const SERVER_EXAMPLES: &str = "\
 Examples:
   roundtable server --id n1 --listen 127.0.0.1:7001
   roundtable server --id n2 --listen 127.0.0.1:7002 --peers 127.0.0.1:7001 --no-discovery
-  roundtable server --config n3.json                       {\"id\": \"n3\", \"listen\": \"0.0.0.0:7001\"}
+  roundtable server --config n3.json    {\"id\": \"n3\", \"listen\": \"0.0.0.0:7001\"}
 
-Precedence: flags, environment (ROUNDTABLE_LISTEN, …), settings file, defaults.";
+Precedence: flags, environment (ROUNDTABLE_LISTEN, …), settings file, defaults.
+Sizes and times may have units: 64MiB, 1.5GB, 2s, 30d.";
 
 pub(super) const CLIENT_EXAMPLES: &str = "\
 On a terminal: type to send a message; /help lists the commands.
@@ -33,7 +35,7 @@ pub(super) const STATUS_EXAMPLES: &str = "\
 Examples:
   roundtable status --connect 127.0.0.1:7001
   roundtable status --format json | jq .leader
-  roundtable status --check ready --connect 127.0.0.1:7001 for scripts and container probes";
+  roundtable status --check ready    for scripts and container probes";
 
 pub(super) const EXPLAIN_EXAMPLES: &str = "\
 Queries every server that it can find. Exit code 1 if none answers.
@@ -64,7 +66,8 @@ Examples, with any server of the cluster for --connect:
   roundtable user revoke bot                               ends all sessions that use a token";
 
 pub(super) const INVITE_EXAMPLES: &str = "\
-The line names the servers, and the fingerprint by which a client recognises them. It is not secret.
+The line names the servers, and the fingerprint by which a client recognises them.
+It is not secret.
 
 Example:
   roundtable invite --key-file cluster.key --connect 10.0.0.1:7001";
@@ -77,8 +80,8 @@ Example:
   roundtable backup data/n1 /backup/n1 --key-file cluster.key";
 
 pub(super) const KEY_EXAMPLES: &str = "\
-Servers on several machines need the same key. Anyone with the key can act as a server. Without it, nobody can
-change a server's log unnoticed.
+Servers on several machines need the same key. Anyone with the key can act as a server.
+Without it, nobody can change a server's log unnoticed.
 
 Examples:
   roundtable key create cluster.key                        then copy the file to all machines

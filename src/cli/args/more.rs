@@ -2,9 +2,10 @@
 //!
 //! A program may build or match those structs field by field, so they cannot grow. [`More`] can.
 
+use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser};
 
-use crate::config::MoreSettings;
+use crate::config::{MoreSettings, old};
 
 /// The whole command line: the commands of `C`, among which are those of [`Subcommand`](super::Subcommand), and their further options.
 #[derive(Debug)]
@@ -24,7 +25,7 @@ pub struct More {
 impl<C: CommandFactory> CommandFactory for CommandLine<C> {
     fn command() -> Command {
         C::command().mut_subcommands(|command| match command.get_name() {
-            "server" => MoreSettings::augment_args(command),
+            "server" => old::add_options(MoreSettings::augment_args(command)),
             _ => command,
         })
     }
@@ -36,6 +37,8 @@ impl<C: CommandFactory> CommandFactory for CommandLine<C> {
 
 impl<C: FromArgMatches> FromArgMatches for CommandLine<C> {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let agreement = matches.subcommand_matches("server").map_or(Ok(()), old::check);
+        agreement.map_err(|problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem))?;
         let more = More { server: options_of(matches, "server")? };
         Ok(Self { cli: C::from_arg_matches(matches)?, more })
     }

@@ -1,13 +1,16 @@
 //! The options of the commands for accounts.
 
 use std::path::PathBuf;
+use std::str::FromStr;
 
 use clap::Args;
 
 use super::{ConnectArgs, Format};
-use crate::cli::command::duration_ms;
+use crate::cli::warn;
 use crate::domain::content::Role;
 use crate::domain::ids::Name;
+use crate::input::options::{Keyword, choice};
+use crate::input::{duration, has_unit_m, name};
 
 /// The options of `roundtable user`.
 #[derive(Args, Clone, Debug)]
@@ -20,7 +23,7 @@ pub struct UserArgs {
     #[arg(long, value_name = "FILE", global = true)]
     pub new_password_file: Option<PathBuf>,
     /// Output format of the list: text or json
-    #[arg(long, value_enum, default_value_t, hide_possible_values = true, global = true)]
+    #[arg(long, value_enum, value_parser = choice::<Format>(), default_value_t, hide_possible_values = true, global = true)]
     pub format: Format,
     /// What to do.
     #[command(subcommand)]
@@ -35,9 +38,10 @@ pub enum UserCommand {
     /// Create an account
     Add {
         /// The user name
+        #[arg(value_parser = name::new_user)]
         name: Name,
         /// guest, member, moderator or admin
-        #[arg(long, default_value_t)]
+        #[arg(long, default_value_t, value_parser = Keyword(Role::from_str))]
         role: Role,
         /// Print an invitation with which the user chooses a password
         #[arg(long)]
@@ -46,6 +50,7 @@ pub enum UserCommand {
     /// Replace a password, and end the sessions that used it
     Passwd {
         /// The user name
+        #[arg(value_parser = name::user)]
         name: Name,
         /// Print an invitation with which the user chooses a password
         #[arg(long)]
@@ -54,23 +59,28 @@ pub enum UserCommand {
     /// Change what an account may do
     Role {
         /// The user name
+        #[arg(value_parser = name::user)]
         name: Name,
         /// guest, member, moderator or admin
+        #[arg(value_parser = Keyword(Role::from_str))]
         role: Role,
     },
     /// Refuse logins, and end all sessions
     Disable {
         /// The user name
+        #[arg(value_parser = name::user)]
         name: Name,
     },
     /// Allow logins again
     Enable {
         /// The user name
+        #[arg(value_parser = name::user)]
         name: Name,
     },
     /// Delete an account, and end its sessions
     Remove {
         /// The user name
+        #[arg(value_parser = name::user)]
         name: Name,
         /// Also delete all messages that the account has sent
         #[arg(long)]
@@ -79,14 +89,16 @@ pub enum UserCommand {
     /// Print a new token that logs in like the password, for a bot
     Token {
         /// The user name
+        #[arg(value_parser = name::user)]
         name: Name,
-        /// How long it is valid, such as 30d or 12h [default: until it is revoked]
+        /// How long it is valid, such as 12h, 30d or 6mo [default: until it is revoked]
         #[arg(long = "for", value_name = "TIME", value_parser = lasting)]
         lasts_ms: Option<u64>,
     },
     /// Delete tokens, and end the sessions that used them
     Revoke {
         /// The user name
+        #[arg(value_parser = name::user)]
         name: Name,
         /// The first digits of the token in the list [default: all tokens]
         token: Option<String>,
@@ -95,5 +107,9 @@ pub enum UserCommand {
 
 /// A duration such as `30d`, in milliseconds.
 fn lasting(text: &str) -> Result<u64, String> {
-    duration_ms(text).ok_or_else(|| "give a time such as 30d or 12h".into())
+    let lasts = duration(text)?;
+    if has_unit_m(text) {
+        warn(&format!("--for {text} means minutes; write min for minutes, or mo for months"));
+    }
+    Ok(lasts.as_millis() as u64)
 }

@@ -5,6 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::domain::ids::Name;
+use crate::input::{self, Quantity, has_unit_m, keyword};
 
 /// How much of its log a server of the designs `sequencer` and `raft` keeps besides what it needs. Only whole files are
 /// deleted, and only when that is worth it. So up to an eighth more may be kept, plus `--segment-bytes`.
@@ -19,10 +20,10 @@ pub enum Retain {
     Age(Duration),
 }
 
-/// Units of size in bytes, the largest first.
+/// The units in which sizes are written, in bytes, the largest first.
 const SIZES: [(&str, u64); 5] =
     [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("B", 1)];
-/// Units of age in seconds, the longest first.
+/// The units in which ages are written, in seconds, the longest first.
 const AGES: [(&str, u64); 4] = [("d", 86_400), ("h", 3_600), ("min", 60), ("s", 1)];
 
 impl FromStr for Retain {
@@ -31,35 +32,40 @@ impl FromStr for Retain {
     /// Parses `everything`, a size such as `1GiB`, or an age such as `30d`. The error message continues a sentence that
     /// begins with the text.
     fn from_str(text: &str) -> Result<Self, String> {
-        if text == "everything" {
+        if keyword(text) == "everything" {
             return Ok(Self::Everything);
         }
-        let unit = text.trim_start_matches(|c: char| c.is_ascii_digit());
-        let digits = text.strip_suffix(unit).unwrap_or_default();
-        let size = SIZES.iter().find(|(name, _)| *name == unit);
-        let age = AGES.iter().find(|(name, _)| *name == unit);
-        let Some((_, factor)) = size.or(age).filter(|_| !digits.is_empty()) else {
-            return Err(
-                "is neither a size such as 1GiB (B, KiB, MiB, GiB, TiB) nor an age such as 30d \
-                        (s, min, h, d), nor everything"
-                    .into(),
-            );
+        let retain = match quantity(text)? {
+            Some(Quantity::Bytes(bytes)) => Self::Bytes(bytes),
+            Some(Quantity::Time(age)) => Self::Age(Duration::from_secs(age.as_secs())),
+            _ => {
+                return Err("is neither a size such as 1GiB (B, kB, MB, GB, TB, KiB, MiB, GiB, TiB) nor an age such as 30d \
+                            (s, min, h, d, w, mo, y), nor everything"
+                    .into());
+            }
         };
-        let count = digits.parse::<u64>().ok().and_then(|count| count.checked_mul(*factor));
-        match count {
-            None => Err("is too large; use everything".into()),
-            Some(0) => Err("keeps nothing; give a size such as 1GiB or an age such as 30d".into()),
-            Some(bytes) if size.is_some() => Ok(Self::Bytes(bytes)),
-            Some(seconds) => Ok(Self::Age(Duration::from_secs(seconds))),
+        if matches!(retain, Self::Bytes(0) | Self::Age(Duration::ZERO)) {
+            return Err("keeps nothing; give a size such as 1GiB or an age such as 30d".into());
         }
+        Ok(retain)
     }
+}
+
+/// The quantity in `text`. A wrong guess at the unit `m` would delete messages.
+fn quantity(text: &str) -> Result<Option<Quantity>, String> {
+    if has_unit_m(text) {
+        return Err(
+            "is ambiguous; write min for minutes, mo for months, or MB for megabytes".into()
+        );
+    }
+    Quantity::parse(text)
 }
 
 /// Parses an age such as `30d`. The error is a sentence for the operator.
 pub fn parse_age(text: &str) -> Result<Duration, String> {
-    match text.parse() {
-        Ok(Retain::Age(age)) => Ok(age),
-        _ => Err("give a time such as 30d (s, min, h, d)".into()),
+    match quantity(text).map_err(|problem| format!("{text:?} {problem}"))? {
+        Some(Quantity::Time(age)) if age.as_secs() > 0 => Ok(age),
+        _ => Err("give a time such as 30d (s, min, h, d, w, mo, y)".into()),
     }
 }
 
@@ -78,7 +84,8 @@ impl FromStr for RoomAge {
     /// Parses `lobby=7d`.
     fn from_str(text: &str) -> Result<Self, String> {
         let (name, age) = text.split_once('=').ok_or("give a room and a time, such as lobby=7d")?;
-        let room_id = name.parse().map_err(|fault| format!("the name {name:?} {fault}"))?;
+        let room_id =
+            input::name::room(name).map_err(|fault| format!("the name {name:?} {fault}"))?;
         Ok(Self { room_id, age: parse_age(age)? })
     }
 }
@@ -112,6 +119,14 @@ mod tests {
             ("3KiB", Retain::Bytes(3072), "3KiB"),
             ("2TiB", Retain::Bytes(2 << 40), "2TiB"),
             ("30d", days(30), "30d"),
+            ("30 days", days(30), "30d"),
+            ("30D", days(30), "30d"),
+            ("4w", days(28), "28d"),
+            ("1y", days(365), "365d"),
+            ("1GB", Retain::Bytes(1_000_000_000), "1000000000B"),
+            ("1 GiB", Retain::Bytes(1 << 30), "1GiB"),
+            ("1.5GiB", Retain::Bytes(3 << 29), "1536MiB"),
+            (" Everything", Retain::Everything, "everything"),
             ("24h", days(1), "1d"),
             ("90min", Retain::Age(Duration::from_secs(5400)), "90min"),
             ("7s", Retain::Age(Duration::from_secs(7)), "7s"),
@@ -127,10 +142,8 @@ mod tests {
             ("", "neither a size such as 1GiB"),
             ("7", "neither a size"),
             ("GiB", "neither a size"),
-            ("1 GiB", "neither a size"),
-            ("1gb", "neither a size"),
             ("-1d", "nor an age such as 30d"),
-            ("5m", "(s, min, h, d)"),
+            ("6m", "is ambiguous; write min for minutes, mo for months"),
             ("0d", "keeps nothing"),
             ("0KiB", "keeps nothing"),
             ("99999999999TiB", "is too large"),

@@ -1,0 +1,106 @@
+//! Options in the environment: `--listen` is `ROUNDTABLE_LISTEN`.
+
+use std::ffi::OsString;
+
+use clap::Command;
+
+use super::password;
+use crate::config::key_file::KEY_VARIABLE;
+
+const PREFIX: &str = "ROUNDTABLE_";
+
+/// Variables that are no options: secrets, and those of the project's tests and deployment files.
+const OTHERS: [&str; 6] = [
+    KEY_VARIABLE,
+    password::VARIABLE,
+    "ROUNDTABLE_BIN",
+    "ROUNDTABLE_BROWSER",
+    "ROUNDTABLE_IMAGE",
+    "ROUNDTABLE_SERVERS",
+];
+
+/// Adds a variable to each option of `command` and its subcommands that takes a value.
+pub(super) fn with_variables(command: Command) -> Command {
+    command.mut_subcommands(with_variables).mut_args(|arg| {
+        let long = arg.get_long().filter(|_| arg.get_action().takes_values());
+        match long.map(|long| format!("{PREFIX}{}", long.to_uppercase().replace('-', "_"))) {
+            Some(variable) => arg.env(variable).hide_env(true),
+            None => arg,
+        }
+    })
+}
+
+/// A warning for each of the `variables` that looks like ours, but that no subcommand of `command` reads. Values may be secret, and are
+/// not quoted.
+pub(super) fn warnings(
+    command: &Command,
+    variables: impl Iterator<Item = (OsString, OsString)>,
+) -> Vec<String> {
+    let mut known = variables_of(command);
+    known.extend(OTHERS.map(String::from));
+    let warning = |(name, value): (OsString, OsString)| {
+        let name = name.to_string_lossy().into_owned();
+        let capitals = name.to_uppercase();
+        let rest = capitals.strip_prefix(PREFIX)?;
+        if known.contains(&name) || is_service_link(rest, &value.to_string_lossy()) {
+            return None;
+        }
+        let distances = known.iter().map(|it| (strsim::osa_distance(it, &capitals), it));
+        let nearest = distances.min().filter(|(distance, _)| *distance <= rest.len().div_ceil(5));
+        let hint = nearest.map(|(_, it)| format!("; did you mean {it}?")).unwrap_or_default();
+        Some(format!("the variable {name} is unknown and has no effect{hint}"))
+    };
+    variables.filter_map(warning).collect()
+}
+
+fn variables_of(command: &Command) -> Vec<String> {
+    let own = command.get_arguments().filter_map(|arg| arg.get_env()?.to_str().map(String::from));
+    own.chain(command.get_subcommands().flat_map(variables_of)).collect()
+}
+
+/// Whether Kubernetes has set the variable, as it does in every pod for each service, also one that is named `roundtable-clients`.
+fn is_service_link(name: &str, value: &str) -> bool {
+    let words: Vec<&str> = name.split('_').collect();
+    let has_link_name = words.windows(2).any(|pair| match pair {
+        ["SERVICE", "HOST" | "PORT"] => true,
+        ["PORT", number] => number.parse::<u16>().is_ok(),
+        _ => false,
+    });
+    has_link_name || (words.last() == Some(&"PORT") && value.contains("://"))
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+    use crate::cli::args::{Cli, CommandLine};
+
+    fn warned(variables: &str) -> Vec<String> {
+        let pairs = variables.split_whitespace().map(|pair| pair.split_once('=').unwrap());
+        let command = with_variables(CommandLine::<Cli>::command());
+        warnings(&command, pairs.map(|(name, value)| (name.into(), value.into())))
+    }
+
+    #[test]
+    fn an_unknown_variable_gets_a_warning_without_its_value() {
+        let unknown = "is unknown and has no effect";
+        assert_eq!(
+            warned("ROUNDTABLE_GUEST=no roundtable_key=secret ROUNDTABLE_PORT=7002"),
+            [
+                format!("the variable ROUNDTABLE_GUEST {unknown}; did you mean ROUNDTABLE_GUESTS?"),
+                format!("the variable roundtable_key {unknown}; did you mean ROUNDTABLE_KEY?"),
+                format!("the variable ROUNDTABLE_PORT {unknown}"),
+            ]
+        );
+    }
+
+    #[test]
+    fn variables_of_any_command_and_of_kubernetes_get_none() {
+        let variables = "PATH=/bin ROUNDTABLE_GUESTS=no ROUNDTABLE_AUTH=required ROUNDTABLE_NAME=ann ROUNDTABLE_KEY=k
+            ROUNDTABLE_INSECURE=1 ROUNDTABLE_PASSWORD=p ROUNDTABLE_IMAGE=i ROUNDTABLE_SERVICE_HOST=10.0.0.1
+            ROUNDTABLE_CLIENTS_SERVICE_PORT_ROUNDTABLE=7001 ROUNDTABLE_CLIENTS_PORT=tcp://10.0.0.1:7001
+            ROUNDTABLE_PORT=tcp://10.0.0.1:7001 ROUNDTABLE_CLIENTS_PORT_7001_TCP_PROTO=tcp";
+        assert_eq!(warned(variables), [""; 0]);
+    }
+}

@@ -1,0 +1,121 @@
+//! The settings file: a JSON object with the names of the flags in `snake_case`. It may have comments and trailing commas.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fmt;
+use std::path::Path;
+
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args as _};
+use serde::de::{Error, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use serde_json::Value;
+
+use super::{MoreSettings, Settings, key_file};
+use crate::input::text::read_text;
+use crate::input::{keyword, yes_or_no};
+
+/// The largest settings file, in bytes.
+const FILE_BYTES_MAX: u64 = 1024 * 1024;
+
+/// The settings in the JSON file at `path` as flags, without those that are `given` on the command line or in the environment.
+pub fn flags_of_file(path: &Path, given: &ArgMatches) -> Result<Vec<OsString>, String> {
+    let Entries(entries) = read(path)?;
+    let is_given = |name: &str| {
+        given.ids().any(|id| id == name)
+            && given.value_source(name) != Some(ValueSource::DefaultValue)
+    };
+    let mut flags = Vec::new();
+    for (name, value) in &entries {
+        let is_overridden = match name.as_str() {
+            // Each start with `--repair` has to be a decision.
+            "config" | "repair" => return Err(format!("`{name}` can only be a flag")),
+            // One setting with two names. Within the file, `no_discovery` wins.
+            "discovery_port" | "no_discovery" => {
+                is_given("discovery_port") || is_given("no_discovery")
+            }
+            "key_file" => is_given(name) || key_file::in_environment().is_some(),
+            _ => is_given(name),
+        };
+        if !is_overridden {
+            flags.extend(flags_of(name, value)?);
+        }
+    }
+    if flags.iter().any(|flag| flag == "--no-discovery") {
+        flags.retain(|flag| !flag.starts_with("--discovery-port="));
+    }
+    Ok(flags.into_iter().map(Into::into).collect())
+}
+
+fn read(path: &Path) -> Result<Entries, String> {
+    let text = read_text(path, FILE_BYTES_MAX).map_err(|error| error.to_string())?;
+    let mut bare = text.clone();
+    // If that fails, the text has a stray slash, and the error of JSON says where.
+    let json = json_strip_comments::strip(&mut bare).map_or(&text, |()| &bare);
+    serde_json::from_str(json).map_err(|error| {
+        if error.is_data() {
+            error.to_string()
+        } else {
+            format!("it is not JSON such as {{\"id\": \"n1\"}}: {error}")
+        }
+    })
+}
+
+/// The flags that give the setting `name` its `value`.
+fn flags_of(name: &str, value: &Value) -> Result<Vec<String>, String> {
+    let flag = format!("--{}", name.replace('_', "-"));
+    let command = MoreSettings::augment_args(Settings::augment_args(clap::Command::new("server")));
+    let arg = command.get_arguments().find(|arg| arg.get_id() == name);
+    let is_switch = arg.is_some_and(|arg| !arg.get_action().takes_values());
+    let takes_yes_or_no =
+        arg.and_then(clap::Arg::get_value_names).is_some_and(|it| it == ["WHETHER"]);
+    let mut flags = Vec::new();
+    for item in value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice) {
+        let text = match item {
+            Value::Null => continue,
+            Value::String(text) => text.clone(),
+            Value::Number(number) => number.to_string(),
+            // The parser of the flags refuses an unknown name.
+            Value::Bool(on) if is_switch || takes_yes_or_no || arg.is_none() => on.to_string(),
+            _ => return Err(format!("`{name}` cannot be {item}; see {flag} in --help")),
+        };
+        if !is_switch {
+            flags.push(format!("{flag}={text}"));
+        } else if yes_or_no(&text).map_err(|problem| format!("`{name}`: {item} {problem}"))? {
+            flags.push(flag.clone());
+        }
+    }
+    Ok(flags)
+}
+
+/// The settings of a file by their names. A map would silently keep the last of two values.
+struct Entries(BTreeMap<String, Value>);
+
+impl<'de> Deserialize<'de> for Entries {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(Self(BTreeMap::new()))
+    }
+}
+
+impl<'de> Visitor<'de> for Entries {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object such as {\"id\": \"n1\"}")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Self, A::Error> {
+        while let Some((name, value)) = map.next_entry::<String, Value>()? {
+            let name = keyword(&name).trim_start_matches('-').replace('-', "_");
+            if name.is_empty() || name.contains('=') {
+                return Err(A::Error::custom(format!("{name:?} is not the name of a setting")));
+            }
+            if let Some(first) = self.0.get(&name).filter(|first| **first != value) {
+                let problem = format!("`{name}` is given twice, as {first} and as {value}");
+                return Err(A::Error::custom(problem));
+            }
+            self.0.insert(name, value);
+        }
+        Ok(self)
+    }
+}

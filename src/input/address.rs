@@ -1,0 +1,98 @@
+//! Addresses as people type or paste them: `host:port`, `host`, or the address bar of a browser.
+
+use std::net::Ipv6Addr;
+
+use super::{keyword, trim};
+
+/// The port of a server, if none is given.
+pub(crate) const SERVER_PORT: u16 = 7001;
+
+/// An address in its parts. The host is not resolved: it may be a name that only others know.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct TypedAddress {
+    /// A name, an IPv4 address, or an IPv6 address in brackets.
+    pub(crate) host: String,
+    /// The port that was given, or else that of the scheme.
+    pub(crate) port: Option<u16>,
+    /// Whether the scheme asks for TLS.
+    pub(crate) is_encrypted: bool,
+}
+
+const WRONG: &str = "is not HOST:PORT, such as 127.0.0.1:7001 or [::1]:7001";
+
+impl TypedAddress {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+        let (scheme, rest) = match trim(text).split_once("://") {
+            Some((scheme, rest)) => (scheme, rest.split(['/', '?', '#']).next().unwrap_or(rest)),
+            None => ("", trim(text).trim_end_matches('/')),
+        };
+        let (usual_port, is_encrypted) = match keyword(scheme).as_str() {
+            "" | "tcp" => (None, false),
+            "http" | "ws" => (Some(80), false),
+            "https" | "wss" => (Some(443), true),
+            _ => return Err(format!("has the scheme {scheme:?}; give HOST:PORT alone")),
+        };
+        let (host, port) = match rest.rsplit_once(':').filter(|_| !rest.ends_with(']')) {
+            Some((host, port)) => (host, Some(port.parse().map_err(|_| WRONG)?)),
+            None => (rest, usual_port),
+        };
+        Ok(Self { host: checked_host(host, port.is_some()).ok_or(WRONG)?, port, is_encrypted })
+    }
+
+    /// `host:port`, with `usual` if no port was given.
+    pub(crate) fn with_port(&self, usual: Option<u16>) -> Result<String, String> {
+        Ok(format!("{}:{}", self.host, self.port.or(usual).ok_or(WRONG)?))
+    }
+}
+
+fn checked_host(host: &str, has_port: bool) -> Option<String> {
+    if host.contains([':', '[', ']']) {
+        let ip = host.strip_prefix('[').and_then(|ip| ip.strip_suffix(']')).unwrap_or(host);
+        let without_zone = ip.split_once('%').map_or(ip, |(ip, _)| ip);
+        return without_zone.parse::<Ipv6Addr>().is_ok().then(|| format!("[{ip}]"));
+    }
+    let is_name = host.chars().all(|c| c.is_alphanumeric() || matches!(c, '.' | '-' | '_'));
+    // A number alone is a port without its host.
+    let is_missing = host.is_empty() || (!has_port && host.bytes().all(|c| c.is_ascii_digit()));
+    (is_name && !is_missing).then(|| host.into())
+}
+
+/// The addresses in `lists`, which commas, semicolons or white space separate.
+pub(crate) fn each_of(lists: &[String]) -> impl Iterator<Item = &str> {
+    let is_separator = |c: char| matches!(c, ',' | ';') || c.is_whitespace();
+    lists.iter().flat_map(move |list| list.split(is_separator)).map(trim).filter(|a| !a.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn address(text: &str) -> Result<String, String> {
+        TypedAddress::parse(text)?.with_port(Some(SERVER_PORT))
+    }
+
+    #[test]
+    fn the_usual_spellings_give_host_and_port() {
+        for (text, clean) in [
+            (" chat.example:7002\r", "chat.example:7002"),
+            ("chat.example", "chat.example:7001"),
+            ("chat.example:7002/", "chat.example:7002"),
+            ("HTTPS://chat.example:7002/#lobby", "chat.example:7002"),
+            ("https://chat.example/", "chat.example:443"),
+            ("http://10.0.0.1", "10.0.0.1:80"),
+            ("[::1]", "[::1]:7001"),
+            ("::1:7002", "[::1]:7002"),
+            ("https://[fe80::1%2]:7002", "[fe80::1%2]:7002"),
+        ] {
+            assert_eq!(address(text).as_deref(), Ok(clean));
+        }
+    }
+
+    #[test]
+    fn what_is_no_address_is_refused() {
+        for text in ["", "7001", ":7001", "a:", "a:70000", "a:b", "::1", "[::", "a b:1", "me@a:1"] {
+            assert_eq!(address(text), Err(WRONG.into()), "{text:?}");
+        }
+        assert!(address("ftp://a:1").unwrap_err().contains("the scheme \"ftp\""));
+    }
+}
