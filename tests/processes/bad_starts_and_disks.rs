@@ -84,9 +84,9 @@ fn a_data_folder_of_another_node_or_of_a_running_one_is_refused() {
 fn a_wrong_setting_is_named_and_exits_with_2() {
     let folder = tempfile::tempdir().unwrap();
     for (args, wanted) in [
-        (vec!["--peers", "non:sense"], "--peers \"nonsense\" is not HOST:PORT"),
+        (vec!["--peers", "non:sense"], "--peers \"non:sense\" is not HOST:PORT"),
         (vec!["--design", "paxos"], "the design \"paxos\" does not exist"),
-        (vec!["--rooms", "my room"], "has the character ' '; a name has 1 to 32 of"),
+        (vec!["--rooms", "#"], "is empty; a name has 1 to 32 of"),
         (vec!["--frame-bytes-max", "17"], "17 is not in 4096..="),
         (vec!["--retain", "5x"], "\"5x\" is neither a size such as 1GiB"),
         (vec!["--no-such-flag"], "--no-such-flag"),
