@@ -3,8 +3,9 @@
 PORT1 = 7001
 PORT2 = 7002
 PORT3 = 7003
-# A data folder belongs to one design.
-DATA = data/$(DESIGN)
+# A data folder belongs to one design. Version 0.1 kept its servers directly in data, and their design stays there.
+OLD_DATA = $(shell test ! -d 'data/$(DESIGN)' && test -d data/n2 && grep -qs '"design": *"$(DESIGN)"' data/n1/node.json && echo data)
+DATA = $(or $(OLD_DATA),data/$(DESIGN))
 DESIGN = ring
 DISCOVERY = 5007
 ROOM = lobby
@@ -100,6 +101,12 @@ test-processes:
 test-units:
 	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide
 	$(TEST) --doc
+
+# The names of version 0.1.
+.PHONY: build-simulated build-others test-simulated
+build-simulated build-others: build-tests
+test-simulated:
+	$(TEST) --test simulation
 
 lint-last: test-units
 	@$(MAKE) --no-print-directory lint
