@@ -17,62 +17,116 @@ use crate::server::core::time_sync::TimeAnswer;
 /// From an answer to the next query. Doubles when a server asks for fewer queries, up to [`INTERVAL_MAX`].
 const INTERVAL: Duration = Duration::from_secs(64);
 const INTERVAL_MAX: Duration = Duration::from_secs(1024);
-/// From a round without an answer to the next one. RFC 4330 forbids less than 15 s for public servers.
+/// From a query without an answer to the next one of that server. Doubles each time, up to [`INTERVAL_MAX`]. RFC 4330 forbids less
+/// than 15 s for public servers.
 const RETRY_INTERVAL: Duration = Duration::from_secs(16);
+/// The pause after a server has denied access. It ends, because the refusal may be forged: `rsntp` reports it without
+/// comparing its origin timestamp, which RFC 8633 demands.
+const DENIED_INTERVAL: Duration = Duration::from_secs(3600);
 /// How long to wait for an answer. One from the other side of the earth takes 300 ms. Tests rely on a slow answer.
 const ANSWER_LIMIT: Duration = Duration::from_secs(if cfg!(test) { 20 } else { 1 });
 
 impl Shell {
     /// The body of `time-sync`. The node is locked only to report the outcome of a query.
     pub(super) fn sync_time(self: &Arc<Self>) {
-        // The server that answered last comes first.
-        let mut servers = VecDeque::from(self.step(|node, _| node.time_sync.servers.clone()));
-        let mut interval = INTERVAL;
-        let mut failures = 0;
-        while let Some(server) = servers.pop_front() {
-            let asked = ask(&server);
-            let kiss = match &asked {
-                Err(SynchronizationError::ProtocolError(ProtocolError::KissODeath(kiss))) => {
-                    Some(*kiss)
-                }
-                _ => None,
-            };
-            let answer = asked.map_err(|error| in_words(&error)).and_then(|time| check(&time));
-            let answers = answer.is_ok();
+        let mut schedule = Schedule::of(self.step(|node, _| node.time_sync.servers.clone()));
+        while let Some((pause, source)) = schedule.take_next()
+            && self.threads.wait(pause)
+        {
+            let server = source.address.clone();
+            let (outcome, answer) = query(&server);
+            if outcome == Outcome::Denied {
+                log::warn!("time server {server} denies access: it is not asked for an hour");
+            }
             self.step(|node, step| {
                 node.time_sync.take(match answer {
                     Ok((offset_ms, delay_ms)) => {
-                        Ok(TimeAnswer { server: server.clone(), offset_ms, delay_ms, at: step.now })
+                        Ok(TimeAnswer { server, offset_ms, delay_ms, at: step.now })
                     }
                     Err(failure) => Err(format!("{server} {failure}")),
                 });
             });
-            if kiss == Some(KissCode::AccessDenied) {
-                log::warn!("time server {server} denies access: it is no longer used");
-                continue;
-            }
-            let pause = if answers {
-                failures = 0;
-                servers.push_front(server);
-                interval
-            } else {
-                failures += 1;
-                servers.push_back(server);
-                if kiss == Some(KissCode::RateExceeded) {
-                    interval = (interval * 2).min(INTERVAL_MAX);
-                    interval
-                } else if failures % servers.len() == 0 {
-                    RETRY_INTERVAL
-                } else {
-                    Duration::ZERO
-                }
-            };
-            if !self.threads.wait(pause) {
-                return;
-            }
+            schedule.put_back(source, outcome);
         }
-        log::warn!("no time server is left");
     }
+}
+
+/// How a query ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Outcome {
+    Answered,
+    Failed,
+    /// The kiss-o'-death RATE.
+    TooOften,
+    /// The kiss-o'-death DENY or RSTR.
+    Denied,
+}
+
+/// A time server, and how often it may be asked.
+#[derive(Debug)]
+struct Source {
+    address: String,
+    /// The time until it may be asked.
+    wait: Duration,
+    /// The pause after its next answer.
+    interval: Duration,
+    /// The pause after its next failure.
+    retry: Duration,
+}
+
+/// Which time server is asked when. The one that answered last comes first.
+#[derive(Debug)]
+struct Schedule(VecDeque<Source>);
+
+impl Schedule {
+    fn of(addresses: Vec<String>) -> Self {
+        let (wait, interval, retry) = (Duration::ZERO, INTERVAL, RETRY_INTERVAL);
+        let source = |address| Source { address, wait, interval, retry };
+        Self(addresses.into_iter().map(source).collect())
+    }
+
+    /// Removes the server to ask next, and returns it with the pause before that.
+    fn take_next(&mut self) -> Option<(Duration, Source)> {
+        let (at, _) = self.0.iter().enumerate().min_by_key(|(_, source)| source.wait)?;
+        let next = self.0.remove(at)?;
+        self.0.iter_mut().for_each(|other| other.wait -= next.wait);
+        Some((next.wait, next))
+    }
+
+    fn put_back(&mut self, mut source: Source, outcome: Outcome) {
+        let doubled = |pause: Duration| (pause * 2).min(INTERVAL_MAX);
+        if outcome == Outcome::Answered {
+            (source.wait, source.retry) = (source.interval, RETRY_INTERVAL);
+            self.0.iter_mut().for_each(|other| other.wait = other.wait.max(source.wait));
+            return self.0.push_front(source);
+        }
+        if outcome == Outcome::TooOften {
+            source.interval = doubled(source.interval);
+        }
+        if source.interval > INTERVAL {
+            // It has asked for fewer queries, and that includes retries.
+            source.retry = source.retry.max(source.interval);
+        }
+        source.wait = if outcome == Outcome::Denied { DENIED_INTERVAL } else { source.retry };
+        source.retry = doubled(source.retry);
+        self.0.push_back(source);
+    }
+}
+
+/// Asks `server`. Returns the offset and the delay in milliseconds, or the failure in words.
+fn query(server: &str) -> (Outcome, Result<(f64, f64), String>) {
+    let asked = ask(server);
+    let answer = asked.as_ref().map_err(in_words).and_then(check);
+    let outcome = match asked {
+        Err(SynchronizationError::ProtocolError(ProtocolError::KissODeath(kiss))) => match kiss {
+            KissCode::AccessDenied => Outcome::Denied,
+            KissCode::RateExceeded => Outcome::TooOften,
+            _ => Outcome::Failed,
+        },
+        _ if answer.is_ok() => Outcome::Answered,
+        _ => Outcome::Failed,
+    };
+    (outcome, answer)
 }
 
 /// Asks `server` (`host:port`) for the time. Blocks up to [`ANSWER_LIMIT`], and while the system resolves the name.
@@ -115,5 +169,70 @@ fn in_words(error: &SynchronizationError) -> String {
             KissCode::Unknown | KissCode::AssociationNotYetSynchronized,
         )) => "is not synchronised itself".into(),
         SynchronizationError::ProtocolError(error) => format!("sent no time: {error}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::UdpSocket;
+
+    use super::Outcome::{Answered, Denied, Failed, TooOften};
+    use super::*;
+
+    /// The queries that end with `outcomes`, each as the server and the seconds before it.
+    fn queries(servers: &[&str], outcomes: &[Outcome]) -> String {
+        let mut schedule = Schedule::of(servers.iter().map(ToString::to_string).collect());
+        let queries = outcomes.iter().map(|outcome| {
+            let (pause, source) = schedule.take_next().unwrap();
+            let query = format!("{}+{}", source.address, pause.as_secs());
+            schedule.put_back(source, *outcome);
+            query
+        });
+        queries.collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn a_silent_server_is_asked_less_and_less_often() {
+        let expected = "a+0 a+16 a+32 a+64 a+128 a+256 a+512 a+1024 a+1024";
+        assert_eq!(queries(&["a"], &[Failed; 9]), expected);
+        assert_eq!(queries(&["a", "b"], &[Failed; 6]), "a+0 b+0 a+16 b+0 a+32 b+0");
+        let outcomes = [Failed, Failed, Answered, Failed, Failed];
+        assert_eq!(queries(&["a"], &outcomes), "a+0 a+16 a+32 a+64 a+16");
+    }
+
+    #[test]
+    fn the_server_that_answered_is_asked_again() {
+        let outcomes = [Failed, Answered, Answered, Failed, Answered];
+        assert_eq!(queries(&["a", "b"], &outcomes), "a+0 b+0 b+64 b+64 a+0");
+    }
+
+    #[test]
+    fn a_server_that_wants_fewer_queries_gets_fewer_retries_too() {
+        let outcomes = [TooOften, Answered, Failed, Failed, Failed];
+        assert_eq!(queries(&["a"], &outcomes), "a+0 a+128 a+128 a+128 a+256");
+    }
+
+    #[test]
+    fn a_server_that_denies_access_is_asked_again_after_an_hour() {
+        assert_eq!(queries(&["a"], &[Denied, Answered, Answered]), "a+0 a+3600 a+64");
+        assert_eq!(queries(&["a", "b"], &[Denied, Failed, Failed]), "a+0 b+0 b+16");
+    }
+
+    #[test]
+    fn a_kiss_of_death_is_understood() {
+        let server = UdpSocket::bind("127.0.0.1:0").unwrap();
+        let address = server.local_addr().unwrap().to_string();
+        for (code, expected) in [(b"DENY", Denied), (b"RATE", TooOften), (b"INIT", Failed)] {
+            std::thread::scope(|scope| {
+                scope.spawn(|| {
+                    let (_, from) = server.recv_from(&mut [0; 100]).unwrap();
+                    let mut kiss = [0; 48];
+                    kiss[0] = 4 << 3 | 4; // version 4, mode server
+                    kiss[12..16].copy_from_slice(code);
+                    server.send_to(&kiss, from).unwrap();
+                });
+                assert_eq!(query(&address).0, expected);
+            });
+        }
     }
 }
