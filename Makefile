@@ -28,6 +28,8 @@ NAME =
 # The commit of version 0.1.0.
 PREVIOUS_RELEASE = 2a139b9
 TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
+# Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
+OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 # The laboratory: it shows, breaks, simulates and measures clusters.
 LAB = cargo run --release --quiet --locked --package roundtable-lab
 
@@ -86,10 +88,10 @@ install: ## build roundtable and roundtable-lab with optimisation, and put them 
 	cargo install --locked --path lab $(OPTIONS)
 
 test: build-tests ## run all tests
-	@$(MAKE) --no-print-directory -j 2 --output-sync=target test-units test-processes
+	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) test-units test-processes
 
 check: build-tests ## run all tests, and lint
-	@$(MAKE) --no-print-directory -j 2 --output-sync=target lint-last test-processes
+	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) lint-last test-processes
 
 build-tests:
 	@$(TEST) --no-run

@@ -30,8 +30,14 @@ use super::tls::TlsSession;
 pub(super) const SLICES_MAX: usize = 32;
 
 /// The flag that makes one `send` non-blocking. `set_nonblocking` would affect the reader of the socket too.
-pub(super) const MSG_DONTWAIT: i32 =
-    if cfg!(any(target_os = "linux", target_os = "android")) { 0x40 } else { 0x80 };
+pub(super) const MSG_DONTWAIT: i32 = if cfg!(any(target_os = "linux", target_os = "android")) {
+    0x40
+} else if cfg!(target_vendor = "apple") {
+    // With `MSG_NBIO` of XNU's `sys/socket.h`: without it, a `send` waits for room in a full buffer.
+    0x80 | 0x2_0000
+} else {
+    0x80
+};
 
 /// An own buffer larger than this is freed as soon as it is empty, in bytes.
 const IDLE_BYTES_MAX: usize = 4 * 1024;

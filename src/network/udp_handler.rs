@@ -8,7 +8,7 @@
 //!
 //! All servers of a host share the discovery port: with `SO_REUSEADDR` each of their sockets gets a copy of every broadcast. A
 //! datagram to one address would reach only one of them. Hence replies go to the port from which the request came, which only the
-//! client uses. `SO_REUSEPORT` is not set: with it the system would choose one of the sockets.
+//! client uses. `SO_REUSEPORT` is set only on macOS, which shares no port without it: Linux would choose one of the sockets.
 //!
 //! A server that listens on loopback alone [shares the port on loopback](UDPHandler::bind_local), so that no outside host can reach it.
 //!
@@ -76,6 +76,8 @@ impl UDPHandler {
         let socket = Socket::new(Domain::IPV4, Type::DGRAM, None)?;
         if port != 0 {
             socket.set_reuse_address(true)?;
+            #[cfg(target_vendor = "apple")]
+            socket.set_reuse_port(true)?;
         }
         socket.set_broadcast(true)?;
         socket.bind(&SocketAddr::from((ip, port)).into())?;

@@ -32,6 +32,23 @@ fn a_port_in_use_is_named_with_the_remedy() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_discovery_port_in_use_stops_only_a_server_without_peers() {
+    let taken = std::net::UdpSocket::bind("127.255.255.255:0").unwrap();
+    let port = taken.local_addr().unwrap().port().to_string();
+    let problem = format!("cannot open the UDP port {port} for discovery");
+    let cluster = Cluster::start_by(2, &["--discovery-port", &port], |index, addresses| {
+        vec!["--peers".into(), addresses[1 - index].to_string()]
+    });
+    cluster.assert_serves();
+    assert!(cluster.servers[0].log().contains(&problem));
+    let flags = ["--discovery-port", &port];
+    let (code, said) =
+        Server::new(cluster.folder.path(), "n3", free_address(), &flags).start_in_vain();
+    assert!(code == Some(1) && said.contains(&problem), "{said}");
+}
+
+#[test]
 fn a_data_folder_that_cannot_be_written_is_named_with_the_remedy() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("file");

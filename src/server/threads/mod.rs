@@ -50,6 +50,7 @@ use crate::network::listener::{accept_loop, wake_listener};
 use crate::network::tcp_connection::ConnectionSettings;
 use crate::network::{ConnId, ConnectionManager, UDPHandler};
 use crate::server::server_node::ServerNode;
+use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 use crate::storage::FileLog;
 use crate::storage::refusers::Refusers;
@@ -176,7 +177,7 @@ impl ServerNode {
         let address = local_address(&outside.listener)?;
         let udp = match outside.discovery_port {
             None => None,
-            Some(port) => Some((open_discovery(port, address.ip().is_loopback())?, port)),
+            Some(port) => open_discovery(port, address, &mut self.core.config)?.zip(Some(port)),
         };
         let threads = Threads::new(self.server_id.as_str());
         let log_threads = Threads::new(self.server_id.as_str());
@@ -428,12 +429,26 @@ fn local_address(listener: &TcpListener) -> Result<SocketAddr, StartError> {
         .map_err(|source| StartError::Listen { address: "the given address".into(), source })
 }
 
-fn open_discovery(port: u16, is_local: bool) -> Result<UDPHandler, StartError> {
+/// The discovery socket of the server at `address`. `None` if it cannot be opened, and the server can do without it.
+fn open_discovery(
+    port: u16,
+    address: SocketAddr,
+    config: &mut NodeConfig,
+) -> Result<Option<UDPHandler>, StartError> {
+    let is_local = address.ip().is_loopback();
     let opened = if is_local { UDPHandler::bind_local(port) } else { UDPHandler::bind(port) };
-    opened.map_err(|error| {
-        StartError::Other(format!(
-            "cannot open the UDP port {port} for discovery: {error}; \
-             choose another --discovery-port, or --no-discovery with --peers"
-        ))
-    })
+    let error = match opened {
+        Ok(udp) => return Ok(Some(udp)),
+        Err(error) => error,
+    };
+    let problem = format!("cannot open the UDP port {port} for discovery: {error}");
+    // The loopback of macOS has no broadcast address, so no other port would help.
+    let is_impossible = is_local && error.kind() == std::io::ErrorKind::AddrNotAvailable;
+    if config.peers.is_empty() && !is_impossible {
+        let remedy = "choose another --discovery-port, or --no-discovery with --peers";
+        return Err(StartError::Other(format!("{problem}; {remedy}")));
+    }
+    log::warn!("{problem}; going on without it: servers need --peers, and clients --connect");
+    config.discovery = false;
+    Ok(None)
 }
