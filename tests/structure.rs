@@ -94,3 +94,12 @@ fn check_reading_list(name: &str, lines_max: usize) {
     let all: usize = paths.map(|path| without_tests(&root().join(path)).lines().count()).sum();
     assert!((1_000..=lines_max).contains(&all), "the list of {name} has {all} lines");
 }
+
+#[test]
+fn the_oldest_supported_rust_is_the_one_that_is_tested() {
+    let version = env!("CARGO_PKG_RUST_VERSION");
+    let has =
+        |file: &str, text: &str| fs::read_to_string(root().join(file)).unwrap().contains(text);
+    assert!(has("rust-toolchain.toml", &format!("channel = \"{version}.")), "{version}");
+    assert!(has("lab/Cargo.toml", &format!("rust-version = \"{version}\"")), "{version}");
+}
