@@ -83,12 +83,16 @@ fn read_message(msg: &Message) {
     let _ = content.parse::<raft_content::InstallSnapshot>();
 }
 
-/// Lets an IRC client send `data`. The client gets whole lines.
+/// Lets an IRC client send `data`. The client gets whole lines, of at most 512 bytes besides their tags.
 #[cfg(feature = "irc")]
 pub fn irc(data: &[u8]) {
     let lines = crate::gateway::irc::play(data);
     assert!(lines.is_empty() || lines.ends_with("\r\n"));
     assert!(lines.split("\r\n").all(|line| !line.contains(['\r', '\n', '\0'])));
+    for line in lines.split("\r\n") {
+        let rest = line.strip_prefix('@').and_then(|line| line.split_once(' '));
+        assert!(rest.map_or(line, |(_, rest)| rest).len() <= 510, "{line:?}");
+    }
 }
 
 /// Reads a file outside the data folder of a server. The first byte selects which.

@@ -22,7 +22,7 @@ use super::command::{Since, access_change, change, help, split, user_and_rest};
 use super::editor::{LineEditor, Screen};
 use super::explain::why;
 use super::output::{say, show};
-use super::render::{Style, counted, local};
+use super::render::{Style, counted, local, plain};
 use super::status::{rooms_table, statistics_table, table};
 use super::user::{self, Order};
 use super::window::Window;
@@ -34,7 +34,7 @@ use crate::domain::ids::{Name, conversation, partners};
 use crate::error::StartError;
 use crate::input::name;
 use crate::threads::Threads;
-use crate::visible::{visible, visible_lines};
+use crate::visible::visible_lines;
 
 /// After this time without an acknowledgement, the user is informed.
 const SLOW: Duration = Duration::from_secs(2);
@@ -172,7 +172,7 @@ impl TerminalClient {
                 here()?;
                 let topic = self.window.lock().topic().map(String::from).unwrap_or_default();
                 let hint = "there is no topic here; set one with /topic TEXT";
-                say!("* {}", if topic.is_empty() { hint.into() } else { visible(&topic) });
+                say!("* {}", if topic.is_empty() { hint.into() } else { plain(&topic) });
             }
             ("away" | "nick", _) => {
                 self.client.ask(Question::Change(String::new(), change(word, argument)?));

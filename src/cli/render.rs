@@ -9,6 +9,9 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::client::{Change, Delivery, Event};
 use crate::domain::content::{Away, Kick, Mode, ModeChange, Rename, Rule, TopicChange};
+use crate::domain::formatting::{
+    BOLD, Colour, Format, ITALIC, STRUCK_OUT, UNDERLINE, pieces, unformatted,
+};
 use crate::domain::{ChatText, TextKind};
 use crate::visible::{visible, visible_lines};
 
@@ -31,6 +34,36 @@ impl Style {
     }
 }
 
+/// `text` on one line, safe to print, and without the formatting codes of IRC.
+pub(super) fn plain(text: &str) -> String {
+    visible(&unformatted(text)).into_owned()
+}
+
+/// `text`, safe to print, with the formatting of IRC as far as `style` has it. Further lines begin with a bar.
+fn formatted(text: &str, style: Style) -> String {
+    let painted = pieces(text).map(|(format, piece)| {
+        let (ansi, piece) = (ansi_of(format), visible_lines(piece));
+        let paint =
+            |line: &str| if ansi.is_empty() { line.into() } else { style.paint(&ansi, line) };
+        piece.split('\n').map(paint).collect::<Vec<_>>().join("\n      │ ")
+    });
+    painted.collect()
+}
+
+/// The terminal's code for `format`. It leaves out backgrounds, and colours such as black and white, which could hide a text.
+fn ansi_of(format: Format) -> String {
+    /// The colours of IRC from number 2 on.
+    const COLOURS: [&str; 12] =
+        ["34", "32", "91", "31", "35", "33", "93", "92", "36", "96", "94", "95"];
+    let toggles = [(BOLD, "1"), (ITALIC, "3"), (UNDERLINE, "4"), (STRUCK_OUT, "9")];
+    let toggles = toggles.into_iter().filter(|(toggle, _)| format.has(*toggle));
+    let colour = match format.foreground {
+        Colour::Numbered(number @ 2..) => COLOURS.get(usize::from(number - 2)).copied(),
+        _ => None,
+    };
+    toggles.map(|(_, ansi)| ansi).chain(colour).collect::<Vec<_>>().join(";")
+}
+
 /// What the sender of `text` does, or what it says.
 fn told(text: &str) -> (Option<Cow<'_, str>>, &str) {
     let said = ChatText::parse(text);
@@ -44,9 +77,9 @@ pub fn delivery_line(delivery: &Delivery) -> String {
     let Delivery { room, sender, text, .. } = delivery;
     let (does, text) = told(text);
     if let Some(does) = does {
-        return format!("[{}] * {} {}", visible(room), visible(sender), visible(&does));
+        return format!("[{}] * {} {}", visible(room), visible(sender), plain(&does));
     }
-    format!("[{}] {}: {}", visible(room), visible(sender), visible(text))
+    format!("[{}] {}: {}", visible(room), visible(sender), plain(text))
 }
 
 /// A message for the user `reader`, with its time. History is dim. A message that mentions the reader is bright and
@@ -56,13 +89,16 @@ pub fn delivery_for_terminal(delivery: &Delivery, reader: &str, style: Style) ->
     let time = delivery.timestamp.map(|ms| format!("{} ", clock(&local(ms)))).unwrap_or_default();
     let (does, text) = told(text);
     let (mark, colon) = if does.is_some() { ("* ", "") } else { ("", ":") };
-    let text = visible_lines(does.as_deref().unwrap_or(text)).replace('\n', "\n      │ ");
+    let mentions = is_mention(&delivery.text, reader);
+    // History and mentions have one look of their own.
+    let inner = if *history || mentions { Style::Plain } else { style };
+    let text = formatted(does.as_deref().unwrap_or(text), inner);
     if *history {
         return style.paint("2", &format!("{time}{mark}{}{colon} {text}", visible(sender)));
     }
     let name = style.paint("1", &visible(sender));
     let head = format!("{}{mark}{name}{colon}", style.paint("2", &time));
-    if is_mention(&delivery.text, reader) {
+    if mentions {
         return format!("\u{7}{head} {}", style.paint("1;33", &text));
     }
     format!("{head} {text}")
@@ -70,7 +106,7 @@ pub fn delivery_for_terminal(delivery: &Delivery, reader: &str, style: Style) ->
 
 /// Whether `text` contains `name` as a word, in upper or lower case.
 pub fn is_mention(text: &str, name: &str) -> bool {
-    let (text, name) = (text.to_lowercase(), name.to_lowercase());
+    let (text, name) = (unformatted(text).to_lowercase(), name.to_lowercase());
     let is_part = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || c == '_' || c == '-');
     !name.is_empty()
         && text.match_indices(&name).any(|(start, found)| {
@@ -163,7 +199,7 @@ pub fn notice(event: &Event) -> Option<String> {
             return None;
         }
     };
-    Some(format!("* {}", visible(&text)))
+    Some(format!("* {}", plain(&text)))
 }
 
 /// Describes a change that `name` made. `None` if it needs no line.
@@ -213,8 +249,7 @@ fn rule_text(rule: &Rule) -> String {
 
 /// Formats rows as a table. Each column is as wide as its widest cell.
 pub(super) fn columns(rows: &[impl AsRef<[String]>]) -> String {
-    let escaped = |cell: &String| visible(cell).into_owned();
-    let rows = rows.iter().map(|row| row.as_ref().iter().map(escaped).collect());
+    let rows = rows.iter().map(|row| row.as_ref().iter().map(|cell| plain(cell)).collect());
     let rows: Vec<Vec<String>> = rows.collect();
     let width =
         |column: usize| rows.iter().map(|row| row[column].width()).max().unwrap_or_default();
@@ -275,6 +310,20 @@ mod tests {
         let name = "x\x1b[31m".to_string();
         let joined = Event::MemberJoined { room: "lobby".into(), name };
         assert_eq!(notice(&joined).unwrap(), r"* x\u{1b}[31m joined lobby");
+    }
+
+    #[test]
+    fn the_formatting_of_irc_is_shown_or_left_out() {
+        let said = delivery("\x0303build\x0f \x02ok\nnow\x02: \x03047\x03 \x031,1hidden", false);
+        assert_eq!(delivery_line(&said), r"[lobby] bob: build ok\nnow: 7 hidden");
+        let shown = |style| delivery_for_terminal(&said, "alice", style);
+        assert!(shown(Style::Plain).ends_with(" bob: build ok\n      │ now: 7 hidden"));
+        let coloured = ": \x1b[32mbuild\x1b[0m \x1b[1mok\x1b[0m\n      │ \x1b[1mnow\x1b[0m: \x1b[91m7\x1b[0m hidden";
+        assert!(shown(Style::Coloured).ends_with(coloured), "{:?}", shown(Style::Coloured));
+        assert!(is_mention("\x0304alice\x03: look", "alice"));
+        let change = Change::Topic(TopicChange { text: "\x02tea\x02 at \x03035".into() });
+        let changed = Event::Changed { room: "a".into(), name: "bob".into(), change };
+        assert_eq!(notice(&changed).unwrap(), "* bob set the topic of a: tea at 5");
     }
 
     #[test]

@@ -54,6 +54,7 @@ pub(in crate::domain) use status::is_zero;
 pub use status::{
     Lateness, Liveness, LoginStatus, RoomStatus, ServerStatus, Status, StatusRequest, TimeState,
 };
+pub(crate) use user::Entrant;
 pub use user::{ClientHeartbeat, Leave, Profile, UserStatus, Users, UsersRequest};
 
 /// How far a session has read a room. Opaque to clients: they send it back as `content.after`.

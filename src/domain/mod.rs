@@ -16,6 +16,7 @@ pub mod vector_clock;
 
 pub mod chat;
 mod chat_text;
+pub(crate) mod formatting;
 pub mod message;
 
 pub mod content;

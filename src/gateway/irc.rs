@@ -24,6 +24,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::network::outgoing::is_timeout;
 use crate::network::{Batch, TCPConnection};
 
 mod capabilities;
@@ -33,14 +34,17 @@ mod fake;
 mod history;
 mod info;
 mod line;
+mod messages;
 mod modes;
 mod registration;
 mod render;
 mod reply;
 mod rooms;
 mod session;
+mod split;
 mod users;
 
+use capabilities::Capabilities;
 use client::{Client, Rendered};
 pub use line::Line;
 use line::{LINE_BYTES_MAX, is_too_long};
@@ -58,6 +62,7 @@ const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(60);
 pub struct IrcGateway {
     names: Names,
     rendered: Arc<Rendered>,
+    offered: Capabilities,
 }
 
 /// The server behind the gateway, and the connection of one client.
@@ -81,7 +86,16 @@ pub trait Link {
 impl IrcGateway {
     /// The gateway of the server `server` in the cluster `cluster`.
     pub fn new(server: &str, cluster: &str) -> Self {
-        Self { names: Names::new(server, cluster), rendered: Arc::default() }
+        Self {
+            names: Names::new(server, cluster),
+            rendered: Arc::default(),
+            offered: Capabilities::ALL,
+        }
+    }
+
+    /// Offers clients only what a server has: a replicated log, and passwords.
+    pub(crate) fn offering(self, has_log: bool, has_passwords: bool) -> Self {
+        Self { offered: Capabilities::of_server(has_log, has_passwords), ..self }
     }
 
     /// Serves the client of `conn` until one of the two ends the connection. `link` leads to the server.
@@ -89,7 +103,7 @@ impl IrcGateway {
         let prefix = hex::encode(fastrand::Rng::new().u64(..).to_be_bytes());
         let client = Client::new(self.names.clone(), Arc::clone(&self.rendered), &prefix).into();
         conn.translate_with(Arc::clone(&client) as _);
-        let mut session = Session::new(&self.names, link, &client, prefix);
+        let mut session = Session::new(&self.names, link, &client, prefix, self.offered);
         let registers_until = Instant::now() + REGISTRATION_TIMEOUT;
         let (mut is_cut, mut has_limit) = (false, true);
         loop {
@@ -107,6 +121,9 @@ impl IrcGateway {
                 }
                 take_lines(bytes)
             });
+            if received.as_ref().is_err_and(is_timeout) {
+                session.time_out();
+            }
             let Ok(Some(lines)) = received else { break };
             let ended = lines.split_inclusive(|byte| *byte == b'\n').try_for_each(|line| {
                 let was_cut = std::mem::replace(&mut is_cut, !line.ends_with(b"\n"));
@@ -139,10 +156,10 @@ pub fn refuse_plain(conn: &TCPConnection) {
     }
 }
 
-/// Lets a client send `data` to a server that answers everything, for the fuzzer. Returns what the client gets.
+/// Lets a client send `data` to a server that answers everything, and then get it as a text, for the fuzzer. Returns what the client gets.
 #[cfg(any(test, fuzzing))]
 pub(crate) fn play(data: &[u8]) -> String {
-    fake::Fake::play(data)
+    fake::Fake::play(data) + &fake::Fake::tell(&String::from_utf8_lossy(data))
 }
 
 #[cfg(test)]

@@ -2,10 +2,14 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::os::unix::fs::PermissionsExt;
 
-use super::support::DEADLINE;
+use data_encoding::BASE64;
+use roundtable::config::key_file::create_key;
+
 use super::support::cluster::Cluster;
 use super::support::wire::RawClient;
+use super::support::{DEADLINE, run, wait_until};
 
 /// An IRC client that sends lines, and reads what it gets.
 struct IrcClient {
@@ -14,11 +18,21 @@ struct IrcClient {
 }
 
 impl IrcClient {
-    /// Registers as `nick` with `capabilities`.
-    fn join(address: SocketAddr, nick: &str, capabilities: &str) -> Self {
+    fn connect(address: SocketAddr, nick: &str) -> Self {
         let stream = TcpStream::connect(address).unwrap();
         stream.set_read_timeout(Some(DEADLINE)).unwrap();
-        let mut client = Self { reader: BufReader::new(stream), nick: nick.into() };
+        Self { reader: BufReader::new(stream), nick: nick.into() }
+    }
+
+    /// Tries SASL PLAIN, and returns the answer.
+    fn log_in(&mut self, password: &str) -> String {
+        let answer = BASE64.encode(format!("\0{}\0{password}", self.nick).as_bytes());
+        self.ask(&format!("AUTHENTICATE PLAIN\r\nAUTHENTICATE {answer}")).join("\n")
+    }
+
+    /// Registers as `nick` with `capabilities`.
+    fn join(address: SocketAddr, nick: &str, capabilities: &str) -> Self {
+        let mut client = Self::connect(address, nick);
         client.send(&format!(
             "CAP REQ :{capabilities}\r\nNICK {nick}\r\nUSER u 0 * :Some Name\r\nCAP END"
         ));
@@ -174,4 +188,100 @@ fn a_number_that_no_server_could_read_does_not_reach_the_log() {
     alice.ask(&format!("CHATHISTORY BEFORE #new msgid={} 5", u64::MAX));
     cluster.restart(0);
     cluster.assert_serves();
+}
+
+#[test]
+fn a_ring_offers_only_what_it_has_and_logs_nobody_in() {
+    let cluster = Cluster::start(1, &[]);
+    let mut zed = IrcClient::connect(cluster.address(0), "zed");
+    let offered = zed.ask("CAP LS 302").concat();
+    assert!(offered.contains("echo-message") && !offered.contains("sasl"), "{offered}");
+    assert!(!offered.contains("draft/"), "{offered}");
+    assert!(zed.ask("CAP REQ draft/chathistory")[0].contains(" NAK "));
+    let answer = zed.log_in("anything");
+    assert!(answer.contains(" 904 ") && !answer.contains(" 900 "), "{answer}");
+    // The attempt has left the name free, and the client can go on as a guest.
+    IrcClient::join(cluster.address(0), "zed", "batch");
+    let welcome = zed.ask("PASS anything\r\nNICK zoe\r\nUSER z 0 * :Zoe\r\nCAP END").concat();
+    assert!(welcome.contains(" 001 zoe ") && welcome.contains("you are a guest"), "{welcome}");
+    assert!(welcome.contains(" NAMELEN=200 ") && !welcome.contains("CHATHISTORY"), "{welcome}");
+    assert!(zed.ask("JOIN #lobby")[0].starts_with(":zoe!"));
+}
+
+#[test]
+fn a_ring_with_a_key_accepts_only_its_shared_password() {
+    let folder = tempfile::tempdir().unwrap();
+    let key = folder.path().join("key");
+    create_key(&key).unwrap();
+    let key = key.to_str().unwrap();
+    let cluster = Cluster::start(1, &["--key-file", key, "--guests", "yes"]);
+    let password = String::from_utf8(run(&["invite", "--password", "--key-file", key], "").stdout);
+    let mut zed = IrcClient::connect(cluster.address(0), "zed");
+    assert!(zed.ask("CAP LS 302")[0].contains(" sasl=PLAIN "));
+    assert!(zed.log_in("wrong").contains(" 904 "));
+    assert!(zed.log_in(password.unwrap().trim()).contains(" 903 "));
+    assert!(zed.ask("NICK zed\r\nUSER z 0 * :Zed\r\nCAP END")[0].contains(" 001 zed "));
+}
+
+#[test]
+fn a_join_names_the_account_and_the_real_name() {
+    let cluster = Cluster::start(1, &["--design", "raft"]);
+    let (address, file) = (cluster.address(0), cluster.folder.path().join("password"));
+    std::fs::write(&file, "open sesame now").unwrap();
+    std::fs::set_permissions(&file, PermissionsExt::from_mode(0o600)).unwrap();
+    let add = ["user", "add", "eve", "--connect", &address.to_string(), "--new-password-file"];
+    let added = run(&[&add[..], &[file.to_str().unwrap()]].concat(), "");
+    assert!(added.status.success(), "{added:?}");
+    let mut bob = IrcClient::join(address, "bob", "extended-join");
+    assert!(bob.ask("JOIN #lobby")[0].ends_with(" JOIN #lobby * :Some Name"));
+
+    let mut eve = IrcClient::connect(address, "eve");
+    eve.ask("CAP REQ :sasl extended-join");
+    assert!(eve.log_in("open sesame now").contains(" 903 "));
+    // The name is in Latin-1, partly bold, and too long.
+    let user = [b"USER e 0 * :\x02\xc8ve\x02 ", &[b'x'; 300][..], b"\r\n"].concat();
+    eve.reader.get_mut().write_all(&user).unwrap();
+    eve.ask("NICK eve\r\nCAP END");
+    let joined = format!(" JOIN #lobby eve :Ève {}", "x".repeat(195));
+    assert!(eve.ask("JOIN #lobby")[0].ends_with(&joined));
+    assert!(bob.wait_for(" JOIN ").ends_with(&joined));
+    let refused = eve.ask(&format!("SETNAME :{}", "x".repeat(201)));
+    assert!(refused[0].contains(" FAIL SETNAME INVALID_REALNAME "), "{refused:?}");
+}
+
+#[test]
+fn history_is_counted_from_the_first_place_also_backwards() {
+    let cluster = Cluster::start(1, &["--design", "raft"]);
+    let capabilities = "draft/chathistory batch echo-message message-tags server-time";
+    let mut bob = IrcClient::join(cluster.address(0), "bob", capabilities);
+    bob.ask("JOIN #a,#b,#c");
+    let mut say = |target: &str, text: &str| {
+        let echo = bob.ask(&format!("PRIVMSG {target} :{text}")).remove(0);
+        let (time, id) = echo.split(' ').next().unwrap().split_once(';').unwrap();
+        (time.replace("@time", "timestamp"), id.to_string())
+    };
+    let ids = ["1", "2", "3", "4"].map(|text| say("#a", text).1);
+    let (in_a, _) = say("#a", "5");
+    wait_until("the time goes on", || (say("#b", "later").0 > in_a).then_some(()));
+    say("#c", "last");
+    let (past, future) =
+        ("timestamp=2020-01-01T00:00:00.000Z", "timestamp=2999-01-01T00:00:00.000Z");
+    let table = [
+        (format!("BETWEEN #a {past} {}", ids[3]), ["1", "2"]),
+        (format!("BETWEEN #a {} {past}", ids[3]), ["2", "3"]),
+        (format!("BETWEEN #a {} {future}", ids[0]), ["2", "3"]),
+        (format!("BETWEEN #a {future} {}", ids[0]), ["4", "5"]),
+        (format!("BETWEEN #a {} {}", ids[3], ids[0]), ["2", "3"]),
+        (format!("BETWEEN #a {future} {past}"), ["4", "5"]),
+        (format!("TARGETS {past} {future}"), ["#a", "#b"]),
+        (format!("TARGETS {future} {past}"), ["#b", "#c"]),
+    ];
+    for (asked, expected) in table {
+        let lines = bob.ask(&format!("CHATHISTORY {asked} 2"));
+        let found = lines.iter().filter_map(|line| {
+            let (_, rest) = line.split_once(" #a :").or(line.split_once(" TARGETS "))?;
+            rest.split(' ').next()
+        });
+        assert_eq!(found.collect::<Vec<_>>(), expected, "{asked}");
+    }
 }

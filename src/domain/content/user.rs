@@ -4,9 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::domain::ids::NodeId;
 
-/// The longest text in a [`Profile`], in bytes.
-const TEXT_BYTES_MAX: usize = 200;
-
 /// How a user wants to be shown to others. It proves nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Profile {
@@ -32,6 +29,9 @@ pub struct Profile {
 }
 
 impl Profile {
+    /// The longest text in it, in bytes.
+    pub(crate) const TEXT_BYTES_MAX: usize = 200;
+
     /// Whether the user wants to see what was said while no client was connected.
     pub fn wants_missed(&self) -> bool {
         self.has_no_positions && !self.is_bot
@@ -45,12 +45,23 @@ impl Profile {
     /// Whether `user` may have this profile: the texts are short, and the shown name is the name of the user.
     pub fn is_valid_for(&self, user: &str) -> bool {
         let is_text =
-            |text: &String| text.len() <= TEXT_BYTES_MAX && !text.contains(char::is_control);
+            |text: &String| text.len() <= Self::TEXT_BYTES_MAX && !text.contains(char::is_control);
         (self.shown.is_empty() || self.shown.eq_ignore_ascii_case(user))
             && is_text(&self.real_name)
             && is_text(&self.login)
             && Self::is_login(&self.login)
     }
+}
+
+/// JOIN_ROOM, the notice to members: who has come.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Entrant {
+    /// Whether the user has logged in to an account.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) logged_in: bool,
+    /// The real name in the user's [`Profile`].
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) real_name: String,
 }
 
 /// The longest reason in a [`Leave`], in bytes.

@@ -30,6 +30,30 @@ const KNOWN: &[(&str, &str)] = &[
 ];
 
 impl Capabilities {
+    /// All known capabilities.
+    pub(super) const ALL: Self = Self((1 << KNOWN.len()) - 1);
+
+    /// Those that a server can offer. Most features need a replicated log, and a login needs passwords.
+    pub(super) fn of_server(has_log: bool, has_passwords: bool) -> Self {
+        let is_missing = |name: &str| match name {
+            "sasl" => !has_passwords,
+            "away-notify"
+            | "draft/chathistory"
+            | "draft/event-playback"
+            | "draft/message-redaction"
+            | "draft/read-marker"
+            | "invite-notify" => !has_log,
+            _ => false,
+        };
+        let names = KNOWN.iter().map(|(name, _)| *name).filter(|name| !is_missing(name));
+        Self(names.filter_map(bit_of).sum())
+    }
+
+    /// Whether the set has all of `other`.
+    pub(super) fn includes(self, other: Self) -> bool {
+        other.0 & !self.0 == 0
+    }
+
     /// A number that is the same for the same set.
     pub(super) fn bits(self) -> u32 {
         self.0
@@ -56,15 +80,9 @@ impl Capabilities {
         })
     }
 
-    /// The names in the set.
-    pub(super) fn names(self) -> String {
-        let names = KNOWN.iter().map(|(name, _)| *name).filter(|name| self.has(name));
-        names.collect::<Vec<_>>().join(" ")
-    }
-
-    /// All known capabilities, with their values if `with_values`.
-    pub(super) fn offered(with_values: bool) -> String {
-        let all = KNOWN.iter().map(|(name, value)| {
+    /// The names in the set, with their values if `with_values`.
+    pub(super) fn names(self, with_values: bool) -> String {
+        let all = KNOWN.iter().filter(|(name, _)| self.has(name)).map(|(name, value)| {
             if value.is_empty() || !with_values {
                 (*name).into()
             } else {
@@ -85,9 +103,9 @@ mod tests {
 
     #[test]
     fn each_known_capability_can_be_requested_and_removed() {
-        let all = Capabilities::default().after(&Capabilities::offered(false)).unwrap();
-        assert_eq!(all.names(), Capabilities::offered(false));
-        assert!(all.has("sasl") && Capabilities::offered(true).contains("sasl=PLAIN"));
+        let all = Capabilities::default().after(&Capabilities::ALL.names(false)).unwrap();
+        assert_eq!((all, all), (Capabilities::ALL, Capabilities::of_server(true, true)));
+        assert!(all.has("sasl") && all.names(true).contains("sasl=PLAIN"));
         let fewer = all.after("-sasl batch").unwrap();
         assert!(!fewer.has("sasl") && fewer.has("batch"));
         assert_eq!(all.after("batch unknown"), None);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::Link;
+use super::capabilities::Capabilities;
 use super::client::Client;
 use super::render::Names;
 use super::session::{Ended, Session};
@@ -34,7 +35,7 @@ impl Fake {
     /// Lets a client send `lines`, and returns what it gets.
     pub(super) fn play(lines: &[u8]) -> String {
         let fake = Self::new();
-        let mut session = Session::new(&fake.names, &fake, &fake.client, PREFIX.into());
+        let mut session = fake.session();
         let lines = lines.split_inclusive(|byte| *byte == b'\n');
         let mut played = lines.map(|line| session.take_line(line));
         let ended = played.find(|done| *done == Err(Ended));
@@ -43,8 +44,26 @@ impl Fake {
             session.pass_on_chats();
         }
         session.leave();
-        let lines = fake.lines.take();
-        String::from_utf8(lines).expect("lines are UTF-8")
+        fake.take_lines()
+    }
+
+    pub(super) fn session(&self) -> Session<'_> {
+        Session::new(&self.names, self, &self.client, PREFIX.into(), Capabilities::ALL)
+    }
+
+    /// What the client got since the last call.
+    pub(super) fn take_lines(&self) -> String {
+        String::from_utf8(self.lines.take()).expect("lines are UTF-8")
+    }
+
+    /// What a client gets when somebody says `text`.
+    pub(super) fn tell(text: &str) -> String {
+        let fake = Self::new();
+        let mut chat = Message::new(MessageType::Chat, "bob").in_room("lobby");
+        chat.content = text.into();
+        fake.client.set_user("alice");
+        fake.client.translate(&chat.to_frame(), &mut |line| fake.send(line));
+        fake.take_lines()
     }
 
     /// The answer of the server, and what it tells before.

@@ -100,12 +100,7 @@ impl Session<'_> {
             ("LATEST", [from]) => self.messages(target, range(*from, Place::Open, true), limit)?,
             ("BEFORE", [to]) => self.messages(target, range(Place::Open, *to, true), limit)?,
             ("AFTER", [from]) => self.messages(target, range(*from, Place::Open, false), limit)?,
-            ("BETWEEN", [from, to]) => {
-                let is_latest = matches!((from, to),
-                    (Place::Message(from), Place::Message(to)) | (Place::Time(from), Place::Time(to)) if from > to);
-                let (from, to) = if is_latest { (to, from) } else { (from, to) };
-                self.messages(target, range(*from, *to, is_latest), limit)?
-            }
+            ("BETWEEN", [from, to]) => self.messages_between(target, *from, *to, limit)?,
             ("AROUND", [place]) => self.messages_around(target, *place, limit)?,
             _ => {
                 self.fail(
@@ -133,6 +128,23 @@ impl Session<'_> {
         let batch = self.begin_batch(&format!("chathistory {target}"));
         lines.for_each(|line| self.add_reply(line.tagged("batch", &batch)));
         self.add(format_args!(":{} BATCH -{batch}", self.names.server));
+    }
+
+    /// The messages between two places, counted from `first`, which may be the later one.
+    fn messages_between(
+        &mut self,
+        target: &str,
+        first: Place,
+        second: Place,
+        limit: usize,
+    ) -> Result<Result<Vec<Lines>, Fault>, Ended> {
+        // A time and a message cannot be compared. But between them there are messages in one direction only.
+        let forwards = Range { from: first, to: second, is_latest: false, is_missed: false };
+        let found = self.messages(target, forwards, limit)?;
+        if !found.as_ref().is_ok_and(Vec::is_empty) || [first, second].contains(&Place::Open) {
+            return Ok(found);
+        }
+        self.messages(target, Range { from: second, to: first, is_latest: true, ..forwards }, limit)
     }
 
     /// The messages around `place`, with the one at the place.
@@ -258,7 +270,7 @@ impl Session<'_> {
         partner.unwrap_or_else(|| format!("#{room_id}"))
     }
 
-    /// CHATHISTORY TARGETS: the rooms and conversations whose last message is between two times.
+    /// CHATHISTORY TARGETS: the rooms and conversations whose last message is between two times, counted from the first time.
     fn history_targets(&mut self, line: &Line) -> Result<(), Ended> {
         let (from, to) = (Place::parse(line.param(1)), Place::parse(line.param(2)));
         let (Some(Place::Time(from)), Some(Place::Time(to))) = (from, to) else {
@@ -266,13 +278,14 @@ impl Session<'_> {
             return Ok(());
         };
         let limit = line.param(3).parse().unwrap_or(MESSAGES_MAX).min(MESSAGES_MAX);
-        let (from, to) = (from.min(to), from.max(to));
+        let (is_latest, from, to) = (from > to, from.min(to), from.max(to));
         let rooms = self.statistics()?.into_iter();
         let last = rooms.filter_map(|room| Some((room.last_ms?, room.room_id)));
         let mut last: Vec<_> = last.filter(|(ms, _)| from < *ms && *ms < to).collect();
         last.sort();
+        let skipped = if is_latest { last.len().saturating_sub(limit) } else { 0 };
         let batch = self.begin_batch("draft/chathistory-targets");
-        for (ms, room_id) in last.iter().take(limit) {
+        for (ms, room_id) in last.iter().skip(skipped).take(limit) {
             let target = self.target_of(room_id);
             let line =
                 format!(":{} CHATHISTORY TARGETS {target} {}", self.names.server, time_text(*ms));

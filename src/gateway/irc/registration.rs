@@ -6,10 +6,11 @@
 //! ```
 //!
 //! A client that has logged in with SASL has the name of its account as its nick, whatever it says in NICK.
+//!
+//! Nobody is left waiting: a refusal is one that clients answer, such as 433 or 904, or else the connection ends with ERROR and the reason.
 
 use data_encoding::BASE64;
 
-use super::capabilities::Capabilities;
 use super::history::{MESSAGES_MAX, Missed};
 use super::modes::{CHANNEL_MODES, MODES_MAX};
 use super::render::Names;
@@ -17,6 +18,7 @@ use super::session::{Ended, Session};
 use super::users::MONITORED_MAX;
 use super::{Line, VERSION};
 use crate::domain::content::{ClientJoin, ErrorContent, Profile, Rename, Welcome};
+use crate::domain::formatting::unformatted;
 use crate::domain::ids::Name;
 use crate::domain::{Message, MessageType};
 
@@ -28,6 +30,9 @@ const SASL_BYTES_MAX: usize = 4 * SASL_LINE_BYTES;
 /// The most lines of a client before it has registered. Clients need about ten. They cost the server time, and nobody knows
 /// yet who should pay for it.
 const LINES_MAX: usize = 100;
+
+/// How many targets a command may have, as clients are told.
+const TARGETS: &str = "TARGMAX=JOIN:,PART:,NAMES:,PRIVMSG:4,NOTICE:4,KICK:";
 
 /// What a client has said so far.
 #[derive(Debug, Default)]
@@ -59,6 +64,27 @@ impl Session<'_> {
         Err(Ended)
     }
 
+    /// Call after a line was refused. If the client has not registered, it would wait for its welcome in vain: the connection ends.
+    pub(super) fn end_registration(&mut self, reason: &str) -> Result<(), Ended> {
+        if self.is_registered() {
+            return Ok(());
+        }
+        self.add(format_args!("ERROR :Registration failed: {reason}"));
+        Err(Ended)
+    }
+
+    /// Tells a client that has not registered in time what is missing.
+    pub(super) fn time_out(&mut self) {
+        let missing = match self.registration.as_deref() {
+            None => return,
+            Some(Registration { nick: None, .. }) => "NICK with a valid, free name",
+            Some(Registration { user: None, .. }) => "USER",
+            Some(_) => "CAP END",
+        };
+        self.add(format_args!("ERROR :Registration timed out while waiting for {missing}"));
+        self.finish(None);
+    }
+
     pub(super) fn cap(&mut self, line: &Line) -> Result<(), Ended> {
         let (subcommand, rest) = (line.param(0).to_ascii_uppercase(), line.param(1));
         let start = format!(":{} CAP {}", self.names.server, self.nick);
@@ -69,17 +95,19 @@ impl Session<'_> {
         match subcommand.as_str() {
             "LS" => {
                 let with_values = rest.parse().is_ok_and(|version: u32| version >= 302);
-                self.add(format_args!("{start} LS :{}", Capabilities::offered(with_values)));
+                self.add(format_args!("{start} LS :{}", self.offered.names(with_values)));
             }
-            "LIST" => self.add(format_args!("{start} LIST :{}", self.capabilities.names())),
-            "REQ" => match self.capabilities.after(rest) {
-                Some(capabilities) => {
-                    self.add(format_args!("{start} ACK :{rest}"));
-                    self.capabilities = capabilities;
-                    self.client.set_capabilities(capabilities);
+            "LIST" => self.add(format_args!("{start} LIST :{}", self.capabilities.names(false))),
+            "REQ" => {
+                match self.capabilities.after(rest).filter(|all| self.offered.includes(*all)) {
+                    Some(capabilities) => {
+                        self.add(format_args!("{start} ACK :{rest}"));
+                        self.capabilities = capabilities;
+                        self.client.set_capabilities(capabilities);
+                    }
+                    None => self.add(format_args!("{start} NAK :{rest}")),
                 }
-                None => self.add(format_args!("{start} NAK :{rest}")),
-            },
+            }
             "END" => {
                 if let Some(registration) = self.registration.as_deref_mut() {
                     registration.negotiates = false;
@@ -108,10 +136,14 @@ impl Session<'_> {
                     self.reply("432", format_args!("{} :The name {fault}", word(line.param(0))));
                 }
             },
-            "USER" if line.params.len() < 4 || line.param(3).is_empty() => self.too_few("USER"),
+            "USER" if line.params.len() < 4 || line.param(3).is_empty() => {
+                self.too_few("USER");
+                return self.end_registration("USER needs a login name, 0, * and a real name");
+            }
             "USER" => {
                 let login = Some(line.param(0)).filter(|login| Profile::is_login(login));
-                registration.user = Some((login.unwrap_or_default().into(), line.param(3).into()));
+                let login = profile_text(login.unwrap_or_default());
+                registration.user = Some((login, profile_text(line.param(3))));
             }
             "PASS" => match line.params.first() {
                 None => self.too_few("PASS"),
@@ -133,22 +165,36 @@ impl Session<'_> {
         if let Some(account) = registration.account.take() {
             // The nick is the account's name, but the client may choose its case.
             let nick = if nick.eq_ignore_ascii_case(&account) { nick } else { account };
+            // NICK and USER may have come after the login.
+            self.set_profile(self.profile(&nick))?;
             return self.welcome(nick);
         }
         let password = registration.password.clone();
+        if registration.sasl.take().is_some() {
+            self.reply("906", ":The login was aborted");
+        }
         if self.link.is_in_use(&nick.to_ascii_lowercase()) && password.is_none() {
-            self.refuse_nick(&nick, "The name is in use");
+            self.refuse_nick("433", &nick, "The name is in use");
             return Ok(());
         }
+        let has_password = password.is_some();
         match self.log_in(&nick, password)? {
-            Ok(()) => self.welcome(nick),
+            Ok(is_authenticated) => {
+                self.welcome(nick)?;
+                if has_password && !is_authenticated {
+                    let text =
+                        "This server has no accounts: you are a guest, whatever your password";
+                    self.reply("NOTICE", format_args!(":{text}"));
+                }
+                Ok(())
+            }
             Err(error) => match error.code.as_str() {
                 "NAME_IN_USE" => {
-                    self.refuse_nick(&nick, &error.reason);
+                    self.refuse_nick("433", &nick, &error.reason);
                     Ok(())
                 }
                 "INVALID_NAME" => {
-                    self.reply("432", format_args!("{nick} :{}", error.reason));
+                    self.refuse_nick("432", &nick, &error.reason);
                     Ok(())
                 }
                 "PASSWORD_NEEDED" | "WRONG_PASSWORD" | "CHOOSE_PASSWORD" => {
@@ -164,36 +210,41 @@ impl Session<'_> {
         }
     }
 
-    fn refuse_nick(&mut self, nick: &str, reason: &str) {
+    fn refuse_nick(&mut self, number: &str, nick: &str, reason: &str) {
         if let Some(registration) = self.registration.as_deref_mut() {
             registration.nick = None;
         }
-        self.reply("433", format_args!("{nick} :{reason}"));
+        self.reply(number, format_args!("{nick} :{reason}"));
     }
 
-    /// Begins a session of the server.
-    fn log_in(
-        &mut self,
-        user: &str,
-        password: Option<String>,
-    ) -> Result<Result<(), ErrorContent>, Ended> {
-        self.link.open();
+    /// What the client has said about its user, who is shown as `nick`.
+    fn profile(&self, nick: &str) -> Profile {
         let registration = self.registration.as_deref();
         let (login, real_name) =
             registration.and_then(|registration| registration.user.clone()).unwrap_or_default();
-        let profile = Profile {
-            shown: user.into(),
+        Profile {
+            shown: nick.into(),
             login,
             real_name,
             has_no_positions: true,
             ..Profile::default()
-        };
-        let profile = Some(profile);
+        }
+    }
+
+    /// Begins a session of the server. Returns whether the password was accepted: without accounts, a server ignores a wrong one.
+    fn log_in(
+        &mut self,
+        user: &str,
+        password: Option<String>,
+    ) -> Result<Result<bool, ErrorContent>, Ended> {
+        self.link.open();
+        let profile = Some(self.profile(user));
         let join = ClientJoin { password, profile, ..ClientJoin::default() };
         let request = Message::new(MessageType::ClientJoin, user).with_content(&join);
         Ok(self.ask(request)?.map(|(answer, _)| {
-            let since = answer.content.parse().ok().and_then(|told: Welcome| told.missed_since);
-            self.missed = since.map(Missed::new);
+            let told = answer.content.parse::<Welcome>().ok();
+            self.missed = told.as_ref().and_then(|told| told.missed_since).map(Missed::new);
+            told.is_some_and(|told| told.authenticated)
         }))
     }
 
@@ -235,7 +286,14 @@ impl Session<'_> {
             return Ok(());
         };
         match self.log_in(&user, Some(password))? {
-            Ok(()) => {
+            Ok(false) => {
+                // The client has not asked to be a guest with this name. Before the welcome, the connection outlasts the session.
+                if let Err(error) = self.ask(Message::new(MessageType::ClientLeave, ""))? {
+                    return self.end_registration(&error.reason);
+                }
+                self.reply("904", ":This server has no accounts");
+            }
+            Ok(true) => {
                 let account = user.to_ascii_lowercase();
                 let source = self.names.source(&account);
                 self.reply(
@@ -261,44 +319,20 @@ impl Session<'_> {
         self.reply("002", format_args!(":Your host is {server}, running {VERSION}"));
         self.reply("003", ":This server keeps your messages when a machine dies");
         self.reply("004", format_args!("{server} {VERSION} Bi Ibeiklmnostv Ibeklov"));
-        let modes = format!("MODES={MODES_MAX}");
-        let history = format!("CHATHISTORY={MESSAGES_MAX}");
-        let monitor = format!("MONITOR={MONITORED_MAX}");
-        for tokens in [
-            &[
-                "CASEMAPPING=ascii",
-                "EXCEPTS",
-                "INVEX",
-                "BOT=B",
-                "CHANTYPES=#",
-                "PREFIX=(ov)@+",
-                &*modes,
-            ][..],
-            &[
-                "NICKLEN=32",
-                "CHANNELLEN=33",
-                "TOPICLEN=390",
-                "KICKLEN=390",
-                "AWAYLEN=390",
-                "UTF8ONLY",
-            ],
-            &[
-                "TARGMAX=JOIN:,PART:,NAMES:,PRIVMSG:4,NOTICE:4,KICK:",
-                &*history,
-                "CLIENTTAGDENY=typing",
-                &*monitor,
-                "WHOX",
-                "ELIST=MNU",
-            ],
-        ] {
-            self.reply("005", format_args!("{} :are supported by this server", tokens.join(" ")));
+        let mut supported = vec![
+            format!("CASEMAPPING=ascii BOT=B CHANTYPES=# PREFIX=(ov)@+ MODES={MODES_MAX} UTF8ONLY"),
+            format!("NICKLEN=32 CHANNELLEN=33 NAMELEN={}", Profile::TEXT_BYTES_MAX),
+            format!("{TARGETS} CLIENTTAGDENY=typing MONITOR={MONITORED_MAX} WHOX ELIST=MNU"),
+            format!("CHANMODES={CHANNEL_MODES} NETWORK={network}"),
+        ];
+        if self.offered.has("draft/chathistory") {
+            // These need a replicated log, too.
+            let lengths = "TOPICLEN=390 KICKLEN=390 AWAYLEN=390";
+            supported.push(format!("CHATHISTORY={MESSAGES_MAX} EXCEPTS INVEX {lengths}"));
         }
-        self.reply(
-            "005",
-            format_args!(
-                "CHANMODES={CHANNEL_MODES} NETWORK={network} :are supported by this server"
-            ),
-        );
+        for tokens in supported {
+            self.reply("005", format_args!("{tokens} :are supported by this server"));
+        }
         self.motd();
         self.add_missed_conversations()?;
         // What is said from now on may come before this answer, so this is last.
@@ -339,6 +373,12 @@ impl Session<'_> {
         self.client.set_user(nick);
         Ok(())
     }
+}
+
+/// As much of `text` as a [`Profile`] may have. The server would drop the whole of an invalid one.
+fn profile_text(text: &str) -> String {
+    let text = unformatted(text).replace(char::is_control, " ");
+    text[..text.floor_char_boundary(Profile::TEXT_BYTES_MAX)].into()
 }
 
 /// The user and the password in an answer to SASL PLAIN: `authorisation NUL user NUL password`.

@@ -1,25 +1,16 @@
 //! What a message of the server is in IRC, for every client with the same capabilities.
 
-use std::mem;
-
 use super::capabilities::Capabilities;
 use super::line::{Line, REST_BYTES_MAX};
 use super::modes::change_text;
 use super::reply::{Reply, time_text};
+use super::split::split;
 use crate::domain::content::{
-    Away, ErrorContent, Kick, Leave, Mode, Position, ReadMarker, Rename, TopicChange, Users,
+    Away, Entrant, ErrorContent, Kick, Leave, Mode, Position, ReadMarker, Rename, TopicChange,
+    Users,
 };
 use crate::domain::ids::{Name, partner};
 use crate::domain::{ChatText, Message, MessageType, TextKind};
-
-/// A text of at most this many bytes is one line. Every text from an IRC client is.
-const TEXT_BYTES_MAX: usize = 510;
-/// The length of the lines of a longer text, in bytes. Clients cut lines of more than 512 bytes.
-const PART_BYTES: usize = 400;
-/// The most lines of one message. Each of them is longer than its part of the text, and every client gets it.
-const LINES_MAX: usize = 100;
-/// The text after [`LINES_MAX`] lines, if there are more.
-const REST: &str = "[IRC clients do not get the rest of this message]";
 
 /// Names for lines.
 #[derive(Clone, Debug)]
@@ -73,7 +64,11 @@ impl Names {
         let (source, room) = (self.source(&msg.sender_id), channel(msg));
         Some(match msg.message_type {
             MessageType::JoinRoom if capabilities.has("extended-join") => {
-                format!(":{source} JOIN {room} * :{}", msg.sender_id)
+                let Entrant { logged_in, real_name } = msg.content.parse().unwrap_or_default();
+                let account =
+                    if logged_in { msg.sender_id.to_ascii_lowercase() } else { "*".into() };
+                let real_name = if real_name.is_empty() { &msg.sender_id } else { &real_name };
+                format!(":{source} JOIN {room} {account} :{real_name}")
             }
             MessageType::JoinRoom => format!(":{source} JOIN {room}"),
             MessageType::LeaveRoom => match msg.content.parse().unwrap_or_default() {
@@ -141,46 +136,38 @@ impl Names {
         })
     }
 
-    /// A CHAT: one line for each line of its text.
+    /// A CHAT: as many lines as its text needs.
     fn chat(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
         let (source, target) = (self.source(&msg.sender_id), channel(msg));
         let said = ChatText::parse(msg.content.text());
-        let action;
-        let (command, text) = match said.kind {
-            TextKind::Invite if is_invitation(msg, said.text) => ("INVITE", said.text),
-            TextKind::Words | TextKind::Invite => ("PRIVMSG", said.text),
-            TextKind::Action => {
-                action = ChatText { tags: "", ..said }.to_string();
-                ("PRIVMSG", &*action)
-            }
-            TextKind::Notice => ("NOTICE", said.text),
-            TextKind::Topic => ("TOPIC", said.text),
-        };
-        let tagged = |line: String| tagged(line, msg, capabilities, true);
         let has_tags = capabilities.has("message-tags");
-        let mut lines: Vec<Reply> = if said.kind == TextKind::Topic {
-            vec![tagged(format!(":{source} TOPIC {target} :{text}"))]
-        } else if text.is_empty() && !said.tags.is_empty() {
-            has_tags.then(|| tagged(format!(":{source} TAGMSG {target}"))).into_iter().collect()
-        } else {
-            // The lines that are shown fit into the beginning, unless it has thousands of empty ones.
-            let end = (0..=text.len().min(LINES_MAX * 512))
-                .rfind(|at| text.is_char_boundary(*at))
-                .unwrap_or(0);
-            let (text, rest) = text.split_at(end);
-            let parts = text.split(['\r', '\n']).filter(|line| !line.is_empty()).flat_map(parts);
-            let parts =
-                parts.chain((!rest.is_empty()).then_some(REST)).take(LINES_MAX + 1).enumerate();
-            let parts = parts.map(|(at, part)| if at < LINES_MAX { part } else { REST });
-            parts.map(|part| tagged(format!(":{source} {command} {target} :{part}"))).collect()
+        let command = match said.kind {
+            TextKind::Invite if is_invitation(msg, said.text) => "INVITE",
+            TextKind::Words | TextKind::Action | TextKind::Invite => "PRIVMSG",
+            TextKind::Notice => "NOTICE",
+            TextKind::Topic => "TOPIC",
         };
-        // On each line, the tags of the sender would be a hundred times as long as the message.
-        if let Some(first) = lines.first_mut().filter(|_| has_tags) {
-            *first = said
-                .client_tags()
-                .fold(mem::take(first), |line, (name, value)| line.tagged(name, value));
-        }
-        lines
+        let start = format!(":{source} {command} {target} :");
+        let lines = match said.kind {
+            TextKind::Topic => vec![start + said.text],
+            TextKind::Action if said.text.is_empty() => vec![start + &ChatText::action_of("")],
+            _ if said.text.is_empty() && !said.tags.is_empty() => {
+                has_tags.then(|| format!(":{source} TAGMSG {target}")).into_iter().collect()
+            }
+            kind => {
+                let room = REST_BYTES_MAX.saturating_sub(start.len());
+                let parts = split(said.text, kind == TextKind::Action, room);
+                parts.iter().map(|part| [&*start, part].concat()).collect()
+            }
+        };
+        // Only the first line has the name of the message, because clients keep one line of each name. It has the tags of the sender, too.
+        let mut lines = lines.into_iter();
+        let first = lines.next().map(|line| {
+            let tags = said.client_tags().filter(|_| has_tags);
+            let line = tagged(line, msg, capabilities, true);
+            tags.fold(line, |line, (name, value)| line.tagged(name, value))
+        });
+        first.into_iter().chain(lines.map(|line| tagged(line, msg, capabilities, false))).collect()
     }
 }
 
@@ -219,23 +206,9 @@ fn channel(msg: &Message) -> String {
     }
 }
 
-/// The parts of a line that is too long for IRC, if possible between words.
-fn parts(mut line: &str) -> Vec<&str> {
-    let mut parts = Vec::new();
-    while line.len() > TEXT_BYTES_MAX {
-        let starts = line.char_indices().map(|(at, _)| at);
-        let end = starts.take_while(|at| *at <= PART_BYTES).last().unwrap_or(PART_BYTES);
-        let end = line[..end].rfind(' ').map_or(end, |space| space + 1);
-        let (part, rest) = line.split_at(end);
-        parts.push(part);
-        line = rest;
-    }
-    parts.push(line);
-    parts
-}
-
 #[cfg(test)]
 mod tests {
+    use super::super::split::{LINES_MAX, REST};
     use super::*;
 
     fn lines(json: &str, capabilities: &str) -> Vec<String> {
@@ -314,11 +287,16 @@ mod tests {
     }
 
     #[test]
-    fn a_long_text_is_several_lines() {
-        let text = "é word ".repeat(200);
-        let whole: Vec<&str> = parts(&text);
-        assert!(whole.len() > 2 && whole.iter().all(|part| part.len() <= TEXT_BYTES_MAX));
-        assert_eq!(whole.concat(), text);
-        assert_eq!(parts(&"é".repeat(400)).concat(), "é".repeat(400));
+    fn a_line_has_512_bytes_with_its_source() {
+        let lengths = |fields: &str, bytes| {
+            let fields = fields.replace('…', &"x".repeat(bytes));
+            let json = format!(r#"{{"sender_id":"bob","room_id":"a",{fields}}}"#);
+            lines(&json, "").iter().map(|line| line.len() + "\n".len()).collect::<Vec<_>>()
+        };
+        let (chat, start) = (r#""type":"CHAT","content":"…""#, ":bob!bob@test PRIVMSG #a :".len());
+        assert_eq!(lengths(chat, 510 - start), [512]);
+        assert_eq!(lengths(chat, 511 - start), [512, start + 3]);
+        assert_eq!(lengths(r#""type":"TOPIC","content":{"text":"…"}"#, 1000), [512]);
+        assert_eq!(lengths(r#""type":"LEAVE_ROOM","content":{"reason":"…"}"#, 500), [512]);
     }
 }

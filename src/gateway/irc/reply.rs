@@ -4,6 +4,8 @@ use std::fmt::{Display, Write};
 
 use jiff::Timestamp;
 
+use super::line::REST_BYTES_MAX;
+
 /// A line for a client, with its tags apart: an answer may get one more.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Reply {
@@ -13,10 +15,11 @@ pub(super) struct Reply {
 }
 
 impl Reply {
-    /// A line without tags. Characters that would end it are removed.
+    /// A line without tags. Characters that would end it are removed, and so is an end that does not fit, such as that of a long topic.
     pub(super) fn new(text: impl Display) -> Self {
         let mut text = text.to_string();
         remove_line_ends(&mut text);
+        text.truncate(text.floor_char_boundary(REST_BYTES_MAX));
         Self { tags: String::new(), text }
     }
 
@@ -59,6 +62,20 @@ impl Reply {
     }
 }
 
+/// Lines that each begin with `start`, and have as many of `items` as fit. None if there are no items.
+pub(super) fn list(start: &str, items: &[impl AsRef<str>], separator: &str) -> Vec<Reply> {
+    let mut lines: Vec<String> = Vec::new();
+    for item in items.iter().map(AsRef::as_ref) {
+        match lines.last_mut() {
+            Some(line) if line.len() + separator.len() + item.len() <= REST_BYTES_MAX => {
+                line.extend([separator, item]);
+            }
+            _ => lines.push([start, item].concat()),
+        }
+    }
+    lines.iter().map(Reply::new).collect()
+}
+
 /// Removes the characters at which a client would end the line.
 fn remove_line_ends(text: &mut String) {
     if b"\r\n\0".iter().any(|byte| text.as_bytes().contains(byte)) {
@@ -89,5 +106,16 @@ mod tests {
         assert_eq!(line.to_line(), expected.as_bytes());
         assert_eq!(parse_time(&time_text(1_795_236_122_952)), Some(1_795_236_122_952));
         assert_eq!(parse_time("yesterday"), None);
+    }
+
+    #[test]
+    fn a_long_line_is_cut_between_characters_and_a_long_list_goes_on() {
+        assert_eq!(
+            Reply::new(format!("a{}", "é".repeat(300))).text,
+            format!("a{}", "é".repeat(254))
+        );
+        let items = ["a".repeat(250), "b".repeat(254), "c".into()];
+        let lines: Vec<String> = list("732 :", &items, ",").into_iter().map(|it| it.text).collect();
+        assert_eq!(lines, [format!("732 :{},{}", items[0], items[1]), "732 :c".into()]);
     }
 }

@@ -6,14 +6,11 @@ use super::Line;
 use super::registration::word;
 use super::session::{Ended, Session};
 use crate::domain::content::{
-    ErrorContent, JoinRoom, Joined, Kick, Leave, Mode, ModeChange, RoomStatus, Rule, Status,
-    StatusRequest, Topic, TopicChange, matches_mask,
+    Entrant, ErrorContent, JoinRoom, Joined, Kick, Leave, Mode, ModeChange, RoomStatus, Rule,
+    Status, StatusRequest, Topic, TopicChange, matches_mask,
 };
 use crate::domain::ids::{Name, conversation};
 use crate::domain::{ChatText, Content, Message, MessageType, TextKind};
-
-/// The length of the names in one line of NAMES, in bytes.
-const NAMES_BYTES: usize = 350;
 
 impl Session<'_> {
     /// The room of `channel`, or the answer that there cannot be one.
@@ -72,6 +69,12 @@ impl Session<'_> {
         self.client.hold();
         let mut keys = line.param(1).split(',').filter(|key| !key.is_empty());
         let mut rooms = BTreeSet::new();
+        let mut entrant = Entrant::default();
+        if self.capabilities.has("extended-join")
+            && let Some(user) = self.user(&self.nick.clone())?
+        {
+            entrant = Entrant { logged_in: user.logged_in, real_name: user.profile.real_name };
+        }
         for channel in line.param(0).split(',') {
             let Some(room_id) = self.room(channel) else { continue };
             let channel = &*format!("#{room_id}");
@@ -91,7 +94,7 @@ impl Session<'_> {
             };
             let joined: Joined = answer.content.parse().unwrap_or_default();
             let notice = Message::new(MessageType::JoinRoom, &*self.nick).in_room(&*room_id);
-            self.add_notices(&[notice]);
+            self.add_notices(&[notice.with_content(&entrant)]);
             if let Some(topic) = &joined.topic {
                 self.add_topic(channel, topic);
             }
@@ -163,20 +166,12 @@ impl Session<'_> {
         let has_hosts = self.capabilities.has("userhost-in-names");
         self.each_status(room_id, |session, status| {
             let symbol = if status.rules.contains(&Rule::Secret) { '@' } else { '=' };
-            let start = format!("{symbol} #{room_id} :");
-            let mut names = String::new();
-            for member in &status.members {
-                if names.len() + member.len() > NAMES_BYTES {
-                    session.reply("353", format_args!("{start}{names}"));
-                    names.clear();
-                }
-                let space = if names.is_empty() { "" } else { " " };
-                let shown = if has_hosts { session.names.source(member) } else { member.clone() };
-                names.push_str(&[space, prefix_of(status, member, gets_both), &shown].concat());
-            }
-            if !names.is_empty() {
-                session.reply("353", format_args!("{start}{names}"));
-            }
+            let names = status.members.iter().map(|member| {
+                let shown = if has_hosts { &session.names.source(member) } else { member };
+                [prefix_of(status, member, gets_both), shown].concat()
+            });
+            let names: Vec<String> = names.collect();
+            session.reply_list("353", &format!("{symbol} #{room_id} :"), &names, " ");
             Ok(())
         })
     }

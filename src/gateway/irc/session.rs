@@ -1,5 +1,6 @@
 //! Carries out the commands of one client.
 
+use std::borrow::Cow;
 use std::mem;
 use std::time::{Duration, Instant};
 
@@ -8,11 +9,10 @@ use super::client::{Answer, Client};
 use super::history::Missed;
 use super::registration::{Registration, word};
 use super::render::Names;
-use super::reply::Reply;
-use super::{Line, Link, is_too_long};
+use super::reply::{Reply, list};
+use super::{LINE_BYTES_MAX, Line, Link, is_too_long};
 use crate::domain::content::{ClientHeartbeat, ErrorContent, Leave};
-use crate::domain::ids::{Name, conversation};
-use crate::domain::{Chat, ChatText, Message, MessageType, TextKind};
+use crate::domain::{Message, MessageType};
 use crate::network::Batch;
 
 /// How long an answer may take. Then the client should try another server.
@@ -41,11 +41,13 @@ pub(super) struct Session<'a> {
     unpaid_lines: u8,
     /// The user's name, as the client writes it. `*` before registration.
     pub(super) nick: String,
+    /// The capabilities that the server offers, and those that the client has requested.
+    pub(super) offered: Capabilities,
     pub(super) capabilities: Capabilities,
     /// `None` once the client has registered.
     pub(super) registration: Option<Box<Registration>>,
     /// CHATs that are not passed on yet.
-    chats: Batch,
+    pub(super) chats: Batch,
     /// The answer to the current command.
     replies: Vec<Reply>,
     /// The size of the earlier messages in it, in bytes.
@@ -70,6 +72,7 @@ impl<'a> Session<'a> {
         link: &'a dyn Link,
         client: &'a Client,
         prefix: String,
+        offered: Capabilities,
     ) -> Self {
         Self {
             names,
@@ -79,6 +82,7 @@ impl<'a> Session<'a> {
             requests: 0,
             unpaid_lines: 0,
             nick: "*".into(),
+            offered,
             capabilities: Capabilities::default(),
             registration: Some(Box::default()),
             chats: Batch::default(),
@@ -107,36 +111,44 @@ impl<'a> Session<'a> {
         }
         let line = line.strip_suffix(b"\n").unwrap_or(line);
         let line = line.strip_suffix(b"\r").unwrap_or(line);
-        if is_too_long(line) {
-            self.reply("417", ":The line is too long");
-            self.finish(None);
-            return Ok(());
-        }
-        let Ok(text) = str::from_utf8(line) else {
-            self.fail("*", "INVALID_UTF8", "", "Only UTF-8 is accepted");
-            self.finish(None);
-            return Ok(());
-        };
+        let is_whole = !is_too_long(line);
+        let (text, is_utf8) = decoded(&line[..line.len().min(LINE_BYTES_MAX)]);
         let line = Line::parse(text.trim_end_matches('\0'));
         let label = line.tag("label").filter(|_| self.capabilities.has("labeled-response"));
-        if line.command.is_empty() {
+        if is_whole && line.command.is_empty() {
             return Ok(());
         }
-        let fits = !self.names.is_too_long_with_source(&self.nick, &line);
-        if fits && label.is_none() && self.say_quickly(&line) {
+        let fits = is_whole && !self.names.is_too_long_with_source(&self.nick, &line);
+        if fits && is_utf8 && label.is_none() && self.say_quickly(&line) {
             self.unpaid_lines = self.unpaid_lines.saturating_sub(1);
             return Ok(());
         }
         self.pass_on_chats();
         self.wait_for_echoes()?;
-        if !fits {
-            self.reply("417", ":The message is too long");
-            self.finish(label);
-            return Ok(());
-        }
-        let done = self.carry_out(&line);
+        let done = if !fits {
+            let reason = if is_whole { "The message is too long" } else { "The line is too long" };
+            self.reply("417", format_args!(":{reason}"));
+            self.end_registration(reason)
+        } else if is_utf8 {
+            self.carry_out(&line)
+        } else {
+            self.carry_out_latin1(&line)
+        };
         self.finish(label);
         done
+    }
+
+    /// A line that is not UTF-8 is refused, so that the user can say it again. But clients send some lines only once, by themselves, and
+    /// would wait in vain: those are carried out.
+    fn carry_out_latin1(&mut self, line: &Line) -> Result<(), Ended> {
+        let command = word(&line.command);
+        if self.is_registered() && !matches!(command, "PART" | "PING" | "PONG" | "QUIT") {
+            self.fail(command, "INVALID_UTF8", "", "Only UTF-8 is accepted");
+            return Ok(());
+        }
+        let text = "This line was read as Latin-1; set your client to UTF-8";
+        self.add(format_args!(":{} WARN {command} INVALID_UTF8 :{text}", self.names.server));
+        self.carry_out(line)
     }
 
     fn carry_out(&mut self, line: &Line) -> Result<(), Ended> {
@@ -211,6 +223,18 @@ impl<'a> Session<'a> {
         self.add(line);
     }
 
+    /// Adds as many lines with a number as `items` need. In each, they follow `start`.
+    pub(super) fn reply_list(
+        &mut self,
+        number: &str,
+        start: &str,
+        items: &[impl AsRef<str>],
+        separator: &str,
+    ) {
+        let start = format!(":{} {number} {} {start}", self.names.server, self.nick);
+        self.replies.extend(list(&start, items, separator));
+    }
+
     /// Where a list goes on, if there is more and the answer has room for it. Otherwise the client is told that the end is missing.
     pub(super) fn next_part(&mut self, next: Option<String>) -> Option<String> {
         let is_full = self.replies.len() >= LIST_LINES_MAX;
@@ -268,7 +292,7 @@ impl<'a> Session<'a> {
 
     // ------------------------------------------------------------ requests
 
-    fn next_id(&mut self) -> String {
+    pub(super) fn next_id(&mut self) -> String {
         self.requests += 1;
         format!("{}-{}", self.prefix, self.requests)
     }
@@ -289,6 +313,14 @@ impl<'a> Session<'a> {
             }
             self.wait(deadline)?;
         }
+    }
+
+    fn wait_for_echoes(&mut self) -> Result<(), Ended> {
+        let deadline = now() + ANSWER_TIMEOUT;
+        while !self.client.has_said_all() {
+            self.wait(deadline)?;
+        }
+        Ok(())
     }
 
     /// Waits for the next message of the server.
@@ -362,120 +394,14 @@ impl<'a> Session<'a> {
             self.link.pass_on(&batch);
         }
     }
-
-    // ------------------------------------------------------------ messages
-
-    /// The room of a target: a channel, or another user. `None` if there cannot be such a target.
-    pub(super) fn room_of(&self, target: &str) -> Option<String> {
-        let name: Name = target.strip_prefix('#').unwrap_or(target).parse().ok()?;
-        let is_channel = target.starts_with('#');
-        let conversation = || conversation(&self.nick.to_ascii_lowercase(), &name);
-        Some(if is_channel { name.to_string() } else { conversation() })
-    }
-
-    /// Collects a message to one target, which need not wait for others. False if `line` is something else.
-    fn say_quickly(&mut self, line: &Line) -> bool {
-        let is_message = matches!(line.command.as_str(), "PRIVMSG" | "NOTICE");
-        let [target, text] = line.params[..] else { return false };
-        // A private message may be answered with the absence of its receiver.
-        if !target.starts_with('#')
-            || !is_message
-            || !self.is_registered()
-            || target.contains(',')
-            || text.is_empty()
-        {
-            return false;
-        }
-        let Some(room_id) = self.room_of(target) else { return false };
-        let id = self.next_id();
-        let refusal = match line.command.as_str() {
-            "NOTICE" => String::new(),
-            _ => format!(":{} 404 {} {target}", self.names.server, self.nick),
-        };
-        self.client.expect_echo(&id, refusal);
-        let text = chat_text(line, text);
-        let chat = Chat { message_id: &id, sender_id: "", room_id: &room_id, text: &text };
-        self.chats.push_chat(&chat);
-        true
-    }
-
-    /// Passes the collected messages to the server.
-    pub(super) fn pass_on_chats(&mut self) {
-        if !self.chats.is_empty() {
-            self.link.pass_on(&mem::take(&mut self.chats));
-        }
-    }
-
-    fn wait_for_echoes(&mut self) -> Result<(), Ended> {
-        let deadline = now() + ANSWER_TIMEOUT;
-        while !self.client.has_said_all() {
-            self.wait(deadline)?;
-        }
-        Ok(())
-    }
-
-    /// PRIVMSG and NOTICE with a label, to a user, or to several targets.
-    fn say(&mut self, line: &Line) -> Result<(), Ended> {
-        let is_notice = line.command != "PRIVMSG";
-        let text = chat_text(line, line.param(1));
-        if line.params.is_empty() || text.is_empty() {
-            if !is_notice {
-                let (number, text) = match line.params.len() {
-                    0 => ("411", ":No recipient given"),
-                    _ => ("412", ":No text to send"),
-                };
-                self.reply(number, text);
-            }
-            return Ok(());
-        }
-        for target in line.param(0).split(',').filter(|target| !target.is_empty()) {
-            let number = if target.starts_with('#') { "404" } else { "401" };
-            let Some(room_id) = self.room_of(target) else {
-                if !is_notice {
-                    self.reply(number, format_args!("{} :There is no such target", word(target)));
-                }
-                continue;
-            };
-            let mut chat = Message::new(MessageType::Chat, "").in_room(room_id);
-            chat.content = (&*text).into();
-            match self.ask(chat)? {
-                Ok((_, notices)) => {
-                    if self.capabilities.has("echo-message") {
-                        self.add_notices(&notices);
-                    }
-                    if target.eq_ignore_ascii_case(&self.nick) {
-                        let lines =
-                            notices.iter().flat_map(|msg| self.names.lines(msg, self.capabilities));
-                        self.others.extend(lines);
-                    }
-                    if !is_notice
-                        && !target.starts_with('#')
-                        && let Some(away) = self.user(target)?.and_then(|user| user.away)
-                    {
-                        self.reply("301", format_args!("{target} :{away}"));
-                    }
-                }
-                Err(_) if is_notice => {}
-                Err(error) => self.reply(number, format_args!("{target} :{}", error.reason)),
-            }
-        }
-        Ok(())
-    }
 }
 
-/// The content of the CHAT for a PRIVMSG, a NOTICE or a TAGMSG. Empty if there is nothing to say.
-fn chat_text(line: &Line, text: &str) -> String {
-    // Who is typing is no message.
-    let is_told =
-        |tag: &&str| tag.starts_with('+') && !tag.starts_with("+typing") && !tag.contains('\u{1}');
-    let tags = line.tags.split(';').filter(is_told).collect::<Vec<_>>().join(";");
-    let kind = match line.command.as_str() {
-        "TAGMSG" => return ChatText { tags: &tags, ..ChatText::default() }.to_string(),
-        _ if text.is_empty() => return String::new(),
-        "NOTICE" => TextKind::Notice,
-        _ => TextKind::Words,
-    };
-    ChatText { tags: &tags, kind, text }.to_string()
+/// The text of `line`, and whether it is UTF-8. Otherwise it is read as Latin-1.
+fn decoded(line: &[u8]) -> (Cow<'_, str>, bool) {
+    match str::from_utf8(line) {
+        Ok(text) => (text.into(), true),
+        Err(_) => (line.iter().copied().map(char::from).collect(), false),
+    }
 }
 
 #[expect(clippy::disallowed_methods, reason = "answers have a deadline")]

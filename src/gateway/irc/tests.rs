@@ -103,7 +103,67 @@ fn a_labelled_command_has_one_answer() {
 fn lines_that_are_too_long_or_no_text_are_refused() {
     let lines = play("batch", &format!("PING {}\nPING x\n", "x".repeat(506)));
     assert_eq!(lines, [":n1.test 417 alice :The line is too long", ":n1.test PONG n1.test :x"]);
-    assert!(Fake::play(b"PRIVMSG a :\xff\n").starts_with(":n1.test FAIL * INVALID_UTF8 :"));
+    let long = format!("@label=a PING {}\n", "x".repeat(506));
+    assert_eq!(
+        play("labeled-response", &long),
+        ["@label=a :n1.test 417 alice :The line is too long"]
+    );
+    let all = Fake::play(
+        b"CAP REQ labeled-response\nNICK al\nUSER al * * :Al\nCAP END\n@label=a PRIVMSG #a :\xff\nQUIT :Tsch\xfcs\n",
+    );
+    assert!(all.contains("\n@label=a :n1.test FAIL PRIVMSG INVALID_UTF8 :"), "{all}");
+    assert!(all.ends_with("\nERROR :Closing link: Tschüs\r\n"), "{all}");
+}
+
+#[test]
+fn no_refusal_leaves_a_registration_hanging() {
+    let long = |start: &str| format!("{start}{}\nNICK al\nUSER al 0 * :Al", "x".repeat(600));
+    let too_long = "ERROR :Registration failed: The line is too long";
+    let table: [(Vec<u8>, &str); 9] = [
+        (b"NICK al\nUSER al 0 * :J\xf6rg".into(), " 001 al "),
+        (b"NICK al\nUSER j\xf6rg 0 * :Al".into(), " 001 al "),
+        (b"PASS gr\xfcn\nNICK al\nUSER al 0 * :Al".into(), " 001 al "),
+        (b"NICK j\xf6rg\nUSER al 0 * :Al".into(), " 432 * jörg "),
+        (b"CAP REQ :\xff".into(), " CAP * NAK "),
+        (b"NICK al\nUSER al 0 * :".into(), "ERROR :Registration failed: USER needs"),
+        (b"NICK al\nAUTHENTICATE PLAIN\nUSER al 0 * :Al".into(), " 906 "),
+        (long("USER al 0 * :").into(), too_long),
+        (long("PASS ").into(), too_long),
+    ];
+    for (lines, answer) in table {
+        let all = Fake::play(&lines);
+        assert!(all.contains(answer), "{}: {all}", lines.escape_ascii());
+        assert!(!(all.contains("ERROR ") && all.contains(" 001 ")), "{all}");
+    }
+}
+
+#[test]
+fn who_registers_too_slowly_is_told_what_is_missing() {
+    let fake = Fake::new();
+    let mut session = fake.session();
+    for (line, missing) in [("CAP LS", "NICK"), ("NICK al", "USER"), ("USER al 0 * :Al", "CAP END")]
+    {
+        session.take_line(line.as_bytes()).unwrap();
+        session.time_out();
+        let told = format!("ERROR :Registration timed out while waiting for {missing}");
+        assert!(fake.take_lines().contains(&told), "{line}");
+    }
+}
+
+#[test]
+fn an_action_needs_no_end() {
+    let lines = play("echo-message", "PRIVMSG #a :\u{1}ACTION waves\n");
+    assert_eq!(lines, [":alice!alice@test PRIVMSG #a :\u{1}ACTION waves\u{1}"]);
+}
+
+#[test]
+fn a_long_list_is_whole_in_several_lines() {
+    let names: Vec<String> = (100..160).map(|number| format!("somebody-{number}")).collect();
+    let adds: Vec<String> =
+        names.chunks(20).map(|it| format!("MONITOR + {}", it.join(","))).collect();
+    let lines = play("batch", &format!("{}\nMONITOR L\n", adds.join("\n")));
+    let listed = lines.iter().filter_map(|line| line.strip_prefix(":n1.test 732 alice :"));
+    assert_eq!(listed.collect::<Vec<_>>().join(","), names.join(","));
 }
 
 #[test]

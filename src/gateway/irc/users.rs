@@ -8,6 +8,7 @@ use super::session::{Ended, Session};
 use crate::domain::content::{
     Away, Profile, Status, UserStatus, Users, UsersRequest, matches_mask,
 };
+use crate::domain::formatting::unformatted;
 use crate::domain::ids::Name;
 use crate::domain::{Message, MessageType};
 
@@ -47,6 +48,10 @@ impl Session<'_> {
         let nick = self.nick.clone();
         let mut profile = self.user(&nick)?.map(|user| user.profile).unwrap_or_default();
         change(&mut profile);
+        self.set_profile(profile)
+    }
+
+    pub(super) fn set_profile(&mut self, profile: Profile) -> Result<(), Ended> {
         let request = UsersRequest {
             profile: Some(profile),
             names: Some(Vec::new()),
@@ -56,7 +61,15 @@ impl Session<'_> {
     }
 
     pub(super) fn set_name(&mut self, line: &Line) -> Result<(), Ended> {
-        self.change_profile(|profile| profile.real_name = line.param(0).into())
+        let real_name = unformatted(line.param(0)).into_owned();
+        let changed = Profile { real_name, ..Profile::default() };
+        if !changed.is_valid_for(&self.nick) {
+            let most = Profile::TEXT_BYTES_MAX;
+            let text = format!("A real name has at most {most} bytes, and no control characters");
+            self.fail("SETNAME", "INVALID_REALNAME", "", &text);
+            return Ok(());
+        }
+        self.change_profile(|profile| profile.real_name = changed.real_name)
     }
 
     /// MODE with the client's own nick: `B` for programs, and `i` for users that strangers should not find.
@@ -117,9 +130,7 @@ impl Session<'_> {
             }
             "C" => self.monitored.clear(),
             "L" => {
-                if !self.monitored.is_empty() {
-                    self.reply("732", format!(":{}", self.monitored.join(",")));
-                }
+                self.reply_list("732", ":", &self.monitored.clone(), ",");
                 self.reply("733", ":End of MONITOR list");
                 return Ok(());
             }
@@ -246,17 +257,16 @@ impl Session<'_> {
             let network = &self.names.network;
             self.reply("311", format!("{shown} {login} {network} * :{real_name}"));
             let gets_both = self.capabilities.has("multi-prefix");
-            let mut channels = String::new();
+            let mut channels = Vec::new();
             for room_id in &user.rooms {
                 if let Ok(name) = room_id.parse()
                     && let Some(status) = self.status_of(&name)?
                 {
-                    channels.extend([prefix_of(&status, &user.name, gets_both), "#", room_id, " "]);
+                    channels
+                        .push([prefix_of(&status, &user.name, gets_both), "#", room_id].concat());
                 }
             }
-            if !channels.is_empty() {
-                self.reply("319", format_args!("{shown} :{}", channels.trim_end()));
-            }
+            self.reply_list("319", &format!("{shown} :"), &channels, " ");
             let server = self.names.server_of(user.node.as_str());
             self.reply("312", format_args!("{shown} {server} :{}", self.names.network));
             if let Some(away) = &user.away {
@@ -319,7 +329,7 @@ impl Session<'_> {
         let names = line.params.iter().flat_map(|names| names.split(' '));
         let users = self.users(names.map(str::to_ascii_lowercase).collect())?;
         let names: Vec<&str> = users.iter().map(|user| shown(user).0).collect();
-        self.reply("303", format_args!(":{}", names.join(" ")));
+        self.reply_list("303", ":", if names.is_empty() { &[""] } else { &names[..] }, " ");
         Ok(())
     }
 

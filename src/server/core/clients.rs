@@ -294,8 +294,7 @@ impl Core {
             self.announce(MessageType::JoinRoom, session, room_id, step);
         }
         if entered && let Some(client) = self.clients.get(session) {
-            let notice = Message::new(MessageType::JoinRoom, &*client.user).in_room(room_id);
-            self.notify_members(&notice, session, step);
+            self.tell_entered(&client.user, session, room_id, step);
         }
     }
 

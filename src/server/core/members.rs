@@ -1,6 +1,7 @@
 //! The rooms that have a copy here, and their members on this server.
 
-use crate::domain::{Frame, Message, Room, VectorClock};
+use crate::domain::content::Entrant;
+use crate::domain::{Frame, Message, MessageType, Room, VectorClock};
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -34,6 +35,19 @@ impl Core {
         let conns =
             others.filter_map(|session| self.clients.get(session).map(|client| client.conn));
         step.cm.send_deferred(&conns.collect::<Vec<_>>(), &frame);
+    }
+
+    /// Tells the other members of `room_id` here that `user` has entered it with `session`.
+    pub(crate) fn tell_entered(&self, user: &str, session: &str, room_id: &str, step: &Step) {
+        let mut notice = Message::new(MessageType::JoinRoom, user).in_room(room_id);
+        let entrant = self.presence.get(session).map(|info| Entrant {
+            logged_in: info.logged_in,
+            real_name: info.profile.as_ref().map(|it| it.real_name.clone()).unwrap_or_default(),
+        });
+        if let Some(entrant) = entrant.filter(|entrant| *entrant != Entrant::default()) {
+            notice = notice.with_content(&entrant);
+        }
+        self.notify_members(&notice, session, step);
     }
 
     /// The connections of the members of `room_id` here.

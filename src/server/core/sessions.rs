@@ -432,9 +432,7 @@ impl Core {
         if self.presence.enter(session, room_id)
             && let Some(info) = self.presence.get(session)
         {
-            let user = info.user.clone();
-            let notice = Message::new(MessageType::JoinRoom, user).in_room(room_id);
-            self.notify_members(&notice, session, step);
+            self.tell_entered(&info.user, session, room_id, step);
         }
         self.events.push_back(CoreEvent::RoomChanged(room_id.into()));
     }

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::Shell;
-use crate::gateway::irc::{Link, refuse_plain};
+use crate::gateway::irc::{IrcGateway, Link, refuse_plain};
 use crate::network::{Batch, TCPConnection};
+use crate::server::settings::NodeConfig;
 
 /// An IRC client and its server.
 struct IrcLink<'a> {
@@ -19,6 +20,15 @@ struct IrcLink<'a> {
 
 /// How long a client waits before it asks again, if strangers from its address ask too much.
 const PAUSE: Duration = Duration::from_millis(100);
+
+/// The gateway of the server with `config`.
+pub(super) fn gateway_of(config: &NodeConfig) -> IrcGateway {
+    let has_log = config.design.has_one_order();
+    // Without accounts there is one password, which is derived from the key.
+    let has_passwords = has_log || config.key.is_some();
+    IrcGateway::new(config.server_id.as_str(), config.cluster.as_str())
+        .offering(has_log, has_passwords)
+}
 
 impl Shell {
     /// Serves an IRC client until its connection ends.

@@ -185,7 +185,7 @@ impl ServerNode {
         let trace = Tracing::start(&self.config, outside.trace, &trace_threads)
             .map_err(|error| no_thread(&error))?;
         #[cfg(feature = "irc")]
-        let irc = IrcGateway::new(self.server_id.as_str(), self.config.cluster.as_str());
+        let irc = irc::gateway_of(&self.config);
         let cm = ConnectionManager::new(outside.connections, threads.clone());
         #[cfg(feature = "web")]
         let web = WebGateway::new(outside.web_hosts, outside.is_private, cm.needs_tls());

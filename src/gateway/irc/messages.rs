@@ -1,0 +1,121 @@
+//! What a client says: PRIVMSG, NOTICE and TAGMSG.
+
+use std::mem;
+
+use super::Line;
+use super::registration::word;
+use super::session::{Ended, Session};
+use crate::domain::ids::{Name, conversation};
+use crate::domain::{Chat, ChatText, Message, MessageType, TextKind};
+
+impl Session<'_> {
+    /// The room of a target: a channel, or another user. `None` if there cannot be such a target.
+    pub(super) fn room_of(&self, target: &str) -> Option<String> {
+        let name: Name = target.strip_prefix('#').unwrap_or(target).parse().ok()?;
+        let is_channel = target.starts_with('#');
+        let conversation = || conversation(&self.nick.to_ascii_lowercase(), &name);
+        Some(if is_channel { name.to_string() } else { conversation() })
+    }
+
+    /// Collects a message to one target, which need not wait for others. False if `line` is something else.
+    pub(super) fn say_quickly(&mut self, line: &Line) -> bool {
+        let is_message = matches!(line.command.as_str(), "PRIVMSG" | "NOTICE");
+        let [target, text] = line.params[..] else { return false };
+        // A private message may be answered with the absence of its receiver.
+        if !target.starts_with('#')
+            || !is_message
+            || !self.is_registered()
+            || target.contains(',')
+            || text.is_empty()
+        {
+            return false;
+        }
+        let Some(room_id) = self.room_of(target) else { return false };
+        let id = self.next_id();
+        let refusal = match line.command.as_str() {
+            "NOTICE" => String::new(),
+            _ => format!(":{} 404 {} {target}", self.names.server, self.nick),
+        };
+        self.client.expect_echo(&id, refusal);
+        let text = chat_text(line, text);
+        let chat = Chat { message_id: &id, sender_id: "", room_id: &room_id, text: &text };
+        self.chats.push_chat(&chat);
+        true
+    }
+
+    /// Passes the collected messages to the server.
+    pub(super) fn pass_on_chats(&mut self) {
+        if !self.chats.is_empty() {
+            self.link.pass_on(&mem::take(&mut self.chats));
+        }
+    }
+
+    /// PRIVMSG and NOTICE with a label, to a user, or to several targets.
+    pub(super) fn say(&mut self, line: &Line) -> Result<(), Ended> {
+        let is_notice = line.command != "PRIVMSG";
+        let text = chat_text(line, line.param(1));
+        if line.params.is_empty() || text.is_empty() {
+            if !is_notice {
+                let (number, text) = match line.params.len() {
+                    0 => ("411", ":No recipient given"),
+                    _ => ("412", ":No text to send"),
+                };
+                self.reply(number, text);
+            }
+            return Ok(());
+        }
+        for target in line.param(0).split(',').filter(|target| !target.is_empty()) {
+            let number = if target.starts_with('#') { "404" } else { "401" };
+            let Some(room_id) = self.room_of(target) else {
+                if !is_notice {
+                    self.reply(number, format_args!("{} :There is no such target", word(target)));
+                }
+                continue;
+            };
+            let mut chat = Message::new(MessageType::Chat, "").in_room(room_id);
+            chat.content = (&*text).into();
+            match self.ask(chat)? {
+                Ok((_, notices)) => {
+                    if self.capabilities.has("echo-message") {
+                        self.add_notices(&notices);
+                    }
+                    if target.eq_ignore_ascii_case(&self.nick) {
+                        let lines =
+                            notices.iter().flat_map(|msg| self.names.lines(msg, self.capabilities));
+                        self.others.extend(lines);
+                    }
+                    if !is_notice
+                        && !target.starts_with('#')
+                        && let Some(away) = self.user(target)?.and_then(|user| user.away)
+                    {
+                        self.reply("301", format_args!("{target} :{away}"));
+                    }
+                }
+                Err(_) if is_notice => {}
+                Err(error) => self.reply(number, format_args!("{target} :{}", error.reason)),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The content of the CHAT for a PRIVMSG, a NOTICE or a TAGMSG. Empty if there is nothing to say.
+fn chat_text(line: &Line, text: &str) -> String {
+    // Who is typing is no message.
+    let is_told =
+        |tag: &&str| tag.starts_with('+') && !tag.starts_with("+typing") && !tag.contains('\u{1}');
+    let tags = line.tags.split(';').filter(is_told).collect::<Vec<_>>().join(";");
+    let kind = match line.command.as_str() {
+        "TAGMSG" => return ChatText { tags: &tags, ..ChatText::default() }.to_string(),
+        _ if text.is_empty() => return String::new(),
+        "NOTICE" => TextKind::Notice,
+        // Clients may leave out the end of an action.
+        _ if !text.ends_with('\u{1}')
+            && let Some(text) = text.strip_prefix("\u{1}ACTION ") =>
+        {
+            return ChatText { tags: &tags, kind: TextKind::Action, text }.to_string();
+        }
+        _ => TextKind::Words,
+    };
+    ChatText { tags: &tags, kind, text }.to_string()
+}
