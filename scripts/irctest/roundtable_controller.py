@@ -32,6 +32,10 @@ class RoundtableController(BaseServerController, DirectoryBasedController):
     capabilities = frozenset()
     optional_behaviors = frozenset()
 
+    def get_hostname_and_port(self) -> tuple[str, int]:
+        # The suite chooses 0.0.0.0, where a server without a key does not listen.
+        return "127.0.0.1", super().get_hostname_and_port()[1]
+
     def run(self, hostname: str, port: int, *, password: Optional[str], ssl: bool,
             run_services: bool, faketime: Optional[str],
             websocket_hostname: Optional[str], websocket_port: Optional[int]) -> None:
