@@ -24,6 +24,11 @@ CONNECT = $(shell cat data/addresses 2>/dev/null || echo '$(ADDRESSES)')
 OPTIONS =
 # Who chats; empty: the login name, with the terminal's number.
 NAME =
+# A programming lab. For `make grade`: the student's folder, 1 for JSON, and the one run to replay.
+LAB =
+FROM =
+JSON =
+REPLAY =
 
 # The commit of version 0.1.0.
 PREVIOUS_RELEASE = 2a139b9
@@ -31,7 +36,9 @@ TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
 # Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 # The laboratory: it shows, breaks, simulates and measures clusters.
-LAB = cargo run --release --quiet --locked --package roundtable-lab
+LABORATORY = cargo run --release --quiet --locked --package roundtable-lab
+TEXTBOOK = cargo run --quiet --locked --package textbook --
+COURSE = cargo run --quiet --locked --package course --
 
 ADDRESSES = 127.0.0.1:$(PORT1),127.0.0.1:$(PORT2),127.0.0.1:$(PORT3)
 PROGRAM = $${CARGO_TARGET_DIR:-target}/debug/roundtable
@@ -45,13 +52,42 @@ SERVER = exec $(PROGRAM) server --peers '$(ADDRESSES)' $(SERVER_OPTIONS)
 help: ## print this list
 	@echo 'make TARGET [VARIABLE=VALUE ...]'
 	@echo
-	@awk -F ': .*## ' '/^[a-z0-9-]+: .*## / { printf "  %-12s %s\n", $$1, $$2 }' Makefile
+	@awk -F ': .*## ' '/^[a-z0-9-]+: .*## / { printf "  %-16s %s\n", $$1, $$2 }' Makefile
 	@echo
 	@echo 'Variables and their defaults:'
 	@echo '  PORT1=$(PORT1) PORT2=$(PORT2) PORT3=$(PORT3) DATA=$(DATA) DESIGN=$(DESIGN) DISCOVERY=$(DISCOVERY)'
 	@echo '  ROOM=$(ROOM) NAME=$(NAME) OPTIONS=$(OPTIONS)'
 	@echo '  CONNECT=$(CONNECT)'
 	@echo '  SEEDS=$(SEEDS) NODES=$(NODES) (of sim; classroom and compare have 3) FOR=$(FOR) SVG=$(SVG)'
+
+.PHONY: textbook1 textbook2 textbook3 textbook-client textbook-test labs lab grade labs-check
+
+textbook1: ## run the textbook's first server: for three terminals
+	@exec $(TEXTBOOK) server n1 --port 7101 $(OPTIONS)
+
+textbook2: ## the second
+	@exec $(TEXTBOOK) server n2 --port 7102 $(OPTIONS)
+
+textbook3: ## the third
+	@exec $(TEXTBOOK) server n3 --port 7103 $(OPTIONS)
+
+textbook-client: ## chat through the textbook, in ROOM as NAME
+	@exec $(TEXTBOOK) client '$(or $(NAME),guest)' --room '$(ROOM)' $(OPTIONS)
+
+textbook-test: ## run the textbook's tests alone
+	cargo test --locked --package textbook
+
+labs: ## list the programming labs
+	@$(COURSE) list
+
+lab: ## begin the lab LAB: a copy of the code in student/, with one part removed
+	@$(COURSE) start '$(LAB)'
+
+grade: ## judge your solution of LAB; JSON=1 is for teachers, FROM= names another folder
+	@$(COURSE) grade '$(LAB)' $(if $(FROM),'--from=$(FROM)') $(if $(filter-out 0,$(JSON)),--json) $(if $(REPLAY),'--replay=$(REPLAY)')
+
+labs-check: ## check that each lab passes the real code, and fails the empty and the wrong solutions
+	@$(COURSE) check '$(LAB)'
 
 demo: ## show a failover while two clients chat; DESIGN=raft is another design
 	@cargo run --locked --package roundtable-lab -- demo --design '$(DESIGN)'
@@ -99,6 +135,7 @@ build-tests:
 # Tests of processes mostly wait, the others compute: side by side they take half as long.
 test-processes:
 	$(TEST) --test processes
+	$(TEST) --test textbook
 
 test-units:
 	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide
@@ -114,20 +151,20 @@ lint-last: test-units
 	@$(MAKE) --no-print-directory lint
 
 sim: ## simulated clusters of NODES servers with every fault; SEEDS=100 is shorter
-	$(LAB) -- sim --design '$(DESIGN)' --nodes $(NODES) --seeds $(SEEDS)
+	$(LABORATORY) -- sim --design '$(DESIGN)' --nodes $(NODES) --seeds $(SEEDS)
 
 year: ## simulate 365 days of raft with faults, and check that memory and disks stay within --retain
-	$(LAB) -- sim --design raft --days 365 --seeds 4
+	$(LABORATORY) -- sim --design raft --days 365 --seeds 4
 
 planted: ## check that the simulator and real servers detect each planted fault
 	cargo test --locked --release --package roundtable-lab --lib sim::planted -- --ignored --nocapture
 	cargo test --locked --package roundtable-lab --features planted-faults --test processes torture::a_planted
 
 scale: ## traffic of an idle cluster, by the number of servers
-	$(LAB) --example scale
+	$(LABORATORY) --example scale
 
 elections: ## race three elections, and renew their table and picture in docs/learn
-	$(LAB) --example elections write
+	$(LABORATORY) --example elections write
 
 soak: ## kill, pause and cut off servers for a long time; ROUNDS=2 SOAK_SECONDS=30 is shorter
 	cargo test --locked --package roundtable-lab --test processes soak -- --ignored --nocapture --test-threads 1
@@ -137,7 +174,7 @@ soak: ## kill, pause and cut off servers for a long time; ROUNDS=2 SOAK_SECONDS=
 
 torture: ## break real servers of each design for FOR=60s, by a random seed
 	@for design in ring sequencer raft; do \
-	  $(LAB) -- torture --design $$design --for '$(FOR)' || exit 1; echo; done
+	  $(LABORATORY) -- torture --design $$design --for '$(FOR)' || exit 1; echo; done
 
 fuzz: ## feed made-up input to each part that reads bytes, for FOR=60s; needs: cargo install cargo-fuzz
 	@for target in $$(cargo fuzz list); do \
@@ -146,16 +183,16 @@ fuzz: ## feed made-up input to each part that reads bytes, for FOR=60s; needs: c
 	    -max_total_time='$(FOR:s=)' -timeout=60 -max_len=65536 || exit 1; done
 
 bench: ## how fast servers are, and what the machine could do; WORKLOADS=writes is only that
-	@$(LAB) -- bench $(WORKLOADS) --design '$(DESIGN)'
+	@$(LABORATORY) -- bench $(WORKLOADS) --design '$(DESIGN)'
 
 pages: ## measure the chat page in a browser: the time until the first messages, and scrolling through 10,000
 	cargo test --locked --package roundtable-lab --test processes a_long_room -- --ignored --nocapture
 
 growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg
-	@$(LAB) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
+	@$(LABORATORY) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
 
 compare: ## measure the three designs under the same load and faults: a table, and a picture in SVG=compare.svg
-	@$(LAB) -- compare --nodes $(if $(filter file,$(origin NODES)),3,$(NODES)) --svg '$(SVG)'
+	@$(LABORATORY) -- compare --nodes $(if $(filter file,$(origin NODES)),3,$(NODES)) --svg '$(SVG)'
 
 compare-ack: ## show what a dead leader takes along with --ack leader, and that it is nothing with majority
 	cargo test --locked --package roundtable-lab --test processes sequencer::compare -- --ignored --nocapture

@@ -16,7 +16,9 @@ COPY src ./src
 # Named in Cargo.toml, so they have to be there.
 COPY benches ./benches
 COPY examples ./examples
+COPY course ./course
 COPY lab ./lab
+COPY textbook ./textbook
 ENV CARGO_PROFILE_RELEASE_STRIP=symbols
 RUN cargo build --release --locked --bin roundtable
 

@@ -1,0 +1,284 @@
+//! The lab `election`: rings with their ids in random order, and links of random speed.
+//!
+//! Each step is held against the rules of the algorithm, so that a story ends at the mistake, and not
+//! at its consequences.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use fastrand::Rng;
+use textbook::domain::Message;
+use textbook::server::ElectionMessage::{self, Leader, Probe, Reply};
+use textbook::server::{Direction, ElectionModule, RingNeighbor, RingPosition};
+
+use crate::recorder::Recorder;
+use crate::{Broken, Outcome, Runs, Stage, Story, broken};
+
+pub(crate) const STAGES: &[Stage] = &[
+    Stage {
+        name: "probes",
+        runs: Runs::Cases(1),
+        play: |run, story| Ring::new(3, run, story).start(story),
+    },
+    Stage { name: "two", runs: Runs::Seeds(30), play: |run, story| elect(2, 0, run, story) },
+    Stage {
+        name: "rings",
+        runs: Runs::Seeds(120),
+        play: |run, story| elect(3 + run % 6, 0, run, story),
+    },
+    Stage {
+        name: "retries",
+        runs: Runs::Seeds(120),
+        play: |run, story| elect(2 + run % 4, 3, run, story),
+    },
+];
+
+/// What a server sends in one step, with the recipients.
+type Sent = Vec<(String, ElectionMessage)>;
+
+struct Server {
+    module: ElectionModule,
+    /// The phase and the replies in it, as the grader counts them.
+    k: u32,
+    replies: u32,
+    leader: Option<String>,
+}
+
+struct Ring {
+    servers: BTreeMap<String, Server>,
+    /// The messages on their way, by (sender, recipient). A link keeps its order.
+    links: BTreeMap<(String, String), VecDeque<Message>>,
+    rng: Rng,
+}
+
+fn elect(size: usize, mut retries: usize, run: usize, story: &mut Story) -> Outcome {
+    let mut ring = Ring::new(size, run, story);
+    ring.start(story)?;
+    while let Some((from, to)) = ring.rng.choice(ring.links.keys()).cloned() {
+        if retries > 0 && ring.rng.u8(..6) == 0 {
+            retries -= 1;
+            ring.probe(&from, "repeats its probes", story, ElectionModule::send_probes)?;
+        }
+        ring.deliver(from, to, story)?;
+    }
+    let highest = ring.servers.keys().next_back();
+    match ring.servers.iter().find(|(_, server)| server.leader.as_ref() != highest) {
+        Some((id, server)) => {
+            let message =
+                format!("No message is left, and {id} has the leader {:?}.", server.leader);
+            broken("all servers learn that the highest id leads", message)
+        }
+        None => Ok(()),
+    }
+}
+
+impl Ring {
+    fn new(size: usize, run: usize, story: &mut Story) -> Ring {
+        let mut rng = Rng::with_seed(run as u64);
+        let members: Vec<String> = (1..=size).map(|n| format!("n{n}")).collect();
+        let mut order = members.clone();
+        rng.shuffle(&mut order);
+        story.push(format!("The ring is {}, from left to right.", order.join(" ")));
+        let at = |i: usize| RingNeighbor { server_id: order[i % size].clone() };
+        let server = |i: usize| {
+            let (server_id, members) = (order[i].clone(), members.clone());
+            let node =
+                RingPosition { server_id, left: at(i + size - 1), right: at(i + 1), members };
+            (
+                order[i].clone(),
+                Server { module: ElectionModule::new(node), k: 0, replies: 0, leader: None },
+            )
+        };
+        Ring { servers: (0..size).map(server).collect(), links: BTreeMap::new(), rng }
+    }
+
+    fn start(&mut self, story: &mut Story) -> Outcome {
+        let ids: Vec<String> = self.servers.keys().cloned().collect();
+        let start = |module: &mut ElectionModule, cm: &Recorder| drop(module.start_election(cm));
+        ids.iter().try_for_each(|id| self.probe(id, "starts", story, start))
+    }
+
+    /// Lets a server send the probes of its phase.
+    fn probe(
+        &mut self,
+        id: &str,
+        verb: &str,
+        story: &mut Story,
+        act: fn(&mut ElectionModule, &Recorder),
+    ) -> Outcome {
+        let cm = Recorder::default();
+        story.push(format!("{id} {verb}."));
+        act(&mut self.server(id).module, &cm);
+        let sent = self.post(id, &cm, story)?;
+        let server = self.server(id);
+        server.replies = 0;
+        let rule = format!("{id} must send a probe with k={} and d=1 to each neighbour.", server.k);
+        expect(&sent, &server.probes(), "a candidate probes in both directions", rule)
+    }
+
+    fn deliver(&mut self, from: String, to: String, story: &mut Story) -> Outcome {
+        let link = (from, to.clone());
+        let msg =
+            self.links.get_mut(&link).and_then(VecDeque::pop_front).expect("no link is empty");
+        self.links.retain(|_, queue| !queue.is_empty());
+        let (message, cm) = (parse(&msg)?, Recorder::default());
+        story.push(format!("{to} gets {}.", describe(&message)));
+        let leader = self.server(&to).module.handle_message(&msg, &cm).ok().flatten();
+        let sent = self.post(&to, &cm, story)?;
+        let server = self.server(&to);
+        let has_won = matches!(&message, Probe { id, .. } if *id == to);
+        if !matches!(message, Leader { .. }) && leader != has_won.then(|| to.clone()) {
+            let message = format!(
+                "{to} returned {leader:?}. It has won if, and only if, its own probe comes back."
+            );
+            return broken("only the highest id is elected", message);
+        }
+        server.leader = leader.or(server.leader.take());
+        match message {
+            Probe { id, k, d, direction } => server.check_probe(id, k, d, direction, &sent),
+            Reply { id, k, direction } => server.check_reply(id, k, direction, &sent),
+            Leader { .. } => Ok(()),
+        }
+    }
+
+    /// Puts what a server has sent on the links, and into the last sentence of the story.
+    fn post(&mut self, from: &str, cm: &Recorder, story: &mut Story) -> Result<Sent, Broken> {
+        let mut sent = Sent::new();
+        for (to, msg) in cm.sent.take() {
+            sent.push((to.clone(), parse(&msg)?));
+            self.links.entry((from.to_string(), to)).or_default().push_back(msg);
+        }
+        let parts: Vec<_> =
+            sent.iter().map(|(to, message)| format!("{} to {to}", describe(message))).collect();
+        let what = if parts.is_empty() { "nothing".to_string() } else { parts.join(", and ") };
+        story.last_mut().expect("the step was told").extend([" It sends ", &what, "."]);
+        Ok(sent)
+    }
+
+    fn server(&mut self, id: &str) -> &mut Server {
+        self.servers.get_mut(id).expect("only messages to neighbours pass the checks")
+    }
+}
+
+impl Server {
+    fn toward(&self, direction: Direction, message: ElectionMessage) -> (String, ElectionMessage) {
+        (self.module.node.neighbor(direction).to_string(), message)
+    }
+
+    fn probes(&self) -> [(String, ElectionMessage); 2] {
+        let (id, k) = (&self.module.node.server_id, self.k);
+        Direction::BOTH
+            .map(|direction| self.toward(direction, Probe { id: id.clone(), k, d: 1, direction }))
+    }
+
+    fn check_probe(
+        &self,
+        id: String,
+        k: u32,
+        d: u32,
+        direction: Direction,
+        sent: &Sent,
+    ) -> Outcome {
+        const HOPS: &str = "a probe of phase k travels 2^k hops";
+        let (me, hops) = (&self.module.node.server_id, 1 << k);
+        if id < *me {
+            let rule = format!("{me} did not swallow the probe of the lower id {id}.");
+            expect(sent, &[], "a higher id ends a candidacy", rule)
+        } else if id == *me {
+            let rule =
+                format!("The probe of {me} has passed all servers, so {me} must announce itself.");
+            expect(
+                sent,
+                &[self.toward(Direction::Right, Leader { id })],
+                "the winner tells the others",
+                rule,
+            )
+        } else if d < hops {
+            let rule = format!(
+                "The probe has made {d} of its {hops} hops. {me} must pass it on, in the same direction and with d={}.",
+                d + 1
+            );
+            expect(
+                sent,
+                &[self.toward(direction, Probe { id, k, d: d + 1, direction })],
+                HOPS,
+                rule,
+            )
+        } else {
+            let rule = if matches!(sent[..], [(_, Probe { .. })]) {
+                format!("The probe goes too far: hop {d} was its last, so {me} must reply.")
+            } else {
+                format!(
+                    "Hop {d} was the probe's last. {me} must send a reply of phase {k} back the way it came."
+                )
+            };
+            let direction = direction.opposite();
+            expect(sent, &[self.toward(direction, Reply { id, k, direction })], HOPS, rule)
+        }
+    }
+
+    fn check_reply(&mut self, id: String, k: u32, direction: Direction, sent: &Sent) -> Outcome {
+        const PHASES: &str = "a phase ends with its second reply";
+        let me = self.module.node.server_id.clone();
+        if id != me {
+            let rule = format!("The reply is for {id}. {me} must pass it on unchanged.");
+            return expect(
+                sent,
+                &[self.toward(direction, Reply { id, k, direction })],
+                "a reply reaches its candidate",
+                rule,
+            );
+        }
+        if k != self.k {
+            if sent.is_empty() && self.module.reply_counter == self.replies {
+                return Ok(());
+            }
+            return broken(
+                PHASES,
+                format!(
+                    "{me} is in phase {}, but counted a reply of the earlier phase {k}.",
+                    self.k
+                ),
+            );
+        }
+        self.replies += 1;
+        if self.replies < 2 {
+            let rule = format!(
+                "{me} went on after only one reply to its latest probes. A higher id may be on its other side."
+            );
+            return expect(sent, &[], PHASES, rule);
+        }
+        (self.k, self.replies) = (k + 1, 0);
+        let rule = format!(
+            "{me} has both replies, and must send its probes of phase {}. Does each phase count from 0?",
+            self.k
+        );
+        expect(sent, &self.probes(), PHASES, rule)
+    }
+}
+
+/// The order of sending does not matter.
+fn expect(
+    sent: &Sent,
+    expected: &[(String, ElectionMessage)],
+    property: &'static str,
+    rule: String,
+) -> Outcome {
+    let is_right = sent.len() == expected.len() && expected.iter().all(|one| sent.contains(one));
+    if is_right { Ok(()) } else { broken(property, rule) }
+}
+
+fn parse(msg: &Message) -> Result<ElectionMessage, Broken> {
+    let parsed = ElectionModule::parse_message(msg).map(|(_, message)| message);
+    parsed.map_err(|error| Broken {
+        property: "messages are well formed",
+        message: error.to_string(),
+    })
+}
+
+fn describe(message: &ElectionMessage) -> String {
+    match message {
+        Probe { id, k, d, direction } => format!("Probe({id} k={k} d={d} {direction:?})"),
+        Reply { id, k, direction } => format!("Reply({id} k={k} {direction:?})"),
+        Leader { id } => format!("Leader({id})"),
+    }
+}

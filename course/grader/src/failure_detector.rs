@@ -1,0 +1,143 @@
+//! The lab `failure-detector`: heartbeats and checks at random times, against a model.
+
+use std::time::{Duration, Instant};
+
+use fastrand::Rng;
+use textbook::domain::NodeType::{self, Client, Server};
+use textbook::server::FailureDetector;
+
+use crate::recorder::Recorder;
+use crate::{Outcome, Runs, Stage, Story, broken};
+
+pub(crate) const STAGES: &[Stage] = &[
+    Stage {
+        name: "silence",
+        runs: Runs::Seeds(100),
+        play: |run, story| play(run, &NODES[..2], Beats::Never, story),
+    },
+    Stage {
+        name: "heartbeats",
+        runs: Runs::Seeds(500),
+        play: |run, story| play(run, &NODES[..2], Beats::InTime, story),
+    },
+    Stage {
+        name: "clients",
+        runs: Runs::Seeds(500),
+        play: |run, story| play(run, &NODES[1..], Beats::InTime, story),
+    },
+    Stage {
+        name: "late",
+        runs: Runs::Seeds(500),
+        play: |run, story| play(run, &NODES, Beats::AlsoLate, story),
+    },
+];
+
+const NODES: [(&str, NodeType); 3] = [("n2", Server), ("n3", Server), ("alice", Client)];
+/// No multiple of this equals a timeout, so `>` and `>=` are both right.
+const TIME_STEP: Duration = Duration::from_millis(700);
+const STEPS: usize = 20;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Beats {
+    Never,
+    InTime,
+    /// Also from nodes that were given up.
+    AlsoLate,
+}
+
+/// What the detector should know of a node.
+struct Watched {
+    id: &'static str,
+    node_type: NodeType,
+    last_heard: Duration,
+    is_given_up: bool,
+    was_heard_late: bool,
+}
+
+fn play(
+    run: usize,
+    nodes: &[(&'static str, NodeType)],
+    beats: Beats,
+    story: &mut Story,
+) -> Outcome {
+    let (mut rng, start, mut time) = (Rng::with_seed(run as u64), Instant::now(), Duration::ZERO);
+    let (mut detector, cm, mut model) =
+        (FailureDetector::new("n1"), Recorder::default(), Vec::new());
+    for &(id, node_type) in nodes {
+        story.push(format!(
+            "At 0.0 s {id} connects. Its timeout is {:?}.",
+            FailureDetector::timeout(node_type)
+        ));
+        detector.start_monitoring(id, node_type, start);
+        model.push(Watched {
+            id,
+            node_type,
+            last_heard: time,
+            is_given_up: false,
+            was_heard_late: false,
+        });
+    }
+    for _ in 0..STEPS {
+        time += TIME_STEP * rng.u32(1..=5);
+        let at = format!("At {:.1} s", time.as_secs_f32());
+        let node = &mut model[rng.usize(..nodes.len())];
+        let may_beat = beats == Beats::AlsoLate || (beats == Beats::InTime && !node.is_given_up);
+        if may_beat && rng.bool() {
+            story.push(format!("{at} a heartbeat of {} arrives.", node.id));
+            (node.last_heard, node.was_heard_late) = (time, node.is_given_up);
+            detector.reset_timer(node.id, node.node_type, start + time);
+        } else {
+            story.push(format!("{at} the timeouts are checked."));
+            detector.check_timeouts(&cm, start + time);
+            let disconnected = cm.disconnected.take();
+            story.extend(disconnected.iter().map(|id| format!("The detector disconnects {id}.")));
+            for node in &mut model {
+                node.check(time, disconnected.iter().filter(|id| *id == node.id).count())?;
+            }
+        }
+    }
+    Ok(())
+}
+
+impl Watched {
+    /// Judges a check at `time` that disconnected this node `count` times.
+    fn check(&mut self, time: Duration, count: usize) -> Outcome {
+        const ONCE: &str = "a node is given up once";
+        let (id, silence) = (self.id, time.saturating_sub(self.last_heard));
+        let timeout = FailureDetector::timeout(self.node_type);
+        if count > usize::from(!self.is_given_up) {
+            return if self.was_heard_late {
+                broken(
+                    ONCE,
+                    format!(
+                        "A late heartbeat revived the timer of {id}, whose connection had ended."
+                    ),
+                )
+            } else {
+                broken(
+                    ONCE,
+                    format!("{id} was reported again. Its timer must go when it is given up."),
+                )
+            };
+        }
+        if count == 1 && silence < timeout {
+            let hint = if self.node_type == Client && silence > FailureDetector::timeout(Server) {
+                "A client has a longer timeout than a server."
+            } else {
+                "The silence counts from the last heartbeat."
+            };
+            let message = format!(
+                "{id} was given up after {silence:?} of silence, but may take {timeout:?}. {hint}"
+            );
+            return broken("accuracy: a node that is heard in time is not suspected", message);
+        }
+        if count == 0 && silence > timeout && !self.is_given_up {
+            let message = format!(
+                "{id} has been silent for {silence:?}, and is still connected. One check must find all expired timers."
+            );
+            return broken("completeness: every silent node is given up", message);
+        }
+        self.is_given_up |= count == 1;
+        Ok(())
+    }
+}

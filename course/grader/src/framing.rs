@@ -1,0 +1,197 @@
+//! The lab `framing`: the grader is the other end of a real connection on loopback.
+
+use std::io::{Read, Write};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
+
+use textbook::domain::{Message, MessageType};
+use textbook::error::{Error, Result};
+use textbook::network::TCPConnection;
+
+use crate::{Outcome, Runs, Stage, Story, broken, panicked};
+
+pub(crate) const STAGES: &[Stage] = &[
+    Stage { name: "send", runs: Runs::Cases(4), play: send },
+    Stage { name: "receive", runs: Runs::Cases(3), play: receive },
+    Stage { name: "pieces", runs: Runs::Cases(CUTS.len()), play: pieces },
+    Stage { name: "bad-input", runs: Runs::Cases(BAD_STREAMS.len()), play: bad_input },
+];
+
+/// Where a frame is cut in two.
+const CUTS: [usize; 6] = [20, 4, 1, 2, 3, 60];
+/// How long the reader has to make something of a first piece. Correct code passes however slow it is.
+const PAUSE: Duration = Duration::from_millis(100);
+/// How long a call may take when all its bytes are there.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// What the other side sends before it closes, what that is, and whether it is `Error::Invalid`.
+const BAD_STREAMS: [(&[u8], &str, bool); 6] = [
+    (b"", "nothing", false),
+    (b"\0\0\0\x09{}", "the length 9 and two bytes", false),
+    (b"\0\0\0\x02{}", "a frame that holds {}", true),
+    (b"\0\0\0\x01\xff", "a frame that is not UTF-8", true),
+    (b"\0\x10\0\x01", "a length that is one above FRAME_BYTES_MAX", true),
+    (b"GET / HTTP/1.1", "an HTTP request, whose first bytes read as a length of 1.2 GB", true),
+];
+
+fn connect() -> (TCPConnection, TcpStream) {
+    let connect = || {
+        let listener = TcpListener::bind("127.0.0.1:0")?;
+        let socket = TcpStream::connect(listener.local_addr()?)?;
+        std::io::Result::Ok((TCPConnection { socket }, listener.accept()?.0))
+    };
+    connect().expect("the grader needs connections on loopback")
+}
+
+fn chat(text: &str) -> Message {
+    Message { content: text.to_string(), ..Message::in_room(MessageType::Chat, "alice", "lobby") }
+}
+
+fn frame(msg: &Message) -> Vec<u8> {
+    let json = msg.serialize();
+    [&(json.len() as u32).to_be_bytes(), json.as_bytes()].concat()
+}
+
+fn send(run: usize, story: &mut Story) -> Outcome {
+    const FORMAT: &str = "a frame is four bytes of length, big-endian, and then the JSON";
+    let too_long = "x".repeat(TCPConnection::FRAME_BYTES_MAX);
+    let msg = chat(["hi", "Grüße 🦀", &too_long[..500_000], &too_long][run]);
+    let (json, (conn, mut other)) = (msg.serialize(), connect());
+    let (length, characters) = (json.len() as u32, json.chars().count() as u32);
+    story.push(format!(
+        "send is called with JSON of {length} bytes, which are {characters} characters."
+    ));
+    let reader = thread::spawn(move || {
+        let mut bytes = Vec::new();
+        other.read_to_end(&mut bytes).map(|_| bytes).unwrap_or_default()
+    });
+    let result = conn.send(&msg);
+    conn.close();
+    let bytes = reader.join().unwrap_or_default();
+    let prefix = &bytes[..bytes.len().min(4)];
+    story.push(format!(
+        "It returns {result:?}. {} bytes arrive, the first being {prefix:02x?}.",
+        bytes.len()
+    ));
+
+    if json.len() > TCPConnection::FRAME_BYTES_MAX {
+        if matches!(result, Err(Error::Invalid(_))) && bytes.is_empty() {
+            return Ok(());
+        }
+        return broken("no frame exceeds the limit", "Check the length before you write anything.");
+    }
+    match prefix {
+        _ if bytes == frame(&msg) && result.is_ok() => Ok(()),
+        _ if prefix == length.to_be_bytes() => broken(
+            FORMAT,
+            "The length is right, but not the rest. `write` may take only a part; `write_all` takes all.",
+        ),
+        _ if prefix == length.to_le_bytes() => {
+            broken(FORMAT, "The length is little-endian: its lowest byte comes first.")
+        }
+        _ if prefix == characters.to_be_bytes() => {
+            broken(FORMAT, "The length counts characters, but must count bytes.")
+        }
+        _ => broken(FORMAT, format!("The frame must begin with {:02x?}.", length.to_be_bytes())),
+    }
+}
+
+/// Calls `receive` `count` times, on a thread, because wrong code may never return.
+fn start_receiving(conn: TCPConnection, count: usize) -> Receiver<Result<Message>> {
+    let (sender, results) = mpsc::channel();
+    thread::spawn(move || (0..count).try_for_each(|_| sender.send(conn.receive()).ok()));
+    results
+}
+
+/// Sends the last bytes of a stream. If the reader has given up already, its result says why.
+fn finish(mut other: &TcpStream, bytes: &[u8]) {
+    let _ = other.write_all(bytes).and_then(|()| other.shutdown(Shutdown::Write));
+}
+
+/// Waits for the next result, tells it, and lets `judge` decide.
+fn next(
+    results: &Receiver<Result<Message>>,
+    story: &mut Story,
+    judge: impl FnOnce(Result<Message>) -> Outcome,
+) -> Outcome {
+    match results.recv_timeout(PATIENCE) {
+        Ok(result) => {
+            story.push(format!("receive returns {:?}.", result.as_ref().map(|msg| &msg.content)));
+            judge(result)
+        }
+        Err(RecvTimeoutError::Disconnected) => panicked(),
+        Err(RecvTimeoutError::Timeout) => broken(
+            "receive returns when the stream has ended",
+            "It never returns. At the end of a stream, every `read` gives 0 bytes.",
+        ),
+    }
+}
+
+fn expect(
+    results: &Receiver<Result<Message>>,
+    msg: &Message,
+    hint: &str,
+    story: &mut Story,
+) -> Outcome {
+    next(results, story, |result| match result {
+        Ok(received) if received == *msg => Ok(()),
+        _ => broken(
+            "each frame becomes one message",
+            format!("It must return {:?}. {hint}", msg.content),
+        ),
+    })
+}
+
+fn receive(run: usize, story: &mut Story) -> Outcome {
+    let messages = &["one", "two 🦀", "three"].map(chat)[..=run];
+    let (conn, other) = connect();
+    story.push(format!(
+        "The other side sends {} frame(s) in one write, and closes.",
+        messages.len()
+    ));
+    finish(&other, &messages.iter().flat_map(frame).collect::<Vec<_>>());
+    let results = start_receiving(conn, messages.len());
+    let hint = if run == 0 {
+        "The length is big-endian."
+    } else {
+        "Bytes that are read beyond a frame are lost to the next."
+    };
+    messages.iter().try_for_each(|msg| expect(&results, msg, hint, story))
+}
+
+fn pieces(run: usize, story: &mut Story) -> Outcome {
+    let (msg, (conn, mut other)) = (chat("hello"), connect());
+    let bytes = frame(&msg);
+    let (first, rest) = bytes.split_at(CUTS[run]);
+    story.push(format!("The first {} bytes of a frame arrive.", first.len()));
+    other.write_all(first).expect("the connection is new");
+    let results = start_receiving(conn, 1);
+    thread::sleep(PAUSE);
+    story.push(format!("The other {} arrive {PAUSE:?} later.", rest.len()));
+    finish(&other, rest);
+    expect(
+        &results,
+        &msg,
+        "One `read` may give fewer bytes than were asked for: read on where it stopped.",
+        story,
+    )
+}
+
+fn bad_input(run: usize, story: &mut Story) -> Outcome {
+    const PROPERTY: &str = "a bad frame is Error::Invalid, and a stream that ends is Error::Io";
+    let ((bytes, description, is_invalid), (conn, other)) = (BAD_STREAMS[run], connect());
+    story.push(format!("The other side sends {description}, and closes."));
+    finish(&other, bytes);
+    next(&start_receiving(conn, 1), story, |result| match (result, is_invalid) {
+        (Err(Error::Invalid(_)), true) | (Err(Error::Io(_)), false) => Ok(()),
+        (_, true) => broken(
+            PROPERTY,
+            "It must be Error::Invalid. A length is checked before its bytes are allocated or awaited.",
+        ),
+        (_, false) => broken(
+            PROPERTY,
+            "It must be Error::Io. A `read` that gives 0 bytes means that the stream has ended.",
+        ),
+    })
+}

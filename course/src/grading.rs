@@ -1,0 +1,171 @@
+//! Builds a lab's grader with a solution, and runs its stages.
+
+#![expect(clippy::disallowed_methods, reason = "it watches a child process")]
+
+use std::fs::{self, File};
+use std::path::{self, Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{env, thread};
+
+use serde_json::Value;
+
+use crate::lab::{Lab, Solution};
+use crate::report::{Report, StageReport, Verdict};
+use crate::{Result, tree};
+
+/// The most that a stage may print. A `println!` in an endless loop must not fill the disk.
+const OUTPUT_BYTES_MAX: u64 = 64 << 20;
+/// How much of the output of a crashed grader is shown.
+const CRASH_LINES_MAX: usize = 12;
+
+/// The folder `target/course`, where solutions are built. All labs share it, and so their dependencies.
+pub(crate) struct Bench {
+    root: PathBuf,
+    folder: PathBuf,
+    /// Two gradings at once would build each other's files.
+    _lock: File,
+}
+
+impl Bench {
+    /// Waits until no other grading runs.
+    pub(crate) fn lock(root: &Path) -> Result<Bench> {
+        let target = env::var_os("CARGO_TARGET_DIR").map_or(root.join("target"), PathBuf::from);
+        let folder = path::absolute(target.join("course"))?;
+        fs::create_dir_all(&folder)?;
+        let lock = File::create(folder.join("lock"))?;
+        lock.lock()?;
+        Ok(Bench { root: root.into(), folder, _lock: lock })
+    }
+
+    /// Runs the stages until one fails, or only the run that `replay` names as (stage, run).
+    pub(crate) fn grade(
+        &self,
+        lab: &Lab,
+        solution: &Solution,
+        replay: Option<(&str, &str)>,
+    ) -> Result<Report> {
+        let stages = lab.stages.iter().filter(|s| replay.is_none_or(|(name, _)| name == s.name));
+        let mut stages: Vec<_> = stages
+            .map(|stage| StageReport {
+                name: stage.name.clone(),
+                checks: stage.checks.clone(),
+                verdict: None,
+                output: String::new(),
+            })
+            .collect();
+        if stages.is_empty() {
+            return Err(format!("{} has no such stage", lab.name).into());
+        }
+        let built = self.build(lab, solution)?;
+        let mut stages_passed = 0;
+        if let Ok(grader) = &built {
+            for stage in &mut stages {
+                let mut command = Command::new(grader);
+                command.args([&lab.name, &stage.name]).args(replay.map(|(_, run)| run));
+                let (verdict, output) = self.run(command, Duration::from_secs(lab.seconds))?;
+                stage.output = if replay.is_some() { output } else { String::new() };
+                if !stage.verdict.insert(verdict).passed {
+                    break;
+                }
+                stages_passed += 1;
+            }
+        }
+        Ok(Report {
+            lab: lab.name.clone(),
+            passed: stages_passed == stages.len(),
+            stages_passed,
+            is_replay: replay.is_some(),
+            compile_errors: built.err(),
+            stages,
+        })
+    }
+
+    /// Returns the grader's executable, or the compiler's errors.
+    fn build(
+        &self,
+        lab: &Lab,
+        solution: &Solution,
+    ) -> Result<std::result::Result<PathBuf, String>> {
+        if !self.folder.join("build").exists() {
+            eprintln!("The first grading also builds the dependencies.");
+        }
+        tree::mirror(&self.root, &self.folder.join("tree"), solution)?;
+        let output = Command::new(env::var_os("CARGO").unwrap_or("cargo".into()))
+            .args(["build", "--locked", "--quiet", "--message-format", "json", "--target-dir"])
+            .arg(self.folder.join("build"))
+            .args(&lab.grader)
+            .current_dir(self.folder.join("tree"))
+            .output()?;
+        let lines = String::from_utf8_lossy(&output.stdout);
+        let events: Vec<Value> = lines.lines().flat_map(serde_json::from_str).collect();
+        let errors = events.iter().map(|event| &event["message"]).filter(|m| m["level"] == "error");
+        let errors: String = errors.filter_map(|message| message["rendered"].as_str()).collect();
+        match events.iter().rev().find_map(|event| event["executable"].as_str()) {
+            Some(executable) if output.status.success() => Ok(Ok(executable.into())),
+            _ if !errors.is_empty() => Ok(Err(errors)),
+            _ => Err(format!("cargo failed:\n{}", String::from_utf8_lossy(&output.stderr)).into()),
+        }
+    }
+
+    /// Runs one stage. Returns the verdict, and what else was printed.
+    fn run(&self, mut grader: Command, limit: Duration) -> Result<(Verdict, String)> {
+        let path = self.folder.join("output");
+        let file = File::create(&path)?;
+        grader.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file.try_clone()?);
+        let mut child = grader.current_dir(self.folder.join("tree")).spawn()?;
+        let start = Instant::now();
+        let status = loop {
+            if let Some(status) = child.try_wait()? {
+                break status;
+            }
+            if start.elapsed() > limit || file.metadata()?.len() > OUTPUT_BYTES_MAX {
+                child.kill()?;
+                child.wait()?;
+                let message = format!(
+                    "The stage does not end within {limit:?} and {} MiB of output. Look for an endless loop.",
+                    OUTPUT_BYTES_MAX >> 20
+                );
+                return Ok((Verdict::failure("every call returns", message), String::new()));
+            }
+            thread::sleep(Duration::from_millis(10));
+        };
+        Ok(read_output(&String::from_utf8_lossy(&fs::read(path)?), status.success()))
+    }
+}
+
+/// The verdict is the last one in the output, and counts only if the grader ended in order.
+fn read_output(output: &str, is_success: bool) -> (Verdict, String) {
+    let mut lines: Vec<&str> = output.lines().filter(|line| !line.is_empty()).collect();
+    let verdict = |(index, line): (usize, &&str)| Some((index, serde_json::from_str(line).ok()?));
+    match lines.iter().enumerate().rev().find_map(verdict) {
+        Some((index, verdict)) if is_success => {
+            lines.remove(index);
+            (verdict, lines.iter().flat_map(|line| [line, "\n"]).collect())
+        }
+        _ => {
+            let end = lines[lines.len().saturating_sub(CRASH_LINES_MAX)..].join("\n");
+            (Verdict::failure("the grader runs to its end", end), String::new())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_verdict_is_told_apart_from_what_the_student_prints() {
+        let (verdict, output) =
+            read_output("{\"passed\":true}\nk = 1\n\n{\"passed\":false}\n", true);
+        assert!(!verdict.passed);
+        assert_eq!(output, "{\"passed\":true}\nk = 1\n");
+    }
+
+    #[test]
+    fn a_crash_or_no_verdict_is_a_failure() {
+        let (verdict, _) = read_output("{\"passed\":true}\nstack overflow\n", false);
+        assert!(!verdict.passed && verdict.message.unwrap().ends_with("stack overflow"));
+        assert!(!read_output("", true).0.passed);
+    }
+}

@@ -1,0 +1,86 @@
+//! Copies of the workspace.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::Result;
+use crate::lab::Solution;
+
+/// What a copy consists of. Whatever else lies in the workspace, such as data and keys, stays out.
+const SOURCES: &str = "Cargo.toml Cargo.lock Makefile README.md LICENSE clippy.toml rustfmt.toml \
+    rust-toolchain.toml benches course deploy docs examples lab scripts src tests textbook";
+
+/// Makes `copy` equal to the workspace at `root`, but with the files of `solution`.
+///
+/// A file that is already right keeps its time, so that cargo builds only what has changed.
+pub(crate) fn mirror(root: &Path, copy: &Path, solution: &Solution) -> Result<()> {
+    let files = sources(root)?;
+    for stale in sources(copy)?.difference(&files) {
+        fs::remove_file(copy.join(stale))?;
+    }
+    for file in &files {
+        let (from, to) = (root.join(file), copy.join(file));
+        match solution.get(file) {
+            Some(text) => write_if_changed(&to, text.as_bytes())?,
+            None => write_if_changed(&to, &fs::read(&from)?)?,
+        }
+        // Scripts stay executable.
+        let permissions = from.metadata()?.permissions();
+        if !permissions.readonly() {
+            fs::set_permissions(&to, permissions)?;
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn write_if_changed(file: &Path, bytes: &[u8]) -> Result<()> {
+    if !fs::read(file).is_ok_and(|old| old == bytes) {
+        fs::create_dir_all(file.parent().ok_or("a file has a folder")?)?;
+        fs::write(file, bytes).map_err(|error| format!("{}: {error}", file.display()))?;
+    }
+    Ok(())
+}
+
+/// The paths of the source files below `root`, relative to it.
+fn sources(root: &Path) -> Result<BTreeSet<PathBuf>> {
+    let mut pending: Vec<PathBuf> = SOURCES.split_whitespace().map(PathBuf::from).collect();
+    let mut files = BTreeSet::new();
+    while let Some(path) = pending.pop() {
+        let Ok(metadata) = root.join(&path).symlink_metadata() else { continue };
+        if metadata.is_file() {
+            files.insert(path);
+        } else if metadata.is_dir() {
+            for entry in root.join(&path).read_dir()? {
+                let name = entry?.file_name();
+                let is_generated = name == "target" || name == "node_modules";
+                if !is_generated && !name.as_encoded_bytes().starts_with(b".") {
+                    pending.push(path.join(name));
+                }
+            }
+        }
+    }
+    Ok(files)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mirror_follows_the_sources_and_leaves_out_the_rest() {
+        let (root, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (root, copy) = (root.path(), copy.path());
+        for file in ["src/a.rs", "src/b.rs", "deploy/.env", "data/log", "lab/target/x"] {
+            write_if_changed(&root.join(file), b"real").unwrap();
+        }
+        mirror(root, copy, &[("src/a.rs".into(), "student".into())].into()).unwrap();
+        assert_eq!(fs::read(copy.join("src/a.rs")).unwrap(), b"student");
+        assert_eq!(copy.read_dir().unwrap().count(), 1);
+
+        fs::remove_file(root.join("src/b.rs")).unwrap();
+        mirror(root, copy, &Solution::new()).unwrap();
+        assert_eq!(fs::read(copy.join("src/a.rs")).unwrap(), b"real");
+        assert!(!copy.join("src/b.rs").exists());
+    }
+}

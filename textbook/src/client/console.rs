@@ -1,0 +1,124 @@
+//! The terminal: lines in, lines out.
+
+use std::io::{self, BufRead, Write};
+
+use crossbeam_channel::{Receiver, bounded, select};
+
+use super::ChatClient;
+use crate::domain::names;
+use crate::error::{Error, Result};
+use crate::threads;
+
+const HELP: &str = "type a message, or /join ROOM, /rooms, /quit";
+
+/// What a line of input means. It borrows from that line, and `'a` says that it cannot outlive it.
+#[derive(Debug, PartialEq, Eq)]
+enum Input<'a> {
+    Say(&'a str),
+    Join(&'a str),
+    Rooms,
+    Quit,
+    Nothing,
+    Unknown,
+}
+
+fn parse(line: &str) -> Input<'_> {
+    match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [] => Input::Nothing,
+        ["/join", room_id] => Input::Join(room_id),
+        ["/rooms"] => Input::Rooms,
+        ["/quit"] => Input::Quit,
+        [word, ..] if word.starts_with('/') => Input::Unknown,
+        _ => Input::Say(line),
+    }
+}
+
+/// Chats until the user quits, the input ends, or no server is left.
+pub fn run(mut client: ChatClient) -> Result<()> {
+    let lines = start_keyboard()?;
+    show(&format!("* {HELP}"))?;
+    rejoin(&mut client)?;
+    loop {
+        select! {
+            recv(client.inbox) -> msg => if let Ok(msg) = msg {
+                client.receive_message(msg).iter().try_for_each(|line| show(line))?;
+            } else {
+                show("* the server is gone; looking for another")?;
+                rejoin(&mut client)?;
+            },
+            recv(lines) -> line => match line.as_deref().map_or(Input::Quit, parse) {
+                Input::Quit => return leave(&mut client),
+                input => obey(&mut client, input).or_else(|error| show(&format!("! {error}")))?,
+            },
+        }
+    }
+}
+
+fn obey(client: &mut ChatClient, input: Input) -> Result<()> {
+    match input {
+        Input::Say(text) => client.send_message(text, &client.room_id.clone()),
+        Input::Join(room_id) => {
+            names::check_name(room_id)?;
+            leave(client)?;
+            join(client, room_id)
+        }
+        Input::Rooms => {
+            for room in
+                client.discover_server(client.discovery_port, |directory| directory.rooms)?
+            {
+                show(&format!(
+                    "* {} is hosted by {}",
+                    room.room_id,
+                    room.host.unwrap_or_default()
+                ))?;
+            }
+            Ok(())
+        }
+        Input::Unknown => Err(Error::Invalid(HELP.into())),
+        Input::Quit | Input::Nothing => Ok(()),
+    }
+}
+
+fn join(client: &mut ChatClient, room_id: &str) -> Result<()> {
+    let server_id = client.join_room(room_id)?;
+    show(&format!("* you are in {room_id}, on {server_id}"))
+}
+
+fn rejoin(client: &mut ChatClient) -> Result<()> {
+    join(client, &client.room_id.clone())
+}
+
+fn leave(client: &mut ChatClient) -> Result<()> {
+    client.leave_room().iter().try_for_each(|line| show(line))
+}
+
+/// Reading the keyboard blocks, and `select!` can only wait for channels. So a thread turns one into the other.
+fn start_keyboard() -> Result<Receiver<String>> {
+    let (typed, lines) = bounded(0);
+    threads::spawn("keyboard", move || {
+        for bytes in io::stdin().lock().split(b'\n').map_while(io::Result::ok) {
+            if typed.send(String::from_utf8_lossy(&bytes).trim_end().to_string()).is_err() {
+                break;
+            }
+        }
+    })?;
+    Ok(lines)
+}
+
+/// Unlike `println!`, this does not panic when the output is a closed pipe.
+fn show(line: &str) -> Result<()> {
+    Ok(writeln!(io::stdout(), "{line}")?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slash_begins_a_command() {
+        assert_eq!(parse("  either/or"), Input::Say("  either/or"));
+        assert_eq!(parse("/join  rust"), Input::Join("rust"));
+        assert_eq!(["/join", "/dance"].map(parse), [Input::Unknown, Input::Unknown]);
+        assert_eq!(["", "/rooms", "/quit"].map(parse), [Input::Nothing, Input::Rooms, Input::Quit]);
+    }
+}

@@ -1,0 +1,431 @@
+//! The server: it owns all parts, and its threads take turns with it.
+//!
+//! ```text
+//!   udp-listener ───────┐                              hears of servers and clients
+//!   tcp-accept ─────────┤                              starts a reader for each connection
+//!   reader (many) ──────┼──▶ Arc<Mutex<ServerNode>>    handles the messages of one connection
+//!   election ───────────┤              │               handles what the readers queue for it
+//!   heartbeat-monitor ──┤              ▼               sends what is sent at regular intervals
+//!   timeout-checker ────┘     queue ──▶ sender         gives up silent nodes
+//! ```
+//!
+//! Each thread waits without the lock, locks the node for one short step, and waits again. The first
+//! parameter of a function tells on which side of the lock it runs:
+//!
+//! * `node: &SharedNode`: without the lock. It may block.
+//! * `&self` or `&mut self`: under the lock. It waits for no other thread or process.
+
+use std::collections::BTreeMap;
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::Instant;
+use std::{io, thread};
+
+use crossbeam_channel::tick;
+use log::{debug, info, warn};
+use parking_lot::Mutex;
+
+use super::election_thread::{self, ElectionEvent, ElectionQueue};
+use super::{CausalMulticastHandler, ElectionModule, FailureDetector, MetadataStore};
+use super::{RingNeighbor, RingPosition, ServerConfig, ServerState, reader_thread};
+use crate::domain::{Directory, Discovery, Heartbeat, Message, MessageType};
+use crate::domain::{NodeType, Room, ServerInfo, names};
+use crate::error::{Error, Result};
+use crate::network::{ConnectionManager, Transport, UDPHandler};
+use crate::threads;
+
+/// The most rooms. Their list must fit one datagram.
+const ROOMS_MAX: usize = 32;
+
+/// The node as its threads share it. `Arc` gives it several owners, and `Mutex` lets one at a time in.
+/// The node is *inside* the mutex, so code that forgets to lock does not compile.
+pub type SharedNode = Arc<Mutex<ServerNode>>;
+
+/// One server. One lock covers all fields, so they always agree, and there is no lock order to get wrong.
+pub struct ServerNode {
+    /// This server's id.
+    pub server_id: String,
+    /// The address at which others reach it.
+    pub ip_address: String,
+    /// The TCP port at which others reach it.
+    pub port: u16,
+    /// The leader, or `None` until the election ends.
+    pub leader_id: Option<String>,
+    /// The server before this one in the ring.
+    pub left_neighbor: RingNeighbor,
+    /// The server after this one in the ring.
+    pub right_neighbor: RingNeighbor,
+    /// How many rooms this server hosts.
+    pub number_of_rooms: usize,
+    /// This server and those connected to it. A `BTreeMap` is sorted, so its keys are the ring.
+    pub servers: BTreeMap<String, ServerInfo>,
+    /// This server's replica of each room.
+    pub managed_rooms: BTreeMap<String, Room>,
+
+    /// Where it stands in the election.
+    pub state: ServerState,
+    /// Its connections to servers and clients.
+    pub connection_manager: ConnectionManager,
+    /// Its part in the election on the present ring.
+    pub election_module: ElectionModule,
+    /// Watches all that are connected.
+    pub failure_detector: FailureDetector,
+    /// The host of each room.
+    pub metadata_store: MetadataStore,
+    /// Delivers the messages of `managed_rooms`.
+    pub causal_multicast_handler: CausalMulticastHandler,
+    /// In an `Arc` of its own, because the UDP listener waits on it without the lock.
+    pub udp_handler: Arc<UDPHandler>,
+
+    discovery_port: u16,
+    election_queue: ElectionQueue,
+}
+
+// The threads. These functions run without the lock.
+impl ServerNode {
+    /// Opens the sockets and starts the threads, which run until the process ends.
+    pub fn start(config: ServerConfig) -> Result<()> {
+        let addr = SocketAddr::from((config.ip, config.port));
+        let listener = TcpListener::bind(addr)
+            .map_err(|error| io::Error::other(format!("cannot listen on {addr}: {error}")))?;
+        let addr = listener.local_addr()?;
+        let (election_queue, events) = ElectionQueue::new();
+        let node = Arc::new(Mutex::new(Self::new(&config, addr.port(), election_queue)?));
+        info!("{} listens on {addr}", config.server_id);
+
+        Self::spawn(&node, "udp-listener", Self::listen_for_discovery)?;
+        Self::spawn(&node, "tcp-accept", move |node| Self::run(node, listener))?;
+        Self::spawn(&node, "election", move |node| election_thread::run(node, events))?;
+        Self::start_failure_detection(&node)
+    }
+
+    /// Starts a thread that is one more owner of the node. `Arc::clone` copies the pointer, not the node.
+    fn spawn(
+        node: &SharedNode,
+        name: &str,
+        work: impl FnOnce(&SharedNode) + Send + 'static,
+    ) -> Result<()> {
+        let node = Arc::clone(node);
+        threads::spawn(name, move || work(&node))?;
+        Ok(())
+    }
+
+    /// Starts the heartbeat monitor and the timeout checker. `tick` is a channel that delivers the time.
+    pub fn start_failure_detection(node: &SharedNode) -> Result<()> {
+        Self::spawn(node, "heartbeat-monitor", |node| {
+            for _ in tick(FailureDetector::HEARTBEAT_INTERVAL) {
+                // `lock` returns a guard, which unlocks when it is dropped: here, at the semicolon.
+                node.lock().beat();
+            }
+        })?;
+        Self::spawn(node, "timeout-checker", |node| {
+            for now in tick(FailureDetector::HEARTBEAT_INTERVAL) {
+                // `&mut *` reaches through the guard, so that two fields can be borrowed at once.
+                let node = &mut *node.lock();
+                node.failure_detector.check_timeouts(&node.connection_manager, now);
+            }
+        })
+    }
+
+    /// Accepts connections for ever.
+    #[expect(clippy::disallowed_methods, reason = "a thread may sleep, an algorithm may not")]
+    pub fn run(node: &SharedNode, listener: TcpListener) {
+        loop {
+            let accepted = listener.accept().map_err(Error::Io);
+            if let Err(error) =
+                accepted.and_then(|(sock, addr)| Self::handle_join(node, sock, addr))
+            {
+                warn!("cannot accept a connection: {error}");
+                // The usual cause is too many open connections, so trying again at once would spin.
+                thread::sleep(FailureDetector::HEARTBEAT_INTERVAL);
+            }
+        }
+    }
+
+    /// Takes a connection that another server or a client has opened.
+    pub fn handle_join(node: &SharedNode, sock: TcpStream, addr: SocketAddr) -> Result<()> {
+        debug!("connection from {addr}");
+        let conn = ConnectionManager::wrap_socket(sock)?;
+        Self::spawn(node, "reader", move |node| reader_thread::run(node, &conn))
+    }
+
+    fn listen_for_discovery(node: &SharedNode) {
+        let udp_handler = Arc::clone(&node.lock().udp_handler);
+        let listening = udp_handler.listen::<()>(|msg, addr| {
+            if let Err(error) = Self::handle_udp_message(node, &msg, addr) {
+                warn!("discovery by {}: {error}", msg.sender_id);
+            }
+            ControlFlow::Continue(())
+        });
+        listening.expect("a server cannot work without its UDP socket");
+    }
+
+    fn handle_udp_message(node: &SharedNode, msg: &Message, addr: SocketAddr) -> Result<()> {
+        match msg.body()? {
+            Discovery::Server(server) => Self::handle_server_discovery(node, server),
+            Discovery::Client => node.lock().handle_client_discovery(msg, addr),
+            Discovery::Rooms(_) => Ok(()),
+        }
+    }
+
+    /// Connects to a new server. Of each pair only the lower id does, so that they have one connection.
+    fn handle_server_discovery(node: &SharedNode, server: ServerInfo) -> Result<()> {
+        let mut locked = node.lock();
+        if let Some(known) = locked.servers.get_mut(&server.server_id) {
+            if (&known.ip_address, known.port) != (&server.ip_address, server.port) {
+                return Err(Error::Invalid("two servers have this id".into()));
+            }
+            known.number_of_rooms = server.number_of_rooms;
+        } else if locked.server_id < server.server_id {
+            let hello = locked.construct_discovery();
+            drop(locked); // Connecting blocks, so unlock first.
+            let conn = ConnectionManager::connect_to(&server.ip_address, server.port)?;
+            conn.send(&hello)?;
+            Self::spawn(node, "reader", move |node| reader_thread::run(node, &conn))?;
+        }
+        Ok(())
+    }
+}
+
+// Who is there: discovery and the ring. From here on, everything runs under the lock.
+impl ServerNode {
+    fn new(config: &ServerConfig, port: u16, queue: ElectionQueue) -> Result<ServerNode> {
+        let id = &config.server_id;
+        names::check_name(id)?;
+        if config.ip.is_unspecified() {
+            return Err(Error::Invalid(
+                "the address must be one that others can connect to".into(),
+            ));
+        }
+        let position = RingPosition::alone(id);
+        let mut node = ServerNode {
+            server_id: id.clone(),
+            ip_address: config.ip.to_string(),
+            port: config.public_port.unwrap_or(port),
+            leader_id: None,
+            left_neighbor: position.left.clone(),
+            right_neighbor: position.right.clone(),
+            number_of_rooms: 0,
+            servers: BTreeMap::new(),
+            managed_rooms: BTreeMap::new(),
+            state: ServerState::Looking,
+            connection_manager: ConnectionManager::new()?,
+            election_module: ElectionModule::new(position),
+            failure_detector: FailureDetector::new(id),
+            metadata_store: MetadataStore::new(id),
+            causal_multicast_handler: CausalMulticastHandler::new(id),
+            udp_handler: Arc::new(UDPHandler::bind(config.ip, config.discovery_port)?),
+            discovery_port: config.discovery_port,
+            election_queue: queue,
+        };
+        node.servers.insert(id.clone(), node.info());
+        Ok(node)
+    }
+
+    fn info(&self) -> ServerInfo {
+        ServerInfo {
+            server_id: self.server_id.clone(),
+            ip_address: self.ip_address.clone(),
+            port: self.port,
+            number_of_rooms: self.number_of_rooms,
+        }
+    }
+
+    fn construct_discovery(&self) -> Message {
+        Message::with_body(MessageType::Discovery, &self.server_id, &Discovery::Server(self.info()))
+    }
+
+    /// All that a server does at regular intervals. Repeating is the simplest cure for lost messages.
+    fn beat(&mut self) {
+        self.update_hosts();
+        self.broadcast_server_discovery();
+        self.failure_detector.send_heartbeat(&self.connection_manager, &self.metadata_store);
+        for room in self.managed_rooms.values() {
+            self.causal_multicast_handler.send_sync(room, &self.connection_manager);
+        }
+    }
+
+    fn broadcast_server_discovery(&self) {
+        self.udp_handler.broadcast(&self.construct_discovery(), self.discovery_port);
+    }
+
+    /// Puts the server that sent `hello` into the ring, where it may become a neighbour.
+    pub fn update_neighbour_id(&mut self, hello: &Message) -> Result<()> {
+        let Discovery::Server(server) = hello.body()? else {
+            return Err(Error::Invalid("only a server may connect with DISCOVERY".into()));
+        };
+        // The lower id has opened the connection, and waits for the same introduction.
+        if hello.sender_id < self.server_id {
+            self.connection_manager.send_to_node(&hello.sender_id, &self.construct_discovery());
+        }
+        self.servers.insert(hello.sender_id.clone(), server);
+        self.recompute_ring();
+        Ok(())
+    }
+
+    /// Takes a dead server out of the ring. The next leader will move its rooms.
+    pub fn remove_server(&mut self, id: &str) {
+        self.servers.remove(id);
+        self.recompute_ring();
+    }
+
+    /// Closes the ring over the live servers. Every new ring elects its leader anew.
+    fn recompute_ring(&mut self) {
+        (self.left_neighbor, self.right_neighbor) = self.get_neighbors(&self.server_id);
+        let members: Vec<String> = self.servers.keys().cloned().collect();
+        info!("the ring is {}", members.join(" "));
+        self.election_module = ElectionModule::new(RingPosition {
+            server_id: self.server_id.clone(),
+            left: self.left_neighbor.clone(),
+            right: self.right_neighbor.clone(),
+            members,
+        });
+        (self.state, self.leader_id) = (ServerState::Looking, None);
+        self.election_queue.push(ElectionEvent::RingChanged);
+    }
+
+    /// The left and the right neighbour of `my_id`.
+    pub fn get_neighbors(&self, my_id: &str) -> (RingNeighbor, RingNeighbor) {
+        let ids = || self.servers.keys().map(String::as_str);
+        let left = ids().rfind(|id| *id < my_id).or(ids().next_back());
+        let right = ids().find(|id| *id > my_id).or(ids().next());
+        let neighbor =
+            |id: Option<&str>| RingNeighbor { server_id: id.unwrap_or(my_id).to_string() };
+        (neighbor(left), neighbor(right))
+    }
+}
+
+// Rooms and their messages.
+impl ServerNode {
+    /// Handles one message from the connection of `from`. This `match` is the whole protocol.
+    pub fn process_message(
+        &mut self,
+        msg: Message,
+        from: &str,
+        node_type: NodeType,
+        now: Instant,
+    ) -> Result<()> {
+        use NodeType::{Client, Server};
+        match (node_type, msg.message_type) {
+            (Server, MessageType::Chat) => self.handle_chat(msg)?,
+            // Only a CHAT is ever forwarded. All other messages come from their author.
+            _ if msg.sender_id != from => return Err(Error::Invalid(format!("you are {from}"))),
+            (Client, MessageType::Chat) => {
+                let room = self.managed_rooms.get(&msg.room_id);
+                room.ok_or(Error::Invalid("there is no such room".into()))?
+                    .check_new_message(&msg)?;
+                self.handle_chat(msg)?;
+            }
+            (Client, MessageType::JoinRoom) => self.handle_join_room(&msg)?,
+            (Client, MessageType::LeaveRoom) => self.handle_leave_room(&msg),
+            (_, MessageType::Heartbeat) => self.handle_heartbeat(from, msg.body()?, now),
+            (Server, MessageType::Election) => {
+                self.election_queue.push(ElectionEvent::Received(msg))
+            }
+            (Server, MessageType::Sync) => {
+                self.create_room(&msg.room_id)?;
+                let room = &self.managed_rooms[&msg.room_id];
+                CausalMulticastHandler::handle_sync(&msg, room, &self.connection_manager);
+            }
+            (Server, MessageType::MetadataUpdate) => {
+                self.create_room(&msg.room_id)?;
+                self.metadata_store.handle_message(msg, self.is_leader(from));
+            }
+            (_, other) => return Err(Error::Invalid(format!("{other:?} is not expected here"))),
+        }
+        Ok(())
+    }
+
+    /// Whether this server knows `id` as the leader.
+    pub fn is_leader(&self, id: &str) -> bool {
+        self.leader_id.as_deref() == Some(id)
+    }
+
+    fn handle_heartbeat(&mut self, from: &str, heartbeat: Heartbeat, now: Instant) {
+        self.failure_detector.reset_timer(from, heartbeat.node_type, now);
+        if self.is_leader(from) {
+            self.metadata_store.room_locations.extend(heartbeat.room_locations);
+        }
+    }
+
+    /// This server's replica of the room. It is created if it does not exist.
+    pub fn create_room(&mut self, room_id: &str) -> Result<&mut Room> {
+        names::check_name(room_id)?;
+        if self.managed_rooms.len() >= ROOMS_MAX && !self.managed_rooms.contains_key(room_id) {
+            return Err(Error::Invalid(format!("there are {ROOMS_MAX} rooms; join one of them")));
+        }
+        Ok(self.managed_rooms.entry(room_id.to_string()).or_insert_with(|| Room::new(room_id)))
+    }
+
+    /// The leader gives each room without a live host to the least busy server. All note the result.
+    fn update_hosts(&mut self) {
+        let store = &mut self.metadata_store;
+        for (room_id, room) in &mut self.managed_rooms {
+            let host = store.room_locations.get(room_id).and_then(|id| self.servers.get(id));
+            if host.is_none() && self.state == ServerState::Leader {
+                let servers = self.servers.iter_mut().rev();
+                if let Some((id, server)) = servers.min_by_key(|(_, server)| server.number_of_rooms)
+                {
+                    server.number_of_rooms = server.number_of_rooms.saturating_add(1);
+                    store.update_metadata(room_id, id, &self.connection_manager);
+                }
+            }
+            room.host = store.room_locations.get(room_id).cloned();
+        }
+        self.number_of_rooms =
+            store.room_locations.values().filter(|id| **id == self.server_id).count();
+    }
+
+    /// Only the leader answers a client, because only it can give a new room a host.
+    fn handle_client_discovery(&mut self, msg: &Message, addr: SocketAddr) -> Result<()> {
+        if self.state != ServerState::Leader {
+            return Ok(());
+        }
+        // A client whose room is refused gets the list all the same, and the reason when it joins.
+        let created = self.create_room(&msg.room_id).map(|_| ());
+        self.update_hosts();
+        self.send_rooms_to_client(addr);
+        created
+    }
+
+    fn send_rooms_to_client(&self, addr: SocketAddr) {
+        let rooms = self.managed_rooms.values().map(Room::copy).collect();
+        let body = Discovery::Rooms(Directory { rooms, servers: self.servers.clone() });
+        let answer = Message::with_body(MessageType::Discovery, &self.server_id, &body);
+        self.udp_handler.send_to(&answer, addr);
+    }
+
+    /// All this happens under the lock, so no new message can slip in before or into the history.
+    fn handle_join_room(&mut self, msg: &Message) -> Result<()> {
+        self.create_room(&msg.room_id)?.add_client(&msg.sender_id);
+        self.confirm(msg);
+        for chat in &self.managed_rooms[&msg.room_id].message_history {
+            self.connection_manager.send_to_node(&msg.sender_id, chat);
+        }
+        Ok(())
+    }
+
+    fn handle_leave_room(&mut self, msg: &Message) {
+        if let Some(room) = self.managed_rooms.get_mut(&msg.room_id) {
+            room.remove_client(&msg.sender_id);
+        }
+        self.confirm(msg);
+    }
+
+    fn confirm(&self, request: &Message) {
+        let answer = Message::in_room(request.message_type, &self.server_id, &request.room_id);
+        self.connection_manager.send_to_node(&request.sender_id, &answer);
+    }
+
+    fn handle_chat(&mut self, msg: Message) -> Result<()> {
+        // The room that `create_room` returns borrows all of `self`. One from the map borrows one field.
+        self.create_room(&msg.room_id)?;
+        let room = self.managed_rooms.get_mut(&msg.room_id).expect("it was just created");
+        self.causal_multicast_handler.handle_chat_message(msg, room, &self.connection_manager);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests;
