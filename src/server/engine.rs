@@ -31,6 +31,7 @@ use crate::server::step::Step;
 use crate::server::{Design, ServerState};
 use crate::storage::LogEvent;
 use crate::storage::snapshot::Contents;
+use crate::trace::view::DesignView;
 
 /// Events of connections, sessions and other servers that the engine must know about.
 #[derive(Clone, Debug)]
@@ -249,6 +250,9 @@ pub(super) trait Engine: Debug + Recovery + Send {
     /// The first rooms after the name `after` that `reader` may know of, at least `most` of them if there are that many.
     fn room_names(&self, core: &Core, reader: Reader, after: &str, most: usize)
     -> BTreeSet<String>;
+
+    /// What the cluster page shows of the design at `now`.
+    fn view(&self, core: &Core, now: Instant) -> DesignView;
 
     /// Adds to `status` what the design knows about the server and each listed room, such as its replicas and number of
     /// messages.

@@ -19,7 +19,7 @@
 use std::iter::repeat_n;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
@@ -27,6 +27,7 @@ use super::entry::{Entry, What, Who};
 use super::event::{Kind, Run, TraceEvent};
 use super::queue::{QueueEnd, QueueSink, queue};
 use super::tracer::{Sink, Standing, Tracer};
+use super::view::{VIEW_EVERY, View};
 use crate::domain::{MessageType, NodeId};
 use crate::network::ConnId;
 
@@ -63,6 +64,8 @@ struct Inner {
     shows_texts: AtomicBool,
     /// The last one has the greatest number.
     sinks: Mutex<Vec<Output>>,
+    /// The server's state for all pages, and its time. Locked after `sinks`.
+    view: Mutex<Option<(Instant, View)>>,
 }
 
 #[derive(Debug)]
@@ -73,12 +76,21 @@ struct Output {
     sink: QueueSink,
 }
 
+impl Output {
+    fn is_page(&self) -> bool {
+        self.id != FILE
+    }
+}
+
 impl Inner {
     /// Call after a change of `sinks`.
     fn note(&self, sinks: &[Output]) {
         self.is_on.store(!sinks.is_empty(), Ordering::Relaxed);
         let shows_texts = sinks.iter().any(|output| !output.is_stranger);
         self.shows_texts.store(shows_texts, Ordering::Relaxed);
+        if !sinks.iter().any(Output::is_page) {
+            *self.view.lock() = None;
+        }
     }
 }
 
@@ -119,7 +131,7 @@ impl Outputs {
         let Present { node, run, time_us, standing, parties } = present;
         let mut sinks = self.0.sinks.lock();
         let strangers = sinks.iter().filter(|output| output.is_stranger).count();
-        let watches = sinks.iter().filter(|output| output.id != FILE).count();
+        let watches = sinks.iter().filter(|output| output.is_page()).count();
         if watches >= WATCHES_MAX || is_stranger && strangers >= STRANGERS_MAX {
             return None;
         }
@@ -135,6 +147,16 @@ impl Outputs {
         sinks.push(Output { id, is_stranger, sink });
         self.0.note(&sinks);
         Some(Watch { id, end, outputs: self.clone() })
+    }
+
+    /// Replaces the view by `look()`, if a page watches and the view is older than [`VIEW_EVERY`].
+    pub(crate) fn renew_view(&self, now: Instant, look: impl FnOnce() -> View) {
+        let sinks = self.0.sinks.lock();
+        let mut view = self.0.view.lock();
+        let is_old = view.as_ref().is_none_or(|(made, _)| now >= *made + VIEW_EVERY);
+        if is_old && sinks.iter().any(Output::is_page) {
+            *view = Some((now, look()));
+        }
     }
 
     /// Ends the trace. Queued events are still written.
@@ -181,6 +203,12 @@ impl Watch {
     /// Waits for the next events. Returns an empty list if there are none within `limit`, and `None` if the server stops.
     pub fn next(&self, limit: Duration) -> Option<Vec<Entry>> {
         self.end.next(limit)
+    }
+
+    /// The server's state and its time, if that is later than `known`.
+    #[cfg(feature = "web")]
+    pub(crate) fn view_after(&self, known: Option<Instant>) -> Option<(Instant, View)> {
+        self.outputs.0.view.lock().as_ref().filter(|(made, _)| Some(*made) > known).cloned()
     }
 }
 

@@ -22,7 +22,7 @@
 //! # Live
 //!
 //! Pages in a browser can watch the events of a server while they happen ([`live`]). The first page switches tracing on, and the last one
-//! switches it off, unless there is a file.
+//! switches it off, unless there is a file. A page may also ask for the server's state (`view`).
 //!
 //! # Promise and price
 //!
@@ -50,6 +50,8 @@ pub mod queue;
 pub mod writer;
 
 pub mod live;
+
+pub(crate) mod view;
 
 pub use event::{Kind, TraceEvent};
 pub use tracer::{Standing, Tracer};

@@ -2,24 +2,31 @@
 //!
 //! Each text frame contains events, one per line, in the format of `--trace`. An empty frame shows that the server is alive.
 //!
+//! A page that sends a text frame also gets the server's [state](crate::trace::view), in lines `{"view":{…}}`. Other readers get only
+//! events.
+//!
 //! Strangers must not read messages. So texts and the names of users and rooms are left out ([`for_strangers`]), unless only users of
 //! this machine can reach the server, and there are no accounts: accounts may have private rooms.
 
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
+use serde_json::json;
+
 use super::REQUEST_TIMEOUT;
 use crate::network::{TCPConnection, web_socket};
 use crate::trace::entry::Numbering;
 use crate::trace::live::{Watch, for_strangers};
+use crate::trace::view::VIEW_EVERY;
 
 /// An empty frame is sent after this time without an event.
 const QUIET: Duration = Duration::from_millis(500);
-/// How long to wait for a message of the page after each frame. The page sends nothing but Close.
+/// How long to wait for a message of the page after each frame.
 const LISTEN: Duration = Duration::from_millis(1);
 /// The close code if too many pages watch: the page may try again later.
 const TRY_AGAIN: u16 = 1013;
-/// The opcode of a Close frame, in the lower half of the first byte.
+/// The opcodes of frames, in the lower half of the first byte.
+const TEXT: u8 = 1;
 const CLOSE: u8 = 8;
 
 /// Sends the events of `watch` until the page leaves, does not read for too long, or the server stops. `shows_all` says whether the page
@@ -35,9 +42,10 @@ pub(super) fn stream(
     };
     conn.set_read_timeout(Some(LISTEN))?;
     let mut numbering = Numbering::default();
+    let (mut wants_views, mut last_view) = (false, None);
     loop {
         conn.end_turn();
-        let Some(entries) = watch.next(QUIET) else { break };
+        let Some(entries) = watch.next(if wants_views { VIEW_EVERY } else { QUIET }) else { break };
         let (mut lines, shows_all) = (String::new(), shows_all());
         for entry in entries {
             let event = numbering.event(entry);
@@ -45,21 +53,30 @@ pub(super) fn stream(
             lines.push_str(&event.to_line());
             lines.push('\n');
         }
+        if wants_views && let Some((made, view)) = watch.view_after(last_view) {
+            last_view = Some(made);
+            let view = if shows_all { view } else { view.without_names() };
+            lines.push_str(&json!({ "view": view }).to_string());
+            lines.push('\n');
+        }
         let mut frame = Vec::new();
         web_socket::put(lines.as_bytes(), &mut frame);
         conn.write_raw(&frame, REQUEST_TIMEOUT)?;
-        if has_left(conn)? {
-            break;
+        match next_opcode(conn)? {
+            Some(CLOSE) => break,
+            Some(TEXT) => wants_views = true,
+            _ => {}
         }
     }
     Ok(())
 }
 
-fn has_left(conn: &TCPConnection) -> io::Result<bool> {
-    let received = conn.receive_raw(|bytes| Some((bytes.first()? & 0x0f == CLOSE, bytes.len())));
+/// The opcode of the frame that the page has sent, if any. The end of the connection counts as Close.
+fn next_opcode(conn: &TCPConnection) -> io::Result<Option<u8>> {
+    let received = conn.receive_raw(|bytes| Some((bytes.first()? & 0x0f, bytes.len())));
     match received {
-        Ok(is_close) => Ok(is_close.unwrap_or(true)),
-        Err(error) if error.kind() == ErrorKind::TimedOut => Ok(false),
+        Ok(opcode) => Ok(opcode.or(Some(CLOSE))),
+        Err(error) if error.kind() == ErrorKind::TimedOut => Ok(None),
         Err(error) => Err(error),
     }
 }

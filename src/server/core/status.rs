@@ -4,6 +4,8 @@
 //! the key see rooms and their members. Other threads wait while the answer is made, so it lists at most [`ROOMS_TOLD`]
 //! rooms. The others are available on request.
 
+use std::time::Instant;
+
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
     HeldBack, Limit, Limits, Liveness, RoomStatus, ServerStatus, Status, StatusRequest,
@@ -21,6 +23,7 @@ use crate::server::engine::Reader;
 use crate::server::step::Step;
 use crate::trace::Standing;
 use crate::trace::entry::Who;
+use crate::trace::view::{ITEMS_MAX, View};
 
 /// The most rooms in one answer. A room takes about 2 µs.
 pub(crate) const ROOMS_TOLD: usize = 100;
@@ -50,6 +53,17 @@ impl ServerNode {
             ready: self.core.is_ready(),
             live: self.core.live_others(),
             cluster_id: self.core.cluster_id.map(|id| id.to_string()),
+        }
+    }
+
+    /// This server's state at `now`, for the cluster page.
+    pub(crate) fn view(&self, now: Instant) -> View {
+        let clients = self.core.clients.values();
+        View {
+            live: self.core.ring(),
+            clients: clients.len(),
+            users: clients.take(ITEMS_MAX).map(|client| client.user.to_string()).collect(),
+            design: self.engine.view(&self.core, now),
         }
     }
 

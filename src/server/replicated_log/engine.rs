@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
+use std::time::Instant;
 
 use super::LogEngine;
 use super::changes::is_late;
@@ -25,6 +26,7 @@ use crate::server::core::replays::count_of;
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader};
 use crate::server::step::Step;
 use crate::storage::LogEvent;
+use crate::trace::view::DesignView;
 
 /// At most this many uncommitted messages are counted for a status, the oldest first.
 const OWED_COUNTED: usize = 1000;
@@ -340,6 +342,10 @@ impl Engine for LogEngine {
         let stored = self.storage.rooms_in(wanted).filter(may_know).take(most);
         let named = core.config.rooms.iter().filter(|name| name.as_str() > after).filter(may_know);
         entered.chain(stored).chain(named).cloned().collect()
+    }
+
+    fn view(&self, _core: &Core, now: Instant) -> DesignView {
+        DesignView::Log { log: self.log.view(now) }
     }
 
     fn describe(&self, core: &Core, status: &mut Status) {

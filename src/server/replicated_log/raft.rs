@@ -143,6 +143,7 @@ mod progress;
 mod reads;
 mod recovery;
 mod transfer;
+mod view;
 
 pub use bully::LeaderPolicy;
 pub use compaction::Snapshot;

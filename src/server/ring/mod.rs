@@ -33,6 +33,7 @@ use crate::server::ring::replay::Replay;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 use crate::storage::{LogEvent, LogIndex};
+use crate::trace::view::DesignView;
 
 pub(crate) mod candidates;
 pub(crate) mod chat;
@@ -49,6 +50,7 @@ pub mod replication;
 pub(crate) mod rooms;
 pub(crate) mod sync;
 pub(crate) mod tampered;
+mod view;
 
 /// The state of the design `ring`, besides the `Core` that all designs share.
 #[derive(Debug)]
@@ -291,6 +293,11 @@ impl Engine for Ring {
         let behind = (Excluded(after), Unbounded);
         let located = self.metadata_store.room_locations().range::<str, _>(behind);
         located.map(|(name, _)| name.clone()).take(most).collect()
+    }
+
+    fn view(&self, core: &Core, _now: Instant) -> DesignView {
+        let ring = self.candidates.ids().iter().cloned().collect();
+        DesignView::Ring { ring, room: view::room_view(core) }
     }
 
     fn describe(&self, core: &Core, status: &mut Status) {

@@ -163,7 +163,7 @@ impl Shell {
         self.label.set(node.state(), node.term());
         node.settle(&step);
         if let Some(trace) = trace {
-            trace.end(&node);
+            trace.end(&node, now);
         }
         let fatal = node.fatal().map(str::to_string);
         let hashes = node.has_passwords;

@@ -76,9 +76,10 @@ impl Tracing {
         self.tracer.around(cm)
     }
 
-    /// Ends the trace of a step.
-    pub(super) fn end(&self, node: &ServerNode) {
+    /// Ends the trace of a step that began at `now`.
+    pub(super) fn end(&self, node: &ServerNode, now: Instant) {
         self.tracer.end(&node.standing());
+        self.outputs.renew_view(now, || node.view(now));
     }
 
     /// Lets one more page watch, perhaps of a stranger. Call it within a step of `node` at `now`. `None` when there are enough pages.
