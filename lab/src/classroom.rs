@@ -8,8 +8,9 @@
 //!
 //! All ports are on the loopback interface. The teacher's page is the live view of the servers, with buttons ([`control`]). Its address
 //! contains a token, without which the buttons do not work, and is printed once. The class votes on a page whose address has no token.
+//! With `--vote-listen`, a second port serves that page, and nothing else, to other machines.
 //!
-//! Reading order: this module, [`control`], `http`.
+//! Reading order: this module, [`control`], `people`, `http`.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
@@ -17,27 +18,24 @@ use std::time::Duration;
 
 use crossbeam_channel::Receiver;
 
-use crate::demo::talker::Talker;
 use crate::local_cluster::{ClusterSettings, LocalCluster};
 use crate::torture::proxies::Fronts;
 use control::Lesson;
+use http::{Site, Teacher};
+use people::People;
 use roundtable::error::StartError;
-use roundtable::network::{accept_loop, wake_listener};
+use roundtable::network::interfaces::outward_ip;
+use roundtable::network::wake_listener;
 use roundtable::threads::Threads;
 
 pub mod control;
 mod http;
+mod people;
 
-/// The room where people talk.
-const ROOM: &str = "lobby";
-/// The time between two messages, so that each one can be followed by eye.
-const TALK_EVERY: Duration = Duration::from_millis(1300);
 /// The time limit for stopping the threads and the servers.
 const STOP_LIMIT: Duration = Duration::from_secs(3);
-
-const PEOPLE: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
-const LINES: [&str; 8] =
-    ["Hello!", "Hi!", "All well?", "Yes, here.", "Who leads?", "No idea.", "Coffee?", "Later."];
+/// Heartbeats are rare enough to see an election timer run down, and a server behind a slow link does not count as dead.
+const TIMING: [&str; 4] = ["--heartbeat-interval-ms", "200", "--server-timeout-ms", "1500"];
 
 /// The settings of `roundtable-lab classroom`.
 #[derive(Clone, Debug)]
@@ -65,35 +63,56 @@ pub fn run(
     stop: &Receiver<()>,
     ready: impl FnOnce(&Addresses),
 ) -> Result<(), StartError> {
-    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, settings.port));
-    let listener = TcpListener::bind(address)
-        .map_err(|source| StartError::Listen { address: address.to_string(), source })?;
-    let address = listener.local_addr().map_err(|error| cannot("open a port", &error))?;
-    let lesson = Arc::new(start_lesson(settings, stop)?);
-    let people = start_people(&lesson)?;
-    let threads = Threads::new("classroom");
+    run_with_class(settings, None, stop, ready)
+}
+
+/// Like [`run`], and also serves the voting page at `vote_listen`.
+pub(crate) fn run_with_class(
+    settings: &ClassroomSettings,
+    vote_listen: Option<SocketAddr>,
+    stop: &Receiver<()>,
+    ready: impl FnOnce(&Addresses),
+) -> Result<(), StartError> {
+    let (listener, address) = listen((Ipv4Addr::LOCALHOST, settings.port).into())?;
+    let for_class = vote_listen.map(listen).transpose()?;
+    let class_at = for_class.as_ref().map(|(_, address)| *address);
     let token = token()?;
-    let site = Arc::new(http::Site::new(address, &token, Arc::clone(&lesson)));
-    let (stopped, own) = (threads.stopped().clone(), threads.clone());
-    let serve = move || {
-        accept_loop(&listener, &stopped, |socket| {
-            let site = Arc::clone(&site);
-            // If no thread can be started, the connection is closed, and the browser tries again.
-            let _ = own.spawn("page", move || site.serve(&socket));
-        });
-    };
-    threads.spawn("accepts", serve).map_err(|error| cannot("start a thread", &error))?;
-    ready(&Addresses {
+    let addresses = Addresses {
         teacher: format!("http://{address}/{token}"),
-        class: format!("http://{address}/"),
+        class: format!("http://{}/", class_at.map_or(Ok(address), reachable)?),
+    };
+    let lesson = Arc::new(start_lesson(settings, stop)?);
+    let threads = Threads::new("classroom");
+    let teacher = Teacher { port: address.port(), token, class: addresses.class.clone() };
+    let sites = [(Some(teacher), listener)].into_iter();
+    let mut sites = sites.chain(for_class.map(|(listener, _)| (None, listener)));
+    let opened = sites.try_for_each(|(teacher, at)| Site::new(teacher, &lesson).open(at, &threads));
+    let outcome = opened.and_then(|()| People::start(&lesson, &threads)).map(|people| {
+        ready(&addresses);
+        people.talk(&lesson, stop);
     });
-    talk(&people, stop);
     threads.stop();
-    wake_listener(address);
+    class_at.into_iter().chain([address]).for_each(wake_listener);
     threads.join(STOP_LIMIT);
-    drop(people);
     lesson.end(STOP_LIMIT);
-    Ok(())
+    outcome.map_err(|error| cannot("start a thread", &error))
+}
+
+/// A listener at `address`, and its address with the port that it got.
+fn listen(address: SocketAddr) -> Result<(TcpListener, SocketAddr), StartError> {
+    let refused = |source| StartError::Listen { address: address.to_string(), source };
+    let listener = TcpListener::bind(address).map_err(refused)?;
+    let address = listener.local_addr().map_err(refused)?;
+    Ok((listener, address))
+}
+
+/// The address at which other machines reach a listener at `address`.
+fn reachable(mut address: SocketAddr) -> Result<SocketAddr, StartError> {
+    if address.ip().is_unspecified() {
+        let reason = "--vote-listen: this machine is in no network, so the class cannot reach it";
+        address.set_ip(outward_ip(address.ip()).ok_or(StartError::Other(reason.into()))?);
+    }
+    Ok(address)
 }
 
 fn cannot(what: &str, error: &dyn std::fmt::Display) -> StartError {
@@ -105,7 +124,7 @@ fn start_lesson(settings: &ClassroomSettings, stop: &Receiver<()>) -> Result<Les
     let fronts =
         Fronts::open(settings.servers).map_err(|error| cannot("open the proxies", &error))?;
     // Allows the page, which has another port, to connect to the servers.
-    let flags = ["--web-host", "127.0.0.1"].map(String::from).into();
+    let flags = ["--web-host", "127.0.0.1"].into_iter().chain(TIMING).map(String::from).collect();
     let common = ClusterSettings {
         servers: settings.servers,
         design: settings.design.clone(),
@@ -117,24 +136,6 @@ fn start_lesson(settings: &ClassroomSettings, stop: &Receiver<()>) -> Result<Les
         fronts.flags(place.place)
     })?;
     Ok(Lesson::new(cluster, fronts, &settings.design))
-}
-
-/// Starts one user at each server. A user whose server dies connects to another one.
-fn start_people(lesson: &Lesson) -> Result<Vec<Talker>, StartError> {
-    let addresses = lesson.addresses().into_iter();
-    PEOPLE.iter().zip(addresses).map(|(name, at)| Talker::start(name, at, &[ROOM])).collect()
-}
-
-/// The people talk in turn until `stop` is disconnected.
-fn talk(people: &[Talker], stop: &Receiver<()>) {
-    let turns = people.iter().cycle().zip(LINES.iter().cycle());
-    for (person, line) in turns {
-        let stopped = stop.recv_timeout(TALK_EVERY);
-        if stopped.is_err_and(|error| error.is_disconnected()) {
-            return;
-        }
-        person.say(line, ROOM);
-    }
 }
 
 /// A random token that cannot be guessed.

@@ -8,11 +8,14 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
+use super::people::Cue;
 use crate::local_cluster::{LocalCluster, ServerProcess};
 use crate::torture::proxies::{Fronts, Healing};
 
 /// The delay that a slow network adds to each piece of data.
 const DELAY: Duration = Duration::from_millis(250);
+/// The delay of a single slow link. It is shorter than the timeouts of the servers.
+const LAG: Duration = Duration::from_millis(800);
 /// How far the clock of a server is ahead, if it was started so, in milliseconds.
 const AHEAD_MS: &str = "3600000";
 /// The maximum number of voters.
@@ -36,7 +39,13 @@ struct State {
     ahead: BTreeSet<usize>,
     /// The cut links, lower index first.
     cuts: BTreeSet<(usize, usize)>,
+    /// The slow links, lower index first.
+    lags: BTreeSet<(usize, usize)>,
     is_slow: bool,
+    /// Whether the users have stopped talking.
+    is_quiet: bool,
+    /// The servers that were isolated since the users last looked.
+    isolated: Vec<usize>,
     /// The server that each browser votes for, by the browser's id.
     votes: BTreeMap<String, usize>,
 }
@@ -50,7 +59,10 @@ impl Lesson {
             asleep: BTreeSet::new(),
             ahead: BTreeSet::new(),
             cuts: BTreeSet::new(),
+            lags: BTreeSet::new(),
             is_slow: false,
+            is_quiet: false,
+            isolated: Vec::new(),
             votes: BTreeMap::new(),
         };
         Self { design: design.into(), state: Mutex::new(state) }
@@ -59,6 +71,24 @@ impl Lesson {
     /// The addresses of the servers.
     pub fn addresses(&self) -> Vec<SocketAddr> {
         self.state.lock().cluster.servers().iter().map(ServerProcess::address).collect()
+    }
+
+    /// The addresses that the servers advertise: those of their proxies.
+    pub(super) fn fronts(&self) -> Vec<SocketAddr> {
+        self.state.lock().fronts.addresses().to_vec()
+    }
+
+    /// Whether the server at `place` runs and is not paused.
+    pub(super) fn is_awake(&self, place: usize) -> bool {
+        let state = self.state.lock();
+        state.cluster.servers()[place].is_running() && !state.asleep.contains(&place)
+    }
+
+    /// What the users should do now.
+    pub(super) fn take_cue(&self) -> Cue {
+        let mut state = self.state.lock();
+        let isolated = std::mem::take(&mut state.isolated);
+        Cue { is_quiet: state.is_quiet, slow_link: state.lags.first().copied(), isolated }
     }
 
     /// The list of servers, in the same format as `/cluster/servers` of a server.
@@ -100,8 +130,19 @@ impl Lesson {
                 Ok(())
             }
             ("cut", [one, other]) if one != other => {
-                state.fronts.split(&[vec![*one], vec![*other]]);
-                state.cuts.insert((*one.min(other), *one.max(other)));
+                state.cut(*one, *other);
+                Ok(())
+            }
+            ("isolate", side @ [_, ..]) => {
+                state.isolate(side);
+                Ok(())
+            }
+            ("delay", [one, other]) if one != other => {
+                state.toggle_lag((*one.min(other), *one.max(other)));
+                Ok(())
+            }
+            ("quiet", []) => {
+                state.is_quiet = !state.is_quiet;
                 Ok(())
             }
             ("slow", []) => {
@@ -165,11 +206,36 @@ impl State {
         self.asleep.remove(&place);
     }
 
+    fn cut(&mut self, one: usize, other: usize) {
+        self.fronts.split(&[vec![one], vec![other]]);
+        self.cuts.insert((one.min(other), one.max(other)));
+    }
+
+    /// Cuts every link between the servers of `side` and the others.
+    fn isolate(&mut self, side: &[usize]) {
+        self.isolated = side.to_vec();
+        for other in (0..self.cluster.servers().len()).filter(|other| !side.contains(other)) {
+            side.iter().for_each(|one| self.cut(*one, other));
+        }
+    }
+
+    /// Makes `link` slow, or fast again.
+    fn toggle_lag(&mut self, link: (usize, usize)) {
+        let lag = if self.lags.remove(&link) {
+            Duration::ZERO
+        } else {
+            self.lags.insert(link);
+            LAG
+        };
+        self.fronts.slow_down_link(link.0, link.1, lag);
+    }
+
     /// Repairs all faults.
     fn heal(&mut self) -> io::Result<()> {
         self.fronts.heal(Healing::Reset);
         self.fronts.slow_down(Duration::ZERO);
         self.cuts.clear();
+        self.lags.clone().into_iter().for_each(|link| self.toggle_lag(link));
         self.is_slow = false;
         for place in 0..self.cluster.servers().len() {
             self.wake(place);
@@ -208,11 +274,15 @@ impl State {
             })
         });
         let id = |place: &usize| self.cluster.servers()[*place].id();
-        let cuts = self.cuts.iter().map(|(one, other)| [id(one), id(other)]);
+        let named = |links: &BTreeSet<(usize, usize)>| -> Vec<[&str; 2]> {
+            links.iter().map(|(one, other)| [id(one), id(other)]).collect()
+        };
         json!({
             "servers": servers.collect::<Vec<_>>(),
-            "cuts": cuts.collect::<Vec<_>>(),
+            "cuts": named(&self.cuts),
+            "delayed": named(&self.lags),
             "slow": self.is_slow,
+            "quiet": self.is_quiet,
         })
     }
 }

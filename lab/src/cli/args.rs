@@ -1,5 +1,6 @@
 //! The command-line arguments of the laboratory.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -19,12 +20,13 @@ Examples:
   roundtable-lab demo --design raft";
 
 const CLASSROOM_EXAMPLES: &str = "\
-Everything runs on this machine and is reached only from it, in a temporary folder that is removed
-at the end.
+Everything runs on this machine, in a temporary folder that is removed at the end. Other machines
+reach only the voting page, and only with --vote-listen.
 
 Examples:
   roundtable-lab classroom
-  roundtable-lab classroom --design raft --nodes 5";
+  roundtable-lab classroom --design raft --nodes 5
+  roundtable-lab classroom --vote-listen 0.0.0.0:7101";
 
 const TORTURE_EXAMPLES: &str = "\
 Injects one fault at a time. The next fault starts when the cluster has recovered. Everything runs
@@ -94,6 +96,7 @@ pub struct DemoArgs {
 
 /// The options of `roundtable-lab classroom`.
 #[derive(Args, Clone, Debug)]
+#[command(arg = vote_listen())]
 pub struct ClassroomArgs {
     /// Design to run: ring, sequencer or raft
     #[arg(long, default_value_t = Design::Ring)]
@@ -104,6 +107,15 @@ pub struct ClassroomArgs {
     /// Port of the pages on 127.0.0.1; 0 for a free one
     #[arg(long, default_value_t = 7100)]
     pub port: u16,
+}
+
+/// The id of `classroom --vote-listen`, which [`Line`](super::line::Line) reads.
+pub(super) const VOTE_LISTEN: &str = "vote-listen";
+
+fn vote_listen() -> clap::Arg {
+    let arg = clap::Arg::new(VOTE_LISTEN).long(VOTE_LISTEN).value_name("IP:PORT");
+    arg.value_parser(clap::value_parser!(SocketAddr))
+        .help("Also serve the voting page here, for the devices of the class, such as 0.0.0.0:7101")
 }
 
 /// The options of `roundtable-lab torture`.

@@ -16,23 +16,24 @@ pub mod growth;
 
 mod files;
 
+mod line;
+
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use roundtable::cli::args::CommandLine;
-
-use args::{Cli, Subcommand};
+use args::Subcommand;
+use line::Line;
 
 /// Parses `words` (the program's name first), runs the command, and returns the exit code.
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
-    roundtable::cli::run(words, |CommandLine::<Cli> { cli, more }| match cli.command {
+    roundtable::cli::run(words, |Line { common, vote_listen }| match common.cli.command {
         Subcommand::Demo(args) => demo::run(&args),
-        Subcommand::Classroom(args) => classroom::run(&args),
+        Subcommand::Classroom(args) => classroom::run_with_class(&args, vote_listen),
         Subcommand::Torture(args) => torture::run(&args),
         Subcommand::Compare(args) => compare::run(&args),
         Subcommand::Bench(args) => bench::run(&args),
         Subcommand::Sim(args) => crate::sim::command::run(&args),
         Subcommand::Trace(args) => crate::trace::command::run(&args),
-        Subcommand::Chat(command) => roundtable::cli::dispatch_with(command, more),
+        Subcommand::Chat(command) => roundtable::cli::dispatch_with(command, common.more),
     })
 }

@@ -77,6 +77,8 @@ struct State {
     cuts: BTreeSet<(usize, usize)>,
     /// The additional delay between servers.
     delay: Duration,
+    /// The further delay of single directions.
+    lags: BTreeMap<(usize, usize), Duration>,
     /// The traffic between servers.
     traffic: Traffic,
     lines: BTreeMap<u64, Line>,
@@ -164,6 +166,11 @@ impl Fronts {
     pub fn slow_down(&self, delay: Duration) {
         self.shared.state.lock().delay = delay;
         self.shared.changed.notify_all();
+    }
+
+    /// Delays the traffic between the servers `one` and `other` by `lag` more than all other traffic.
+    pub(crate) fn slow_down_link(&self, one: usize, other: usize, lag: Duration) {
+        self.shared.state.lock().lags.extend([((one, other), lag), ((other, one), lag)]);
     }
 
     /// Closes the connections between servers for which `chosen` returns true. Data in flight is lost.
@@ -260,10 +267,13 @@ impl Shared {
         }
     }
 
-    /// Waits for the network's delay. Returns false if the proxies are being closed.
-    fn wait_delay(&self, between_servers: bool) -> bool {
-        let delay = self.state.lock().delay;
-        if delay.is_zero() || !between_servers {
+    /// Waits for the delay of the directions `ways`; a client has none. Returns false if the proxies are being closed.
+    fn wait_delay(&self, ways: &[(usize, usize)]) -> bool {
+        let state = self.state.lock();
+        let delay_of = |way| state.delay + state.lags.get(way).copied().unwrap_or_default();
+        let delay: Duration = ways.iter().map(delay_of).sum();
+        drop(state);
+        if delay.is_zero() {
             return true;
         }
         let stop = self.threads.stopped().recv_timeout(delay);
@@ -394,7 +404,7 @@ fn pass_on(
             if between_servers {
                 upstream.note_traffic(&mut counter, bytes);
             }
-            upstream.wait_delay(between_servers) && upstream.wait_open(id, &there)
+            upstream.wait_delay(&there) && upstream.wait_open(id, &there)
         });
         drop(done);
     };
@@ -404,7 +414,7 @@ fn pass_on(
         if between_servers {
             shared.note_traffic(&mut counter, bytes);
         }
-        shared.wait_delay(between_servers) && shared.wait_open(id, &back)
+        shared.wait_delay(&back) && shared.wait_open(id, &back)
     });
     let _ = ended.recv();
     Ok(())

@@ -1,6 +1,6 @@
 //! The live view: each server streams its events to pages, which see an election while it happens; and the buttons of a lesson.
 //!
-//! Without a browser the last test says so and passes; see [`crate::support::browser`].
+//! Without a browser the tests of pages say so and pass; see [`crate::support::browser`].
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -14,6 +14,8 @@ use crate::support::cluster::Cluster;
 use crate::support::wire::{RawClient, UPGRADE, take_text};
 use crate::support::{DEADLINE, PROGRAM, ROOM, clean, wait_until};
 use roundtable::trace::{Kind, TraceEvent};
+
+mod state;
 
 /// Sends a request without a body.
 fn request(address: SocketAddr, method: &str, path: &str, headers: &str) -> BufReader<TcpStream> {
@@ -128,8 +130,26 @@ fn what_people_write_is_shown_only_where_nobody_else_can_connect() {
     }
 }
 
+/// The process of a lesson. It also ends if the test fails.
+struct Lesson(Child);
+
+impl Lesson {
+    /// Sends ctrl-c, unless it has ended.
+    fn interrupt(&mut self) {
+        if matches!(self.0.try_wait(), Ok(None)) {
+            let _ = Command::new("kill").args(["-s", "INT", &self.0.id().to_string()]).status();
+        }
+    }
+}
+
+impl Drop for Lesson {
+    fn drop(&mut self) {
+        self.interrupt();
+    }
+}
+
 /// A lesson, and the addresses of its pages: the teacher's and the class's.
-fn start_lesson(args: &[&str]) -> (Child, String, String) {
+fn start_lesson(args: &[&str]) -> (Lesson, String, String) {
     let mut command = Command::new(PROGRAM);
     command.args(["classroom", "--port", "0"]).args(args).stdout(Stdio::piped());
     let mut lesson = clean(command).spawn().unwrap();
@@ -137,13 +157,13 @@ fn start_lesson(args: &[&str]) -> (Child, String, String) {
     let lines = output.lines().map(Result::unwrap);
     let mut urls = lines.filter_map(|line| Some(line[line.find("http://")?..].to_string()));
     let (teacher, class) = (urls.next().unwrap(), urls.next().unwrap());
-    (lesson, teacher, class)
+    (Lesson(lesson), teacher, class)
 }
 
 /// Sends ctrl-c, and waits.
-fn end_lesson(mut lesson: Child) {
-    Command::new("kill").args(["-s", "INT", &lesson.id().to_string()]).status().unwrap();
-    let status = wait_until("the lesson ends", || lesson.try_wait().unwrap());
+fn end_lesson(mut lesson: Lesson) {
+    lesson.interrupt();
+    let status = wait_until("the lesson ends", || lesson.0.try_wait().unwrap());
     assert!(status.success());
 }
 
@@ -194,10 +214,20 @@ fn the_page_shows_who_leads_after_the_teacher_killed_the_leader() {
         let next = page.eval(leads);
         next.as_str().is_some_and(|id| !id.is_empty() && id != leader).then_some(())
     });
-    let dead = page.eval("document.querySelector('[data-role=down]').dataset.server");
-    assert_eq!(dead, leader.as_str());
-    let news = page.eval("document.getElementById('news').textContent");
-    assert!(news.as_str().unwrap().starts_with(&format!("{leader} died. ")), "{news}");
+    let dead = "document.querySelector('#heads [data-role=down]')?.dataset.server";
+    wait_until("the old one is shown as dead", || (page.eval(dead) == *leader).then_some(()));
+    let news = "document.getElementById('news').textContent";
+    let says = |page: &mut Page, what: &str, is_wanted: &dyn Fn(&str) -> bool| {
+        wait_until(what, || page.eval(news).as_str().is_some_and(is_wanted).then_some(()));
+    };
+    says(&mut page, "the banner tells it", &|news| news.ends_with(&format!(". {leader} is dead.")));
+    page.eval("[...document.querySelectorAll('button')].find((it) => it.textContent === 'Heal all').click()");
+    says(&mut page, "the banner names only the leader", &|news| {
+        news.contains(" leads in term ") && news.matches('.').count() == 1
+    });
+    wait_until("three logs are shown with their commit index", || {
+        (page.eval("document.querySelectorAll('#rows .commit').length") == 3).then_some(())
+    });
     end_lesson(lesson);
 }
 

@@ -52,8 +52,13 @@ const FILES: &[File] = &[
     file!("/cluster/cluster.css"),
     file!("/cluster/colours.css"),
     file!("/cluster/diagram.js"),
+    file!("/cluster/dom.js"),
+    file!("/cluster/logs.js"),
     file!("/cluster/main.js"),
+    file!("/cluster/map.js"),
     file!("/cluster/marks.js"),
+    file!("/cluster/rooms.js"),
+    file!("/cluster/situation.js"),
     file!("/cluster/story.js"),
     file!("/cluster/streams.js"),
 ];

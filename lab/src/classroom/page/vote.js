@@ -6,7 +6,7 @@ for (const { id } of servers) {
   const button = document.createElement("button");
   button.textContent = id;
   button.addEventListener("click", async () => {
-    const { ok } = await fetch(`/vote/${id}/${ballot}`, { method: "POST" });
+    const { ok } = await fetch(`/vote/${id}/${ballot}`, { method: "POST" }).catch(() => ({ ok: false }));
     document.getElementById("voted").textContent = ok ? `You voted for ${id}.` : "Your vote was not counted.";
   });
   document.getElementById("servers").append(button);

@@ -1,105 +1,132 @@
-// The live view of the cluster: connects to every server, and shows their events.
+// The live view of the cluster: connects to every server, and shows their state and their events.
 
 import { Diagram } from "./diagram.js";
+import { by, fill, html } from "./dom.js";
+import { drawLogs, withEarlierEntries } from "./logs.js";
+import { drawMap } from "./map.js";
+import { drawRooms, stampText } from "./rooms.js";
+import { headline, situationOf } from "./situation.js";
 import { Story } from "./story.js";
 import { Stream } from "./streams.js";
 
-const by = (id) => document.getElementById(id);
-const isLesson = location.pathname !== "/cluster";
+const isLesson = !location.pathname.endsWith("/cluster");
 // A projector cannot show dark colours.
 if (!isLesson && matchMedia("(prefers-color-scheme: dark)").matches) document.documentElement.dataset.theme = "dark";
-const watched = new Set();
-// How long the diagram goes on after an election, so that it ends with the new leader.
-const SHOWN_MS = 450;
-// The last leader that died, and the time, until there is a new leader.
-let fallen = null;
+const TICK_MS = 100;
+// The state of the last five minutes can be looked at again.
+const PAST_MAX = 3000;
 
-const story = new Story((what, line, wasLeader) => {
-  if (what === "dead") {
-    if (wasLeader) fallen = { id: line.id, at: performance.now() };
-    say("down", wasLeader ? `${line.id}, the leader, is dead. Who leads now?` : `${line.id} is dead.`);
-  } else if (what === "silent") {
-    say("asleep", `${line.id} does not answer.`);
-  } else if (what === "back") {
-    say("", `${line.id} is back.`);
-  } else if (what === "leads") {
-    const took = fallen && `${((performance.now() - fallen.at) / 1000).toFixed(1)} seconds`;
-    // The class looks at the election until the teacher presses the next button.
-    if (fallen && isLesson) setTimeout(pause, SHOWN_MS, true);
-    say("leader", fallen ? `${fallen.id} died. ${line.id} leads after ${took}.` : `${line.id} leads.`);
-    fallen = null;
-  } else if (what === "election" && !fallen) {
-    say("election", "The servers elect a leader.");
-  }
-});
-const diagram = new Diagram(by("canvas"), story);
+// Tells "leads" and "holds" with the line of the server, and "holds" also with the situation. A lesson stops the picture at these moments.
+export const moments = new EventTarget();
+const tell = (what, line, event) => moments.dispatchEvent(new CustomEvent(what, { detail: { line, situation: event?.situation } }));
+export const story = new Story(tell);
+export const diagram = new Diagram(by("canvas"), story);
 
-function say(kind, text) {
-  by("news").className = kind;
-  by("news").textContent = text;
+// The teacher's faults in a lesson.
+let faults = null;
+// The situations so far, each with its place in the diagram, and the one that is shown instead of the present.
+const past = [];
+let frozen = null;
+
+export function setFaults(next) {
+  faults = next;
 }
 
 // ---------------------------------------------------------------- servers
 
 async function findServers() {
   try {
-    const found = await (await fetch("/cluster/servers")).json();
-    for (const { id, address } of found.servers) watch(id, id === found.node ? location.host : address);
+    // Relative, like all addresses of this server: a proxy may serve it below a path.
+    const found = await (await fetch("cluster/servers")).json();
+    for (const { id, address } of found.servers) watch(id, id === found.node ? new URL(".", location.href) : `${location.protocol}//${address}/`);
     document.title = `${found.cluster}: ${found.design} · Roundtable`;
     by("design").textContent = found.design;
   } catch { /* The server of this page is dead. The others are known. */ }
 }
 
 function watch(id, address) {
-  if (watched.has(id)) return;
-  watched.add(id);
-  story.line(id);
-  new Stream(address, (event) => story.hear(event), (state) => story.link(id, state));
+  const line = story.line(id);
+  if (line.address) return;
+  line.address = address;
+  new Stream(address, (event) => story.hear(event), (state) => story.link(id, state), (view) => see(line, view));
 }
 
-// ---------------------------------------------------------------- the heads of the lines
-
-const ROLES = { FOLLOWER: "follower", ELECTION_IN_PROGRESS: "election", LOOKING: "no leader" };
-let drawn = "";
-
-function roleOf(line) {
-  if (line.link === "down") return ["down", "dead"];
-  if (line.link === "silent") return ["asleep", "silent"];
-  if (line.link === "full") return ["asleep", "too many pages watch it"];
-  if (line.state === "LEADER") return ["leader", "leader"];
-  const isLed = line.leader && story.lines.some((other) => other.id === line.leader && other.link !== "down");
-  if (line.state === "FOLLOWER" && !isLed) return ["election", "no leader"];
-  return [line.state === "FOLLOWER" ? "follower" : "election", ROLES[line.state] || line.state];
+function see(line, view) {
+  const before = line.view, heldIn = (view) => view?.room?.held.map(({ stamp }) => stampText(stamp)) ?? [];
+  line.view = view.log ? { ...view, log: withEarlierEntries(view.log, before?.log) } : view;
+  const fresh = heldIn(view).find((stamp) => !heldIn(before).includes(stamp));
+  if (fresh) story.hear({ kind: "held", node: line.id, at: performance.now(), say: fresh, situation: situationOf(story.lines, faults) });
 }
 
-function showHeads() {
-  const heads = story.lines.map((line) => {
-    const people = [...story.homes].filter(([, home]) => home === line.id).map(([name]) => name).sort();
-    return { id: line.id, role: roleOf(line), term: line.term.split("@")[0], people };
-  });
-  const text = JSON.stringify(heads);
-  if (text === drawn) return;
-  drawn = text;
-  heads.forEach(({ id, role, term, people }, place) => {
+// ---------------------------------------------------------------- the state
+
+function tick() {
+  story.release();
+  if (story.lines.length === 0) return;
+  const situation = situationOf(story.lines, faults), { look, text } = headline(situation);
+  for (const { id, status } of situation.servers) if (status === "dead") story.confirmDeath(id);
+  past.push({ place: story.placeNow(), situation });
+  if (past.length > PAST_MAX) past.shift();
+  by("news").className = look;
+  fill(by("news"), [new Text(text)]);
+  showHeads(situation.servers);
+  showState(frozen ?? situation);
+}
+
+function showState(situation) {
+  fill(by("map"), drawMap(situation));
+  by("past").hidden = !frozen;
+  const view = situation.servers.find((server) => server.view)?.view;
+  if (!view) return;
+  const { facts, title, rows, legend } = (view.log ? drawLogs : drawRooms)(situation.servers);
+  fill(by("facts"), facts);
+  fill(by("title"), [new Text(title)]);
+  fill(by("rows"), rows);
+  fill(by("legend"), [html("span", "", legend)]);
+  by("probes").hidden = !story.arrows.some((arrow) => arrow.candidate && diagram.isInSight(arrow.from));
+}
+
+function showHeads(servers) {
+  servers.forEach((server, place) => {
     const head = by("heads").children[place] || by("heads").appendChild(by("head").content.firstElementChild.cloneNode(true));
-    head.dataset.server = id;
-    head.dataset.role = role[0];
-    const parts = { id, role: role[1], term: term && role[0] !== "down" ? `term ${term}` : "",
-      people: people.length > 6 ? `${people.length} people` : people.join(" ") };
-    for (const [name, part] of Object.entries(parts)) head.querySelector(`.${name}`).textContent = part;
+    Object.assign(head.dataset, { server: server.id, role: server.look });
+    const parts = { id: new Text(server.id), role: new Text(server.role), people: peopleOf(server) };
+    for (const [name, part] of Object.entries(parts)) fill(head.querySelector(`.${name}`), [part]);
   });
   document.dispatchEvent(new CustomEvent("heads"));
 }
 
+// Who is connected to the server. If the page is not, a link: there the browser says why, and may offer to accept a certificate.
+function peopleOf({ id, status, address, view }) {
+  if (status === "unreached") return Object.assign(html("a", "", `Open ${id}`), { href: new URL("cluster", address), target: "_blank" });
+  if (status !== "up" || !view?.clients) return new Text("");
+  const isFew = view.users.length > 0 && view.clients <= 3;
+  return new Text(isFew ? view.users.toSorted().join(" ") : `${view.clients} ${view.clients === 1 ? "client" : "clients"}`);
+}
+
 // ---------------------------------------------------------------- hands
 
-function pause(isPaused) {
-  diagram.isPaused = isPaused;
+function showPause(isPaused) {
   by("pause").textContent = isPaused ? "Go on" : "Freeze";
   by("pause").setAttribute("aria-pressed", isPaused);
 }
+const isStopped = () => by("pause").ariaPressed === "true";
+
+// Freezes the diagram and the state, or lets both go on. The banner and the heads always show the present.
+export function pause(isPaused) {
+  diagram.stop(isPaused);
+  frozen = isPaused ? frozen ?? past.at(-1)?.situation : null;
+  showPause(isPaused);
+}
+// Stops the diagram with the places `from` to `to` in sight. The state goes on, unless there is a `situation` to show.
+export function hold(from, to, situation = null) {
+  diagram.show(from, to);
+  frozen = situation;
+  showPause(true);
+}
 function step(part) {
   diagram.step(part);
+  frozen = (past.findLast(({ place }) => place <= diagram.head) ?? past[0])?.situation;
   pause(true);
 }
 function follow(key) {
@@ -107,18 +134,19 @@ function follow(key) {
   if (key && diagram.followed) pause(true);
 }
 
-by("pause").addEventListener("click", () => pause(!diagram.isPaused));
+by("pause").addEventListener("click", () => pause(!isStopped()));
 by("back").addEventListener("click", () => step(0.4));
 by("forth").addEventListener("click", () => step(-0.4));
 by("all").addEventListener("change", ({ target }) => { story.showsAll = target.checked; });
 by("canvas").addEventListener("click", (event) => follow(diagram.keyAt(event.offsetX, event.offsetY)));
 by("canvas").addEventListener("wheel", (event) => { event.preventDefault(); step(-event.deltaY / diagram.height); }, { passive: false });
 const keys = {
-  " ": () => pause(!diagram.isPaused), ArrowUp: () => step(0.1), ArrowDown: () => step(-0.1), PageUp: () => step(0.8), PageDown: () => step(-0.8),
+  " ": () => pause(!isStopped()), ArrowUp: () => step(0.1), ArrowDown: () => step(-0.1), PageUp: () => step(0.8), PageDown: () => step(-0.8),
   End: () => pause(false), Escape: () => { follow(""); pause(false); },
 };
 document.addEventListener("keydown", (event) => {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest("button, input") || !keys[event.key]) return;
+  const isForControl = event.target.closest("dialog") || (event.key === " " && event.target.closest("button, input"));
+  if (event.ctrlKey || event.metaKey || event.altKey || isForControl || !keys[event.key]) return;
   event.preventDefault();
   keys[event.key]();
 });
@@ -126,7 +154,7 @@ document.addEventListener("keydown", (event) => {
 // ---------------------------------------------------------------- time
 
 // A timer, because hidden pages have no frames.
-setInterval(() => { story.release(); showHeads(); }, 50);
+setInterval(tick, TICK_MS);
 setInterval(findServers, 5000);
 const frame = () => { diagram.advance(); requestAnimationFrame(frame); };
 frame();

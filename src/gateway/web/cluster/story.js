@@ -13,14 +13,18 @@ const MOMENT_MS = 25;
 const HOLD_MS = 100, CAUSE_MS = 500;
 // A message that was not received within this time counts as lost.
 const LOST_MS = 2000;
-const DOTS_MAX = 3000, WAITING_MAX = 2000;
+const DOTS_MAX = 3000, WAITING_MAX = 2000, NOTES_MAX = 100;
+// A leader that is elected within this time after another one was lost is its successor.
+const SUCCESSION_MS = 10000;
 
 const shortened = (names) => (names.length > 3 ? `${names.slice(0, 2).join(", ")} and ${names.length - 2} more` : names.join(", "));
 
 export class Story {
-  // `tell(what, line)` is called when a server dies or is silent, is back, wants to lead, or leads.
+  // `tell(what, line, event)` is called when a server "leads", or "holds" a message back.
   constructor(tell) {
-    Object.assign(this, { tell, lines: [], dots: [], arrows: [], sent: new Map(), unsafe: new Set(), homes: new Map(), end: 0, showsAll: false });
+    Object.assign(this, { tell, lines: [], dots: [], arrows: [], notes: [], sent: new Map(), unsafe: new Set(), end: 0, showsAll: false });
+    // Where and when the connection to a leader was last lost.
+    this.fall = null;
     this.moment = { at: 0, place: 0 };
     this.last = { at: performance.now(), place: 0 };
   }
@@ -28,7 +32,7 @@ export class Story {
   line(id) {
     let line = this.lines.find((line) => line.id === id);
     if (!line) {
-      line = { id, state: "LOOKING", leader: "", term: "", link: "", last: -Infinity, lives: [], waiting: [], said: "" };
+      line = { id, state: "LOOKING", leader: "", term: "", link: "", linkAt: performance.now(), last: -Infinity, lives: [], waiting: [], said: "" };
       this.lines.push(line);
       this.lines.sort((a, b) => a.id.localeCompare(b.id, "en", { numeric: true }));
       this.live(line, "LOOKING", this.placeNow());
@@ -68,26 +72,39 @@ export class Story {
 
   // The connection to a server has changed. It is not an event of the server, so it does not wait.
   link(id, link) {
-    const line = this.line(id), wasLeader = line.state === "LEADER";
-    if (line.link === link) return;
-    const before = line.link;
-    line.link = link;
-    if (link === "up") {
-      this.live(line, line.state, this.placeNow());
-      if (before) this.tell("back", line);
-      return;
-    }
+    const line = this.line(id), before = line.link;
+    if (before === link) return;
+    Object.assign(line, { link, linkAt: performance.now(), loss: null });
+    if (link === "up") return this.live(line, line.state, this.placeNow());
     const isDown = link === "down";
-    if (isDown) {
-      for (const event of line.waiting.splice(0)) this.take(event);
-      for (const [name, home] of this.homes) if (home === id) this.homes.delete(name);
-    }
-    const place = this.place(performance.now(), line, null, ROW);
-    this.live(line, isDown ? "DOWN" : "ASLEEP", place);
-    if (isDown) Object.assign(line, { state: "LOOKING", leader: "", term: "" });
-    if (!before || link === "full") return;
-    this.add({ place, line, kind: isDown ? "crash" : "pause", text: isDown ? "dead" : "silent", colour: isDown ? "down" : "asleep", keys: [] });
-    this.tell(isDown ? "dead" : "silent", line, wasLeader);
+    if (isDown) for (const event of line.waiting.splice(0)) this.take(event);
+    const place = this.place(line.linkAt, line, null, ROW);
+    this.live(line, "ASLEEP", place);
+    const dot = { place, line, kind: "pause", text: isDown ? "no connection" : "silent", colour: "asleep", keys: [] };
+    if (before && link !== "full") this.add(dot);
+    if (line.state === "LEADER") this.fall = { place, at: line.linkAt };
+    if (isDown) Object.assign(line, { state: "LOOKING", leader: "", term: "", loss: dot });
+  }
+
+  // The connection to the server `id` was lost because the server died.
+  confirmDeath(id) {
+    const line = this.line(id);
+    if (!line.loss) return;
+    Object.assign(line.loss, { kind: "crash", text: "dead", colour: "down" });
+    line.lives.at(-1).state = "DOWN";
+    line.loss = null;
+  }
+
+  // Draws a line across the diagram for something that concerns several servers, such as a cut. It waits for earlier events.
+  note(text, colour) {
+    this.hear({ kind: "note", node: this.lines[0].id, at: performance.now(), text, colour });
+  }
+
+  addNote({ at, text, colour }) {
+    const place = this.placeNow(at) + ROW;
+    for (const line of this.lines) line.last = place + ROW / 2;
+    Object.assign(this, { end: place, last: { at, place } });
+    this.notes = [...this.notes.slice(-NOTES_MAX), { place, text, colour }];
   }
 
   // Handles the events that have waited long enough, in order of time, and the sending of a message before its arrival.
@@ -105,8 +122,9 @@ export class Story {
   }
 
   lacksCause({ kind, frame, peers, at }, now) {
-    if (kind !== "receive" || !frame || this.sent.has(frame) || now - at > CAUSE_MS) return false;
-    return this.lines.some((line) => line.id === peers?.[0] && line.link === "up");
+    if (kind !== "receive" || !frame || this.sent.has(frame)) return false;
+    const sender = this.lines.find((line) => line.id === peers?.[0]);
+    return now - at <= CAUSE_MS ? sender?.link === "up" : sender?.waiting.some((event) => event.frame === frame);
   }
 
   forget(now) {
@@ -127,8 +145,9 @@ export class Story {
 
   take(event) {
     const line = this.line(event.node);
-    for (const name of event.clients || []) this.homes.set(name, line.id);
     if (event.kind === "state") this.changes(event, line);
+    else if (event.kind === "held") this.holds(event, line);
+    else if (event.kind === "note") this.addNote(event);
     else if (event.kind === "lost") this.mark(event, line, { text: `${event.lost} events not shown`, colour: "soft" });
     else if (event.kind === "send" && event.frame) this.sends(event, line);
     else if (event.kind === "receive" && event.frame) this.receives(event, line);
@@ -139,7 +158,8 @@ export class Story {
     const [before, term] = [line.state, line.term];
     Object.assign(line, { state: event.state, leader: event.leader || "", term: event.term || line.term });
     if (line.state === before && (line.state !== "LEADER" || term === line.term)) return;
-    const texts = { LEADER: ["leads", "leader"], ELECTION_IN_PROGRESS: ["wants to lead", "election"] };
+    const since = event.at - this.fall?.at, after = since < SUCCESSION_MS ? ` after ${(Math.max(since, 100) / 1000).toFixed(1)} s` : "";
+    const texts = { LEADER: [`leads${after}`, "leader"], ELECTION_IN_PROGRESS: ["campaigns", "vote"] };
     const [text, colour] = texts[line.state] || [];
     const place = this.place(event.at, line, null, text ? ROW : 0);
     this.live(line, line.state, place);
@@ -147,8 +167,15 @@ export class Story {
       this.add({ place, line, kind: "state", text, colour, keys: [] });
       line.last += ROW * 0.5;
     }
-    if (line.state === "LEADER") this.tell("leads", line);
-    if (line.state === "ELECTION_IN_PROGRESS") this.tell("election", line);
+    if (line.state !== "LEADER") return;
+    this.tell("leads", line);
+    this.fall = null;
+  }
+
+  holds(event, line) {
+    this.mark(event, line, { text: `holds ${event.say} back`, colour: "vote" });
+    line.last += ROW * 0.5;
+    this.tell("holds", line, event);
   }
 
   sends(event, line) {
@@ -162,7 +189,9 @@ export class Story {
     for (const key of event.about || []) if (!sent.dot.keys.includes(key)) sent.dot.keys.push(key);
     sent.sort = sortNamed(event.type);
     sent.keys = [...(event.about || []), event.frame];
-    sent.text = wordOf(event);
+    sent.meaning = meaningOf(event);
+    // A candidate begins a phase with a probe to each side.
+    if (sent.meaning.candidate === line.id) Object.assign(sent.dot, { kind: "phase", text: `phase ${sent.meaning.phase}`, candidate: line.id });
   }
 
   receives(event, line) {
@@ -174,12 +203,12 @@ export class Story {
     // One arrow represents all messages that a server sends to another one at the same time.
     const same = this.arrows.findLast((arrow) => arrow.from === sent.dot && arrow.to?.line === line);
     if (same) {
-      same.text = sent.text || same.text;
+      if (sent.meaning.text) Object.assign(same, { isReply: false }, sent.meaning);
       same.keys.push(...sent.keys);
       return;
     }
     const dot = this.mark(event, line, {}, sent.dot, NEXT);
-    this.arrows.push({ from: sent.dot, to: dot, sort: sent.sort, keys: sent.keys, text: sent.text });
+    this.arrows.push({ from: sent.dot, to: dot, sort: sent.sort, keys: sent.keys, ...sent.meaning });
   }
 
   meetsClient(event, line) {
@@ -237,19 +266,30 @@ export class Story {
   }
 }
 
-// The meaning of an election message, in a few words.
-function wordOf({ type, node, say = "" }) {
-  const [, id = node] = say.match(/id (\S+?)(,|$)/) || [], isRequest = /^(request|probe|candidate)/.test(say);
+// The words on the arrow of an election message. A probe also has its candidate and its phase.
+export function meaningOf({ type, say = "" }) {
+  const field = (name) => say.match(new RegExp(`(?:^|, )${name} ([^,]+)`))?.[1];
+  // Hirschberg and Sinclair: in phase k, a probe travels 2^k hops.
+  if (type === "ELECTION" && say.startsWith("probe")) {
+    return { text: `${field("id")} ${field("d")}/${2 ** field("k")}`, candidate: field("id"), phase: field("k") };
+  }
+  if (type === "ELECTION" && say.startsWith("reply")) return { text: "", isReply: true };
+  return { text: wordOf(type, say, field) };
+}
+
+function wordOf(type, say, field) {
+  const isPreVote = field("pre_vote") === "true";
   switch (type) {
     case "REQUEST_VOTE":
-      if (isRequest) return say.includes("pre_vote true") ? "would you vote for me?" : "vote for me!";
-      return say.includes("vote_granted true") ? "yes" : "no";
+      if (say.startsWith("request")) return isPreVote ? "would you\nvote for me?" : "vote for me!";
+      return field("vote_granted") === "true" ? "yes" : "no";
     case "ELECTION":
-      if (say.startsWith("announcement")) return `${id} leads!`;
-      if (!isRequest) return "yes";
-      return id === node ? "vote for me!" : `vote for ${id}!`;
-    case "ELECTION_OK": return "no, for me!";
+      if (say.startsWith("announcement")) return `${field("id")} leads!`;
+      // The Bully.
+      return "anyone higher?";
+    case "ELECTION_OK": return "yes, me!";
     case "COORDINATOR": return "I lead!";
+    case "TIMEOUT_NOW": return "take over!";
     default: return "";
   }
 }

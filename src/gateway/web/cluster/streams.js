@@ -1,4 +1,4 @@
-// The events of one server, from its WebSocket. When the connection ends, the server counts as dead until it is reconnected.
+// The events and the state of one server, from its WebSocket. A connection that ends is opened again.
 
 // A live server sends a frame at least every half second.
 const SILENCE_MS = 1500;
@@ -10,14 +10,16 @@ const SAME_CLOCK_MS = 100;
 
 export class Stream {
   // `take(event)` gets each event; its `at` is the time by this page's clock. `change(state)` gets "up", "silent", "full" or "down".
-  constructor(address, take, change) {
-    Object.assign(this, { address, take, change, state: "", heard: 0, ahead: Infinity });
+  // `see(view)` gets the server's state. `address` is the URL of its pages.
+  constructor(address, take, change, see) {
+    Object.assign(this, { address, take, change, see, state: "", heard: 0, ahead: Infinity });
     this.connect();
     setInterval(() => { if (this.state === "up" && performance.now() - this.heard > SILENCE_MS) this.turn("silent"); }, 250);
   }
 
   connect() {
-    const socket = new WebSocket(`ws${location.protocol.slice(4)}//${this.address}/ws/trace`);
+    const socket = new WebSocket(new URL("ws/trace", this.address).href.replace("http", "ws"));
+    socket.onopen = () => socket.send("views");
     socket.onmessage = ({ data }) => {
       this.heard = performance.now();
       this.turn("up");
@@ -36,6 +38,7 @@ export class Stream {
   }
 
   tell(event) {
+    if (event.view) return this.see(event.view);
     // The event with the shortest delay shows the difference of the clocks.
     this.ahead = Math.min(this.ahead, this.heard - event.time_us / 1000);
     Stream.ahead ??= this.ahead;
