@@ -30,8 +30,10 @@ FROM =
 JSON =
 REPLAY =
 
-# The commit of version 0.1.0.
-PREVIOUS_RELEASE = 2a139b9
+# The commits of versions 0.1.0 and 0.2.0, and one between them that lacks a type of entry.
+FIRST_RELEASE = 07c76bc
+PREVIOUS_RELEASE = e7d39548
+WITHOUT_ERASE = 2a139b9
 TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
 # Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
@@ -205,12 +207,20 @@ package: ## make a package for Debian in target/package, and an archive of its f
 package-test: ## follow docs/install.md with the package, on three containers with systemd (root, Docker)
 	@exec deploy/test-package.sh
 
-upgrade-test: ## upgrade and downgrade a busy cluster ten times, between the previous release and this version
-	rm -rf target/previous && mkdir -p target/previous && git archive $(PREVIOUS_RELEASE) | tar -x -C target/previous
-	@# Built as for a test, so that the dependencies need not be built again.
-	$(TEST) --no-run --test structure --manifest-path target/previous/Cargo.toml --target-dir "$${CARGO_TARGET_DIR:-target}"
-	mv $(PROGRAM) target/previous/roundtable
-	PREVIOUS_PROGRAM='$(CURDIR)/target/previous/roundtable' $(TEST) --test processes upgrade -- --ignored --nocapture
+# The program of an earlier commit. It is built beside this one, which has most of its dependencies.
+target/releases/%/roundtable:
+	rm -rf '$(@D)' && mkdir -p '$(@D)' && git archive $* | tar -x -m -C '$(@D)'
+	cargo build --locked --manifest-path '$(@D)/Cargo.toml' --target-dir "$${CARGO_TARGET_DIR:-target}"
+	mv $(PROGRAM) '$@'
+
+upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(WITHOUT_ERASE)/roundtable ## upgrade and downgrade a busy cluster ten times, between the previous release and this version
+	PREVIOUS_PROGRAM='$(CURDIR)/$<' PROGRAM_WITHOUT_ERASE='$(CURDIR)/$(word 2,$^)' \
+	  $(TEST) --test processes upgrade:: -- --ignored --nocapture
+
+.PHONY: first-release-test
+first-release-test: target/releases/$(FIRST_RELEASE)/roundtable ## fail over with the client of 0.1.0, and upgrade clusters of that version
+	cargo build --locked
+	tests/releases/first_release.py '$<' $(PROGRAM)
 
 deploy-test: build ## containers: cut one off, kill another, compare (Docker); DESIGN=ring is another design than raft
 	@DESIGN='$(if $(filter file,$(origin DESIGN)),raft,$(DESIGN))' exec deploy/test.sh "$(PROGRAM)"

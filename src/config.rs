@@ -16,7 +16,6 @@ use crate::domain::Address;
 use crate::error::StartError;
 use crate::input::address::SERVER_PORT;
 use crate::input::name;
-use crate::server::settings::Retain;
 
 mod addresses;
 mod file;
@@ -25,6 +24,8 @@ mod more_settings;
 pub(crate) mod old;
 mod settings;
 
+#[doc(hidden)]
+pub use crate::first_release::config::*;
 use addresses::{advertised_ip, clean_address, listed_web_hosts, resolve_listen};
 pub use addresses::{check_address, listed};
 pub(crate) use addresses::{is_loopback, listed_addresses};

@@ -44,6 +44,7 @@ pub mod config;
 pub mod domain;
 pub mod error;
 pub mod explain;
+mod first_release;
 #[cfg(any(test, fuzzing))]
 pub mod fuzzing;
 pub mod gateway;

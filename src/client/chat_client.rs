@@ -14,24 +14,27 @@
 
 #![expect(clippy::disallowed_methods, reason = "the shell reads the clock and hands it on")]
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, bounded};
-use parking_lot::Condvar;
+use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use super::discovery::discover;
 use super::event::Event;
 use super::keeper;
+use super::outbox::{Outbox, Said};
 use super::session::identity::Password;
 use super::session::outstanding::Unacked;
 use super::session::{Question, Session};
 use super::shared::{Inner, State, flush};
 use crate::config;
 use crate::domain::content::ServerAddress;
-use crate::domain::ids::Name;
+use crate::domain::ids::{Name, name_fault};
 use crate::domain::{Message, MessageType, Secret, VectorClock};
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
@@ -111,8 +114,22 @@ pub struct ChatClient {
 impl ChatClient {
     /// A client that knows no server yet, with a new session.
     pub fn new(settings: ClientSettings) -> Result<Self, StartError> {
-        let name = settings.username.parse::<Name>();
+        Self::open(settings, None)
+    }
+
+    /// A client that keeps its unacknowledged messages in the file `outbox`, and continues the session of that file. See
+    /// [`outbox`](super::outbox) and [`restored_rooms`](Self::restored_rooms).
+    pub fn with_outbox(settings: ClientSettings, outbox: &Path) -> Result<Self, StartError> {
+        Self::open(settings, Some(outbox))
+    }
+
+    fn open(settings: ClientSettings, outbox: Option<&Path>) -> Result<Self, StartError> {
+        // The first release accepted more names, and stored ones are converted in the same way.
+        let old =
+            name_fault(&settings.username).is_none().then(|| Name::of_old(&settings.username));
+        let name = old.map_or_else(|| settings.username.parse(), Ok);
         let name = name.map_err(|fault| StartError::Usage(format!("the user name {fault}")))?;
+        let spelled_user = settings.username.clone();
         let settings = ClientSettings { username: name.into(), ..settings };
         let threads = Threads::new("client");
         let mut connection_settings = ConnectionSettings::new(&settings.username);
@@ -120,15 +137,20 @@ impl ChatClient {
         connection_settings.tls.dials.clone_from(&settings.tls);
         let udp_handler = UDPHandler::bind(0)
             .map_err(|error| StartError::Other(format!("cannot open a UDP socket: {error}")))?;
-        let mut bits = [0; 16];
-        getrandom::fill(&mut bits)?;
-        let mut session = Session::new(Secret::new(bits), &settings.username);
+        let (mut session, outbox) = open_session(&settings, outbox)?;
         session.set_password(settings.password.clone());
         session.set_new_password(settings.new_password.clone());
-        let state =
-            State { session, server_connection: None, reading: false, last_reason: String::new() };
+        let state = State {
+            session,
+            server_connection: None,
+            reading: false,
+            last_reason: String::new(),
+            spelled_user,
+            spelled_rooms: BTreeMap::new(),
+        };
         let inner = Inner {
             settings,
+            outbox: outbox.map(Mutex::new),
             state: state.into(),
             settled: Condvar::new(),
             manager: ConnectionManager::new(connection_settings, threads.clone()).into(),
@@ -236,7 +258,13 @@ impl ChatClient {
 
     /// [`join_room`](Self::join_room), with the last `history` messages first. In a room that is joined already, it shows them again.
     pub fn join_room_with_history(&self, room_id: &str, history: Option<u32>) {
-        self.inner.step(|session| session.join_room(&small(room_id), history));
+        let (name, mut state) = (small(room_id), self.inner.state.lock());
+        if !state.session.has_room(&name) {
+            state.spelled_rooms.remove(&name);
+            state.spelled_rooms.extend((name != room_id).then(|| (name.clone(), room_id.into())));
+        }
+        drop(state);
+        self.inner.step(|session| session.join_room(&name, history));
     }
 
     /// Whether the client has joined the room, or is joining it. False once that was refused.
@@ -256,17 +284,33 @@ impl ChatClient {
         let is_full = |state: &State| {
             state.session.outstanding().is_full(OUTSTANDING_MAX, OUTSTANDING_BYTES_MAX)
         };
-        let mut state = self.inner.state.lock();
-        while is_full(&state) && !self.inner.is_over(&state) {
+        // The holder of the outbox gets the next id. It must not wait for an acknowledgement, which needs the outbox, too.
+        let (mut outbox, mut state) = loop {
+            let outbox = self.inner.outbox.as_ref().map(Mutex::lock);
+            let mut state = self.inner.state.lock();
+            if self.inner.is_over(&state) {
+                return Err(SendError::Ended { reason: state.last_reason.clone() });
+            }
+            if !is_full(&state) {
+                break (outbox, state);
+            }
+            drop(outbox);
             self.inner.settled.wait(&mut state);
-        }
-        if self.inner.is_over(&state) {
-            return Err(SendError::Ended { reason: state.last_reason.clone() });
+        };
+        if let Some(file) = &mut outbox {
+            let id = state.session.next_message_id();
+            let said = Said { id, room: small(room_id), text: content.into() };
+            if let Err(error) = MutexGuard::unlocked(&mut state, || file.said(said)) {
+                let reason = format!("the outbox cannot be written: {error}; free space for it");
+                drop((outbox, state));
+                self.inner.step(|session| session.end(reason.clone()));
+                return Err(SendError::Ended { reason });
+            }
         }
         let now = Instant::now();
         let (message_id, step) = state.session.send_message(content, &small(room_id), now);
         let conn = Inner::queue(&mut state, &step);
-        drop(state);
+        drop((outbox, state));
         flush(conn);
         Ok(message_id)
     }
@@ -309,19 +353,33 @@ impl ChatClient {
         self.inner.state.lock().session.outstanding().iter().cloned().collect()
     }
 
+    /// The ids of the messages that have waited longer than `limit` for their acknowledgement. Each is returned once.
+    pub fn overdue(&self, limit: Duration) -> Vec<String> {
+        self.inner.state.lock().session.overdue(Instant::now(), limit)
+    }
+
+    /// The rooms that messages of the outbox wait for. Join them.
+    pub fn restored_rooms(&self) -> Vec<String> {
+        self.inner.state.lock().session.restored_rooms()
+    }
+
     /// Whether `message_id` belongs to a message, not to another request.
     pub fn is_message_id(&self, message_id: &str) -> bool {
         let number = message_id.rsplit_once('-').map(|(_, number)| number.parse::<u64>());
         number.is_some_and(|number| number.is_ok())
     }
 
-    /// Waits until every message is acknowledged or refused, at most for `limit`. False if some are still unanswered.
-    pub fn wait_acknowledged(&self, limit: Duration) -> bool {
+    /// Waits until every message is acknowledged or refused, at most for `limit`, which may be `None`. False if some are still unanswered.
+    pub fn wait_acknowledged(&self, limit: impl Into<Option<Duration>>) -> bool {
         let is_open = |state: &mut State| {
             !state.session.outstanding().is_empty() && !self.inner.is_over(state)
         };
         let mut state = self.inner.state.lock();
-        self.inner.settled.wait_while_for(&mut state, is_open, limit);
+        self.inner.settled.wait_while_for(
+            &mut state,
+            is_open,
+            limit.into().unwrap_or(Duration::MAX),
+        );
         state.session.outstanding().is_empty()
     }
 
@@ -348,6 +406,27 @@ impl ChatClient {
         self.inner.threads.join(STOP_LIMIT);
         self.inner.manager.close_all();
     }
+}
+
+/// A new session, or that of the file `outbox`.
+fn open_session(
+    settings: &ClientSettings,
+    outbox: Option<&Path>,
+) -> Result<(Session, Option<Outbox>), StartError> {
+    let mut bits = [0; 16];
+    getrandom::fill(&mut bits)?;
+    let (secret, user) = (Secret::new(bits), &settings.username);
+    let Some(path) = outbox else { return Ok((Session::new(secret, user), None)) };
+    let (mut outbox, _) = Outbox::open(path, &secret.session_id(), user, &settings.cluster)?;
+    let (secret, restored) = outbox.session(secret).map_err(|error| {
+        StartError::Other(format!("cannot write the outbox {}: {error}", path.display()))
+    })?;
+    let mut session = Session::new(secret, user);
+    session.restore(restored.life, restored.last);
+    for said in &restored.said {
+        session.restore_message(&said.id, &said.room, &said.text, Instant::now());
+    }
+    Ok((session, Some(outbox)))
 }
 
 /// The name of a room in lower case, as servers use it.

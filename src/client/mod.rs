@@ -7,7 +7,7 @@
 //!   user ◀── events ◀────── Session        ◀── messages ◀────── its reader thread
 //! ```
 //!
-//! Reading order: [`event`], [`session`], [`addresses`], [`chat_client`], [`shared`], [`keeper`],
+//! Reading order: [`event`], [`session`], [`addresses`], [`outbox`], [`chat_client`], [`shared`], [`keeper`],
 //! [`discovery`], [`status_query`].
 
 pub mod event;
@@ -17,6 +17,8 @@ pub mod session;
 pub mod addresses;
 
 pub mod change;
+
+pub mod outbox;
 
 pub mod chat_client;
 
@@ -31,6 +33,8 @@ pub mod status_query;
 #[cfg(test)]
 pub(crate) mod test_server;
 
+#[doc(hidden)]
+pub use crate::first_release::client::*;
 pub use change::Change;
 pub use chat_client::{ChatClient, ClientSettings, SendError};
 pub use event::{Delivery, Event};

@@ -22,6 +22,7 @@ mod answers;
 pub mod identity;
 pub mod outstanding;
 mod questions;
+mod restore;
 pub mod room_view;
 pub mod silence;
 
@@ -222,6 +223,11 @@ impl Session {
         &self.outstanding
     }
 
+    /// The ids of the outstanding messages that were written more than `limit` before `now`. Each is returned once.
+    pub fn overdue(&mut self, now: Instant, limit: Duration) -> Vec<String> {
+        self.outstanding.overdue(now, limit)
+    }
+
     /// Call when there is a connection to `address`. Returns the CLIENT_JOIN to send.
     pub fn connected(&mut self, address: &str, now: Instant) -> Step {
         self.phase = Phase::Greeting(address.into());
@@ -313,6 +319,7 @@ impl Session {
     /// Joins `room` and requests the last `history` messages, or the server's default number for `None`. In a room that
     /// is joined already, requests its history again.
     pub fn join_room(&mut self, room: &str, history: Option<u32>) -> Step {
+        self.outstanding.awaited.remove(room);
         let joined = self.rooms.get(room).map(|view| view.joined);
         let past = if joined.is_some() { Past::Again } else { Past::First };
         if joined.is_none() {
@@ -363,7 +370,9 @@ impl Session {
 
     /// Whether a message to `room` may be sent now. That includes rooms never joined: the server then returns the error.
     fn is_ready(&self, room: &str) -> bool {
-        self.is_online() && self.rooms.get(room).is_none_or(|view| view.joined)
+        self.is_online()
+            && self.rooms.get(room).is_none_or(|view| view.joined)
+            && !self.outstanding.awaited.contains(room)
     }
 
     /// Sends the outstanding messages of rooms that are ready.
@@ -398,7 +407,7 @@ impl Session {
     }
 
     /// Ends the session.
-    fn end(&mut self, reason: String) -> Step {
+    pub(super) fn end(&mut self, reason: String) -> Step {
         let _ = self.lost("");
         self.gone = None;
         self.phase = Phase::Ended;

@@ -5,6 +5,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "the shell reads the clock and hands it on")]
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,8 +16,9 @@ use parking_lot::{Condvar, Mutex};
 
 use super::chat_client::{ClientSettings, OUTSTANDING_BYTES_MAX};
 use super::event::Event;
+use super::outbox::Outbox;
 use super::session::{Next, Session, Step};
-use crate::domain::Message;
+use crate::domain::{Frame, Message, MessageType};
 use crate::network::outgoing::Overflow;
 use crate::network::{ConnectionManager, Received, TCPConnection, UDPHandler};
 use crate::threads::Threads;
@@ -28,6 +30,8 @@ const SEND_QUEUE_BYTES_MAX: usize = 8 * OUTSTANDING_BYTES_MAX;
 #[derive(Debug)]
 pub(super) struct Inner {
     pub(super) settings: ClientSettings,
+    /// Taken before `state`. Its holder may wait for the disk.
+    pub(super) outbox: Option<Mutex<Outbox>>,
     /// Guards the session. Frames are queued under it, but nothing is written and no thread waits.
     pub(super) state: Mutex<State>,
     /// Signalled when a message is acknowledged or refused, and when the session ends.
@@ -52,9 +56,25 @@ pub(super) struct State {
     pub(super) reading: bool,
     /// Why the last connection was given up.
     pub(super) last_reason: String,
+    /// The user's name as it was given, and the names of rooms that were given with capital letters. A server may have kept `Ops` apart from `ops`.
+    pub(super) spelled_user: String,
+    pub(super) spelled_rooms: BTreeMap<String, String>,
 }
 
 impl State {
+    /// `msg` as it is sent: a join has the name as the user spells it.
+    fn spelled(&self, msg: &Message) -> Frame {
+        match (msg.message_type, self.spelled_rooms.get(&msg.room_id)) {
+            (MessageType::JoinRoom, Some(room_id)) => msg.clone().in_room(room_id).to_frame(),
+            (MessageType::ClientJoin, _)
+                if msg.sender_id.eq_ignore_ascii_case(&self.spelled_user) =>
+            {
+                Message { sender_id: self.spelled_user.clone(), ..msg.clone() }.to_frame()
+            }
+            _ => msg.to_frame(),
+        }
+    }
+
     /// Whether the last connection is closed, and its reader has ended.
     pub(super) fn is_disconnected(&self) -> bool {
         !self.reading && self.server_connection.is_none()
@@ -68,6 +88,7 @@ impl Inner {
         let step = step(&mut state.session);
         let conn = Self::queue(&mut state, &step);
         drop(state);
+        self.keep(&step.events);
         self.settled.notify_all();
         flush(conn);
         self.tell(step.events);
@@ -84,7 +105,7 @@ impl Inner {
         let conn = state.server_connection.clone();
         if let Some(conn) = &conn {
             for msg in &step.send {
-                conn.queue(&msg.to_frame());
+                conn.queue(&state.spelled(msg));
             }
         }
         if let Next::Move { reason } | Next::End { reason } = &step.next {
@@ -95,6 +116,22 @@ impl Inner {
             }
         }
         conn.filter(|_| !step.send.is_empty())
+    }
+
+    /// Notes in the outbox how far the session has come, and which messages `events` have settled.
+    fn keep(&self, events: &[Event]) {
+        let Some(mut outbox) = self.outbox.as_ref().map(Mutex::lock) else { return };
+        let life = self.state.lock().session.life();
+        let mut kept = outbox.note(life);
+        for event in events {
+            if let Event::Acked { message_id } | Event::Refused { message_id, .. } = event {
+                kept = kept.and_then(|()| outbox.done(message_id));
+            }
+        }
+        if let Err(error) = kept {
+            // The next run sends these messages again, and the servers recognise them.
+            log::warn!("cannot write the outbox: {error}");
+        }
     }
 
     /// Reports events to the user. Blocks while the queue of events is full.
@@ -119,6 +156,7 @@ impl Inner {
         state.reading = true;
         Self::queue(&mut state, &step);
         drop(state);
+        self.keep(&[]);
         conn.flush();
         let (inner, reader) = (Arc::clone(self), Arc::clone(&conn));
         let callback = move |received| inner.on_received(&reader, received);
@@ -166,7 +204,11 @@ impl Inner {
         let settles = |event: &Event| {
             matches!(event, Event::Acked { .. } | Event::Refused { .. } | Event::Ended { .. })
         };
-        if step.events.iter().any(settles) {
+        let has_settled = step.events.iter().any(settles);
+        if has_settled || turned {
+            self.keep(&step.events);
+        }
+        if has_settled {
             self.settled.notify_all();
         }
         if turned {

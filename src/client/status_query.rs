@@ -17,6 +17,9 @@ use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
 use crate::threads::Threads;
 
+#[doc(hidden)]
+pub use crate::first_release::client::*;
+
 /// How often a change is tried while other changes come first.
 const OUTDATED_MAX: usize = 50;
 /// How long a server may take to answer.

@@ -12,7 +12,8 @@
 //!
 //! A session may be easy to guess. So it never proves a login: each connection to an account needs the password or the token.
 //!
-//! Any other client is translated if it logs in under the former name of an account.
+//! Any other client is translated only if it logs in under the former name of an account, or joins a room such as `Ops` that was kept apart
+//! from `ops`. As always, it is answered in small letters.
 //!
 //! Price: each message is parsed and serialised once more for each such client.
 
@@ -52,6 +53,15 @@ fn name_for(named: Named, spelled: &str, directory: &dyn Directory) -> Option<Na
     name_fault(spelled).is_none().then(name)
 }
 
+/// The room that `msg` joins, if only its capital letters tell it from another one.
+fn joins_room_apart(msg: &Message, directory: &dyn Directory) -> Option<Name> {
+    let is_wanted = msg.message_type == MessageType::JoinRoom && !Name::is_valid(&msg.room_id);
+    directory.kept_apart(
+        Named::Room,
+        Some(&msg.room_id).filter(|it| is_wanted && it.parse::<Name>().is_ok())?,
+    )
+}
+
 /// The fields of CLIENT_JOIN that tell the protocols apart.
 #[derive(Default, Deserialize)]
 struct Join {
@@ -69,6 +79,8 @@ pub(crate) struct FirstClient {
 
 #[derive(Default)]
 struct State {
+    /// Whether the client has sent a `session`.
+    is_first: bool,
     /// The user's name, and how the client spells it.
     user: (String, String),
     /// How the client spells each room, and whether it has joined it.
@@ -88,20 +100,26 @@ struct Login {
 }
 
 impl FirstClient {
-    /// The gateway for a new connection to `server_id` that sends `join`, a CLIENT_JOIN, if it needs one.
-    pub(crate) fn of(
-        join: &Message,
-        server_id: &NodeId,
-        directory: &dyn Directory,
-    ) -> Option<Self> {
-        let has_session = join.content.parse().is_ok_and(|join: Join| join.session.is_some());
-        let is_renamed = |name: Name| {
-            !name.eq_ignore_ascii_case(&join.sender_id) && directory.verifier(&name).is_some()
+    /// The gateway for a connection to `server_id`, if its request `msg` needs one.
+    pub(crate) fn of(msg: &Message, server_id: &NodeId, directory: &dyn Directory) -> Option<Self> {
+        let is_needed = if msg.message_type == MessageType::ClientJoin {
+            let is_renamed = |name: Name| {
+                !name.eq_ignore_ascii_case(&msg.sender_id) && directory.verifier(&name).is_some()
+            };
+            let spelled = Some(&msg.sender_id).filter(|spelled| !Name::is_valid(spelled));
+            msg.content.parse().is_ok_and(|join: Join| join.session.is_some())
+                || spelled
+                    .and_then(|it| name_for(Named::User, it, directory))
+                    .is_some_and(is_renamed)
+        } else {
+            joins_room_apart(msg, directory).is_some()
         };
-        let spelled = Some(&join.sender_id).filter(|spelled| !Name::is_valid(spelled));
-        let name = spelled.and_then(|spelled| name_for(Named::User, spelled, directory));
-        (has_session || name.is_some_and(is_renamed))
-            .then(|| Self { server_id: server_id.clone(), state: Mutex::default() })
+        is_needed.then(|| Self { server_id: server_id.clone(), state: Mutex::default() })
+    }
+
+    /// Whether the client uses the first protocol, and not only an old name.
+    pub(crate) fn is_first(&self) -> bool {
+        self.state.lock().is_first
     }
 
     /// The id of the client's session, unless that depends on a secret.
@@ -124,6 +142,10 @@ impl FirstClient {
         let mut state = self.state.lock();
         if is_new && msg.message_type == MessageType::ClientJoin {
             state.join(&mut msg, directory);
+        }
+        if !state.is_first {
+            state.follow_room(&mut msg, directory);
+            return msg.check_id().map(|()| msg);
         }
         msg.message_id = state.ids.for_server(&msg.message_id)?;
         state.convert_room(&mut msg, directory)?;
@@ -154,11 +176,14 @@ impl FirstClient {
 impl State {
     fn join(&mut self, msg: &mut Message, directory: &dyn Directory) {
         let Join { session, token, secret } = msg.content.parse().unwrap_or_default();
-        let spelled = msg.sender_id.clone();
+        let (mut spelled, is_first) = (msg.sender_id.clone(), session.is_some());
         if let Some(name) = name_for(Named::User, &spelled, directory) {
             msg.sender_id = name.into();
         }
-        *self = Self { user: (msg.sender_id.clone(), spelled), ..Self::default() };
+        if !is_first {
+            spelled = spelled.parse::<Name>().map_or(spelled, String::from);
+        }
+        *self = Self { is_first, user: (msg.sender_id.clone(), spelled), ..Self::default() };
         let Some(text) = session.filter(|text| secret.is_none() && !text.is_empty()) else {
             return;
         };
@@ -171,6 +196,20 @@ impl State {
         let given = token.map(|token| verifier.is_some() && is_right(token));
         self.ids = MessageIds::new(&text, id_of);
         (self.session, self.login) = (Some((id, text)), Some(Login { token: right, given }));
+    }
+
+    /// For a client of the present protocol: the room that it has joined as `Ops` is its `ops`, until it leaves.
+    fn follow_room(&mut self, msg: &mut Message, directory: &dyn Directory) {
+        let small = msg.room_id.to_ascii_lowercase();
+        if let Some(name) = joins_room_apart(msg, directory) {
+            self.rooms.insert(name.into(), (small.clone(), true));
+        }
+        let joined =
+            self.rooms.iter_mut().find(|(_, (spelled, is_in))| *is_in && *spelled == small);
+        if let Some((name, (_, is_in))) = joined {
+            *is_in = msg.message_type != MessageType::LeaveRoom;
+            msg.room_id.clone_from(name);
+        }
     }
 
     fn convert_room(
@@ -229,7 +268,7 @@ impl State {
     fn spell(&self, field: &str, value: &mut Value) {
         match value {
             Value::Object(fields) => {
-                fields.iter_mut().for_each(|(field, it)| self.spell(field, it))
+                fields.iter_mut().for_each(|(field, it)| self.spell(field, it));
             }
             Value::Array(values) => values.iter_mut().for_each(|it| self.spell(field, it)),
             Value::String(text) => {

@@ -42,6 +42,8 @@ pub(crate) mod test_cluster;
 mod tests;
 
 pub use crate::domain::ServerState;
+#[doc(hidden)]
+pub use crate::first_release::server::*;
 pub use core::failure_detector::FailureDetector;
 pub use core::health_checks::Failover;
 pub use core::neighbours::RingNeighbor;

@@ -31,9 +31,11 @@ use crate::network::ConnId;
 use crate::server::ServerState;
 use crate::server::core::Core;
 use crate::server::engine::{AnyEngine, CoreEvent};
-use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 use crate::storage::{LogEvent, LogIndex};
+
+#[doc(hidden)]
+pub use crate::first_release::server_node::*;
 
 /// A server of the cluster, without its sockets, files and threads. It dereferences to the [`Core`] that all designs
 /// share: `node.managed_rooms`.

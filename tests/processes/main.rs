@@ -13,6 +13,8 @@ mod erasure;
 #[cfg(feature = "irc")]
 mod irc;
 mod limits;
+mod old_clients;
+mod old_data;
 mod old_names;
 mod raft_mishaps;
 mod raft_snapshots;

@@ -1,4 +1,4 @@
-//! Data folders from version 0.1.0, before names had a grammar: users and rooms get valid names, and no message is lost.
+//! Data folders of format 0 that version 0.2.0 has opened. They keep the names that it gave, although it merged those that differ in case.
 //!
 //! `old_names/` has one folder per design, and one of `raft` with a snapshot. Each has these messages: alice "one", Frank "two" and "Bob
 //! Smith" "four" in "lobby"; frank "three" and bob "five" in "Lobby"; Bob "six" in "Team Chat"; bob "seven" in "lobby". Except in `ring`,

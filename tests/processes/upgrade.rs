@@ -91,7 +91,6 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
             |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["content"].clone();
         assert!(read(index, "out").lines().map(text_of).eq(history.iter().map(String::as_str)));
     }
-    // Version 0.1 has dropped the hash chain from its snapshots.
     wait_until("all servers have the same head", || {
         let heads: Option<Vec<_>> =
             cluster.servers.iter().map(|server| server.status()?.storage?.head).collect();
@@ -106,7 +105,7 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
 #[test]
 #[ignore = "needs the program of the previous release: make upgrade-test"]
 fn a_new_type_of_entry_waits_until_all_servers_know_it() {
-    let previous = std::env::var("PREVIOUS_PROGRAM").unwrap();
+    let previous = std::env::var("PROGRAM_WITHOUT_ERASE").unwrap();
     let mut cluster = Cluster::start(3, &["--design", "raft"]);
     replace(&mut cluster, 2, &previous);
     let address = cluster.address(0).to_string();

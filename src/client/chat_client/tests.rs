@@ -59,6 +59,36 @@ fn two_clients_read_what_each_other_says_and_are_acknowledged_after_their_own_de
 }
 
 #[test]
+fn the_next_run_with_an_outbox_sends_what_has_no_acknowledgement_and_nothing_else() {
+    let (cluster, folder) = (FakeCluster::new(), tempfile::tempdir().unwrap());
+    let server = FakeServer::start(&cluster);
+    let run = || {
+        ChatClient::with_outbox(ClientSettings::new("Bob Smith"), &folder.path().join("outbox"))
+            .unwrap()
+    };
+    let offline = run();
+    let ids = ["one", "two"].map(|text| offline.send_message(text, "Lobby").unwrap());
+    assert_eq!(
+        (offline.overdue(Duration::ZERO), offline.overdue(Duration::ZERO)),
+        (ids.to_vec(), vec![])
+    );
+    drop(offline);
+    let online = run();
+    assert_eq!(online.restored_rooms(), ["lobby"]);
+    online.start_any(std::slice::from_ref(&server.address)).unwrap();
+    online.join_room("lobby");
+    assert_eq!(online.send_message("three", "lobby").unwrap(), ids[0].replace("-1", "-3"));
+    until(
+        &online,
+        |event| matches!(event, Event::Acked { message_id } if message_id.ends_with("-3")),
+    );
+    assert!(online.wait_acknowledged(None));
+    drop(online);
+    assert_eq!(cluster.texts("lobby"), ["one", "two", "three"]);
+    assert_eq!(run().unacknowledged(), []);
+}
+
+#[test]
 fn start_takes_a_host_and_a_port_and_says_where_it_is() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
@@ -242,7 +272,7 @@ fn a_heartbeat_is_answered_over_the_wire_and_questions_too() {
         Some(&Event::Members {
             room: "lobby".into(),
             names,
-            notes: std::collections::BTreeMap::new(),
+            notes: BTreeMap::new(),
             more: 0
         })
     );

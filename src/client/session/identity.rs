@@ -33,17 +33,23 @@ impl fmt::Debug for Password {
     }
 }
 
+/// How far a session has come with the servers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Life {
+    /// The number of connections so far.
+    pub connections: u64,
+    /// The log time of the first welcome, in milliseconds; see [`ClientJoin::since`].
+    pub since: Option<u64>,
+    /// How often the session started anew.
+    pub renewals: u64,
+}
+
 /// The credentials of a session.
 #[derive(Debug)]
 pub(super) struct Identity {
     /// The first secret; later ones are derived from it.
     secret: Secret,
-    /// The number of connections so far.
-    connections: u64,
-    /// The log time of the first welcome, in milliseconds; see [`ClientJoin::since`].
-    since: Option<u64>,
-    /// How often the session started anew.
-    renewals: u64,
+    pub(super) life: Life,
     pub(super) password: Option<Password>,
     /// The password that the user has chosen, if `password` is an invitation.
     pub(super) new_password: Option<Password>,
@@ -55,9 +61,7 @@ impl Identity {
     pub(super) fn new(secret: Secret) -> Self {
         Self {
             secret,
-            connections: 0,
-            since: None,
-            renewals: 0,
+            life: Life::default(),
             password: None,
             new_password: None,
             authenticated: false,
@@ -66,20 +70,20 @@ impl Identity {
 
     /// The CLIENT_JOIN for the next connection.
     pub(super) fn introduce(&mut self) -> ClientJoin {
-        self.connections += 1;
+        self.life.connections += 1;
         let authenticated = self.authenticated;
         let text = |password: &Option<Password>| {
             password.as_ref().filter(|_| !authenticated).map(|password| password.0.clone())
         };
         ClientJoin {
-            secret: Some(match self.renewals {
+            secret: Some(match self.life.renewals {
                 0 => self.secret.clone(),
                 renewals => self.secret.renewed(renewals),
             }),
             password: text(&self.password),
             new_password: text(&self.new_password),
-            since: self.since,
-            connection: Some(self.connections),
+            since: self.life.since,
+            connection: Some(self.life.connections),
             after: None,
             profile: None,
         }
@@ -87,7 +91,7 @@ impl Identity {
 
     /// Call when a server has accepted the session.
     pub(super) fn welcomed(&mut self, welcome: &Welcome) {
-        self.since = self.since.or(welcome.log_time);
+        self.life.since = self.life.since.or(welcome.log_time);
         // Only servers with a log remember a login.
         self.authenticated = welcome.authenticated && welcome.log_time.is_some();
         if let Some(chosen) = self.new_password.take_if(|_| welcome.authenticated) {
@@ -108,7 +112,7 @@ impl Identity {
     /// Starts the session anew.
     fn renew(&mut self) {
         self.authenticated = false;
-        (self.since, self.renewals) = (None, self.renewals + 1);
+        (self.life.since, self.life.renewals) = (None, self.life.renewals + 1);
     }
 }
 

@@ -1,7 +1,9 @@
 //! Messages without an acknowledgement, in the order in which the user wrote them.
 
-use std::collections::BTreeMap;
-use std::time::Instant;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use crate::domain::ids::partners;
 
 /// A message of this session that awaits its ACK.
 #[derive(Clone, Debug, PartialEq)]
@@ -27,6 +29,15 @@ pub struct Outstanding {
     chats: BTreeMap<u64, Unacked>,
     /// The size of the texts in `chats`, in bytes.
     bytes: usize,
+    /// The rooms of restored messages that the user has not joined yet. Their messages wait.
+    pub(super) awaited: BTreeSet<String>,
+    /// The number of the last message that was reported as overdue.
+    reported: u64,
+}
+
+/// The n of `<session>-<n>`.
+pub(in crate::client) fn number(message_id: &str) -> Option<u64> {
+    message_id.rsplit_once('-')?.1.parse().ok()
 }
 
 impl Outstanding {
@@ -51,6 +62,37 @@ impl Outstanding {
         self.chats.entry(self.last).or_insert(chat)
     }
 
+    /// The number of the last message.
+    pub fn last(&self) -> u64 {
+        self.last
+    }
+
+    /// Later messages get numbers after `last`.
+    pub fn go_on_after(&mut self, last: u64) {
+        self.last = self.last.max(last);
+    }
+
+    /// Adds a message that an earlier run of the program may have sent.
+    pub fn restore(&mut self, message_id: &str, room: &str, text: &str, now: Instant) {
+        let Some(number) = number(message_id) else { return };
+        self.go_on_after(number);
+        self.bytes += text.len();
+        self.awaited.extend(partners(room).is_none().then(|| room.into()));
+        let (message_id, room, text) = (message_id.into(), room.into(), text.into());
+        let chat = Unacked { message_id, room, text, written: now, sent: false, doubtful: true };
+        self.chats.insert(number, chat);
+    }
+
+    /// The ids of the messages that were written more than `limit` before `now`. Each is returned once.
+    pub fn overdue(&mut self, now: Instant, limit: Duration) -> Vec<String> {
+        let unreported = self.chats.range(self.reported + 1..);
+        let old = unreported.take_while(|(_, chat)| now.duration_since(chat.written) > limit);
+        let (numbers, ids): (Vec<u64>, _) =
+            old.map(|(at, it)| (*at, it.message_id.clone())).unzip();
+        self.reported = numbers.last().copied().unwrap_or(self.reported);
+        ids
+    }
+
     /// Removes and returns the messages that the servers may have accepted on an earlier connection.
     pub fn take_doubtful(&mut self) -> Vec<Unacked> {
         let (doubtful, others) =
@@ -63,7 +105,7 @@ impl Outstanding {
 
     /// Removes a message that was acknowledged or refused. `None` if it is not from this session, or was removed before.
     pub fn settle(&mut self, message_id: &str) -> Option<Unacked> {
-        let number = message_id.rsplit_once('-')?.1.parse().ok()?;
+        let number = number(message_id)?;
         if self.chats.get(&number)?.message_id != message_id {
             return None;
         }
@@ -77,6 +119,7 @@ impl Outstanding {
     pub fn take_unsent(&mut self, ready: impl Fn(&str) -> bool) -> (Vec<Unacked>, usize) {
         let mut resent = 0;
         let mut due = Vec::new();
+        let ready = |room: &str| ready(room) && !self.awaited.contains(room);
         for chat in self.chats.values_mut().filter(|chat| !chat.sent && ready(&chat.room)) {
             resent += usize::from(chat.doubtful);
             chat.sent = true;

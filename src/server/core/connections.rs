@@ -69,7 +69,7 @@ pub(crate) struct Conn {
     pub(crate) account: Account,
     /// The user as whom its client has logged in.
     pub(crate) login: Option<Arc<str>>,
-    /// Its gateway, if the client uses the first protocol.
+    /// Its gateway, if the client uses the first protocol or an old name.
     pub(crate) first: Option<Arc<FirstClient>>,
 }
 
@@ -150,7 +150,7 @@ impl Core {
 
     /// The gateway of `conn`, if its client uses the first protocol.
     pub(crate) fn first_client(&self, conn: ConnId) -> Option<&FirstClient> {
-        self.conns.get(&conn)?.first.as_deref()
+        self.conns.get(&conn)?.first.as_deref().filter(|gateway| gateway.is_first())
     }
 
     /// Completes a request: it is done, has to wait, or is refused with an error.

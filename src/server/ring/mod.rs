@@ -47,6 +47,9 @@ pub(crate) mod presence;
 mod recovery;
 pub(crate) mod replay;
 pub mod replication;
+
+#[doc(hidden)]
+pub use crate::first_release::ring::*;
 pub(crate) mod rooms;
 pub(crate) mod sync;
 pub(crate) mod tampered;

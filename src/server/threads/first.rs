@@ -6,7 +6,7 @@ use super::Shell;
 use crate::domain::MessageType;
 use crate::domain::ids::{Name, Named};
 use crate::gateway::first::{Directory, FirstClient};
-use crate::network::{Batch, ConnId};
+use crate::network::{Batch, ConnId, Inbound};
 use crate::server::core::connections::Role;
 use crate::server::{Flow, ServerNode, Step};
 
@@ -21,8 +21,12 @@ impl Shell {
     ) -> (usize, Flow) {
         let known = node.core.conns.get(&conn);
         let is_new = known.is_some_and(|known| known.role == Role::New);
+        let is_client = known.is_some_and(|known| matches!(known.role, Role::Client(_)));
+        let joins_room = matches!(batch.get(index), Some(Inbound::Message(msg)) if msg.message_type == MessageType::JoinRoom);
         let gateway = match known.and_then(|known| known.first.clone()) {
-            None if is_new => self.open_gateway(node, conn, (batch, index)),
+            None if is_new || is_client && joins_room => {
+                self.open_gateway(node, conn, (batch, index))
+            }
             gateway => gateway,
         };
         let Some((gateway, msg)) = gateway.and_then(|it| Some((it, batch.with_any_id(index)?)))
@@ -34,16 +38,14 @@ impl Shell {
         node.process_next(conn, &translated, 0, step)
     }
 
-    /// Gives `conn` a gateway, if the frame at `index` is a CLIENT_JOIN that needs one.
+    /// Gives `conn` a gateway, if the frame at `index` needs one.
     fn open_gateway(
         &self,
         node: &mut ServerNode,
         conn: ConnId,
         (batch, index): (&Batch, usize),
     ) -> Option<Arc<FirstClient>> {
-        let join =
-            batch.with_any_id(index).filter(|it| it.message_type == MessageType::ClientJoin)?;
-        let gateway = Arc::new(FirstClient::of(&join, &node.server_id, node)?);
+        let gateway = Arc::new(FirstClient::of(&batch.with_any_id(index)?, &node.server_id, node)?);
         // An IRC client has a translator already.
         self.cm.connection(conn).filter(|it| !it.is_translated())?.translate_with(gateway.clone());
         node.core.conns.get_mut(&conn)?.first = Some(gateway.clone());

@@ -1,0 +1,216 @@
+//! Data folders that the releases wrote open whole.
+//!
+//! Each archive in `releases/data/` has a folder, and an `expected.json` that says what must be readable from it. The names are made up,
+//! and the key in `raft-key` protects nothing else.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use roundtable::client::{ChatClient, ClientSettings, Event, Password};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::old_clients::OldClient;
+use crate::support::cluster::{Server, free_address};
+use crate::support::{DEADLINE, output_of, wait_until};
+
+/// An unpacked archive.
+struct Sample {
+    folder: TempDir,
+    expected: Value,
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap()
+}
+
+impl Sample {
+    fn unpack(name: &str) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let archive = format!("{}/tests/releases/data/{name}.tar.gz", env!("CARGO_MANIFEST_DIR"));
+        let mut tar = Command::new("tar");
+        assert!(tar.args(["-xzf", &archive, "-C"]).arg(folder.path()).status().unwrap().success());
+        let expected = fs::read(folder.path().join("expected.json")).unwrap();
+        Self { folder, expected: serde_json::from_slice(&expected).unwrap() }
+    }
+
+    fn path(&self, name: &str) -> String {
+        self.folder.path().join(name).to_str().unwrap().into()
+    }
+
+    /// A server on the folder `data`, not started yet.
+    fn server(&self, data: &str, flags: &[&str]) -> Server {
+        let design = text(&self.expected["design"]);
+        let flags = [&["--no-discovery", "--server-timeout-ms", "300", "--design", design], flags];
+        let mut server = Server::new(self.folder.path(), "n1", free_address(), &flags.concat());
+        server.data = self.path(data).into();
+        server
+    }
+
+    /// Starts a server on the folder `data`, and compares what it serves.
+    fn check(&self, data: &str, flags: &[&str]) {
+        let mut server = self.server(data, flags);
+        server.start();
+        wait_until("it takes clients", || server.status().filter(|it| it.not_ready.is_none()));
+        let log_in = |name: &str| {
+            let account = list(&self.expected["accounts"]).iter().find(|it| it["name"] == name);
+            let password = account.map(|it| &it["password"]);
+            OldClient::join(server.address, name, json!({"password": password})).0
+        };
+        let mut shown = BTreeSet::new();
+        for room in list(&self.expected["rooms"]) {
+            let mut reader = log_in(room["reader"].as_str().unwrap_or("reader"));
+            let found = reader.history(text(&room["name"]));
+            let wanted = list(&room["messages"]);
+            let found_parts =
+                found.iter().map(|it| json!([it.message_id, it.content.text(), it.timestamp]));
+            let wanted_parts =
+                wanted.iter().map(|it| json!([it["id"], it["text"], it["timestamp"]]));
+            assert_eq!(found_parts.collect::<Vec<_>>(), wanted_parts.collect::<Vec<_>>());
+            shown.extend(
+                wanted.iter().zip(found).map(|(it, msg)| (text(&it["sender"]), msg.sender_id)),
+            );
+            reader.leave();
+        }
+        let (old, new): (BTreeSet<&str>, BTreeSet<String>) = shown.iter().cloned().unzip();
+        assert!(old.len() == shown.len() && new.len() == shown.len(), "senders merged: {shown:?}");
+        for account in list(&self.expected["accounts"]).iter().filter(|it| it["disabled"] != true) {
+            log_in(text(&account["name"])).leave();
+        }
+        for talk in list(&self.expected["conversations"]) {
+            let page = log_in(text(&talk["reader"])).ask("HISTORY", text(&talk["name"]), json!({}));
+            let texts = |messages, field| {
+                list(messages).iter().map(|it| it[field].clone()).collect::<Vec<_>>()
+            };
+            assert_eq!(texts(&page["messages"], "content"), texts(&talk["messages"], "text"));
+        }
+    }
+}
+
+/// All files below `folder`, with their contents.
+fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let read = |path: PathBuf| {
+        if path.is_dir() { files(&path) } else { [(path.clone(), fs::read(path).unwrap())].into() }
+    };
+    paths.flat_map(read).collect()
+}
+
+#[test]
+fn format_0_opens_whole_also_after_an_interrupted_conversion() {
+    for design in ["ring", "sequencer", "raft"] {
+        let sample = Sample::unpack(&format!("07c76bc-{design}"));
+        let (node, unfinished) = (sample.path("data/node.json"), sample.path("data/log.converted"));
+        let old_node = fs::read(&node).unwrap();
+        // A crash before the logs were exchanged.
+        fs::create_dir(&unfinished).unwrap();
+        fs::write(format!("{unfinished}/00000001.jsonl"), "{\"crc").unwrap();
+        sample.check("data", &[]);
+        assert!(!Path::new(&unfinished).exists());
+        assert!(fs::read_to_string(&node).unwrap().contains("\"format\": 1"));
+        // A crash after that, before `node.json` was written.
+        fs::write(&node, old_node).unwrap();
+        sample.check("data", &[]);
+        output_of(&["verify", &sample.path("data")]);
+    }
+}
+
+#[test]
+fn format_0_is_verified_backed_up_restored_and_exported_without_a_change() {
+    for design in ["ring", "sequencer", "raft"] {
+        let sample = Sample::unpack(&format!("07c76bc-{design}"));
+        let [data, backup, restored] = ["data", "backup", "restored"].map(|it| sample.path(it));
+        let before = files(data.as_ref());
+        output_of(&["verify", &data]);
+        output_of(&["backup", &data, &backup]);
+        if design == "ring" {
+            sample.check("backup", &[]);
+        } else {
+            let told = output_of(&["restore", &backup, &restored]);
+            sample.check("restored", &["--recover", told.trim_end().rsplit(' ').next().unwrap()]);
+            let all = list(&sample.expected["rooms"]).iter().flat_map(|it| list(&it["messages"]));
+            let count = all.filter(|it| it["sender"] == "Bob Smith").count();
+            let exported = output_of(&["export", &data, "bob-smith-fde0ea30"]);
+            assert_eq!(exported.matches(" of Bob Smith in ").count(), count);
+        }
+        assert_eq!(files(data.as_ref()), before);
+    }
+}
+
+#[test]
+fn the_library_reaches_names_that_only_their_case_tells_apart() {
+    let sample = Sample::unpack("07c76bc-raft");
+    let mut server = sample.server("data", &[]);
+    server.start();
+    wait_until("it takes clients", || server.status().filter(|it| it.not_ready.is_none()));
+    let named = |field: &str, name: &str| {
+        list(&sample.expected[field]).iter().find(|it| it["name"] == name).unwrap()
+    };
+    for (user, room) in [("Dana", "Ops"), ("dana", "ops")] {
+        let password = Some(Password::new(text(&named("accounts", user)["password"])));
+        let client =
+            ChatClient::new(ClientSettings { password, ..ClientSettings::new(user) }).unwrap();
+        client.start_any(&[server.address.to_string()]).unwrap();
+        client.join_room(room);
+        client.send_message("new", room).unwrap();
+        let events = std::iter::from_fn(|| client.events().recv_timeout(DEADLINE).ok());
+        let shown = events.take_while(|event| !matches!(event, Event::Acked { .. }));
+        let shown = shown.filter_map(|it| {
+            if let Event::Delivered(it) = it { Some((it.text, it.own)) } else { None }
+        });
+        let old = list(&named("rooms", room)["messages"])
+            .iter()
+            .map(|it| (text(&it["text"]).into(), false));
+        assert_eq!(
+            shown.collect::<Vec<_>>(),
+            old.chain([("new".into(), true)]).collect::<Vec<_>>()
+        );
+    }
+}
+
+#[test]
+fn a_conversion_that_fails_changes_nothing() {
+    for (design, lost) in [("ring", "2.jsonl"), ("sequencer", "2.jsonl"), ("raft", "0.snapshot")] {
+        let sample = Sample::unpack(&format!("07c76bc-{design}"));
+        let mut server = sample.server("data", &["--peers", "127.0.0.1:9"]);
+        for path in files(&server.data).keys().filter(|it| it.to_str().unwrap().ends_with(lost)) {
+            fs::remove_file(path).unwrap();
+        }
+        let before = files(&server.data);
+        let (code, told) = server.start_in_vain();
+        assert!(code == Some(1) && told.contains("nothing was converted"), "{told}");
+        assert_eq!(files(&server.data), before);
+    }
+}
+
+#[test]
+#[cfg(feature = "tls")]
+fn format_0_gets_a_key_before_its_first_start() {
+    let sample = Sample::unpack("07c76bc-sequencer");
+    let key = sample.path("key");
+    fs::copy(Sample::unpack("e7d39548-raft-key").path("throw-away.key"), &key).unwrap();
+    output_of(&["key", "seal", &sample.path("data"), "--key-file", &key]);
+    sample.check("data", &["--key-file", &key]);
+    output_of(&["verify", &sample.path("data"), "--key-file", &key]);
+}
+
+#[test]
+fn format_1_opens_whole() {
+    for design in ["ring", "sequencer", "raft"] {
+        Sample::unpack(&format!("e7d39548-{design}")).check("data", &[]);
+    }
+    let backup = Sample::unpack("e7d39548-raft-backup");
+    output_of(&["verify", &backup.path("backup"), "--head", text(&backup.expected["head"])]);
+    output_of(&["restore", &backup.path("backup"), &backup.path("data")]);
+    backup.check("data", &["--recover", text(&backup.expected["cluster_id"])]);
+    if cfg!(feature = "tls") {
+        let sealed = Sample::unpack("e7d39548-raft-key");
+        sealed.check("data", &["--key-file", &sealed.path("throw-away.key")]);
+    }
+}
