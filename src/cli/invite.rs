@@ -18,6 +18,10 @@ pub struct InviteArgs {
     /// Print the secret password that all users of the design ring share, with --guests no
     #[arg(long)]
     password: bool,
+    /// Print where people download the authority for their browsers, and its fingerprint
+    #[cfg(feature = "web")]
+    #[arg(long, conflicts_with = "password")]
+    authority: bool,
     #[command(flatten)]
     connect: ConnectArgs,
 }
@@ -38,6 +42,10 @@ pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
     if invite.password {
         say!("{}", key.shared_password());
         return Ok(Outcome::Done);
+    }
+    #[cfg(feature = "web")]
+    if invite.authority {
+        return super::authority::run(&Servers::find(args)?);
     }
     let failed = |error| StartError::Other(format!("cannot use the key: {error}"));
     let fingerprint = Authority::new(&key).map_err(failed)?.fingerprint();

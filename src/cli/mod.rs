@@ -27,6 +27,8 @@ pub mod command;
 
 pub mod interactive;
 
+#[cfg(all(feature = "tls", feature = "web"))]
+mod authority;
 mod backup;
 mod connect;
 mod editor;

@@ -1,14 +1,16 @@
 //! Runs `roundtable server`: from the settings to the end of the server.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crossbeam_channel::{Receiver, bounded};
+use ipnet::IpNet;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
 
 use super::on_signal;
-use crate::config::{MoreSettings, Settings, is_loopback};
+use crate::config::{MoreSettings, Settings, is_loopback, listed};
 use crate::domain::Address;
 use crate::error::StartError;
 use crate::logging::{self, NodeLabel};
@@ -17,6 +19,8 @@ use crate::network::connection_manager::split_address;
 use crate::network::listener::bind_listener;
 use crate::network::tcp_connection::{ConnectionSettings, TlsSettings};
 use crate::network::tls::{ClientTls, PublicCertificate, ServerTls};
+#[cfg(feature = "tls")]
+use crate::network::tls::{PrivateCertificates, Site};
 use crate::open_files;
 use crate::server::core::health_checks::HealthTiming;
 use crate::server::core::limits::ClientLimits;
@@ -46,14 +50,15 @@ pub(super) fn run(config: Settings, more: &MoreSettings) -> Result<(), StartErro
     {
         return Err(StartError::Usage(format!("--plant {name:?} does not exist")));
     }
+    let proxies = trusted_proxies(more)?;
     let room = open_files::raise_for_server(config.tuning.connections_max)?;
     let signals = Threads::new("signals");
     let stop = stop_on_signals(&signals)?;
     loop {
         let PreparedServer { mut node, outside, mut folder } =
-            PreparedServer::new(&config, room, label.clone())?;
+            PreparedServer::new(&config, more, room, label.clone())?;
         node.core.is_registration_open = more.registration_open;
-        match node.run(outside, &stop) {
+        match node.run_behind(outside, proxies.clone(), &stop) {
             Err(StartError::OldCopy(reason)) => {
                 log::error!(
                     "{reason}. This server keeps its data, and counts as wiped until it has caught up. To take \
@@ -87,6 +92,7 @@ impl PreparedServer {
     #[expect(clippy::disallowed_methods, reason = "a start draws chance and reads the clock")]
     fn new(
         config: &Settings,
+        more: &MoreSettings,
         room: open_files::Connections,
         label: NodeLabel,
     ) -> Result<Self, StartError> {
@@ -133,7 +139,7 @@ impl PreparedServer {
             irc_listener,
             log,
             refusers: Refusers::in_folder(&config.data()),
-            connections: connections(config, room, port)?,
+            connections: connections(config, more, room, port)?,
             discovery_port: (!config.no_discovery).then_some(config.discovery_port),
             chosen_address: config.chosen_address(port),
             web_hosts: web_hosts(config, port),
@@ -197,6 +203,7 @@ const PER_ADDRESS_LEAST: usize = 1000;
 /// The settings of the server's connections, of which there is `room` for some.
 fn connections(
     config: &Settings,
+    more: &MoreSettings,
     room: open_files::Connections,
     port: u16,
 ) -> Result<ConnectionSettings, StartError> {
@@ -208,12 +215,13 @@ fn connections(
     connections.clients_per_address_max =
         config.tuning.connections_per_address.or(Some(per_address));
     connections.budget = Budget::new(config.tuning.buffer_bytes_max);
-    connections.tls = tls(config, port)?;
+    connections.tls = tls(config, more, port)?;
     Ok(connections)
 }
 
 /// With a key the server accepts TLS, and uses it for the servers that it dials.
-fn tls(config: &Settings, port: u16) -> Result<TlsSettings, StartError> {
+#[cfg_attr(not(feature = "tls"), expect(unused_variables, reason = "`more` is for the authority"))]
+fn tls(config: &Settings, more: &MoreSettings, port: u16) -> Result<TlsSettings, StartError> {
     let Some(key) = &config.key else { return Ok(TlsSettings::default()) };
     let failed = |error| StartError::Other(format!("cannot create a certificate: {error}"));
     let mut hosts = web_hosts(config, port);
@@ -222,6 +230,15 @@ fn tls(config: &Settings, port: u16) -> Result<TlsSettings, StartError> {
     let hosts: Vec<String> = hosts.iter().map(host).collect();
     let accepts = ServerTls::new(key, config.id.as_str(), &hosts, config.insecure);
     let mut accepts = accepts.map_err(failed)?;
+    #[cfg(feature = "tls")]
+    {
+        // Not the machine's name or `--peers`: they differ between the servers, which must all offer the same authority.
+        let mut hosts = config.web_host.clone();
+        hosts.push(host(&config.advertised(port).to_string()));
+        let private =
+            PrivateCertificates::new(key, config.id.as_str(), &hosts, authority_ranges(more)?);
+        accepts = accepts.with_private(private.map_err(failed)?);
+    }
     if let (Some(chain), Some(private_key)) = (&config.tls_cert, &config.tls_key) {
         let unusable = |error| StartError::Usage(format!("--tls-cert and --tls-key: {error}"));
         let certificate = PublicCertificate::open(chain, private_key).map_err(unusable)?;
@@ -231,6 +248,26 @@ fn tls(config: &Settings, port: u16) -> Result<TlsSettings, StartError> {
         accepts: Some(accepts.into()),
         dials: Some(ClientTls::with_key(key).map_err(failed)?),
     })
+}
+
+#[cfg(feature = "tls")]
+fn authority_ranges(more: &MoreSettings) -> Result<Vec<Site>, StartError> {
+    let parse = |text: &String| {
+        Site::range(text).ok_or_else(|| StartError::Usage(format!(
+            "--authority-for {text:?} is no domain or network, such as chat.example.org or 10.0.0.0/24"
+        )))
+    };
+    listed(&more.authority_for).iter().map(parse).collect()
+}
+
+fn trusted_proxies(more: &MoreSettings) -> Result<Vec<IpNet>, StartError> {
+    let parse = |text: &String| {
+        let address = text.trim_matches(['[', ']']).parse::<IpAddr>();
+        address.map(|ip| ip.to_canonical().into()).or_else(|_| text.parse()).map_err(|_| StartError::Usage(format!(
+            "--trusted-proxy {text:?} is no address or network, such as 127.0.0.1 or 10.0.0.0/24"
+        )))
+    };
+    listed(&more.trusted_proxy).iter().map(parse).collect()
 }
 
 /// How people name the servers in a browser: as they said, as in `--peers`, and as the machine calls itself.

@@ -198,7 +198,7 @@ fn ask<T: DeserializeOwned>(
 }
 
 /// Calls `talk` with a new connection to `address`, and closes it.
-fn connected<T>(
+pub(crate) fn connected<T>(
     address: &str,
     tls: Option<&ClientTls>,
     talk: impl FnOnce(&TCPConnection) -> Result<T, AskError>,

@@ -22,4 +22,10 @@ pub struct MoreSettings {
     #[arg(action = clap::ArgAction::Set, hide_possible_values = true)]
     #[arg(value_parser = Keyword(PossibleValuesParser::new(["open", "closed"])).map(|how| how == "open"))]
     pub registration_open: bool,
+    /// Addresses or networks of reverse proxies, whose X-Forwarded-For names the client
+    #[arg(long, value_name = "ADDRESS,…", value_delimiter = ',')]
+    pub trusted_proxy: Vec<String>,
+    /// Domains or networks that the authority for browsers also covers, for servers that are added later
+    #[arg(long, value_name = "DOMAIN,…", value_delimiter = ',')]
+    pub authority_for: Vec<String>,
 }

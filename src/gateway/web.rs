@@ -10,7 +10,8 @@
 //! hold the node's lock: it answers from a cached status, which is at most [`STATUS_AGE_MAX`] old.
 //!
 //! Any website that a user visits can make the browser send requests to servers on the same machine or network. So the header Host must
-//! name this server. If a page sent the request, the page must belong to this cluster ([`hosts`]).
+//! name this server. If a page sent the request, the page must belong to this cluster ([`hosts`]). Only scripts and styles are served to
+//! any page: they are no secret, and without its scripts a page could not say what is wrong.
 
 #![expect(
     clippy::disallowed_methods,
@@ -21,22 +22,29 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use ipnet::IpNet;
 use parking_lot::Mutex;
 
 use crate::domain::content::Status;
-use crate::network::TCPConnection;
+#[cfg(feature = "tls")]
+use crate::network::tls::PrivateCertificates;
+use crate::network::{TCPConnection, TlsSettings};
 use crate::trace::live::Watch;
 
+#[cfg(feature = "tls")]
+mod certificate;
 mod files;
 pub mod hosts;
 mod metrics;
+mod proxies;
 pub mod request;
 mod response;
 mod stream;
 
 use hosts::Hosts;
-use request::{Fault, Method, Request};
-use response::Response;
+use proxies::{Mistake, Warnings};
+use request::{Fault, Head, Method};
+use response::{NO_UPGRADE, Response};
 
 /// The time limit for receiving a request, and for sending an answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -52,6 +60,10 @@ const STATUS_AGE_MAX: Duration = Duration::from_millis(200);
 /// The WebSocket with the events of this server.
 const TRACE_PATH: &str = "/ws/trace";
 
+/// The answer to a client that must use TLS and does not.
+const USE_TLS: &str =
+    "This server accepts only encrypted connections: use https:// in the address.";
+
 /// How a connection continues after HTTP.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Served {
@@ -63,6 +75,16 @@ pub enum Served {
     Irc,
 }
 
+/// What a connection may ask for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Access {
+    Everything,
+    /// It came to the port for IRC.
+    Irc,
+    /// It should use TLS and does not. It gets only what a browser needs to trust the server.
+    Certificate,
+}
+
 /// The gateway of one server.
 #[derive(Debug, Default)]
 pub struct WebGateway {
@@ -72,6 +94,12 @@ pub struct WebGateway {
     is_private: bool,
     /// Whether the servers take clients of other machines only with TLS.
     needs_tls: bool,
+    /// The proxies whose `X-Forwarded-For` is believed.
+    trusted_proxies: Vec<IpNet>,
+    /// The authority that people can install, if browsers get its certificates.
+    #[cfg(feature = "tls")]
+    private: Option<Arc<PrivateCertificates>>,
+    warnings: Warnings,
     status: Mutex<Option<(Instant, Arc<Status>)>>,
     /// When the last request was answered, or will be.
     last_turn: Mutex<Option<Instant>>,
@@ -84,6 +112,25 @@ impl WebGateway {
         Self { names, is_private, needs_tls, ..Self::default() }
     }
 
+    /// The gateway of a server with these settings for `tls`, behind the `trusted_proxies`.
+    #[cfg_attr(not(feature = "tls"), expect(unused_variables, reason = "`tls` has the authority"))]
+    pub(crate) fn with(self, tls: &TlsSettings, trusted_proxies: Vec<IpNet>) -> Self {
+        Self {
+            trusted_proxies,
+            #[cfg(feature = "tls")]
+            private: tls.accepts.as_ref().and_then(|tls| tls.private().cloned()),
+            ..self
+        }
+    }
+
+    /// Whether this server has the page `/certificate`.
+    fn offers_authority(&self) -> bool {
+        #[cfg(feature = "tls")]
+        return self.private.is_some();
+        #[cfg(not(feature = "tls"))]
+        false
+    }
+
     /// Serves requests on `conn` until the client closes the connection, is silent for too long, or sends an invalid request. With
     /// `is_for_irc`, it serves only IRC clients. `look` returns a status without names of rooms and users. `watch` starts a
     /// stream of the server's events, unless there are too many. It is told whether the page is a stranger's.
@@ -94,7 +141,23 @@ impl WebGateway {
         look: impl Fn() -> Status,
         watch: impl Fn(bool) -> Option<Watch>,
     ) -> Served {
-        self.try_serve(conn, is_for_irc, &look, &watch).unwrap_or_else(|error| {
+        self.serve_with(
+            conn,
+            if is_for_irc { Access::Irc } else { Access::Everything },
+            look,
+            watch,
+        )
+    }
+
+    /// [`serve`](Self::serve) for a connection that has this `access`.
+    pub(crate) fn serve_with(
+        &self,
+        conn: &TCPConnection,
+        access: Access,
+        look: impl Fn() -> Status,
+        watch: impl Fn(bool) -> Option<Watch>,
+    ) -> Served {
+        self.try_serve(conn, access, &look, &watch).unwrap_or_else(|error| {
             log::debug!("HTTP with {} ends: {error}", conn.peer());
             Served::Closed
         })
@@ -103,30 +166,35 @@ impl WebGateway {
     fn try_serve(
         &self,
         conn: &TCPConnection,
-        is_for_irc: bool,
+        access: Access,
         look: &impl Fn() -> Status,
         watch: &impl Fn(bool) -> Option<Watch>,
     ) -> io::Result<Served> {
         loop {
-            let Some(request) = receive(conn)? else { return Ok(Served::Closed) };
+            let Some(head) = receive(conn)? else { return Ok(Served::Closed) };
             // This is short: only the few readers that may compute get here.
             std::thread::sleep(self.take_turn(Instant::now()));
-            let for_chat = request.as_ref().ok().filter(|request| request.path != TRACE_PATH);
-            let irc_protocol = for_chat.and_then(|request| request.irc_protocol);
-            let response = match &request {
-                Ok(_) if is_for_irc && irc_protocol.is_none() => {
+            let request = head.as_ref().ok().map(|head| &head.request);
+            let is_trace = request.is_some_and(|request| request.path == TRACE_PATH);
+            let irc_protocol = request.and_then(|it| it.irc_protocol).filter(|_| !is_trace);
+            let response = match (&head, access) {
+                (Err(fault), _) => Response::of_fault(*fault),
+                (Ok(_), Access::Irc) if irc_protocol.is_none() => {
                     Response::text(403, "This port is for IRC clients.".into())
                 }
-                Ok(request) => self.answer(request, &self.status(look)),
-                Err(fault) => Response::of_fault(*fault),
+                (Ok(head), Access::Certificate) => self.answer_plain(head, look),
+                (Ok(head), _) => self.answer(head, &self.status(look)),
             };
-            let is_head = matches!(&request, Ok(request) if request.method == Method::Head);
-            let goes_on = matches!(&request, Ok(request) if request.keeps_alive);
+            let is_head = request.is_some_and(|request| request.method == Method::Head);
+            let goes_on = request.is_some_and(|request| request.keeps_alive);
+            if let (Ok(head), true) = (&head, response.is_upgrade()) {
+                self.find_client(conn, head);
+            }
             if !response.is_upgrade() {
                 let _ = socket2::SockRef::from(conn.socket()).set_send_buffer_size(UNSENT_BYTES);
             }
             conn.write_raw(&response.to_bytes(is_head, goes_on), REQUEST_TIMEOUT)?;
-            if response.is_upgrade() && request.is_ok_and(|request| request.path == TRACE_PATH) {
+            if response.is_upgrade() && is_trace {
                 stream::stream(conn, watch(!self.shows_all(look)), || self.shows_all(look))?;
                 return Ok(Served::Closed);
             }
@@ -150,16 +218,63 @@ impl WebGateway {
         turn - now
     }
 
-    fn answer(&self, request: &Request, status: &Status) -> Response {
+    /// Tells `conn` the address of its client, if it comes from a trusted proxy.
+    fn find_client(&self, conn: &TCPConnection, head: &Head) {
+        let peer = conn.peer().ip().to_canonical();
+        match proxies::client(&self.trusted_proxies, peer, &head.forwarded_for) {
+            Some(client) => conn.forward_for(client),
+            None if head.is_proxied => self.warn(Mistake::UntrustedProxy, &format!(
+                "All clients behind {peer} share its limits and its pause after wrong passwords. If it is your proxy, \
+                 let it set X-Forwarded-For, and start the server with --trusted-proxy {peer}"
+            )),
+            None => {}
+        }
+    }
+
+    fn warn(&self, mistake: Mistake, text: &str) {
+        if self.warnings.is_due(mistake, Instant::now()) {
+            log::warn!("HTTP: {text}");
+        }
+    }
+
+    /// Answers a client that must use TLS and does not.
+    fn answer_plain(&self, head: &Head, look: &impl Fn() -> Status) -> Response {
+        if !self.offers_authority() {
+            return Response::text(403, USE_TLS.into());
+        }
+        if head.request.path.starts_with("/certificate") && head.request.irc_protocol.is_none() {
+            return self.answer(head, &self.status(look));
+        }
+        let hint = "If your browser warns there, open /certificate here first.";
+        Response::text(403, format!("{USE_TLS} {hint}"))
+    }
+
+    /// Refuses a request with a name or from a page that the server does not know.
+    fn check(&self, hosts: &Hosts, request: &request::Request) -> Result<(), String> {
+        let host = request.host.as_deref();
+        hosts.check(host, None).inspect_err(|reason| self.warn(Mistake::UnknownHost, reason))?;
+        let is_file = request.irc_protocol.is_none()
+            && request.path.contains('.')
+            && files::find(&request.path).is_some();
+        let origin = request.origin.as_deref().filter(|_| !is_file);
+        hosts.check(host, origin).inspect_err(|reason| self.warn(Mistake::UnknownOrigin, reason))
+    }
+
+    fn answer(&self, head: &Head, status: &Status) -> Response {
+        let request = &head.request;
         let hosts = Hosts { names: &self.names, status, needs_tls: self.needs_tls };
-        if let Err(reason) = hosts.check(request.host.as_deref(), request.origin.as_deref()) {
+        if let Err(reason) = self.check(&hosts, request) {
             return Response::text(403, reason);
         }
         let is_for_irc = request.irc_protocol.is_some() && request.path != TRACE_PATH;
         if is_for_irc || ["/ws", TRACE_PATH].contains(&&*request.path) {
+            if head.wants_web_socket && request.web_socket_key.is_none() {
+                self.warn(Mistake::NoUpgrade, NO_UPGRADE);
+            }
             return Response::upgrade(request);
         }
-        if request.method == Method::Other {
+        // The health checks of HAProxy use OPTIONS.
+        if request.method == Method::Other && !(head.is_options && request.path == "/health") {
             return Response::text(405, "Only GET and HEAD are served.".into());
         }
         match request.path.as_str() {
@@ -169,6 +284,10 @@ impl WebGateway {
             },
             "/metrics" => Response::metrics(metrics::text(status)),
             "/cluster/servers" => Response::servers(status),
+            #[cfg(feature = "tls")]
+            path if certificate::has(path) => {
+                certificate::answer(head, self.private.as_deref(), status)
+            }
             path => match files::find(path) {
                 Some((file, is_fixed)) => Response::file(file, is_fixed, request, &hosts),
                 None => Response::text(404, "There is no such page. The chat is at /".into()),
@@ -197,13 +316,13 @@ impl WebGateway {
 }
 
 /// Receives the next request, or its fault. `None` if the client closed the connection or was silent for too long.
-fn receive(conn: &TCPConnection) -> io::Result<Option<Result<Request, Fault>>> {
+fn receive(conn: &TCPConnection) -> io::Result<Option<Result<Head, Fault>>> {
     let deadline = Instant::now() + REQUEST_TIMEOUT;
     let received = conn.receive_raw(|bytes| {
         let rest = deadline.saturating_duration_since(Instant::now());
         // If this fails, the read fails, too.
         let _ = conn.set_read_timeout(Some(rest.max(Duration::from_millis(1))));
-        let parsed = Request::parse(bytes).map(|(request, length)| (Some(request), length));
+        let parsed = Head::parse(bytes).map(|(head, length)| (Some(head), length));
         parsed.or(rest.is_zero().then_some((None, 0)))
     });
     match received {
@@ -214,8 +333,7 @@ fn receive(conn: &TCPConnection) -> io::Result<Option<Result<Request, Fault>>> {
 
 /// Answers a client that must use TLS and does not.
 pub fn refuse_plain(conn: &TCPConnection) {
-    let text = "This server accepts only encrypted connections: use https:// in the address.";
-    let refusal = Response::text(403, text.into()).to_bytes(false, false);
+    let refusal = Response::text(403, USE_TLS.into()).to_bytes(false, false);
     if let Err(error) = conn.write_raw(&refusal, REQUEST_TIMEOUT) {
         log::debug!("cannot answer {}: {error}", conn.peer());
     }

@@ -147,7 +147,7 @@ impl ConnectionManager {
     /// Whether `conn` must not be served, because it is not encrypted.
     pub fn must_encrypt(&self, conn: &TCPConnection) -> bool {
         let tls = self.settings.tls.accepts.as_ref();
-        tls.is_some_and(|tls| tls.is_required(conn.peer().ip())) && !conn.is_encrypted()
+        tls.is_some_and(|tls| tls.is_required(conn.socket_peer().ip())) && !conn.is_encrypted()
     }
 
     /// Makes a connection of an accepted socket. Its first byte decides the framing. Fails when the other side is gone

@@ -81,6 +81,8 @@ pub struct TCPConnection {
     id: ConnId,
     socket: Arc<TcpStream>,
     peer: SocketAddr,
+    /// The client for which `peer` is a trusted proxy.
+    forwarded: OnceLock<SocketAddr>,
     party: OnceLock<Party>,
     /// The framing of sent messages: 0 not known yet (JSON lines until then), 1 lines, 2 length-prefixed, 3 WebSocket, 4
     /// WebSocket with binary frames.
@@ -128,6 +130,7 @@ impl TCPConnection {
             id,
             socket,
             peer,
+            forwarded: OnceLock::new(),
             party: OnceLock::new(),
             framing: AtomicU8::new(0),
             outgoing: outgoing.into(),
@@ -156,8 +159,13 @@ impl TCPConnection {
         &self.socket
     }
 
-    /// The address of the other side.
+    /// The address of the other side. For a WebSocket from a trusted proxy, that of the proxy's client.
     pub fn peer(&self) -> SocketAddr {
+        *self.forwarded.get().unwrap_or(&self.peer)
+    }
+
+    /// The address of the socket's other end, even if that is a proxy.
+    pub(super) fn socket_peer(&self) -> SocketAddr {
         self.peer
     }
 

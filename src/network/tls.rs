@@ -13,6 +13,8 @@
 //! of the authority. So nobody without the key can replicate, vote or change members, and a program between two servers can only forward or
 //! cut off their traffic. Other clients are never asked for a certificate.
 //!
+//! Browsers get a [`PublicCertificate`] if the server has one, and otherwise one of the [`PrivateCertificates`].
+//!
 //! [`TlsSession`] is one connection. It does no blocking I/O: the reader of the connection waits for the socket, and only then takes the
 //! session's lock.
 
@@ -32,13 +34,17 @@ use rustls::{CertificateError, ClientConfig, ConfigBuilder, RootCertStore, Serve
 use crate::domain::Key;
 
 mod authority;
+mod private;
 mod public;
+mod scope;
 mod session;
 mod verifier;
 
 use authority::Certificate;
 pub use authority::{Authority, Fingerprint};
+pub(crate) use private::{PrivateCertificates, shown_fingerprint};
 pub use public::PublicCertificate;
+pub(crate) use scope::Site;
 pub(super) use session::TlsSession;
 use verifier::{OfCluster, WithoutIntermediates};
 
@@ -148,6 +154,8 @@ pub struct ServerTls {
     clients: Arc<ServerConfig>,
     /// For browsers, and other clients that do not ask for a certificate of the cluster.
     public: Option<Arc<PublicCertificate>>,
+    /// For the same clients, if there is no public certificate.
+    private: Option<Arc<PrivateCertificates>>,
     /// Whether clients on other machines may connect without TLS.
     accepts_plain: bool,
 }
@@ -163,7 +171,8 @@ impl ServerTls {
         let mut peers = accepting(Arc::new(verifier), &certificate)?;
         peers.alpn_protocols = vec![OF_PEERS.into()];
         let clients = accepting(Arc::new(NoClientAuth), &certificate)?;
-        Ok(Self { peers: peers.into(), clients: clients.into(), public: None, accepts_plain })
+        let (peers, clients) = (peers.into(), clients.into());
+        Ok(Self { peers, clients, public: None, private: None, accepts_plain })
     }
 
     /// Shows `certificate` to browsers, and to all other clients that do not know the cluster's authority.
@@ -178,6 +187,16 @@ impl ServerTls {
         self.public.as_ref()
     }
 
+    /// Shows `certificates` to browsers, unless there is a public certificate.
+    pub(crate) fn with_private(self, certificates: PrivateCertificates) -> Self {
+        Self { private: Some(certificates.into()), ..self }
+    }
+
+    /// The private certificates, if browsers get them.
+    pub(crate) fn private(&self) -> Option<&Arc<PrivateCertificates>> {
+        self.private.as_ref().filter(|_| self.public.is_none())
+    }
+
     /// Whether a client at `ip` has to use TLS.
     pub(super) fn is_required(&self, ip: IpAddr) -> bool {
         !self.accepts_plain && !ip.to_canonical().is_loopback()
@@ -188,11 +207,13 @@ impl ServerTls {
         let offers = |protocol| {
             hello.alpn().is_some_and(|mut protocols| protocols.any(|name| name == protocol))
         };
-        match &self.public {
-            _ if offers(OF_PEERS) => Arc::clone(&self.peers),
-            Some(certificate) if !offers(OF_CLIENTS) => certificate.config(),
-            _ => Arc::clone(&self.clients),
-        }
+        let chosen = match &self.public {
+            _ if offers(OF_PEERS) => Some(Arc::clone(&self.peers)),
+            _ if offers(OF_CLIENTS) => None,
+            Some(certificate) => Some(certificate.config()),
+            None => self.private().and_then(|private| private.config(hello.server_name())),
+        };
+        chosen.unwrap_or_else(|| Arc::clone(&self.clients))
     }
 }
 

@@ -78,7 +78,7 @@ pub(super) fn too_slow() -> Vec<u8> {
 
 /// Turns received frames into JSON lines.
 #[derive(Debug, Default)]
-pub(super) struct Unwrapper {
+pub(crate) struct Unwrapper {
     /// The received part of an incomplete header.
     head: Vec<u8>,
     /// The frame whose payload is being received.
@@ -105,7 +105,7 @@ struct Arriving {
 
 impl Unwrapper {
     /// Returns the lines, or parts of lines, in the next `bytes`.
-    pub(super) fn unwrap(&mut self, mut bytes: &[u8]) -> Vec<u8> {
+    pub(crate) fn unwrap(&mut self, mut bytes: &[u8]) -> Vec<u8> {
         let mut lines = Vec::with_capacity(bytes.len());
         while self.goodbye.is_none() {
             let Some(frame) = &mut self.frame else {
@@ -180,12 +180,12 @@ impl Unwrapper {
     }
 
     /// Takes the answers to pings, as complete frames.
-    pub(super) fn take_pongs(&mut self) -> Vec<u8> {
+    pub(crate) fn take_pongs(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.pongs)
     }
 
     /// The Close frame to send, if no more input is accepted.
-    pub(super) fn goodbye(&self) -> Option<&[u8]> {
+    pub(crate) fn goodbye(&self) -> Option<&[u8]> {
         self.goodbye.as_deref()
     }
 }

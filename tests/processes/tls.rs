@@ -77,6 +77,42 @@ fn the_same_port_serves_https_and_web_sockets() {
     threads.stop();
 }
 
+#[cfg(feature = "web")]
+#[test]
+fn the_operator_sees_the_fingerprint_of_the_authority_that_all_servers_offer() {
+    use sha2::{Digest, Sha256};
+
+    use crate::web::get;
+
+    let folder = tempfile::tempdir().unwrap();
+    let (mut cluster, key) = start(folder.path(), 2, &["--authority-for", "chat.test"]);
+    let address = cluster.address(0);
+    let file = get(address, "/certificate/authority.crt", "");
+    let der = data_encoding::BASE64
+        .decode(file.split("-----").nth(2).unwrap().replace('\n', "").as_bytes());
+    let pairs: Vec<String> =
+        Sha256::digest(der.unwrap()).iter().map(|it| format!("{it:02X}")).collect();
+    let fingerprint = pairs.join(":");
+    let page = get(cluster.address(1), "/certificate", "");
+    assert!(
+        page.contains(&fingerprint) && page.contains("chat.test and the names below it"),
+        "{page}"
+    );
+    let ask = || {
+        run(&["invite", "--authority", "--key-file", &key, "--connect", &address.to_string()], "")
+    };
+    let printed = ask();
+    assert!(printed.status.success(), "{printed:?}");
+    assert_eq!(String::from_utf8_lossy(&printed.stdout).matches(&fingerprint).count(), 2);
+    let server = &mut cluster.servers[1];
+    server.kill();
+    server.args.extend(["--web-host", "other.test"].map(String::from));
+    server.start();
+    wait_until("the operator is told of the difference", || {
+        String::from_utf8_lossy(&ask().stderr).contains("different authorities").then_some(())
+    });
+}
+
 #[test]
 fn a_ring_without_guests_asks_for_the_password_of_the_invitation() {
     let folder = tempfile::tempdir().unwrap();

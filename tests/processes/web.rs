@@ -1,6 +1,6 @@
 //! A real server and what comes from browsers, load balancers and monitoring, and from those who mean harm.
 
-use std::io::{ErrorKind, Read, Write};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
@@ -30,7 +30,7 @@ fn exchange_text(address: SocketAddr, text: &str) -> String {
 }
 
 /// A request for `path` with `more` headers, as the last one of its connection.
-fn get(address: SocketAddr, path: &str, more: &str) -> String {
+pub(crate) fn get(address: SocketAddr, path: &str, more: &str) -> String {
     let head = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n{more}\r\n");
     exchange_text(address, &head)
 }
@@ -113,6 +113,59 @@ fn a_ping_is_answered_with_its_content_and_a_close_with_a_close() {
 }
 
 #[test]
+fn the_stream_of_events_answers_a_ping_and_a_close() {
+    let cluster = Cluster::start(1, &[]);
+    let head = format!("GET /ws/trace HTTP/1.1\r\nHost: localhost\r\n{UPGRADE}\r\n");
+    let frames = b"\x89\x81\0\0\0\0x\x88\x80\0\0\0\0";
+    let answer = exchange(cluster.address(0), &[head.as_bytes(), frames].concat());
+    assert!(answer.ends_with(b"\x8a\x01x\x88\x02\x03\xe8"), "{answer:?}");
+}
+
+#[test]
+fn the_log_names_each_wrong_setting_of_a_proxy_once() {
+    let cluster = Cluster::start(1, &[]);
+    let address = cluster.address(0);
+    let untrusted = format!(
+        "GET /ws HTTP/1.1\r\nHost: localhost\r\nX-Forwarded-For: 192.0.2.1\r\n{UPGRADE}\r\n"
+    );
+    for _ in 0..2 {
+        get(address, "/ws", &format!("{UPGRADE}Origin: https://team.example\r\n"));
+        get(address, "/ws", "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n");
+        exchange(address, &[untrusted.as_bytes(), b"\x88\x80\0\0\0\0"].concat());
+    }
+    exchange_text(address, "GET / HTTP/1.0\r\nHost: last.example\r\n\r\n");
+    let log = wait_until("the last warning is logged", || {
+        Some(cluster.servers[0].log()).filter(|log| log.contains("--web-host last.example"))
+    });
+    for remedy in ["--web-host team.example", "the headers Upgrade", "--trusted-proxy 127.0.0.1"] {
+        assert_eq!(log.matches(remedy).count(), 1, "{remedy}: {log}");
+    }
+}
+
+#[test]
+fn clients_behind_a_trusted_proxy_count_under_their_own_addresses() {
+    let cluster =
+        Cluster::start(1, &["--trusted-proxy", "127.0.0.0/8", "--connections-per-address", "1"]);
+    let join = |name: &str, ip: &str| {
+        let head = format!(
+            "GET /ws HTTP/1.1\r\nHost: localhost\r\nX-Forwarded-For: {ip}\r\n{UPGRADE}\r\n"
+        );
+        let join = format!(r#"{{"message_id":"1","type":"CLIENT_JOIN","sender_id":"{name}"}}"#);
+        let frame = [0x81, 0x80 | join.len() as u8, 0, 0, 0, 0];
+        let mut socket = TcpStream::connect(cluster.address(0)).unwrap();
+        socket.set_read_timeout(Some(DEADLINE)).unwrap();
+        socket.write_all(&[head.as_bytes(), &frame, join.as_bytes()].concat()).unwrap();
+        let mut answer = Vec::new();
+        BufReader::new(&socket).read_until(b'}', &mut answer).unwrap();
+        (socket, String::from_utf8_lossy(&answer).into_owned())
+    };
+    let [first, second, third] =
+        [join("a", "192.0.2.1"), join("b", "192.0.2.2"), join("c", "192.0.2.1")];
+    assert!(first.1.contains("\"ACK\"") && second.1.contains("\"ACK\""), "{first:?} {second:?}");
+    assert!(third.1.contains("connected from 192.0.2.1"), "{third:?}");
+}
+
+#[test]
 fn websites_can_neither_read_nor_speak() {
     let cluster = Cluster::start(1, &["--web-host", "chat.example"]);
     let address = cluster.address(0);
@@ -138,7 +191,7 @@ fn a_client_that_sends_a_head_slowly_or_too_much_of_it_is_let_go() {
     let began = Instant::now();
     let mut slow = TcpStream::connect(address).unwrap();
     slow.set_read_timeout(Some(DEADLINE)).unwrap();
-    let long = format!("GET / HTTP/1.1\r\nHost: {address}\r\nCookie: {}", "x".repeat(10_000));
+    let long = format!("GET / HTTP/1.1\r\nHost: {address}\r\nCookie: {}", "x".repeat(33_000));
     assert!(exchange_text(address, &long).starts_with("HTTP/1.1 431 "));
     assert!(exchange_text(address, "GET nonsense\r\n\r\n").starts_with("HTTP/1.1 400 "));
     // One byte a quarter of a second: no read ever times out.

@@ -44,7 +44,8 @@ impl Hosts<'_> {
         }
         let (shown, name) = (visible(origin), visible(split(authority).0));
         Err(format!(
-            "The page of {shown} may not use this server. If that is a server of this cluster, start all with --web-host {name}"
+            "The page of {shown} may not use this server. A proxy in front of the server must pass on the header Host. \
+             If {name} is a name of these servers, start all with --web-host {name}"
         ))
     }
 
@@ -91,7 +92,7 @@ impl Hosts<'_> {
 }
 
 /// The host and the port of `authority`. The port is empty if there is none. `[::1]:7001` has the host `[::1]`.
-fn split(authority: &str) -> (&str, &str) {
+pub(super) fn split(authority: &str) -> (&str, &str) {
     match authority.rsplit_once(':') {
         Some((host, port)) if port.bytes().all(|c| c.is_ascii_digit()) => (host, port),
         _ => (authority, ""),

@@ -1,9 +1,11 @@
 //! Parses the head of an HTTP request, as far as this gateway needs it.
 
+use std::net::{IpAddr, SocketAddr};
+
 use httparse::{EMPTY_HEADER, Error, Header, Status};
 
-/// The maximum length of a request's head, in bytes. Browsers send about one kilobyte.
-pub const HEAD_BYTES_MAX: usize = 8 * 1024;
+/// The maximum length of a request's head, in bytes. Browsers send about one kilobyte, and the cookies of all other programs in the domain.
+pub const HEAD_BYTES_MAX: usize = 32 * 1024;
 /// The maximum number of headers in a request. Browsers send about twenty.
 const HEADERS_MAX: usize = 64;
 
@@ -42,6 +44,19 @@ pub struct Request {
     pub keeps_alive: bool,
 }
 
+/// A [`Request`], and what only the gateway needs of its head.
+#[derive(Debug)]
+pub(super) struct Head {
+    pub(super) request: Request,
+    pub(super) is_options: bool,
+    /// Whether a proxy says that it has passed the request on. Anybody can claim that.
+    pub(super) is_proxied: bool,
+    /// The entries of `X-Forwarded-For`. `None` for one that is no address.
+    pub(super) forwarded_for: Vec<Option<IpAddr>>,
+    /// Whether the client has asked for a WebSocket, even if a proxy has dropped the header `Upgrade`.
+    pub(super) wants_web_socket: bool,
+}
+
 /// Why a request cannot be parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
@@ -54,6 +69,19 @@ pub enum Fault {
 impl Request {
     /// Parses the request at the start of `bytes`. Returns it or its fault, and the length of its head. `None` if the head is incomplete.
     pub fn parse(bytes: &[u8]) -> Option<(Result<Self, Fault>, usize)> {
+        Head::parse(bytes).map(|(head, length)| (head.map(|head| head.request), length))
+    }
+
+    /// Whether the browser already has the version with the `ETag` `tag`. A proxy that compresses makes a tag weak.
+    pub(super) fn has_version(&self, tag: &str) -> bool {
+        let mut known = self.if_none_match.iter().flat_map(|list| list.split(',')).map(str::trim);
+        known.any(|known| known == "*" || known.trim_start_matches("W/") == tag)
+    }
+}
+
+impl Head {
+    /// See [`Request::parse`].
+    pub(super) fn parse(bytes: &[u8]) -> Option<(Result<Self, Fault>, usize)> {
         let mut headers = [EMPTY_HEADER; HEADERS_MAX];
         let mut head = httparse::Request::new(&mut headers);
         let length = match head.parse(&bytes[..bytes.len().min(HEAD_BYTES_MAX)]) {
@@ -74,7 +102,7 @@ impl Request {
             "HEAD" => Method::Head,
             _ => Method::Other,
         };
-        let path = head.path.unwrap_or_default().split('?').next().unwrap_or_default();
+        let (authority, path) = split_target(head.path.unwrap_or_default());
         let is_new = head.version == Some(1);
         let host = headers.only("host")?;
         // HTTP/1.1 requires Host, and `hosts` has to check it. The probes of old load balancers use HTTP/1.0 without Host.
@@ -87,20 +115,45 @@ impl Request {
             && headers.has("connection", "upgrade")
             && headers.has("upgrade", "websocket")
             && headers.has("sec-websocket-version", "13");
-        Ok(Self {
+        let key = headers.only("sec-websocket-key")?;
+        let wants_web_socket = key.is_some();
+        let request = Request {
             method,
             path: path.into(),
-            host,
-            origin: headers.only("origin")?,
+            host: authority.map(String::from).or(host),
+            // A browser hides why a WebSocket was refused. So the page asks again with a plain request, to which a browser adds no Origin.
+            origin: headers.only("origin")?.or(headers.only("x-page-origin")?),
             if_none_match: headers.only("if-none-match")?,
-            web_socket_key: headers.only("sec-websocket-key")?.filter(|_| is_upgrade),
+            web_socket_key: key.filter(|_| is_upgrade),
             irc_protocol: headers
-                .all("sec-websocket-protocol")
-                .flat_map(|value| value.split(','))
-                .find_map(|wanted| IRC_PROTOCOLS.into_iter().find(|known| *known == wanted.trim())),
+                .list("sec-websocket-protocol")
+                .find_map(|wanted| IRC_PROTOCOLS.into_iter().find(|known| *known == wanted)),
             keeps_alive: is_new && !has_body && !headers.has("connection", "close"),
-        })
+        };
+        let forwarded_for: Vec<_> = headers.list("x-forwarded-for").map(forwarded_ip).collect();
+        let is_proxied = !forwarded_for.is_empty() || headers.all("forwarded").next().is_some();
+        let is_options = head.method == Some("OPTIONS");
+        Ok(Self { request, is_options, is_proxied, forwarded_for, wants_web_socket })
     }
+}
+
+/// The host and the path of a request's target. Only a whole URL has a host, which then counts instead of the header (RFC 9112, 3.2.2).
+fn split_target(target: &str) -> (Option<&str>, &str) {
+    let target = target.split('?').next().unwrap_or_default();
+    let is_http = |scheme: &str| ["http", "https"].iter().any(|it| it.eq_ignore_ascii_case(scheme));
+    match target.split_once("://") {
+        Some((scheme, rest)) if is_http(scheme) => {
+            let (host, path) = rest.find('/').map_or((rest, "/"), |at| rest.split_at(at));
+            (Some(host), path)
+        }
+        _ => (None, target),
+    }
+}
+
+/// The address in an entry of `X-Forwarded-For`. Some proxies add the port.
+fn forwarded_ip(entry: &str) -> Option<IpAddr> {
+    let with_port = entry.parse::<SocketAddr>().map(|address| address.ip());
+    with_port.or_else(|_| entry.trim_matches(['[', ']']).parse()).ok()
 }
 
 /// The headers of a request. They are found by name, in lower case.
@@ -120,9 +173,13 @@ impl<'a> Headers<'a> {
         if values.next().is_none() { Ok(value) } else { Err(Fault::Malformed) }
     }
 
+    /// The items of the list in the header `name`.
+    fn list(&self, name: &str) -> impl Iterator<Item = &'a str> {
+        self.all(name).flat_map(|value| value.split(',')).map(str::trim)
+    }
+
     /// Whether the list in the header `name` contains `word`.
     fn has(&self, name: &str, word: &str) -> bool {
-        let mut words = self.all(name).flat_map(|value| value.split(','));
-        words.any(|it| it.trim().eq_ignore_ascii_case(word))
+        self.list(name).any(|it| it.eq_ignore_ascii_case(word))
     }
 }

@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use jiff::Timestamp;
+use jiff::fmt::rfc2822::DateTimePrinter;
 use serde_json::json;
 use tungstenite::handshake::derive_accept_key;
 
@@ -16,6 +18,10 @@ const SECURITY: &str = "X-Content-Type-Options: nosniff\r\n\
     Referrer-Policy: no-referrer\r\n\
     Cross-Origin-Opener-Policy: same-origin\r\n\
     Cross-Origin-Resource-Policy: same-origin\r\n";
+
+/// The answer to a request for a WebSocket that lacks the headers of one.
+pub(super) const NO_UPGRADE: &str = "This address takes only a WebSocket (version 13). \
+    A proxy in front of the server must use HTTP/1.1, and pass on the headers Upgrade and Connection.";
 
 /// An answer.
 #[derive(Debug)]
@@ -66,7 +72,7 @@ impl Response {
     pub(super) fn file(file: &File, is_fixed: bool, request: &Request, hosts: &Hosts) -> Self {
         let text = file.text();
         let tag = format!("\"{:08x}\"", crc32fast::hash(text.as_bytes()));
-        let is_known = request.if_none_match.as_ref() == Some(&tag);
+        let is_known = request.has_version(&tag);
         let body = if is_known { String::new() } else { text };
         let mut response =
             Self::new(if is_known { 304 } else { 200 }, file.media_type(), body.into());
@@ -87,9 +93,8 @@ impl Response {
     /// Upgrades the connection to WebSocket, if the request asks for that.
     pub(super) fn upgrade(request: &Request) -> Self {
         let Some(key) = &request.web_socket_key else {
-            let mut response = Self::text(426, "Here is a WebSocket, version 13.".into());
-            response.headers.push_str("Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n");
-            return response;
+            let response = Self::text(426, NO_UPGRADE.into()).with_header("Upgrade", "websocket");
+            return response.with_header("Sec-WebSocket-Version", "13");
         };
         let accept = derive_accept_key(key.as_bytes());
         let mut headers = format!("Upgrade: websocket\r\nSec-WebSocket-Accept: {accept}\r\n");
@@ -99,11 +104,16 @@ impl Response {
         Self { status: 101, headers, body: Vec::new() }
     }
 
-    fn new(status: u16, media_type: &str, body: Vec<u8>) -> Self {
+    pub(super) fn new(status: u16, media_type: &str, body: Vec<u8>) -> Self {
         // Pages and figures change.
         let headers =
             format!("Content-Type: {media_type}\r\nCache-Control: no-cache\r\n{SECURITY}");
         Self { status, headers, body }
+    }
+
+    pub(super) fn with_header(mut self, name: &str, value: &str) -> Self {
+        let _ = write!(self.headers, "{name}: {value}\r\n");
+        self
     }
 
     pub(super) fn is_upgrade(&self) -> bool {
@@ -130,6 +140,9 @@ impl Response {
             (false, false) => "close",
         };
         let mut head = format!("HTTP/1.1 {} {reason}\r\nConnection: {connection}\r\n", self.status);
+        if let Ok(date) = DateTimePrinter::new().timestamp_to_rfc9110_string(&Timestamp::now()) {
+            let _ = write!(head, "Date: {date}\r\n");
+        }
         if !self.is_upgrade() && self.status != 304 {
             let _ = write!(head, "Content-Length: {}\r\n", self.body.len());
         }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::REQUEST_TIMEOUT;
+use crate::network::web_socket::Unwrapper;
 use crate::network::{TCPConnection, web_socket};
 use crate::trace::entry::Numbering;
 use crate::trace::live::{Watch, for_strangers};
@@ -25,9 +26,6 @@ const QUIET: Duration = Duration::from_millis(500);
 const LISTEN: Duration = Duration::from_millis(1);
 /// The close code if too many pages watch: the page may try again later.
 const TRY_AGAIN: u16 = 1013;
-/// The opcodes of frames, in the lower half of the first byte.
-const TEXT: u8 = 1;
-const CLOSE: u8 = 8;
 
 /// Sends the events of `watch` until the page leaves, does not read for too long, or the server stops. `shows_all` says whether the page
 /// may show texts and names.
@@ -41,7 +39,7 @@ pub(super) fn stream(
         return conn.write_raw(&refusal, REQUEST_TIMEOUT);
     };
     conn.set_read_timeout(Some(LISTEN))?;
-    let mut numbering = Numbering::default();
+    let (mut numbering, mut input) = (Numbering::default(), Unwrapper::default());
     let (mut wants_views, mut last_view) = (false, None);
     loop {
         conn.end_turn();
@@ -62,21 +60,22 @@ pub(super) fn stream(
         let mut frame = Vec::new();
         web_socket::put(lines.as_bytes(), &mut frame);
         conn.write_raw(&frame, REQUEST_TIMEOUT)?;
-        match next_opcode(conn)? {
-            Some(CLOSE) => break,
-            Some(TEXT) => wants_views = true,
-            _ => {}
-        }
+        let Some(text) = listen(conn, &mut input)? else { break };
+        wants_views |= !text.is_empty();
     }
     Ok(())
 }
 
-/// The opcode of the frame that the page has sent, if any. The end of the connection counts as Close.
-fn next_opcode(conn: &TCPConnection) -> io::Result<Option<u8>> {
-    let received = conn.receive_raw(|bytes| Some((bytes.first()? & 0x0f, bytes.len())));
-    match received {
-        Ok(opcode) => Ok(opcode.or(Some(CLOSE))),
-        Err(error) if error.kind() == ErrorKind::TimedOut => Ok(None),
-        Err(error) => Err(error),
+/// Answers the page's Ping and Close frames. Returns the lines that it has sent, or `None` if it has left.
+fn listen(conn: &TCPConnection, input: &mut Unwrapper) -> io::Result<Option<Vec<u8>>> {
+    let unwrap = |bytes: &[u8]| (!bytes.is_empty()).then(|| (input.unwrap(bytes), bytes.len()));
+    let lines = match conn.receive_raw(unwrap) {
+        Err(error) if error.kind() == ErrorKind::TimedOut => Some(Vec::new()),
+        received => received?,
+    };
+    let answers = [&input.take_pongs()[..], input.goodbye().unwrap_or_default()].concat();
+    if !answers.is_empty() {
+        conn.write_raw(&answers, REQUEST_TIMEOUT)?;
     }
+    Ok(lines.filter(|_| input.goodbye().is_none()))
 }

@@ -1,5 +1,6 @@
 //! Requests that are understood, and those that are refused.
 
+use super::request::Request;
 use super::*;
 
 fn parse(text: &str) -> Result<Request, Fault> {
@@ -26,7 +27,7 @@ fn status() -> Status {
 /// The answer to `request`, with its head and body as text.
 fn answer(request: &str) -> String {
     let gateway = WebGateway::new(vec!["chat.example".into()], true, false);
-    let answer = gateway.answer(&parse(request).unwrap(), &status());
+    let answer = gateway.answer(&Head::parse(request.as_bytes()).unwrap().0.unwrap(), &status());
     String::from_utf8(answer.to_bytes(false, true)).unwrap()
 }
 
@@ -56,9 +57,8 @@ fn no_request_follows_on_one_that_says_so_or_has_a_body() {
 fn what_is_no_request_is_refused() {
     let no_host = "GET / HTTP/1.1\r\n\r\n";
     let two_hosts = get("/", "Host: localhost\r\n");
-    let of_proxy = get("http://evil.example/", "");
-    for text in
-        [no_host, &two_hosts, &of_proxy, "GET nonsense\r\n\r\n", "PASS secret\r\nNICK a\r\n"]
+    let no_path = get("ftp://chat.example/", "");
+    for text in [no_host, &two_hosts, &no_path, "GET nonsense\r\n\r\n", "PASS secret\r\nNICK a\r\n"]
     {
         assert_eq!(parse(text), Err(Fault::Malformed), "{text}");
     }
@@ -176,6 +176,70 @@ fn the_page_of_the_cluster_finds_all_servers_and_no_other_page_may_watch() {
     assert!(answer(&get("/ws/trace", upgrade)).starts_with("HTTP/1.1 101 "));
     let of_other_page = format!("{upgrade}Origin: http://evil.example\r\n");
     assert!(answer(&get("/ws/trace", &of_other_page)).starts_with("HTTP/1.1 403 "));
+}
+
+#[test]
+fn a_whole_url_names_the_host() {
+    assert!(answer(&get("HTTP://chat.example:7001/health?a=b", "")).ends_with("\r\n\r\nready\n"));
+    assert_eq!(parse(&get("https://chat.example?a=/b", "")).unwrap().path, "/");
+    assert!(answer(&get("http://evil.example/", "")).starts_with("HTTP/1.1 403 "));
+}
+
+#[test]
+fn what_browsers_proxies_and_load_balancers_send_is_served() {
+    let cookies = format!("Cookie: {}\r\n", "x".repeat(30_000));
+    let page = answer(&get("/", &cookies));
+    let header = |name| page.lines().find_map(|line| line.strip_prefix(name)).unwrap();
+    assert!(header("Date: ").ends_with(" GMT"), "{page}");
+    let tag = header("ETag: ");
+    for (known, code) in
+        [(format!("\"a\", W/{tag}"), "304"), ("*".into(), "304"), ("\"a\"".into(), "200")]
+    {
+        assert_eq!(
+            &answer(&get("/", &format!("If-None-Match: {known}\r\n")))[9..12],
+            code,
+            "{known}"
+        );
+    }
+    assert!(answer("OPTIONS /health HTTP/1.0\r\n\r\n").starts_with("HTTP/1.1 200 "));
+    assert!(answer("OPTIONS /metrics HTTP/1.0\r\n\r\n").starts_with("HTTP/1.1 405 "));
+}
+
+#[test]
+fn a_page_behind_a_wrong_proxy_gets_its_scripts_and_can_ask_what_is_wrong() {
+    let script = answer(&get("/chat/main.js", "Origin: https://team.example\r\n"));
+    assert!(script.starts_with("HTTP/1.1 200 "), "{script}");
+    let unknown = answer(&get("/ws", "X-Page-Origin: https://team.example\r\n"));
+    assert!(unknown.starts_with("HTTP/1.1 403 ") && unknown.contains("--web-host team.example"));
+    let known = answer(&get("/ws", "X-Page-Origin: https://chat.example\r\n"));
+    assert!(known.starts_with("HTTP/1.1 426 ") && known.contains("pass on the headers Upgrade"));
+    let irc = "Origin: https://team.example\r\nSec-WebSocket-Protocol: text.ircv3.net\r\n";
+    assert!(answer(&get("/", irc)).starts_with("HTTP/1.1 403 "));
+}
+
+#[cfg(feature = "tls")]
+#[test]
+fn without_tls_only_the_page_of_the_certificate_is_served() {
+    let key = crate::domain::Key::new([1; 32]);
+    let private = PrivateCertificates::new(&key, "n1", &["127.0.0.1".into()], Vec::new()).unwrap();
+    let gateway = WebGateway { private: Some(private.into()), ..WebGateway::default() };
+    let plain = |request: &str| {
+        let head = Head::parse(request.as_bytes()).unwrap().0.unwrap();
+        String::from_utf8(gateway.answer_plain(&head, &status).to_bytes(false, true)).unwrap()
+    };
+    let page = plain(&get("/certificate", ""));
+    for part in ["<li>chat2.example</li><li>127.0.0.1</li>", "href=\"https://127.0.0.1:7001/\""] {
+        assert!(page.contains(part), "{page}");
+    }
+    assert!(!page.contains("--web-host") && !page.contains("href=\"/"), "{page}");
+    let other_name = plain(&get("/certificate", "").replace("127.0.0.1", "localhost"));
+    assert!(other_name.contains("--web-host localhost"), "{other_name}");
+    assert!(plain(&get("/certificate/authority.crt", "")).ends_with("-----END CERTIFICATE-----\n"));
+    let irc = get("/certificate", "Sec-WebSocket-Protocol: text.ircv3.net\r\n");
+    for request in [get("/", ""), get("/ws", ""), get("/metrics", ""), irc] {
+        assert!(plain(&request).starts_with("HTTP/1.1 403 "), "{request}");
+    }
+    assert!(answer(&get("/certificate", "")).contains("nothing to install"));
 }
 
 #[test]

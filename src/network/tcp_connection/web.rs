@@ -1,6 +1,7 @@
 //! A connection from a browser: HTTP requests, then perhaps WebSocket frames.
 
 use std::io;
+use std::net::{IpAddr, SocketAddr};
 
 use super::{Decoder, Framing, TCPConnection};
 use crate::network::frames::Block;
@@ -18,6 +19,11 @@ impl TCPConnection {
             // Frames may have come with the request.
             self.send_pongs(decoder);
         })
+    }
+
+    /// From now on the limits for each address count this connection for `client`, not for the proxy between.
+    pub(crate) fn forward_for(&self, client: IpAddr) {
+        let _ = self.forwarded.set(SocketAddr::new(client, self.peer.port()));
     }
 
     /// Answers pings.

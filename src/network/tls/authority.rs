@@ -2,6 +2,9 @@
 //!
 //! The keys of the servers are derived, too, and no signature is random (RFC 6979). So a server has the same certificate at each start,
 //! and a browser warns a second time only if somebody else answers.
+//!
+//! Apple's systems want a server's names as alternative names, a key on P-256 or of RSA, and SHA-2. Their limit of 825 days applies to
+//! certificates that are valid from July 2019 or later; these are valid from 1970.
 
 use std::fmt;
 use std::io;
@@ -15,8 +18,8 @@ use p256::ecdsa::{Signature, SigningKey};
 use p256::pkcs8::EncodePrivateKey;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData, SignatureAlgorithm,
-    date_time_ymd,
+    Issuer, KeyPair, KeyUsagePurpose, NameConstraints, PKCS_ECDSA_P256_SHA256, PublicKeyData,
+    SignatureAlgorithm, date_time_ymd,
 };
 use rustls::RootCertStore;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
@@ -42,9 +45,7 @@ impl Authority {
     /// The authority of the cluster with this `key`.
     pub fn new(key: &Key) -> io::Result<Self> {
         let pair = DerivedKey::new(key, "authority v1")?;
-        let mut params = params("Roundtable cluster");
-        params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
-        params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
+        let params = authority_params();
         let certificate = params.self_signed(&pair).map_err(io::Error::other)?.der().clone();
         let fingerprint = Fingerprint::of(&certificate).map_err(io::Error::other)?;
         Ok(Self { key: key.clone(), issuer: Issuer::new(params, pair), certificate, fingerprint })
@@ -62,17 +63,59 @@ impl Authority {
         Ok(roots.into())
     }
 
+    /// Another certificate of this authority, which vouches only for web servers within the `constraints`.
+    pub(super) fn limited_to(
+        &self,
+        constraints: NameConstraints,
+    ) -> io::Result<CertificateDer<'static>> {
+        let mut params = authority_params();
+        params.name_constraints = Some(constraints);
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+        self.sign(params, self.issuer.key())
+    }
+
     /// Issues a certificate to the server `id`, which is reached under `hosts`. Hosts that no certificate can name are left out.
     pub(super) fn issue(&self, id: &str, hosts: &[String]) -> io::Result<Certificate> {
+        let mut params = params(DnType::CommonName, id);
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+        let (mut chain, private_key) = self.issue_with(params, id, hosts)?;
+        chain.push(self.certificate.clone());
+        Ok((chain, private_key))
+    }
+
+    /// Like [`issue`](Self::issue), for clients that have installed the [limited](Self::limited_to) authority. The chain does not have the
+    /// unlimited one, so that nobody installs that by mistake.
+    pub(super) fn issue_for_browsers(&self, id: &str, hosts: &[String]) -> io::Result<Certificate> {
+        // Some programs would check a common name against the name constraints.
+        self.issue_with(params(DnType::OrganizationName, &format!("Roundtable {id}")), id, hosts)
+    }
+
+    fn issue_with(
+        &self,
+        mut params: CertificateParams,
+        id: &str,
+        hosts: &[String],
+    ) -> io::Result<Certificate> {
         let pair = DerivedKey::new(&self.key, &format!("server v1 {id}"))?.pair;
-        let mut params = params(id);
         let names = hosts.iter().filter_map(|host| CertificateParams::new([host.clone()]).ok());
         params.subject_alt_names = names.flat_map(|params| params.subject_alt_names).collect();
-        params.extended_key_usages =
-            vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-        let issued = params.signed_by(&pair, &self.issuer).map_err(io::Error::other)?;
+        params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
+        // The authorities of all clusters have the same name.
+        params.use_authority_key_identifier_extension = true;
         let private_key = PrivatePkcs8KeyDer::from(pair.serialize_der());
-        Ok((vec![issued.der().clone(), self.certificate.clone()], private_key.into()))
+        Ok((vec![self.sign(params, &pair)?], private_key.into()))
+    }
+
+    /// Signs a certificate for `key`. Its serial number is a hash of all the rest, because Firefox refuses a second certificate with the
+    /// same issuer and number.
+    fn sign(
+        &self,
+        mut params: CertificateParams,
+        key: &impl PublicKeyData,
+    ) -> io::Result<CertificateDer<'static>> {
+        let draft = params.signed_by(key, &self.issuer).map_err(io::Error::other)?;
+        params.serial_number = Some(Sha256::digest(draft.der())[..16].to_vec().into());
+        Ok(params.signed_by(key, &self.issuer).map_err(io::Error::other)?.der().clone())
     }
 }
 
@@ -117,11 +160,18 @@ impl rcgen::SigningKey for DerivedKey {
     }
 }
 
+fn authority_params() -> CertificateParams {
+    let mut params = params(DnType::CommonName, "Roundtable cluster");
+    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
+    params
+}
+
 /// A certificate for `name` that is always valid.
-fn params(name: &str) -> CertificateParams {
+fn params(kind: DnType, name: &str) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.distinguished_name = DistinguishedName::new();
-    params.distinguished_name.push(DnType::CommonName, name);
+    params.distinguished_name.push(kind, name);
     // The clock of a machine without a battery begins here.
     params.not_before = date_time_ymd(1970, 1, 1);
     params

@@ -1,22 +1,21 @@
 //! A certificate that browsers accept, in files that another program renews.
 
-use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::{NoClientAuth, ParsedCertificate};
 use rustls::{CertificateError, Error, RootCertStore, ServerConfig};
 
 use super::{accepting, provider};
 
-/// The most bytes that are read of a file. Certificates are shorter, but a path that is wrong may name an endless device.
-const FILE_BYTES_MAX: u64 = 1024 * 1024;
+mod files;
+
+use files::read;
 
 /// The certificate for browsers, and other clients that do not know the cluster's authority.
 #[derive(Debug)]
@@ -35,10 +34,10 @@ struct Loaded {
 }
 
 impl PublicCertificate {
-    /// Reads the files `chain` and `private_key` (PEM).
+    /// Reads the files `chain` and `private_key` (PEM or DER).
     pub fn open(chain: &Path, private_key: &Path) -> io::Result<Self> {
         let texts = [read(chain)?, read(private_key)?];
-        let (config, expires) = parse(&texts)?;
+        let (config, expires) = parse([chain, private_key], &texts)?;
         let loaded = Loaded { texts, config, expires }.into();
         Ok(Self { chain: chain.into(), private_key: private_key.into(), loaded })
     }
@@ -50,7 +49,7 @@ impl PublicCertificate {
         if self.loaded.lock().texts == texts {
             return Ok(false);
         }
-        let parsed = parse(&texts);
+        let parsed = parse([&self.chain, &self.private_key], &texts);
         let mut loaded = self.loaded.lock();
         loaded.texts = texts;
         (loaded.config, loaded.expires) = parsed?;
@@ -67,25 +66,12 @@ impl PublicCertificate {
     }
 }
 
-fn read(path: &Path) -> io::Result<Vec<u8>> {
-    let mut text = Vec::new();
-    File::open(path)
-        .and_then(|file| file.take(FILE_BYTES_MAX).read_to_end(&mut text))
-        .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
-    Ok(text)
-}
-
-/// The configuration with the certificate in `texts`, and when it expires.
-fn parse([chain, private_key]: &[Vec<u8>; 2]) -> io::Result<(Arc<ServerConfig>, Duration)> {
-    let chain = CertificateDer::pem_slice_iter(chain).collect::<Result<Vec<_>, _>>();
-    let chain = chain.map_err(|error| io::Error::other(format!("the certificate: {error}")))?;
-    let private_key = PrivateKeyDer::from_pem_slice(private_key);
-    let private_key =
-        private_key.map_err(|error| io::Error::other(format!("the private key: {error}")))?;
-    let first = chain.first().ok_or_else(|| io::Error::other("the file has no certificate"))?;
-    let expires = expiry(first).map_err(io::Error::other)?;
-    let config = accepting(Arc::new(NoClientAuth), &(chain, private_key))?;
-    Ok((config.into(), expires))
+/// The configuration with the certificate in the `texts` of the files at `paths`, and when it expires.
+fn parse(paths: [&Path; 2], texts: &[Vec<u8>; 2]) -> io::Result<(Arc<ServerConfig>, Duration)> {
+    let certificate = files::parse(paths, texts)?;
+    let damaged = |error| io::Error::other(format!("{}: {error}", paths[0].display()));
+    let expires = expiry(&certificate.0[0]).map_err(damaged)?;
+    Ok((accepting(Arc::new(NoClientAuth), &certificate)?.into(), expires))
 }
 
 /// When `certificate` expires. `rustls` gives that time only in the error for an expired certificate, so this causes that error.

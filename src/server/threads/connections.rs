@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::{Shell, UNTIMED_MAX};
 #[cfg(feature = "web")]
-use crate::gateway::web::{Served, refuse_plain};
+use crate::gateway::web::{Access, Served};
 use crate::network::tcp_connection::Party;
 use crate::network::{Batch, ConnId, Inbound, Received, TCPConnection};
 use crate::server::server_node::ServerNode;
@@ -123,15 +123,16 @@ impl Shell {
         conn: &Arc<TCPConnection>,
         is_for_irc: bool,
     ) -> ControlFlow<()> {
-        let (id, addr) = (conn.id(), conn.peer());
+        let id = conn.id();
         self.step_in_turn(conn, |node, step| node.handle_closed(id, "it speaks HTTP", step));
-        if self.cm.must_encrypt(conn) {
-            refuse_plain(conn);
-            return ControlFlow::Break(());
-        }
-        let served = self.web.serve(
+        let access = match is_for_irc {
+            _ if self.cm.must_encrypt(conn) => Access::Certificate,
+            true => Access::Irc,
+            false => Access::Everything,
+        };
+        let served = self.web.serve_with(
             conn,
-            is_for_irc,
+            access,
             || self.step_in_turn(conn, |node, step| node.status_without_rooms(step)),
             |is_stranger| {
                 self.step_in_turn(conn, |node, step| self.trace.watch(node, step.now, is_stranger))
@@ -145,7 +146,7 @@ impl Shell {
             Served::Irc => return ControlFlow::Break(()),
             Served::Messages => {}
         }
-        self.step_in_turn(conn, |node, step| node.handle_join(id, addr, None, step));
+        self.step_in_turn(conn, |node, step| node.handle_join(id, conn.peer(), None, step));
         ControlFlow::Continue(())
     }
 

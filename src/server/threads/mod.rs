@@ -37,6 +37,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crossbeam_channel::{Receiver, Sender, bounded, select};
+use ipnet::IpNet;
 use parking_lot::{Condvar, Mutex};
 
 use crate::domain::Message;
@@ -169,7 +170,16 @@ struct Shell {
 
 impl ServerNode {
     /// Starts the threads. The diagram's `start()`.
-    pub fn start(mut self, outside: ServerIo) -> Result<RunningServer, StartError> {
+    pub fn start(self, outside: ServerIo) -> Result<RunningServer, StartError> {
+        self.start_behind(outside, Vec::new())
+    }
+
+    #[cfg_attr(not(feature = "web"), expect(unused_variables, reason = "only HTTP has proxies"))]
+    fn start_behind(
+        mut self,
+        outside: ServerIo,
+        proxies: Vec<IpNet>,
+    ) -> Result<RunningServer, StartError> {
         self.core.refusers = outside.refusers.read().map_err(|error| {
             StartError::Other(format!("cannot read which servers refuse guests: {error}"))
         })?;
@@ -186,9 +196,12 @@ impl ServerNode {
             .map_err(|error| no_thread(&error))?;
         #[cfg(feature = "irc")]
         let irc = irc::gateway_of(&self.config);
+        #[cfg(feature = "web")]
+        let tls = outside.connections.tls.clone();
         let cm = ConnectionManager::new(outside.connections, threads.clone());
         #[cfg(feature = "web")]
-        let web = WebGateway::new(outside.web_hosts, outside.is_private, cm.needs_tls());
+        let web = WebGateway::new(outside.web_hosts, outside.is_private, cm.needs_tls())
+            .with(&tls, proxies);
         let shell = Arc::new(Shell {
             node: Mutex::new(self),
             combiner: StepCombiner::default(),
@@ -222,7 +235,17 @@ impl ServerNode {
 
     /// Calls [`start`](Self::start), then serves until `stop` is signalled or something fails. The diagram's `run()`.
     pub fn run(self, outside: ServerIo, stop: &Receiver<()>) -> Result<(), StartError> {
-        let running = self.start(outside)?;
+        self.run_behind(outside, Vec::new(), stop)
+    }
+
+    /// [`run`](Self::run) behind reverse `proxies`, which are trusted to name their clients.
+    pub(crate) fn run_behind(
+        self,
+        outside: ServerIo,
+        proxies: Vec<IpNet>,
+        stop: &Receiver<()>,
+    ) -> Result<(), StartError> {
+        let running = self.start_behind(outside, proxies)?;
         let failure = running.wait(stop);
         let ended = running.with_node(|node, _| match node.has_diverged() {
             true => StartError::Diverged,

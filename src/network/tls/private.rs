@@ -1,0 +1,120 @@
+//! Certificates for browsers on a private network: each person installs the cluster's authority once.
+//!
+//! What people install is a second certificate of the [`Authority`], with the same name and key, and with name constraints. So not even
+//! somebody with the cluster's key can pose as another site.
+//!
+//! A browser refuses a certificate if any of its names is outside the constraints. So a server has one certificate for each of its names.
+//! When the cluster gets a server with a new name, the authority that people have installed stays valid for all other names.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Arc, OnceLock};
+
+use parking_lot::Mutex;
+use rustls::ServerConfig;
+use rustls::server::NoClientAuth;
+use sha2::{Digest, Sha256};
+
+use super::scope::{Scope, Site};
+use super::{Authority, accepting};
+use crate::domain::Key;
+
+/// The authority as people install it, and the certificates of one server that it vouches for.
+#[derive(Debug)]
+pub(crate) struct PrivateCertificates {
+    authority: Authority,
+    id: String,
+    /// The names and addresses of this server.
+    own: Vec<Site>,
+    /// The domains and networks in which servers may be added.
+    ranges: Vec<Site>,
+    /// By the name that a client asks for. It names no address (RFC 6066), so `None` has all of them. Each is issued when it is first needed.
+    configs: BTreeMap<Option<String>, OnceLock<Option<Arc<ServerConfig>>>>,
+    /// The last offer, so that a request costs no signature. A leaf lock.
+    offered: Mutex<Option<Arc<Offer>>>,
+}
+
+/// The certificate that people install.
+#[derive(Debug)]
+pub(crate) struct Offer {
+    scope: Scope,
+    pub(crate) certificate: Vec<u8>,
+}
+
+impl PrivateCertificates {
+    /// For the server `id`, which browsers reach under `hosts`.
+    pub(crate) fn new(
+        key: &Key,
+        id: &str,
+        hosts: &[String],
+        ranges: Vec<Site>,
+    ) -> io::Result<Self> {
+        let mut own: Vec<Site> = hosts.iter().filter_map(|host| Site::of_host(host)).collect();
+        own.sort();
+        own.dedup();
+        let configs = own.iter().map(|site| (asked_name(site), OnceLock::new())).collect();
+        let (authority, offered) = (Authority::new(key)?, Mutex::default());
+        Ok(Self { authority, id: id.into(), own, ranges, configs, offered })
+    }
+
+    /// Whether this server has a certificate for `host` that the offered authority vouches for.
+    pub(crate) fn serves(&self, host: &str) -> bool {
+        Site::of_host(host).is_some_and(|site| self.own.contains(&site))
+    }
+
+    /// The authority for a cluster whose servers are at `hosts`.
+    pub(crate) fn offer<'a>(&self, hosts: impl Iterator<Item = &'a str>) -> io::Result<Arc<Offer>> {
+        let known = self.own.iter().chain(&self.ranges).cloned();
+        let scope = Scope::new(known.chain(hosts.filter_map(Site::of_host)));
+        let last = self.offered.lock().clone();
+        if let Some(offer) = last.filter(|offer| offer.scope == scope) {
+            return Ok(offer);
+        }
+        let certificate = self.authority.limited_to(scope.constraints())?.to_vec();
+        let offer = Arc::new(Offer { scope, certificate });
+        *self.offered.lock() = Some(Arc::clone(&offer));
+        Ok(offer)
+    }
+
+    /// The configuration for a client that asks for `name`. `None` if that is no name of this server.
+    pub(super) fn config(&self, name: Option<&str>) -> Option<Arc<ServerConfig>> {
+        let (name, config) = self.configs.get_key_value(&name.map(str::to_ascii_lowercase))?;
+        let issue = || {
+            let sites = self.own.iter().filter(|site| asked_name(site) == *name);
+            let hosts: Vec<String> = sites.map(Site::to_string).collect();
+            accepting(Arc::new(NoClientAuth), &self.authority.issue_for_browsers(&self.id, &hosts)?)
+        };
+        let warn = |error: &io::Error| log::warn!("cannot create a certificate: {error}");
+        config.get_or_init(|| issue().inspect_err(warn).ok().map(Arc::new)).clone()
+    }
+}
+
+/// The name that a client asks for in the handshake when it connects to `site`.
+fn asked_name(site: &Site) -> Option<String> {
+    matches!(site, Site::Name(_)).then(|| site.to_string())
+}
+
+impl Offer {
+    /// What the authority may vouch for, in words.
+    pub(crate) fn sites(&self) -> impl Iterator<Item = String> {
+        self.scope.0.iter().map(Site::to_string)
+    }
+
+    /// The certificate as a file.
+    pub(crate) fn pem(&self) -> String {
+        let mut base64 = data_encoding::BASE64.specification();
+        (base64.wrap.width, base64.wrap.separator) = (64, "\n".into());
+        let lines = base64.encoding().expect("Base64 can have lines").encode(&self.certificate);
+        format!("-----BEGIN CERTIFICATE-----\n{lines}-----END CERTIFICATE-----\n")
+    }
+}
+
+/// The SHA-256 fingerprint of `certificate` (DER), as systems show it. Unlike a [`Fingerprint`](super::Fingerprint), it covers the constraints.
+pub(crate) fn shown_fingerprint(certificate: &[u8]) -> String {
+    let pairs: Vec<String> =
+        Sha256::digest(certificate).iter().map(|it| format!("{it:02X}")).collect();
+    pairs.join(":")
+}
+
+#[cfg(test)]
+mod tests;
