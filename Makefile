@@ -49,7 +49,7 @@ SERVER = exec $(PROGRAM) server --peers '$(ADDRESSES)' $(SERVER_OPTIONS)
 
 .PHONY: help demo classroom cluster node1 node2 node3 client status explain build install test sim year planted scale elections soak torture
 .PHONY: bench fuzz pages growth check build-tests test-units test-processes lint-last compare compare-ack
-.PHONY: package package-test upgrade-test deploy-test deploy-check alerts-test lint docs clean
+.PHONY: package package-test upgrade-test deploy-test deploy-check alerts-test https-test lint docs clean
 
 help: ## print this list
 	@echo 'make TARGET [VARIABLE=VALUE ...]'
@@ -230,6 +230,9 @@ deploy-check: ## check the files in deploy/ and test the alerts (pip, and promto
 
 alerts-test: build ## provoke each alert by a real fault, for some five minutes (root, and Debian's prometheus and nftables)
 	@exec deploy/test-alerts.py "$(PROGRAM)"
+
+https-test: build ## try certificates and proxies as the manual says (Debian's certbot, pebble, nginx, caddy and libnss3-tools)
+	@exec deploy/test-https.py "$(PROGRAM)"
 
 lint: ## check format, lints, documentation and dependencies; warnings are errors (biome, ruff, mypy, shellcheck)
 	scripts/lint-scripts.sh

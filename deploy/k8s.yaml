@@ -107,6 +107,12 @@ spec:
               value: raft
             - name: ROUNDTABLE_ROOMS
               value: lobby
+            # The names of the service for clients. Add the name under which browsers reach it from outside.
+            - name: ROUNDTABLE_WEB_HOST
+              value: roundtable-clients,roundtable-clients.$(NAMESPACE).svc,roundtable-clients.$(NAMESPACE).svc.cluster.local
+            # 64 MiB. Of the memory limit below, the history may take half, and passwords that are being checked 152 MiB.
+            - name: ROUNDTABLE_BUFFER_BYTES_MAX
+              value: "67108864"
           # A long log may take its time.
           startupProbe:
             exec: { command: [roundtable, status, --check, alive, --connect, "127.0.0.1:7001"] }

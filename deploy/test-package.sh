@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Follows docs/install.md word by word, with the package in target/package. The machines are containers with Debian,
 # systemd and ssh, and nothing else. A fourth one is the computer of the operator. Then a server hangs, and systemd has to notice.
+# Then it follows docs/certificates.md both ways, with pebble on the fourth machine in place of Let's Encrypt.
 # Needs root, a Docker engine and debootstrap.
 #
 #   usage: deploy/test-package.sh
 set -euo pipefail
 cd "$(dirname "$0")/.."
 project=rtpackage$$
-image=roundtable-test-machine
+image=roundtable-test-machine-certbot
 temp=$(mktemp -d)
 
 clean_up() {
@@ -41,19 +42,22 @@ wait_until() { # WHAT COMMAND...
 
 if ! docker image inspect "$image" >/dev/null 2>&1; then
     say "debootstrap makes a machine"
-    debootstrap --variant=minbase --include=systemd-sysv,dbus,openssh-server,sudo bookworm "$temp/root" >/dev/null
+    debootstrap --variant=minbase --include=systemd-sysv,dbus,openssh-server,sudo,certbot,pebble,curl,ca-certificates bookworm "$temp/root" >/dev/null
+    ln -s /dev/null "$temp/root/etc/systemd/system/certbot.timer"
+    echo 'server = https://laptop:14000/dir' >>"$temp/root/etc/letsencrypt/cli.ini"
     tar --directory "$temp/root" --create . | docker import - "$image" >/dev/null
     rm -rf "$temp/root"
 fi
 
 say "four machines start"
-docker network create "$project" >/dev/null
+docker network create --internal "$project" >/dev/null
 mkdir "$temp/ssh"
 ssh-keygen -q -t ed25519 -N '' -f "$temp/ssh/id_ed25519"
 cp "$temp/ssh/id_ed25519.pub" "$temp/ssh/authorized_keys"
 echo 'StrictHostKeyChecking accept-new' >"$temp/ssh/config"
 for machine in host1 host2 host3 laptop; do
     docker run --detach --name "$project-$machine" --hostname "$machine" --network "$project" --network-alias "$machine" \
+        --network-alias "$machine.chat.test" \
         --cgroupns private --cap-add SYS_ADMIN --security-opt seccomp=unconfined --security-opt apparmor=unconfined \
         --tmpfs /run --tmpfs /run/lock --env container=docker "$image" sh -c 'mount --make-rshared / && exec /sbin/init' >/dev/null
     tar --directory "$temp" --owner 0 --group 0 --transform 's/^ssh/.ssh/' --create ssh | on "$machine" tar --directory /root --extract
@@ -63,10 +67,11 @@ for machine in host1 host2 host3 laptop; do
 done
 
 say "the page"
-# The package is there already. The update brings a package with a higher version.
+# The package is there already. The update brings a package with a higher version, and with other default settings.
 tar --create target/package/*.deb | on laptop tar --directory /root --extract
 dpkg-deb --raw-extract target/package/roundtable_*.deb "$temp/next"
 sed -i 's/^Version: .*/&+next/' "$temp/next/DEBIAN/control"
+echo '# A new line.' >>"$temp/next/etc/roundtable/server.env"
 dpkg-deb --build "$temp/next" "$temp/next.deb" >/dev/null
 on laptop sh -c 'cat >/root/next.deb' <"$temp/next.deb"
 awk '/^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' docs/install.md |
@@ -105,4 +110,47 @@ END
 wait_until "systemd notices" on host2 sh -c 'systemctl show --property NRestarts roundtable | grep -qx NRestarts=1'
 wait_until "it takes clients again" on host2 roundtable status --check ready --connect 127.0.0.1:7001
 on host2 journalctl --unit roundtable --priority warning --no-pager | sed 's/^/       /'
+
+# The commands of the Nth block of docs/certificates.md.
+documented() {
+    awk -v wanted="$1" '/^```sh$/ { on = ++block == wanted; next } /^```$/ { on = 0 } on' docs/certificates.md
+}
+operator='export ROUNDTABLE_KEY_FILE=/root/roundtable-admin/cluster.key ROUNDTABLE_CONNECT=host1:7001'
+
+say "a private network"
+on laptop bash -euxo pipefail <<END
+$operator
+$(documented 2) | tee /root/links
+curl --silent --fail --output /root/authority.crt http://host1:7001/certificate/authority.crt
+test "\$(grep -c "\$(openssl x509 -in /root/authority.crt -noout -fingerprint -sha256 | cut -d = -f 2)" /root/links)" = 3
+for host in host1 host2 host3; do curl --silent --fail --cacert /root/authority.crt https://\$host:7001/health; done
+curl --silent http://host1:7001/ | grep 'only encrypted'
+END
+
+say "public names"
+on laptop bash -euo pipefail <<'END'
+cd /root
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=pebble -addext subjectAltName=DNS:laptop -keyout pebble.key -out pebble.crt 2>/dev/null
+echo '{"pebble": {"listenAddress": ":14000", "managementListenAddress": ":15000", "httpPort": 80, "tlsPort": 443,
+  "certificate": "/root/pebble.crt", "privateKey": "/root/pebble.key"}}' >pebble.json
+systemd-run --setenv PEBBLE_VA_NOSLEEP=1 --setenv PEBBLE_WFE_NONCEREJECT=0 pebble -config /root/pebble.json
+END
+for host in host1 host2 host3; do
+    on laptop cat /root/pebble.crt | on $host sh -c 'cat >/usr/local/share/ca-certificates/pebble.crt && update-ca-certificates'
+done >/dev/null
+wait_until "pebble runs" on laptop curl --fail --cacert /root/pebble.crt --output /root/root.pem https://laptop:15000/roots/0
+documented 1 | sed 's/host[123]/&.chat.test/g' | on laptop sh -c 'cat >/root/page.sh'
+on laptop sh -c 'bash -euxo pipefail /root/page.sh 2>&1' | sed 's/^/       /'
+for host in host1 host2 host3; do
+    wait_until "$host serves port 443" on laptop curl --fail --cacert /root/root.pem https://$host.chat.test/health
+done
+
+say "host1 renews its certificate"
+serial() { on laptop sh -c 'openssl s_client -connect host1.chat.test:443 </dev/null 2>/dev/null | openssl x509 -noout -serial'; }
+is_renewed() { local now && now=$(serial) && [ "$now" != "$old_serial" ]; }
+old_serial=$(serial)
+process=$(on host1 systemctl show --property MainPID roundtable)
+on host1 certbot renew --quiet --force-renewal --no-random-sleep-on-renew
+wait_until "the server shows the new certificate" is_renewed
+test "$process" = "$(on host1 systemctl show --property MainPID roundtable)"
 say "passed"
