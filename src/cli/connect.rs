@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::io::{self, IsTerminal};
 use std::ops::ControlFlow;
+use std::path::Path;
 
 use super::args::{ClientArgs, ConnectArgs};
 use super::{complain, password};
@@ -95,17 +96,17 @@ fn may_log_in(args: &ConnectArgs) -> Result<bool, StartError> {
 }
 
 /// A connected client that has not joined a room yet. At a terminal it asks the user for a password if one is needed.
-pub(super) fn client(args: &ClientArgs) -> Result<ChatClient, StartError> {
+pub(super) fn client(args: &ClientArgs, outbox: Option<&Path>) -> Result<ChatClient, StartError> {
     let mut given = password::given(args.password_file.as_deref())?;
     let may_ask = given.is_none() && io::stdin().is_terminal();
-    let answer = match connected(args, given.clone(), None) {
+    let answer = match connected(args, outbox, given.clone(), None) {
         Err(StartError::PasswordNeeded(reason)) if !may_log_in(&args.connect)? => {
             Err(StartError::Other(format!("{reason}; {NAMED_ONLY}: add --connect HOST:PORT")))
         }
         Err(StartError::PasswordNeeded(reason)) if may_ask => {
             complain(&reason);
             given = Some(password::asked(&args.name)?);
-            connected(args, given.clone(), None)
+            connected(args, outbox, given.clone(), None)
         }
         other => other,
     };
@@ -114,7 +115,7 @@ pub(super) fn client(args: &ClientArgs) -> Result<ChatClient, StartError> {
         Err(StartError::NewPasswordNeeded(reason)) if io::stdin().is_terminal() => {
             complain(&reason);
             let chosen = password::chosen(&args.name, None)?;
-            connected(args, given, Some(Password::new(chosen)))
+            connected(args, outbox, given, Some(Password::new(chosen)))
         }
         other => other,
     }
@@ -122,6 +123,7 @@ pub(super) fn client(args: &ClientArgs) -> Result<ChatClient, StartError> {
 
 fn connected(
     args: &ClientArgs,
+    outbox: Option<&Path>,
     password: Option<Password>,
     new_password: Option<Password>,
 ) -> Result<ChatClient, StartError> {
@@ -131,7 +133,7 @@ fn connected(
         let problem = format!("{NAMED_ONLY}: if you trust {found}, add --connect {found}");
         return Err(StartError::Usage(problem));
     }
-    let client = ChatClient::new(ClientSettings {
+    let settings = ClientSettings {
         username: args.name.to_string(),
         cluster: args.connect.cluster.to_string(),
         frame_bytes_max: args.frame_bytes_max,
@@ -139,7 +141,18 @@ fn connected(
         new_password,
         tls,
         insecure: args.insecure,
-    })?;
+    };
+    let client = match outbox {
+        Some(path) => ChatClient::with_outbox(settings, path)?,
+        None => ChatClient::new(settings)?,
+    };
     client.start_any(&addresses)?;
     Ok(client)
+}
+
+/// Joins the rooms that the messages of the outbox still wait for.
+pub(super) fn join_restored_rooms(client: &ChatClient) {
+    for room in client.restored_rooms() {
+        client.join_room_with_history(&room, Some(0));
+    }
 }

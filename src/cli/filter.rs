@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, Sender, at, bounded, never, select};
 
 use super::args::{ClientArgs, Format};
+use super::connect::join_restored_rooms;
 use super::lines::{Line, read_line};
 use super::output::json_line;
 use super::render::{counted, delivery_line, notice};
@@ -59,7 +60,9 @@ pub(crate) fn drive(
     threads: &Threads,
     interrupted: Receiver<()>,
 ) -> Result<Outcome, StartError> {
+    let restored = client.unacknowledged().len() as u64;
     client.join_room_with_history(&options.room, options.history);
+    join_restored_rooms(&client);
     let (report, inputs) = bounded(1);
     let (sender, room, bytes_max) =
         (Arc::clone(&client), options.room.clone(), options.frame_bytes_max);
@@ -74,6 +77,7 @@ pub(crate) fn drive(
         joined: false,
         history_left: 0,
         sent: None,
+        restored,
         settled: 0,
         printed: 0,
         failed: false,
@@ -135,6 +139,8 @@ struct Filter<'a, O, N> {
     history_left: u32,
     /// The number of messages that were sent, once the input has ended.
     sent: Option<u64>,
+    /// The number of messages that the outbox had at the start.
+    restored: u64,
     /// The number of messages that were acknowledged or refused.
     settled: u64,
     printed: u64,
@@ -160,7 +166,7 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
                 recv(inputs) -> input => match input {
                     Ok(Input::Skipped(reason)) => self.fail(&reason),
                     Ok(Input::Done(sent)) => {
-                        self.sent = Some(sent);
+                        self.sent = Some(self.restored + sent);
                         self.quiet_since = Instant::now();
                     }
                     // The session is over, and an event will report it.
@@ -253,7 +259,9 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
                     (self.joined, self.sent) = (true, Some(0));
                 }
             }
-            Event::Joined { history, .. } => (self.joined, self.history_left) = (true, *history),
+            Event::Joined { room, history, .. } if *room == *self.options.room => {
+                (self.joined, self.history_left) = (true, *history);
+            }
             // After a reconnect, the rest of the history arrives as new messages.
             Event::Moved { .. } | Event::Reconnected { .. } => self.history_left = 0,
             Event::Ended { .. } => self.failed = true,

@@ -65,6 +65,7 @@ pub fn run(client: Arc<ChatClient>, args: &ClientArgs) -> Result<Outcome, StartE
     threads.spawn("printer", move || printing.print_events(screen, &stop)).map_err(failed)?;
     say!("/help lists the commands; ctrl-d leaves.");
     terminal.enter(&args.room, args.history);
+    super::connect::join_restored_rooms(&terminal.client);
     while !terminal.over.load(Ordering::Relaxed) {
         let (prompt, room) = terminal.window.lock().prompt_and_room();
         let line = editor.next(&prompt).map_err(broken)?;

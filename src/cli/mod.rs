@@ -205,7 +205,7 @@ pub fn dispatch_with(command: Subcommand, more: More) -> Result<Outcome, StartEr
             logging::finish(None);
             Ok(Outcome::Done)
         }
-        Subcommand::Client(args) => client(args),
+        Subcommand::Client(args) => client(args, more.client.outbox.as_deref()),
         Subcommand::Status(args) => status::run(&args),
         Subcommand::Explain(args) => explain::run(&args),
         Subcommand::Top(args) => top::run(&args),
@@ -239,9 +239,9 @@ fn create_key(file: Option<&Path>) -> Result<Outcome, StartError> {
     Ok(Outcome::Done)
 }
 
-fn client(args: ClientArgs) -> Result<Outcome, StartError> {
+fn client(args: ClientArgs, outbox: Option<&Path>) -> Result<Outcome, StartError> {
     logging::init_quiet();
-    let client = connect::client(&args)?;
+    let client = connect::client(&args, outbox)?;
     if std::io::stdin().is_terminal() && std::io::stdout().is_terminal() {
         interactive::run(client.into(), &args)
     } else {

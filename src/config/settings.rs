@@ -70,10 +70,10 @@ pub struct Settings {
     #[arg(long, env = "ROUNDTABLE_NO_DISCOVERY", hide_env = true, value_parser = yes_or_no)]
     #[arg(conflicts_with = "discovery_port")]
     pub no_discovery: bool,
-    /// File with the cluster key, the same on all servers; see `roundtable key`. Or set `ROUNDTABLE_KEY` to the key itself
+    /// File with the key that all servers share; or set `ROUNDTABLE_KEY` to the key itself
     #[arg(long, value_name = "FILE")]
     pub key_file: Option<PathBuf>,
-    /// Allow other machines to connect without a key, or with a key without TLS; without a key anyone there can act as a server
+    /// Let other machines connect without TLS; without a key, anyone there can act as a server
     #[arg(long, env = "ROUNDTABLE_INSECURE", hide_env = true, value_parser = yes_or_no)]
     pub insecure: bool,
     /// Certificate for browsers, with its chain (PEM); loaded again when the file changes
@@ -97,8 +97,7 @@ pub struct Settings {
     /// Number of servers that form a new cluster (designs sequencer and raft) [default: this one and those in --peers]
     #[arg(long, value_name = "N", value_parser = number::<usize>(1))]
     pub bootstrap_expect: Option<usize>,
-    /// Id of this server's cluster, once the other servers' disks are lost for good: start a new cluster with the messages of
-    /// this server (designs sequencer and raft)
+    /// Start a new cluster from this server's data, once the other disks of the cluster ID are lost (designs sequencer and raft)
     #[arg(long, value_name = "ID", value_parser = Keyword(ClusterId::from_str))]
     pub recover: Option<ClusterId>,
     /// Disks that must store a message before it is acknowledged: majority or leader (designs sequencer and raft)

@@ -1,6 +1,7 @@
 //! The program with the options of version 0.1, and with input as people save it.
 
 use std::fs::{self, File};
+use std::io::Write;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
@@ -145,4 +146,32 @@ fn a_folder_that_looks_empty_is_empty() {
     fs::remove_file(new.join("notes.txt")).unwrap();
     output_of(&restore);
     assert_eq!(fs::metadata(&new).unwrap().permissions().mode() & 0o777, 0o700);
+}
+
+#[test]
+fn what_a_killed_client_left_in_its_outbox_is_sent_once() {
+    let cluster = Cluster::start(1, &["--design", "raft"]);
+    let (address, outbox) = (cluster.address(0).to_string(), cluster.folder.path().join("outbox"));
+    let mut reader = RawClient::join(cluster.address(0), "reader");
+    reader.join_room("kitchen", 0);
+    let mut client = program();
+    client.args(["client", "--name", "ann", "--room", "kitchen", "--connect", &address]);
+    client.env("ROUNDTABLE_OUTBOX", &outbox).stdin(Stdio::piped());
+    let mut client = Running(client.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+    let mut input = client.0.stdin.take().unwrap();
+    input.write_all(b"one\n").unwrap();
+    assert_eq!(reader.texts(1), ["one"]);
+    cluster.servers[0].signal("STOP");
+    input.write_all(b"two\nthree\n").unwrap();
+    wait_until("the outbox has all lines", || {
+        fs::read_to_string(&outbox).unwrap().contains("three").then_some(())
+    });
+    drop(client);
+    cluster.servers[0].signal("CONT");
+
+    let again = ["client", "--name", "ann", "--outbox", text(&outbox)];
+    done(&cluster, &again, "");
+    done(&cluster, &[&again[..], &["--room", "kitchen"]].concat(), "four\n");
+    assert_eq!(reader.texts(3), ["two", "three", "four"]);
+    assert_eq!(fs::metadata(&outbox).unwrap().permissions().mode() & 0o777, 0o600);
 }

@@ -9,7 +9,8 @@ Examples:
 
 Most options can also be set in the environment: --listen is ROUNDTABLE_LISTEN.
 Exit codes: 0 done, 1 failed while running, 2 wrong usage.
-Demos, simulations and benchmarks are in the program roundtable-lab.";
+Demos, simulations and benchmarks are in the program roundtable-lab.
+The manual is in docs/; when something fails, see docs/troubleshooting.md.";
 
 pub(super) const SERVER_EXAMPLES: &str = "\
 Examples:
@@ -18,7 +19,7 @@ Examples:
   roundtable server --config n3.json    {\"id\": \"n3\", \"listen\": \"0.0.0.0:7001\"}
 
 Precedence: flags, environment (ROUNDTABLE_LISTEN, …), settings file, defaults.
-Sizes and times may have units: 64MiB, 1.5GB, 2s, 30d.";
+Sizes and times may have units: 64MiB, 1.5GB, 2s, 30d. More: docs/settings.md.";
 
 pub(super) const CLIENT_EXAMPLES: &str = "\
 On a terminal: type to send a message; /help lists the commands.

@@ -2,6 +2,8 @@
 //!
 //! A program may build or match those structs field by field, so they cannot grow. [`More`] can.
 
+use std::path::PathBuf;
+
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser};
 
@@ -20,12 +22,23 @@ pub struct CommandLine<C> {
 #[derive(Clone, Debug, Default)]
 pub struct More {
     pub(crate) server: MoreSettings,
+    pub(crate) client: MoreClientArgs,
+}
+
+// A doc comment on the struct would replace the description of the command.
+#[derive(Args, Clone, Debug, Default)]
+#[command(next_help_heading = None::<&str>)]
+pub(crate) struct MoreClientArgs {
+    /// Keep unacknowledged messages in FILE, and send them at the next start
+    #[arg(long, value_name = "FILE")]
+    pub(crate) outbox: Option<PathBuf>,
 }
 
 impl<C: CommandFactory> CommandFactory for CommandLine<C> {
     fn command() -> Command {
         C::command().mut_subcommands(|command| match command.get_name() {
             "server" => old::add_options(MoreSettings::augment_args(command)),
+            "client" => MoreClientArgs::augment_args(command),
             _ => command,
         })
     }
@@ -39,7 +52,8 @@ impl<C: FromArgMatches> FromArgMatches for CommandLine<C> {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let agreement = matches.subcommand_matches("server").map_or(Ok(()), old::check);
         agreement.map_err(|problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem))?;
-        let more = More { server: options_of(matches, "server")? };
+        let more =
+            More { server: options_of(matches, "server")?, client: options_of(matches, "client")? };
         Ok(Self { cli: C::from_arg_matches(matches)?, more })
     }
 
