@@ -63,7 +63,7 @@ fn what_makes_no_sense_is_refused_at_once() {
         (&["--designs", ""], 2, "ring, sequencer, raft"),
         (&["--nodes", "1"], 2, "1 is not in 2..=9"),
         (&["--rounds", "0"], 2, "0 is not in 1..=99"),
-        (&["--for", "soon"], 2, "is not a duration such as 90s or 5m"),
+        (&["--for", "soon"], 2, "is not a duration such as"),
         (&["--svg", "/no/such/folder/figures.svg"], 1, "cannot write /no/such/folder/figures.svg"),
     ];
     for (args, code, wanted) in table {

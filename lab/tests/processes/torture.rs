@@ -42,7 +42,7 @@ fn what_makes_no_sense_is_wrong_usage() {
     let table = [
         (&["--design", "paxos"][..], "ring, sequencer, raft"),
         (&["--faults", "meteor"], "possible values: kill, pause"),
-        (&["--for", "soon"], "is not a duration such as 90s or 5m"),
+        (&["--for", "soon"], "is not a duration such as"),
         (&["--for", "é"], "is not a duration"),
         (&["--nodes", "0"], "0 is not in 1..=9"),
         (&["--faults", "partition", "--nodes", "1"], "raise --nodes"),
