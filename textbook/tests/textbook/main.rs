@@ -1,5 +1,10 @@
 //! The textbook from the outside: against the diagram, as real processes, and at its limits.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+#![expect(clippy::disallowed_methods, reason = "these tests run threads and processes")]
 
+mod chat;
+mod cluster;
 mod diagram;
+mod left_out;
+mod proxy;

@@ -1,0 +1,111 @@
+//! What the textbook promises, shown with real processes.
+
+use std::io::Write;
+use std::net::{TcpStream, UdpSocket};
+
+use textbook::network::{TCPConnection, UDPHandler};
+
+use crate::cluster::{Cluster, Process};
+use crate::proxy::Link;
+
+#[test]
+fn a_reply_waits_for_its_cause_and_the_chat_outlives_the_leader() {
+    let mut cluster = Cluster::start(&["n1", "n2", "n3"]);
+    let mut alice = cluster.client("alice", None);
+    let mut bob = cluster.client("bob", Some("n2"));
+    let mut carol = cluster.client("carol", Some("n1"));
+    alice.sees("you are in lobby, on n3");
+
+    // The question is slow on its way to carol's server, so the reply gets there first.
+    cluster.links.set("n1", "n3", Link::Delayed);
+    alice.say("Lunch?");
+    bob.sees("alice: Lunch?");
+    bob.say("Yes!");
+    cluster.server("n1").process.sees("n1 holds back");
+    cluster.links.set("n1", "n3", Link::Open);
+    assert_eq!(carol.chat_until("Yes!"), ["alice: Lunch?", "bob: Yes!"]);
+
+    // n3 is the leader, the room's host, and alice's server.
+    cluster.kill("n3");
+    cluster.agrees_on("n2 leads n1 n2");
+    alice.sees("you are in lobby, on n2");
+    alice.say("Where?");
+    bob.sees("alice: Where?");
+    bob.say("Outside.");
+    let chat = ["alice: Lunch?", "bob: Yes!", "alice: Where?", "bob: Outside."];
+    for client in [&mut alice, &mut bob, &mut carol] {
+        assert_eq!(client.chat_until("Outside."), chat);
+    }
+
+    // n3 returns empty, leads again, and gets the history from the others.
+    cluster.start_server("n3");
+    cluster.agrees_on("n3 leads n1 n2 n3");
+    assert_eq!(cluster.client("dave", Some("n3")).chat_until("Outside."), chat);
+}
+
+#[test]
+fn a_server_that_dies_in_silence_is_replaced_and_its_last_message_reaches_all() {
+    let mut cluster = Cluster::start(&["n1", "n2", "n3"]);
+    let mut alice = cluster.client("alice", None);
+    let mut bob = cluster.client("bob", Some("n2"));
+    let mut carol = cluster.client("carol", Some("n1"));
+    cluster.links.set("n1", "n3", Link::Delayed);
+    alice.say("Only n2 gets this.");
+    bob.sees("Only n2");
+
+    // As if the machine had lost power: no connection of n3 is closed.
+    cluster.links.set("n2", "n3", Link::Delayed);
+    cluster.links.set("alice", "n3", Link::Delayed);
+    cluster.kill("n3");
+    cluster.server("n2").process.sees("n3 has been silent");
+    alice.sees("you are in lobby, on n2");
+    carol.sees("alice: Only n2 gets this.");
+    carol.say("So did I.");
+    alice.sees("carol: So did I.");
+}
+
+#[test]
+fn rooms_are_spread_over_the_servers_and_keep_their_own_history() {
+    let cluster = Cluster::start(&["n1", "n2"]);
+    let mut alice = cluster.client("alice", None);
+    for line in ["in the lobby", "/join rust", "in rust", "/rooms", "/join lobby", "back", "/quit"]
+    {
+        alice.say(line);
+    }
+    assert!(alice.finish());
+    alice.sees("* lobby is hosted by n2");
+    alice.sees("* rust is hosted by n1");
+    let lobby = cluster.client("bob", None).chat_until("back");
+    assert_eq!(lobby, ["alice: in the lobby", "alice: back"]);
+}
+
+#[test]
+fn bad_input_gets_an_error_and_the_chat_goes_on() {
+    let mut cluster = Cluster::start(&["n1"]);
+    let mut socket = TcpStream::connect(cluster.server("n1").addr).unwrap();
+    socket.write_all(b"GET ").unwrap();
+    assert!(TCPConnection { socket }.receive().unwrap().content.contains("exceeds 1048576"));
+    let udp = UdpSocket::bind("127.0.0.1:0").unwrap();
+    for port in cluster.discovery_port..cluster.discovery_port + UDPHandler::PORT_COUNT {
+        udp.send_to(b"\xff{", ("127.0.0.1", port)).unwrap();
+    }
+
+    let mut alice = cluster.client("alice", None);
+    alice.say("x".repeat(5000));
+    alice.say(format!("/join {}", "x".repeat(33)));
+    alice.say("/dance");
+    alice.say(b"caf\xe9\r");
+    assert!(alice.finish());
+    let lines = alice.chat_until("alice: caf\u{fffd}");
+    let starts = ["! a text has at most", "! a name must be", "! type a message", "alice"];
+    assert!(
+        lines.len() == 4 && lines.iter().zip(starts).all(|(l, s)| l.starts_with(s)),
+        "{lines:?}"
+    );
+
+    let (port, discovery_port) = (cluster.server("n1").addr.port(), cluster.discovery_port);
+    let mut second =
+        Process::start(&format!("server n2 --port {port} --discovery-port {discovery_port}"));
+    second.sees("cannot listen on");
+    assert!(!second.finish());
+}
