@@ -13,8 +13,8 @@
 //! 3. [`server`]: four algorithms, and the node that runs them on threads.
 //! 4. [`client`]: the other end.
 //!
-//! `docs/learn/textbook.md` is the guided tour. The code between `LAB` and `END LAB` is what the labs
-//! ask you to write, so skip it if you want to do them first.
+//! `docs/learn/textbook.md` is the guided tour. The code between `LAB` and `END LAB` is what the
+//! labs ask you to write, so skip it if you want to do them first.
 
 pub mod cli;
 pub mod client;

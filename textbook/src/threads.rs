@@ -5,8 +5,9 @@ use std::{io, panic, process};
 
 /// Starts a thread with a name, which the log and a debugger show.
 ///
-/// The bounds are Rust's two rules for threads. `'static`: the thread may outlive its caller, so `work`
-/// must own what it uses and cannot borrow it. `Send`: those values must be safe to move to another thread.
+/// The bounds are Rust's two rules for threads. `'static`: the thread may outlive its caller, so
+/// `work` must own what it uses and cannot borrow it. `Send`: those values must be safe to move to
+/// another thread.
 pub fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
     thread::Builder::new().name(name.to_string()).spawn(work)
 }

@@ -1,27 +1,26 @@
 //! The client's side of the protocol.
 //!
 //! ```text
-//!   client ── DISCOVERY lobby (UDP) ──▶ all servers     the leader answers with the rooms and their hosts
-//!   client ── CLIENT_JOIN, JOIN_ROOM ──▶ the host       it confirms, and sends the history
-//!   client ◀─ CHAT, HEARTBEAT ─────────▶ the host       until the client leaves or the host dies
+//!   client ── DISCOVERY (UDP) ─────────▶ all servers   the leader lists rooms and hosts
+//!   client ── CLIENT_JOIN, JOIN_ROOM ──▶ the host      it confirms, and sends the history
+//!   client ◀─ CHAT, HEARTBEAT ─────────▶ the host      until one of them leaves or dies
 //! ```
 //!
-//! A client is in one room at a time. For each connection it takes a new id and an empty clock. If it
-//! kept them, one message that died with a server would be a missing cause of all that it says later.
+//! A client is in one room at a time. For each connection it takes a new id and an empty clock. If
+//! it kept them, one message that died with a server would be a missing cause of all later ones.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::io;
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{io, thread};
 
-use crossbeam_channel::{Receiver, bounded, never, tick};
+use crossbeam_channel::{Receiver, bounded, never};
 use log::debug;
 
 use super::ClientConfig;
-use crate::domain::{Directory, Discovery, Heartbeat, Message, MessageType};
-use crate::domain::{NodeType, VectorClock, names};
+use crate::domain::{Directory, Discovery, Heartbeat, Message, MessageType, VectorClock, names};
 use crate::error::{Error, Result};
 use crate::network::{ConnectionManager, TCPConnection, UDPHandler};
 use crate::threads;
@@ -57,7 +56,7 @@ pub struct ChatClient {
     pub discovery_port: u16,
 
     first_server: Option<SocketAddr>,
-    /// The ids of the messages that the user has seen. Each new server sends the whole history again.
+    /// The ids of the messages shown so far: each new server sends the whole history again.
     shown: BTreeSet<String>,
 }
 
@@ -83,21 +82,15 @@ impl ChatClient {
     }
 
     /// Asks the leader for the rooms, and returns what `callback` makes of the answer.
-    pub fn discover_server<T>(
-        &self,
-        port: u16,
-        callback: impl FnOnce(Directory) -> T,
-    ) -> Result<T> {
-        let request =
-            Message::with_body(MessageType::Discovery, &self.client_id, &Discovery::Client);
+    pub fn discover_server<T>(&self, port: u16, callback: impl Fn(Directory) -> T) -> Result<T> {
+        let body = Discovery::Client;
+        let request = Message::with_body(MessageType::Discovery, &self.client_id, &body);
         self.udp_handler.broadcast(&Message { room_id: self.room_id.clone(), ..request }, port);
         let answer = self.udp_handler.listen(|msg, _| match msg.body() {
-            Ok(Discovery::Rooms(directory)) => ControlFlow::Break(directory),
+            Ok(Discovery::Rooms(directory)) => ControlFlow::Break(callback(directory)),
             _ => ControlFlow::Continue(()),
         });
-        let directory =
-            answer.map_err(|_| io::Error::other("no leader answers; is a server running?"))?;
-        Ok(callback(directory))
+        answer.map_err(|_| io::Error::other("no leader answers; is a server running?").into())
     }
 
     /// Connects to a server under a new id, and starts the reader thread.
@@ -108,12 +101,14 @@ impl ChatClient {
         self.client_id = format!("{}#{}", self.username, names::random_id());
         self.vector_clock = VectorClock::default();
 
-        let (received, inbox) = bounded(INBOX_MAX);
+        let (sender, inbox) = bounded(INBOX_MAX);
         self.inbox = inbox;
-        // `move` hands `conn` and `received` to the thread. Its end drops `received`, which closes the inbox.
+        // `move` hands `conn` and `sender` to the thread. When it ends, the inbox closes.
         threads::spawn("reader", move || {
-            let end =
-                ConnectionManager::listen_to_connection(&conn, |msg| drop(received.send(msg)));
+            let end = ConnectionManager::listen_to_connection(&conn, |msg| {
+                // This fails only if the client has moved on, and wants no more from this server.
+                let _ = sender.send(msg);
+            });
             debug!("the connection has ended: {end:?}");
         })?;
         self.send(&Message::new(MessageType::ClientJoin, &self.client_id))
@@ -121,27 +116,30 @@ impl ChatClient {
 
     /// Ends the present connection, and joins the room at its host. Returns the id of that server.
     ///
-    /// It tries again and again, because after a server's death the others need a moment to replace it.
+    /// It tries many times, because the servers need a moment to replace a dead host.
+    #[expect(clippy::disallowed_methods, reason = "the client has nothing else to do meanwhile")]
     pub fn join_room(&mut self, room_id: &str) -> Result<String> {
         names::check_name(room_id)?;
         if room_id != self.room_id {
             self.room_id = room_id.to_string();
             self.shown.clear();
         }
-        let mut result = self.try_to_join();
-        let mut pauses = tick(RETRY_INTERVAL).into_iter().take(ATTEMPTS_MAX - 1);
-        while matches!(result, Err(Error::Io(_))) && pauses.next().is_some() {
-            result = self.try_to_join();
+        let mut attempts = 1;
+        loop {
+            match self.try_to_join().inspect_err(|_| self.disconnect()) {
+                Err(Error::Io(_)) if attempts < ATTEMPTS_MAX => thread::sleep(RETRY_INTERVAL),
+                result => return result,
+            }
+            attempts += 1;
         }
-        result.inspect_err(|_| self.disconnect())
     }
 
     fn try_to_join(&mut self) -> Result<String> {
         self.disconnect();
         if let Some(addr) = self.first_server.take() {
-            let started = self.start(&addr.ip().to_string(), addr.port());
-            started
-                .map_err(|error| Error::Invalid(format!("cannot connect to {addr}: {error}")))?;
+            // The user chose this server, so its failure is final: no other is tried in its place.
+            let give_up = |error| Error::Invalid(format!("cannot connect to {addr}: {error}"));
+            self.start(&addr.ip().to_string(), addr.port()).map_err(give_up)?;
         } else {
             let choose = |directory: Directory| directory.server_for(&self.room_id).cloned();
             let host = self.discover_server(self.discovery_port, choose)?;
@@ -158,20 +156,20 @@ impl ChatClient {
 
     /// Leaves the room. Returns the last lines to show: what arrived before the server confirmed.
     pub fn leave_room(&mut self) -> Vec<String> {
-        if self
-            .send(&Message::in_room(MessageType::LeaveRoom, &self.client_id, &self.room_id))
-            .is_err()
-        {
-            return Vec::new();
+        let mut lines = Vec::new();
+        let request = Message::in_room(MessageType::LeaveRoom, &self.client_id, &self.room_id);
+        if self.send(&request).is_err() {
+            return lines;
         }
-        // A clone of a `Receiver` reads the same channel. It leaves `self` free to be borrowed again.
-        let rest = self
-            .inbox
-            .clone()
-            .into_iter()
-            .take_while(|msg| msg.message_type != MessageType::LeaveRoom);
-        let lines = rest.filter_map(|msg| self.receive_message(msg)).collect();
+        while let Ok(msg) = self.inbox.recv() {
+            if msg.message_type == MessageType::LeaveRoom {
+                self.disconnect();
+                return lines;
+            }
+            lines.extend(self.receive_message(msg));
+        }
         self.disconnect();
+        lines.push("! the server is gone; your last messages may be lost".to_string());
         lines
     }
 
@@ -193,13 +191,12 @@ impl ChatClient {
             MessageType::Chat if msg.is_error() => Some(format!("! {}", msg.content)),
             MessageType::Chat => {
                 self.vector_clock.merge(&msg.vector_clock);
-                let author =
-                    msg.sender_id.rsplit_once('#').map_or(&*msg.sender_id, |(name, _)| name);
-                self.shown.insert(msg.message_id).then(|| format!("{author}: {}", msg.content))
+                let (author, _) = msg.sender_id.rsplit_once('#').unwrap_or((&msg.sender_id, ""));
+                let is_new = self.shown.insert(msg.message_id);
+                is_new.then(|| format!("{author}: {}", msg.content))
             }
             MessageType::Heartbeat => {
-                let body =
-                    Heartbeat { node_type: NodeType::Client, room_locations: BTreeMap::new() };
+                let body = Heartbeat::of_client();
                 let answer = Message::with_body(MessageType::Heartbeat, &self.client_id, &body);
                 self.send(&answer).err().map(|error| format!("! {error}"))
             }
@@ -208,8 +205,9 @@ impl ChatClient {
     }
 
     fn send(&self, msg: &Message) -> Result<()> {
-        let conn =
-            self.server_connection.as_ref().ok_or(Error::Invalid("join a room first".into()))?;
+        let Some(conn) = &self.server_connection else {
+            return Err(Error::Invalid("join a room first".into()));
+        };
         self.connection_manager.send(conn, msg);
         Ok(())
     }
@@ -228,6 +226,7 @@ mod tests {
     use std::net::TcpListener;
 
     use super::*;
+    use crate::domain::NodeType;
 
     /// A connected client, and the server's end of its connection.
     fn connected(name: &str) -> (ChatClient, TCPConnection) {

@@ -34,10 +34,13 @@ fn parse(line: &str) -> Input<'_> {
 }
 
 /// Chats until the user quits, the input ends, or no server is left.
+///
+/// Receiving from a channel fails when the thread at its other end has ended.
 pub fn run(mut client: ChatClient) -> Result<()> {
     let lines = start_keyboard()?;
-    show(&format!("* {HELP}"))?;
+    show("* looking for a server")?;
     rejoin(&mut client)?;
+    show(&format!("* {HELP}"))?;
     loop {
         select! {
             recv(client.inbox) -> msg => if let Ok(msg) = msg {
@@ -92,7 +95,8 @@ fn leave(client: &mut ChatClient) -> Result<()> {
     client.leave_room().iter().try_for_each(|line| show(line))
 }
 
-/// Reading the keyboard blocks, and `select!` can only wait for channels. So a thread turns one into the other.
+/// Reading the keyboard blocks, and `select!` can only wait for channels. So a thread turns one
+/// into the other.
 fn start_keyboard() -> Result<Receiver<String>> {
     let (typed, lines) = bounded(0);
     threads::spawn("keyboard", move || {

@@ -18,9 +18,16 @@ pub enum NodeType {
 pub struct Heartbeat {
     /// What the sender is. With the sender's id it names the timer that this heartbeat resets.
     pub node_type: NodeType,
-    /// A server's table of rooms and hosts. Followers adopt the leader's, in case they missed an update.
+    /// A server's table of hosts. Followers adopt the leader's, in case they missed an update.
     #[serde(default)]
     pub room_locations: BTreeMap<String, String>,
+}
+
+impl Heartbeat {
+    /// A client's answer.
+    pub fn of_client() -> Heartbeat {
+        Heartbeat { node_type: NodeType::Client, room_locations: BTreeMap::new() }
+    }
 }
 
 #[cfg(test)]

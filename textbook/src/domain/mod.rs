@@ -1,4 +1,4 @@
-//! The values that servers and clients share. Nothing here knows of sockets, threads, locks or time.
+//! The values that servers and clients share. Nothing here knows of sockets, threads or time.
 
 mod discovery;
 mod heartbeat;

@@ -40,7 +40,7 @@ fn is_word(word: &str, bytes_max: usize) -> bool {
     word.len() <= bytes_max && !word.chars().any(|c| c.is_whitespace() || c.is_control())
 }
 
-/// Twelve random hexadecimal digits. The keys of a hash map are the only randomness that `std` offers.
+/// Twelve random hexadecimal digits. The seed of a hash map is the only randomness in `std`.
 pub fn random_id() -> String {
     format!("{:012x}", RandomState::new().hash_one(()) >> 16)
 }

@@ -36,7 +36,7 @@ impl Room {
         Room { room_id: room_id.to_string(), ..Room::default() }
     }
 
-    /// A copy for the list of rooms. It has no members and no messages, so the list fits a datagram.
+    /// A copy for the list of rooms: without members and messages, so that it fits a datagram.
     #[must_use]
     pub fn copy(&self) -> Room {
         Room { host: self.host.clone(), ..Room::new(&self.room_id) }

@@ -28,7 +28,7 @@ impl VectorClock {
         self.timestamps.get(node_id).copied().unwrap_or(0)
     }
 
-    /// A second clock with the same counts. Assignment would *move* the clock; a copy is always explicit.
+    /// A second clock with the same counts. An assignment would *move* the clock instead.
     #[must_use]
     pub fn copy(&self) -> VectorClock {
         self.clone()
@@ -52,7 +52,7 @@ impl VectorClock {
         // END LAB
     }
 
-    /// `Less` if this clock happened before `other`, `Greater` if after, `None` if they are concurrent.
+    /// `Less` if this clock is before `other`, `Greater` if after, `None` if they are concurrent.
     ///
     /// The diagram returns an `int`. With this type a caller cannot forget the concurrent case.
     pub fn compare(&self, other: &VectorClock) -> Option<Ordering> {
@@ -68,7 +68,7 @@ impl VectorClock {
         // END LAB
     }
 
-    /// Whether a room with this clock may deliver the message that `sender_id` stamped with `other`.
+    /// Whether a room with this clock may deliver a message of `sender_id` stamped `other`.
     pub fn is_causally_ready(&self, other: &VectorClock, sender_id: &str) -> bool {
         // LAB vector-clock: It must be the sender's next message, and all its causes must be here.
         let is_next = other.get(sender_id) == self.get(sender_id) + 1;

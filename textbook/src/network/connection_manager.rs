@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A write blocks while the recipient does not read. A server sends while it holds its lock, so a
-//! blocked write there would stop all its threads. Hence sending only queues, and one more thread writes.
+//! blocked write there would stop all its threads. So it only queues, and one more thread writes.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, TcpStream};
@@ -29,20 +29,21 @@ type Outgoing = (Arc<TCPConnection>, Message);
 
 /// The connections.
 ///
-/// Each has several owners: a map here, its reader thread, and its messages in the queue. `Arc` counts
-/// the owners, and drops the connection with the last one. This is the diagram's hollow diamond.
+/// Each has several owners: a map here, its reader thread, and its messages in the queue. `Arc`
+/// counts the owners, and drops the connection with the last one. It is the diagram's hollow
+/// diamond.
 #[derive(Debug)]
 pub struct ConnectionManager {
     /// The connections to other servers.
     pub active_connections_peer_to_peer: BTreeMap<String, Arc<TCPConnection>>,
     /// The connections to clients.
     pub active_connections_server_to_client: BTreeMap<String, Arc<TCPConnection>>,
-    /// The sending end of the queue. When it is dropped, the sender thread finishes its work and ends.
+    /// The sending end of the queue. When it is dropped, the sender thread finishes and ends.
     queue: Sender<Outgoing>,
 }
 
 impl ConnectionManager {
-    /// A recipient that takes no byte for this long is disconnected. Until then, all others wait too.
+    /// A recipient that takes no byte for this long is disconnected. Until then, all wait.
     pub const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
     /// Starts the sender thread.
@@ -131,7 +132,7 @@ impl Transport for ConnectionManager {
     }
 }
 
-/// The sender thread. A `for` over a channel waits for each item, and ends when no `Sender` is left.
+/// The sender thread. A `for` over a channel waits for each item, until no `Sender` is left.
 fn write_queued(queued: Receiver<Outgoing>) {
     for (conn, msg) in queued {
         if let Err(error) = conn.send(&msg) {

@@ -1,7 +1,7 @@
 //! Sockets that carry messages. Nothing here knows of rooms, leaders or causal order.
 //!
-//! All I/O blocks: a thread that reads sleeps until bytes arrive. That keeps the code sequential, and
-//! costs one thread for each socket.
+//! All I/O blocks: a thread that reads sleeps until bytes arrive. That keeps the code sequential,
+//! and costs one thread for each socket.
 
 mod connection_manager;
 mod tcp_connection;

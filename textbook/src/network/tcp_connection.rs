@@ -17,8 +17,8 @@ use crate::error::{Error, Result};
 
 /// One end of a connection.
 ///
-/// All methods take `&self`, because the operating system lets one thread read a socket while another
-/// writes it. So threads can share a connection without a lock, if only one reads and only one writes.
+/// All methods take `&self`, because the operating system lets one thread read a socket while
+/// another writes it. So one reading and one writing thread can share it without a lock.
 #[derive(Debug)]
 pub struct TCPConnection {
     /// The socket. It closes by itself when its owner is dropped.
@@ -40,7 +40,7 @@ impl TCPConnection {
         // END LAB
     }
 
-    /// Blocks until one whole frame has arrived. After an error the connection is of no further use.
+    /// Blocks until one whole frame has arrived. After an error the connection is useless.
     pub fn receive(&self) -> Result<Message> {
         // LAB framing: Read the length, check it, read that many bytes, and deserialize them.
         let prefix = self.recv_exact(4)?;
@@ -53,7 +53,7 @@ impl TCPConnection {
         // END LAB
     }
 
-    /// Ends the connection. A thread that is blocked in [`receive`](Self::receive) wakes with an error.
+    /// Ends the connection. A thread that is blocked in `receive` wakes with an error.
     pub fn close(&self) {
         // This fails only if the connection has ended already.
         let _ = self.socket.shutdown(Shutdown::Both);

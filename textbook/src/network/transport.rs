@@ -4,8 +4,8 @@ use crate::domain::Message;
 
 /// What the algorithms need from their parameter `cm`.
 ///
-/// A trait is an interface. In a server, [`ConnectionManager`](super::ConnectionManager) implements it
-/// with sockets. Tests and the labs' grader implement it with a list, and so decide what arrives when.
+/// A trait is an interface. In a server, [`ConnectionManager`](super::ConnectionManager) implements
+/// it with sockets. Tests implement it with a list, and so decide what arrives when.
 ///
 /// No method blocks or fails. Messages to one node arrive in order, or the connection ends.
 pub trait Transport {
@@ -25,7 +25,7 @@ pub(crate) mod tests {
 
     use super::*;
 
-    /// A network that only takes notes. `RefCell` lets it change through `&self`, within one thread.
+    /// A network that only takes notes. `RefCell` lets it change through `&self`.
     #[derive(Default)]
     pub(crate) struct Outbox {
         /// Each message with its recipient, which is `all` for a broadcast.

@@ -4,15 +4,15 @@
 //! but one link can be slower than two others:
 //!
 //! ```text
-//!   n1 ── "Lunch?" ──▶ n2 ── "Yes!" ──▶ n3      "Yes!" arrives first, and waits in the
-//!    └───────────── "Lunch?" ─ ─ ─ ─ ─ ─ ▶      hold-back queue until "Lunch?" is delivered.
+//!   n1 ── "Lunch?" ──▶ n2 ── "Yes!" ──▶ n3     "Yes!" arrives first, and waits in the
+//!    └─ ─ ─ ─ ─ ─ ─ "Lunch?" ─ ─ ─ ─ ─ ─ ┘     hold-back queue until "Lunch?" is delivered.
 //! ```
 //!
 //! Concurrent messages are not ordered: two servers may deliver them in different orders.
 //!
-//! If n1 dies before its slow message arrives, n3 would wait for ever. So the room's host and the other
-//! servers regularly show each other their clocks (SYNC), and send what the other lacks. A server that
-//! has just started gets the history in the same way.
+//! If n1 dies before its slow message arrives, n3 would wait for ever. So the room's host and the
+//! other servers regularly show each other their clocks (SYNC), and send what the other lacks. A
+//! server that has just started gets the history in the same way.
 
 use log::{debug, info};
 
@@ -21,7 +21,7 @@ use crate::network::Transport;
 
 /// The most messages that wait in one room. Further ones are dropped, and SYNC brings them again.
 const HOLD_BACK_MAX: usize = 500;
-/// The most messages in answer to one SYNC, so that a long history does not crowd out the heartbeats.
+/// The most messages in answer to one SYNC, so that a long history does not delay heartbeats.
 const SYNC_BATCH_MAX: usize = 500;
 
 /// Delivers the messages of all rooms.
@@ -39,7 +39,7 @@ impl CausalMulticastHandler {
         CausalMulticastHandler { node: server_id.to_string() }
     }
 
-    /// Takes a CHAT, which may be early or a duplicate. Each is delivered once, after all its causes.
+    /// Takes a CHAT, which may be early or a duplicate. Each is delivered once, after its causes.
     pub fn handle_chat_message(&self, msg: Message, room: &mut Room, cm: &impl Transport) {
         // LAB hold-back: Drop a duplicate, deliver what is ready, and `hold_back` the rest.
         if room.has_delivered(&msg) || room.hold_back_queue.contains(&msg) {
@@ -54,7 +54,7 @@ impl CausalMulticastHandler {
         // END LAB
     }
 
-    /// Delivers the waiting messages that have become ready. Each may be the cause that another awaits.
+    /// Delivers the waiting messages that have become ready. Each may release another.
     fn check_queue_recursively(&self, room: &mut Room, cm: &impl Transport) {
         // LAB hold-back: Take a ready message out of the queue, deliver it, and look again.
         let is_ready =
@@ -76,7 +76,7 @@ impl CausalMulticastHandler {
     }
 
     fn deliver_and_multicast(&self, msg: Message, room: &mut Room, cm: &impl Transport) {
-        // The order of these lines is forced: `multicast` borrows the message, `add_message` takes it.
+        // Only this order compiles: `multicast` borrows the message, `add_message` takes it.
         self.multicast(&msg, room, cm);
         room.add_message(msg);
     }
@@ -92,7 +92,7 @@ impl CausalMulticastHandler {
         }
     }
 
-    /// Asks for the messages that this replica lacks. The host asks everybody; the others ask the host.
+    /// Asks for what this replica lacks. The host asks everybody; the others ask the host.
     pub fn send_sync(&self, room: &Room, cm: &impl Transport) {
         let sync = Message {
             vector_clock: room.vector_clock.copy(),

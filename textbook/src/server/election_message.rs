@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 /// The way in which a message travels round the ring.
 ///
-/// Each message names it. The sender's id would not tell, because in a ring of two the left neighbour
-/// is also the right one.
+/// Each message names it. The sender's id would not tell, because in a ring of two the left
+/// neighbour is also the right one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Direction {
     /// To lower ids.

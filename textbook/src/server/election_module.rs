@@ -1,20 +1,21 @@
 //! Leader election on a ring (Hirschberg and Sinclair, 1980): the highest id wins.
 //!
 //! ```text
-//!   phase 0            n4 ◀── n5 ──▶ n1              In phase k, a candidate sends a probe
-//!   phase 1     n3 ◀── n4 ◀── n5 ──▶ n1 ──▶ n2       2^k hops in each direction.
+//!   phase 0           n4 ◀── n5 ──▶ n1             In phase k, a candidate sends a probe
+//!   phase 1    n3 ◀── n4 ◀── n5 ──▶ n1 ──▶ n2      2^k hops in each direction.
 //! ```
 //!
 //! Every server starts as a candidate. A server with a higher id swallows the probe; otherwise the
 //! last server on its way replies. A candidate with both replies enters the next phase. A probe
 //! that returns to its candidate has passed every server, so that candidate has won.
 //!
-//! Each phase doubles the distance, and so halves how many candidates can be left. A phase costs O(n)
-//! messages, and the election O(n log n).
+//! Each phase doubles the distance, and so halves how many candidates can be left. A phase costs
+//! O(n) messages, and the election O(n log n).
 //!
-//! The algorithm assumes a ring that is fixed and loses nothing. Ours changes when a server comes or
-//! goes, and the servers notice at different times. So each message names the ring that it is meant for,
-//! a server with another view ignores it, and the election thread repeats what may have been ignored.
+//! The algorithm assumes a ring that is fixed and loses nothing. Ours changes when a server comes
+//! or goes, and the servers notice at different times. So each message names the ring that it is
+//! meant for, a server with another view ignores it, and the election thread repeats what may have
+//! been ignored.
 
 use std::cmp::Ordering;
 

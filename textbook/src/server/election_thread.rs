@@ -1,7 +1,7 @@
 //! The thread that runs the elections, and moves the node from one [`ServerState`] to the next.
 //!
-//! Other threads do not call it, but send it events through a channel. A channel *moves* each value to
-//! the receiving thread, so the two never share it.
+//! Other threads do not call it, but send it events through a channel. A channel *moves* each value
+//! to the receiving thread, so the two never share it.
 
 use std::time::Duration;
 
@@ -34,8 +34,8 @@ impl ElectionQueue {
         (ElectionQueue(sender), receiver)
     }
 
-    /// The caller holds the node's lock, which the election thread needs to empty the queue. `send` would
-    /// wait while the queue is full, and that would be a deadlock. `try_send` never waits.
+    /// The caller holds the node's lock, which the election thread needs to empty the queue. `send`
+    /// would wait while the queue is full, and that would be a deadlock. `try_send` never waits.
     pub(super) fn push(&self, event: ElectionEvent) {
         let _ = self.0.try_send(event);
     }

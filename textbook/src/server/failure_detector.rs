@@ -5,9 +5,9 @@
 //!   timer for n2       ├────├────├────├─────── timeout ───────┤ n2 is disconnected
 //! ```
 //!
-//! When a process dies, its machine closes its connections and everybody knows at once. When a machine
-//! loses power or its cable, nothing arrives at all, and only a timeout can tell. A timeout cannot tell
-//! dead from slow, though. A server that was suspected wrongly is discovered again, and rejoins.
+//! When a process dies, its machine closes its connections and everybody knows at once. When a
+//! machine loses power or its cable, nothing arrives at all, and only a timeout can tell. A timeout
+//! cannot tell dead from slow, though. A server that was suspected wrongly simply connects again.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -25,7 +25,7 @@ use crate::network::Transport;
 pub struct FailureDetector {
     /// The id of the node that owns this detector.
     pub node: String,
-    /// What that node is; its heartbeats say so. `type` is a keyword, and `r#` makes it a plain name.
+    /// What that node is; its heartbeats say so. `r#` makes the keyword `type` a plain name.
     pub r#type: NodeType,
     /// When each watched node last gave a sign of life.
     pub timers: BTreeMap<(NodeType, String), Instant>,
@@ -35,7 +35,7 @@ impl FailureDetector {
     /// The time between two heartbeats.
     pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
-    /// The longest silence of a live node. It spans several heartbeats, so that a late one does no harm.
+    /// The longest silence of a live node. It spans several heartbeats, so one may be late.
     pub const fn timeout(node_type: NodeType) -> Duration {
         match node_type {
             NodeType::Server => Duration::from_secs(3),
@@ -81,7 +81,8 @@ impl FailureDetector {
     /// Gives up every node that has been silent for longer than its timeout.
     pub fn check_timeouts(&mut self, cm: &impl Transport, now: Instant) {
         // LAB failure-detector: Call `on_failure_detected` for each timer that has expired.
-        // The loop changes `timers`, which Rust forbids while an iterator borrows it. So it runs over a copy.
+        // The loop changes `timers`, which Rust forbids while an iterator borrows it. So it runs
+        // over a copy.
         for ((node_type, id), last_heard) in self.timers.clone() {
             if now.duration_since(last_heard) > Self::timeout(node_type) {
                 self.on_failure_detected(&id, node_type, cm);

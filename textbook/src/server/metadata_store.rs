@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use log::info;
 
-use crate::domain::{Message, MessageType};
+use crate::domain::{Message, MessageType, ServerInfo};
 use crate::network::Transport;
 
 /// One server's table of hosts.
@@ -25,6 +25,25 @@ impl MetadataStore {
         MetadataStore { room_locations: BTreeMap::new(), node: server_id.to_string() }
     }
 
+    /// At the leader: gives a room without a live host to the least busy of `servers`.
+    pub fn ensure_host(
+        &mut self,
+        room_id: &str,
+        servers: &mut BTreeMap<String, ServerInfo>,
+        cm: &impl Transport,
+    ) {
+        if self.room_locations.get(room_id).is_some_and(|host| servers.contains_key(host)) {
+            return;
+        }
+        // Of equally busy servers, `rev` prefers the highest id.
+        if let Some((id, server)) = servers.iter_mut().rev().min_by_key(|(_, s)| s.number_of_rooms)
+        {
+            // The server will report this itself, but the next room may come sooner.
+            server.number_of_rooms = server.number_of_rooms.saturating_add(1);
+            self.update_metadata(room_id, id, cm);
+        }
+    }
+
     /// At the leader: makes `server_id` the host of a room, and tells all servers.
     pub fn update_metadata(&mut self, room_id: &str, server_id: &str, cm: &impl Transport) {
         info!("{room_id} is hosted by {server_id}");
@@ -32,7 +51,7 @@ impl MetadataStore {
         cm.broadcast_to_all(&self.construct_update(room_id, server_id));
     }
 
-    /// At a follower: sends the table to a new leader, which may have just started and know no room.
+    /// At a follower: sends the table to a new leader, which may have just started.
     pub fn sync_with_leader(&self, leader_id: &str, cm: &impl Transport) {
         for (room_id, host) in &self.room_locations {
             cm.send_to_node(leader_id, &self.construct_update(room_id, host));

@@ -11,8 +11,8 @@
 //! through a [`Transport`](crate::network::Transport). So each can be read, and tested, on its own.
 //!
 //! In the diagram, two parts point back to their `ServerNode`. In Rust the node owns its parts, and
-//! `&mut` to a part excludes a second path to it through the node. So a part's field `node` holds just
-//! what the part must know about its node, and what the node must learn is a return value.
+//! `&mut` to a part excludes a second path to it through the node. So a part's field `node` holds
+//! just what the part must know about its node, and what the node must learn is a return value.
 
 mod causal_multicast_handler;
 mod config;

@@ -1,7 +1,7 @@
 //! The thread that each connection has, from its first message to its end.
 //!
-//! Only this thread adds its connection to the node, and only this thread removes it. Others can at most
-//! close the socket. So the end of an old connection can never remove a newer one of the same id.
+//! Only this thread adds its connection to the node, and only this thread removes it. Others can at
+//! most close the socket. So the end of an old connection never removes a newer one.
 
 #![expect(
     clippy::disallowed_methods,
@@ -18,7 +18,7 @@ use crate::domain::{Message, MessageType, NodeType};
 use crate::error::{Error, Result};
 use crate::network::{ConnectionManager, TCPConnection};
 
-/// How long a new connection may be silent. Until it names its node, the failure detector cannot watch it.
+/// How long a new connection may be silent. The failure detector cannot watch it yet.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Serves the connection. If bad input ends it, the other side is told why.
@@ -59,6 +59,7 @@ fn admit(node: &mut ServerNode, hello: &Message, conn: &Arc<TCPConnection>) -> R
     let node_type = match hello.message_type {
         MessageType::ClientJoin => NodeType::Client,
         MessageType::Discovery => NodeType::Server,
+        _ if hello.is_error() => return Err(Error::Invalid(hello.content.clone())),
         _ => return Err(Error::Invalid("the first message must be CLIENT_JOIN".into())),
     };
     if id.is_empty() || *id == node.server_id {
@@ -92,7 +93,7 @@ mod tests {
     use crate::network::connected_pair;
     use crate::server::server_node::tests::{hello_of, node};
 
-    /// Serves a connection that brings `messages` and ends. Returns the node and all that it answered.
+    /// Serves a connection that brings `messages` and ends. Returns the node and its answers.
     fn answers_to(messages: &[Message]) -> (SharedNode, Vec<Message>) {
         let (node, (near, far)) = (Arc::new(Mutex::new(node("n2"))), connected_pair());
         messages.iter().for_each(|msg| far.send(msg).unwrap());
@@ -123,7 +124,7 @@ mod tests {
     #[test]
     fn a_bad_first_message_gets_an_error() {
         let bad = [
-            (MessageType::Chat, "a"),
+            (MessageType::Sync, "a"),
             (MessageType::Discovery, "n1"),
             (MessageType::ClientJoin, "n2"),
         ];

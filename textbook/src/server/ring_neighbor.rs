@@ -5,12 +5,19 @@
 
 use super::Direction;
 
-/// The server next to this one. In a ring of two, both neighbours are the same server. A server that
-/// is alone is its own neighbour.
+/// The server next to this one. In a ring of two, both neighbours are the same server. A server
+/// that is alone is its own neighbour.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RingNeighbor {
     /// The neighbour's id.
     pub server_id: String,
+}
+
+impl RingNeighbor {
+    /// The neighbour with this id.
+    pub fn new(server_id: &str) -> RingNeighbor {
+        RingNeighbor { server_id: server_id.to_string() }
+    }
 }
 
 /// One server's view of the ring: all that an election needs to know about its node.
@@ -29,13 +36,11 @@ pub struct RingPosition {
 impl RingPosition {
     /// The position of a server that knows no other.
     pub fn alone(server_id: &str) -> RingPosition {
-        let itself = RingNeighbor { server_id: server_id.to_string() };
-        let members = vec![server_id.to_string()];
         RingPosition {
             server_id: server_id.to_string(),
-            left: itself.clone(),
-            right: itself,
-            members,
+            left: RingNeighbor::new(server_id),
+            right: RingNeighbor::new(server_id),
+            members: vec![server_id.to_string()],
         }
     }
 

@@ -1,16 +1,16 @@
 //! The server: it owns all parts, and its threads take turns with it.
 //!
 //! ```text
-//!   udp-listener ───────┐                              hears of servers and clients
-//!   tcp-accept ─────────┤                              starts a reader for each connection
-//!   reader (many) ──────┼──▶ Arc<Mutex<ServerNode>>    handles the messages of one connection
-//!   election ───────────┤              │               handles what the readers queue for it
-//!   heartbeat-monitor ──┤              ▼               sends what is sent at regular intervals
-//!   timeout-checker ────┘     queue ──▶ sender         gives up silent nodes
+//!   udp-listener       hears of servers and clients       ─┐
+//!   tcp-accept         starts a reader for each connection ┤
+//!   reader (many)      handles one connection's messages   ├──▶ Arc<Mutex<ServerNode>>
+//!   election           handles what is queued for it       ┤              │
+//!   heartbeat-monitor  sends at regular intervals          ┤              ▼
+//!   timeout-checker    gives up silent nodes              ─┘    queue ──▶ sender thread
 //! ```
 //!
-//! Each thread waits without the lock, locks the node for one short step, and waits again. The first
-//! parameter of a function tells on which side of the lock it runs:
+//! Each thread waits without the lock, locks the node for one short step, and waits again. The
+//! first parameter of a function tells on which side of the lock it runs:
 //!
 //! * `node: &SharedNode`: without the lock. It may block.
 //! * `&self` or `&mut self`: under the lock. It waits for no other thread or process.
@@ -38,11 +38,11 @@ use crate::threads;
 /// The most rooms. Their list must fit one datagram.
 const ROOMS_MAX: usize = 32;
 
-/// The node as its threads share it. `Arc` gives it several owners, and `Mutex` lets one at a time in.
-/// The node is *inside* the mutex, so code that forgets to lock does not compile.
+/// The node as its threads share it. `Arc` gives it several owners, and `Mutex` lets one at a time
+/// in. The node is *inside* the mutex, so code that forgets to lock does not compile.
 pub type SharedNode = Arc<Mutex<ServerNode>>;
 
-/// One server. One lock covers all fields, so they always agree, and there is no lock order to get wrong.
+/// One server. One lock covers all fields, so they always agree and there is no lock order.
 pub struct ServerNode {
     /// This server's id.
     pub server_id: String,
@@ -100,7 +100,7 @@ impl ServerNode {
         Self::start_failure_detection(&node)
     }
 
-    /// Starts a thread that is one more owner of the node. `Arc::clone` copies the pointer, not the node.
+    /// Starts a thread that is one more owner of the node: `Arc::clone` copies only the pointer.
     fn spawn(
         node: &SharedNode,
         name: &str,
@@ -111,7 +111,7 @@ impl ServerNode {
         Ok(())
     }
 
-    /// Starts the heartbeat monitor and the timeout checker. `tick` is a channel that delivers the time.
+    /// Starts the heartbeat monitor and the timeout checker. `tick` is a channel of instants.
     pub fn start_failure_detection(node: &SharedNode) -> Result<()> {
         Self::spawn(node, "heartbeat-monitor", |node| {
             for _ in tick(FailureDetector::HEARTBEAT_INTERVAL) {
@@ -133,9 +133,8 @@ impl ServerNode {
     pub fn run(node: &SharedNode, listener: TcpListener) {
         loop {
             let accepted = listener.accept().map_err(Error::Io);
-            if let Err(error) =
-                accepted.and_then(|(sock, addr)| Self::handle_join(node, sock, addr))
-            {
+            let joined = accepted.and_then(|(sock, addr)| Self::handle_join(node, sock, addr));
+            if let Err(error) = joined {
                 warn!("cannot accept a connection: {error}");
                 // The usual cause is too many open connections, so trying again at once would spin.
                 thread::sleep(FailureDetector::HEARTBEAT_INTERVAL);
@@ -169,7 +168,7 @@ impl ServerNode {
         }
     }
 
-    /// Connects to a new server. Of each pair only the lower id does, so that they have one connection.
+    /// Connects to a new server. Of each pair only the lower id does, so there is one connection.
     fn handle_server_discovery(node: &SharedNode, server: ServerInfo) -> Result<()> {
         let mut locked = node.lock();
         if let Some(known) = locked.servers.get_mut(&server.server_id) {
@@ -194,9 +193,7 @@ impl ServerNode {
         let id = &config.server_id;
         names::check_name(id)?;
         if config.ip.is_unspecified() {
-            return Err(Error::Invalid(
-                "the address must be one that others can connect to".into(),
-            ));
+            return Err(Error::Invalid("others cannot connect to 0.0.0.0".into()));
         }
         let position = RingPosition::alone(id);
         let mut node = ServerNode {
@@ -236,7 +233,7 @@ impl ServerNode {
         Message::with_body(MessageType::Discovery, &self.server_id, &Discovery::Server(self.info()))
     }
 
-    /// All that a server does at regular intervals. Repeating is the simplest cure for lost messages.
+    /// All that a server does at regular intervals. Repeating is the simplest cure for loss.
     fn beat(&mut self) {
         self.update_hosts();
         self.broadcast_server_discovery();
@@ -285,14 +282,12 @@ impl ServerNode {
         self.election_queue.push(ElectionEvent::RingChanged);
     }
 
-    /// The left and the right neighbour of `my_id`.
+    /// The next lower and the next higher id. At either end, the ring wraps around.
     pub fn get_neighbors(&self, my_id: &str) -> (RingNeighbor, RingNeighbor) {
         let ids = || self.servers.keys().map(String::as_str);
         let left = ids().rfind(|id| *id < my_id).or(ids().next_back());
         let right = ids().find(|id| *id > my_id).or(ids().next());
-        let neighbor =
-            |id: Option<&str>| RingNeighbor { server_id: id.unwrap_or(my_id).to_string() };
-        (neighbor(left), neighbor(right))
+        (RingNeighbor::new(left.unwrap_or(my_id)), RingNeighbor::new(right.unwrap_or(my_id)))
     }
 }
 
@@ -311,23 +306,14 @@ impl ServerNode {
             (Server, MessageType::Chat) => self.handle_chat(msg)?,
             // Only a CHAT is ever forwarded. All other messages come from their author.
             _ if msg.sender_id != from => return Err(Error::Invalid(format!("you are {from}"))),
-            (Client, MessageType::Chat) => {
-                let room = self.managed_rooms.get(&msg.room_id);
-                room.ok_or(Error::Invalid("there is no such room".into()))?
-                    .check_new_message(&msg)?;
-                self.handle_chat(msg)?;
-            }
+            (Client, MessageType::Chat) => self.handle_new_chat(msg)?,
             (Client, MessageType::JoinRoom) => self.handle_join_room(&msg)?,
             (Client, MessageType::LeaveRoom) => self.handle_leave_room(&msg),
             (_, MessageType::Heartbeat) => self.handle_heartbeat(from, msg.body()?, now),
             (Server, MessageType::Election) => {
-                self.election_queue.push(ElectionEvent::Received(msg))
+                self.election_queue.push(ElectionEvent::Received(msg));
             }
-            (Server, MessageType::Sync) => {
-                self.create_room(&msg.room_id)?;
-                let room = &self.managed_rooms[&msg.room_id];
-                CausalMulticastHandler::handle_sync(&msg, room, &self.connection_manager);
-            }
+            (Server, MessageType::Sync) => self.handle_sync(&msg)?,
             (Server, MessageType::MetadataUpdate) => {
                 self.create_room(&msg.room_id)?;
                 self.metadata_store.handle_message(msg, self.is_leader(from));
@@ -358,23 +344,17 @@ impl ServerNode {
         Ok(self.managed_rooms.entry(room_id.to_string()).or_insert_with(|| Room::new(room_id)))
     }
 
-    /// The leader gives each room without a live host to the least busy server. All note the result.
+    /// Brings `Room::host` and `number_of_rooms` up to date. The leader first fills the vacancies.
     fn update_hosts(&mut self) {
         let store = &mut self.metadata_store;
         for (room_id, room) in &mut self.managed_rooms {
-            let host = store.room_locations.get(room_id).and_then(|id| self.servers.get(id));
-            if host.is_none() && self.state == ServerState::Leader {
-                let servers = self.servers.iter_mut().rev();
-                if let Some((id, server)) = servers.min_by_key(|(_, server)| server.number_of_rooms)
-                {
-                    server.number_of_rooms = server.number_of_rooms.saturating_add(1);
-                    store.update_metadata(room_id, id, &self.connection_manager);
-                }
+            if self.state == ServerState::Leader {
+                store.ensure_host(room_id, &mut self.servers, &self.connection_manager);
             }
             room.host = store.room_locations.get(room_id).cloned();
         }
-        self.number_of_rooms =
-            store.room_locations.values().filter(|id| **id == self.server_id).count();
+        let hosts = store.room_locations.values();
+        self.number_of_rooms = hosts.filter(|host| **host == self.server_id).count();
     }
 
     /// Only the leader answers a client, because only it can give a new room a host.
@@ -418,11 +398,28 @@ impl ServerNode {
         self.connection_manager.send_to_node(&request.sender_id, &answer);
     }
 
+    fn handle_new_chat(&mut self, msg: Message) -> Result<()> {
+        let Some(room) = self.managed_rooms.get(&msg.room_id) else {
+            return Err(Error::Invalid("there is no such room".into()));
+        };
+        room.check_new_message(&msg)?;
+        self.handle_chat(msg)
+    }
+
     fn handle_chat(&mut self, msg: Message) -> Result<()> {
-        // The room that `create_room` returns borrows all of `self`. One from the map borrows one field.
+        // The room that `create_room` returns borrows all of `self`. One from the map borrows only
+        // that field, and leaves the other two free.
         self.create_room(&msg.room_id)?;
         let room = self.managed_rooms.get_mut(&msg.room_id).expect("it was just created");
         self.causal_multicast_handler.handle_chat_message(msg, room, &self.connection_manager);
+        Ok(())
+    }
+
+    /// A server that has just started learns of the rooms in this way.
+    fn handle_sync(&mut self, msg: &Message) -> Result<()> {
+        self.create_room(&msg.room_id)?;
+        let room = &self.managed_rooms[&msg.room_id];
+        CausalMulticastHandler::handle_sync(msg, room, &self.connection_manager);
         Ok(())
     }
 }

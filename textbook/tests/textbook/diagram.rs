@@ -163,9 +163,9 @@ fn each_class_has_a_file_with_all_its_members() {
         }
         for member in members {
             if member.contains('(') {
-                check_method(&class, &member)
+                check_method(&class, &member);
             } else {
-                check_field(&class, &member)
+                check_field(&class, &member);
             }
         }
     }
@@ -182,7 +182,7 @@ fn each_relation_is_a_field_or_a_parameter() {
                 assert!(definition(whole, "struct").iter().any(has_part), "{line}");
             }
             [user, "..>", used, ..] => {
-                assert!(source(user).contains(&format!(": &mut {used}")), "{line}")
+                assert!(source(user).contains(&format!(": &mut {used}")), "{line}");
             }
             _ => continue,
         }
