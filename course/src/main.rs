@@ -11,7 +11,7 @@ mod markers;
 mod report;
 mod tree;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::{env, fs};
 
@@ -82,7 +82,7 @@ fn start(root: &Path, lab: &Lab) -> Result<String> {
 fn grade(root: &Path, lab: &Lab, options: &[&str]) -> Result<bool> {
     // The copy has the Makefile too, so a student may well be inside it.
     let is_inside_copy = root.join(TASK).exists();
-    let mut from = if is_inside_copy { root.into() } else { root.join("student").join(&lab.name) };
+    let mut from = if is_inside_copy { root.into() } else { Path::new("student").join(&lab.name) };
     let (mut as_json, mut replay) = (false, None);
     for option in options {
         match option.split_once('=') {
@@ -100,7 +100,11 @@ fn grade(root: &Path, lab: &Lab, options: &[&str]) -> Result<bool> {
     if as_json {
         println!("{}", serde_json::to_string_pretty(&report)?);
     } else {
-        print!("{report}");
+        // The compiler names the files as they are in the workspace, where the solution is.
+        let in_copy = |text: String, file: &PathBuf| {
+            text.replace(&file.display().to_string(), &from.join(file).display().to_string())
+        };
+        print!("{}", lab.files.iter().fold(report.to_string(), in_copy));
     }
     Ok(report.passed)
 }

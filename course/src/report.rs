@@ -78,7 +78,12 @@ impl fmt::Display for Report {
         }
         if let Some((stage, verdict)) = self.failure() {
             let [property, message] = [&verdict.property, &verdict.message].map(Option::as_deref);
-            writeln!(f, "\nBroken: {}\n{}", property.unwrap_or("?"), message.unwrap_or_default())?;
+            writeln!(
+                f,
+                "\nBroken property: {}\n{}",
+                property.unwrap_or("?"),
+                message.unwrap_or_default()
+            )?;
             if let Some(run) = &verdict.replay {
                 writeln!(f, "\nThis run alone: make grade LAB={} REPLAY={stage}:{run}", self.lab)?;
             }

@@ -116,7 +116,7 @@ fn panicked() -> Outcome {
     let text = PANIC.lock().expect("nothing panics under this lock").clone();
     match text.strip_suffix(": not yet implemented") {
         Some(place) => {
-            broken("the code is written", place.replace("panicked", "There is a todo!()"))
+            broken("no part is missing", place.replace("panicked", "There is a todo!()"))
         }
         None => broken("no panic", format!("The code {text}")),
     }

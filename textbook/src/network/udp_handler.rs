@@ -9,7 +9,7 @@ use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::ops::{ControlFlow, RangeInclusive};
 
-use log::{debug, warn};
+use log::debug;
 
 use crate::domain::Message;
 use crate::error::Result;
@@ -35,6 +35,7 @@ impl UDPHandler {
     /// Takes the first free port from `port` on, or any port if that is 0.
     ///
     /// If `own_ip` is a loopback address, nothing leaves this machine and nothing reaches it.
+    /// Otherwise broadcasts go to the network of the machine's default route.
     pub fn bind(own_ip: Ipv4Addr, port: u16) -> Result<UDPHandler> {
         let (bind_ip, broadcast_ip) = if own_ip.is_loopback() {
             (Ipv4Addr::LOCALHOST, Ipv4Addr::LOCALHOST)
@@ -50,16 +51,15 @@ impl UDPHandler {
     }
 
     /// Sends `msg` to every discovery port from `port` on.
-    pub fn broadcast(&self, msg: &Message, port: u16) {
-        for port in Self::ports(port) {
-            self.send_to(msg, (self.broadcast_ip, port).into());
-        }
+    pub fn broadcast(&self, msg: &Message, port: u16) -> Result<()> {
+        Self::ports(port).try_for_each(|port| self.send_to(msg, (self.broadcast_ip, port).into()))
     }
 
     /// Sends `msg` to one address. It does not wait for the recipient.
-    pub fn send_to(&self, msg: &Message, addr: SocketAddr) {
-        if let Err(error) = self.socket.send_to(msg.serialize().as_bytes(), addr) {
-            warn!("cannot send to {addr}: {error}");
+    pub fn send_to(&self, msg: &Message, addr: SocketAddr) -> Result<()> {
+        match self.socket.send_to(msg.serialize().as_bytes(), addr) {
+            Ok(_) => Ok(()),
+            Err(error) => Err(io::Error::other(format!("cannot send to {addr}: {error}")).into()),
         }
     }
 
@@ -119,7 +119,7 @@ mod tests {
         let ((sender, from), (receiver, to)) = (bind(0), bind(0));
         let msg = Message::new(MessageType::Discovery, "n1");
         sender.socket.send_to(b"\xff noise", to).unwrap();
-        sender.send_to(&msg, to);
+        sender.send_to(&msg, to).unwrap();
         let heard = receiver.listen(|msg, addr| ControlFlow::Break((msg, addr)));
         assert_eq!(heard.unwrap(), (msg, from));
     }

@@ -113,10 +113,8 @@ impl ElectionModule {
             }
             Ordering::Greater => {
                 let back = direction.opposite();
-                cm.send_to_node(
-                    self.node.neighbor(back),
-                    &self.construct_reply_message(&id, k, back),
-                );
+                let reply = self.construct_reply_message(&id, k, back);
+                cm.send_to_node(self.node.neighbor(back), &reply);
             }
             Ordering::Equal => {
                 self.announce(&id, cm);

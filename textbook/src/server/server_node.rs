@@ -244,7 +244,10 @@ impl ServerNode {
     }
 
     fn broadcast_server_discovery(&self) {
-        self.udp_handler.broadcast(&self.construct_discovery(), self.discovery_port);
+        let hello = self.construct_discovery();
+        if let Err(error) = self.udp_handler.broadcast(&hello, self.discovery_port) {
+            warn!("{error}");
+        }
     }
 
     /// Puts the server that sent `hello` into the ring, where it may become a neighbour.
@@ -365,15 +368,15 @@ impl ServerNode {
         // A client whose room is refused gets the list all the same, and the reason when it joins.
         let created = self.create_room(&msg.room_id).map(|_| ());
         self.update_hosts();
-        self.send_rooms_to_client(addr);
+        self.send_rooms_to_client(addr)?;
         created
     }
 
-    fn send_rooms_to_client(&self, addr: SocketAddr) {
+    fn send_rooms_to_client(&self, addr: SocketAddr) -> Result<()> {
         let rooms = self.managed_rooms.values().map(Room::copy).collect();
         let body = Discovery::Rooms(Directory { rooms, servers: self.servers.clone() });
         let answer = Message::with_body(MessageType::Discovery, &self.server_id, &body);
-        self.udp_handler.send_to(&answer, addr);
+        self.udp_handler.send_to(&answer, addr)
     }
 
     /// All this happens under the lock, so no new message can slip in before or into the history.
