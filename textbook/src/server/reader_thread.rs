@@ -1,4 +1,4 @@
-//! The thread that each connection has, from its first message to its end.
+//! The reader thread that each connection has, from its first message to its end.
 //!
 //! Only this thread adds its connection to the node, and only this thread removes it. Others can at
 //! most close the socket. So the end of an old connection never removes a newer one.
