@@ -291,8 +291,8 @@ pub struct Presence {
     pub received: Option<u64>,
 }
 
-/// ACK between servers: how many of the receiver's own messages the sender has. One ACK covers all rooms: with 256 clients in rooms of
-/// their own, that gives three servers 7 % more throughput than one ACK per room.
+/// ACK between servers: how many of the receiver's own messages the sender has. One ACK covers all rooms, because a step
+/// may deliver in hundreds of them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Held {
     /// The receiver's incarnation that stamped the messages.

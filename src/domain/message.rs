@@ -9,7 +9,7 @@
 //! fields are ignored, so old and new nodes can talk.
 //!
 //! Source: the class diagram, `Message` and `MessageType`. The diagram lacks some types that a running system needs: HELLO, ACK, ERROR,
-//! STATUS and CLIENT_LEAVE. ELECTION_OK, COORDINATOR, JOIN, SEQ_CHAT and CATCHUP_REQ come from total-order-chat.txt. The types from NOOP on
+//! STATUS and CLIENT_LEAVE. ELECTION_OK, COORDINATOR, JOIN, SEQ_CHAT and CATCHUP_REQ are those of a sequencer. The types from NOOP on
 //! are Raft's.
 
 use std::fmt;

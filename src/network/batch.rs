@@ -5,8 +5,8 @@
 //!   frames  [chat 0..18]       [chat 18..40]             [STATUS] [no JSON]
 //! ```
 //!
-//! Under load one read brings dozens of CHATs. Allocating a message and its texts for each of them took as long as
-//! reading them, so plain CHATs share one string.
+//! Under load one read brings dozens of CHATs. Allocating a message and its texts for each of them would be
+//! slow, so plain CHATs share one string.
 
 use super::tcp_connection::Party;
 use crate::domain::message::check_envelope;

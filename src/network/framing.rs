@@ -27,7 +27,7 @@ pub const FRAME_BYTES_MAX: usize = 1024 * 1024;
 const WINDOW_BYTES_MIN: usize = 1024;
 /// The size of a read for a decoder that [is idle](Decoder::is_at_rest), in bytes.
 pub const SMALL_READ_BYTES: usize = WINDOW_BYTES_MIN;
-/// The largest buffer offered for a read, in bytes. Larger ones brought nothing when measured.
+/// The largest buffer offered for a read, in bytes.
 const WINDOW_BYTES_MAX: usize = 64 * 1024;
 /// After this many consecutive reads that would fit a quarter of the window, the window shrinks to its minimum. It
 /// grows again fast. A client that falls silent after a busy time reads only a HEARTBEAT every 10 s.

@@ -121,8 +121,8 @@ pub struct FailureDetector {
     timing: DetectorTiming,
     pub(crate) server_timers: BTreeMap<NodeId, ServerTimer>,
     pub(crate) client_timers: BTreeMap<String, ClientTimer>,
-    /// No client timer expires before this time, so the timers need no check until then. Checking ten thousand of them
-    /// each time took 5 % of a core.
+    /// No client timer expires before this time, so the timers need no check until then. There may be tens of
+    /// thousands.
     clients_due: Option<Instant>,
     neighbors: BTreeSet<NodeId>,
     leader: Option<NodeId>,

@@ -80,8 +80,8 @@ pub struct Core {
     pub right_neighbor: Option<RingNeighbor>,
     /// All other servers that this one knows of.
     pub servers: BTreeMap<NodeId, ServerInfo>,
-    /// The rooms that have a copy here, in order of creation. One message looks its room up some thirty times. With 256
-    /// rooms in use, a hash map lets three servers write 7 % more than a tree, which compares a dozen names per lookup.
+    /// The rooms that have a copy here, in order of creation. A hash map, because one message looks its room up many
+    /// times, and a tree compares several names for each lookup.
     pub managed_rooms: IndexMap<String, Room>,
     /// The election of a leader.
     pub election_module: Box<dyn Election>,

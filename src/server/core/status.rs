@@ -25,7 +25,7 @@ use crate::trace::Standing;
 use crate::trace::entry::Who;
 use crate::trace::view::{ITEMS_MAX, View};
 
-/// The most rooms in one answer. A room takes about 2 µs.
+/// The most rooms in one answer.
 pub(crate) const ROOMS_TOLD: usize = 100;
 /// The most members listed per room, if there are several rooms.
 const MEMBERS_TOLD: usize = 10;

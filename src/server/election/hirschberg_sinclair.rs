@@ -12,27 +12,8 @@
 //! Price: at most `8n(1 + ceil(log2 n))` messages, and n for the announcement.
 //! Needs: unique ids, links that keep order, and servers that agree on the ring for long enough.
 //!
-//! Probes and replies in 200 elections per column, with ids in random order: averages if one server starts, some start
-//! at random times, or all at once, and the maximum of any election (`cargo run --release --example election_counts`):
-//!
-//! ```text
-//! servers   bound  one starts  some start  all start    most  of bound
-//!       1       8           0          0          0       0        0%
-//!       2      32           9          9         10      10       31%
-//!       3      72          20         21         23      23       32%
-//!       4      96          24         27         29      32       33%
-//!       5     160          45         50         52      55       34%
-//!       8     256          61         72         79      89       35%
-//!      16     640         138        187        205     231       36%
-//!      32    1536         301        472        509     578       38%
-//!      64    3584         634       1122       1218    1358       38%
-//!     100    6400        1101       2051       2209    2451       38%
-//!     128    8192        1255       2610       2823    3098       38%
-//!     256   18432        2595       6021       6456    7104       39%
-//!     512   40960        5254      13658      14438   15588       38%
-//!    1000   88000       10604      30184      31394   33642       38%
-//!    1024   90112       10414      30697      32243   34738       39%
-//! ```
+//! `docs/learn/elections.md` explains the algorithm, and counts its messages. `cargo run --release --example election_counts`
+//! checks the bound with up to 1,024 servers.
 //!
 //! In the paper the ring never changes. For rings that do, we add:
 //!
@@ -45,8 +26,8 @@
 //! * **No endless collisions.** Servers that start at the same time do no harm: it is the same round, and the highest
 //!   id wins it. The danger is to interrupt a round by starting the next one. So the timeout restarts with each new
 //!   round, doubles while no round finishes, and differs between servers. A server that forwards the probes of a round
-//!   also waits for its result before it starts a campaign. Without this rule, 16 servers interrupted each other for
-//!   ever, because a round took longer than they waited for a leader.
+//!   also waits for its result before it starts a campaign. Otherwise servers interrupt each other for ever, if a
+//!   round takes longer than they wait for a leader.
 //!
 //! Leaves out: rings of more than 4,096 servers; which servers are alive and when to elect, which
 //! [`ServerNode`](crate::server) decides. A lost announcement is not resent, because heartbeats carry the term.

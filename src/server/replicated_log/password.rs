@@ -27,8 +27,8 @@ use crate::network::ConnId;
 /// A random salt.
 pub type Random = [u8; 16];
 
-/// The memory for hashing passwords: 19 MiB once it was used, kept for the next hash. With a new allocation each time,
-/// memory fragmented: after two hundred logins the server took 2 GiB.
+/// The memory for hashing passwords: 19 MiB once it was used, kept for the next hash. A new allocation each time
+/// would fragment the memory of the server.
 #[derive(Default)]
 pub struct HashMemory(Vec<Block>);
 

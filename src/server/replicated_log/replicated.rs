@@ -15,24 +15,14 @@
 //! [snapshot](ReplicatedStorage::to_snapshot) contains the whole state and replaces the entries up to
 //! [`applied`](ReplicatedStorage::applied).
 //!
-//! | raft-messaging.txt | here |
-//! |---|---|
-//! | `MessageStorage` | [`MessageStorage`] |
-//! | `ReplicatedDict(name="messages")` | [`Room::with_id`]: by user and id, through a table of hashes for each room |
-//! | `ReplicatedList(name="message_index")` | [`MessageStorage::all`]: every message in order, kept room by room |
-//! | store, get, delete | applying a CHAT or DELETE; [`Room::with_id`] |
-//! | all, since a time, count | [`MessageStorage::all`], [`visit_since`](MessageStorage::visit_since), [`count`](MessageStorage::count) |
-//! | statistics | [`ReplicatedStorage::statistics`] |
-//! | rooms and their members | [`MessageStorage::rooms`]; the statistics count the senders; [`presence`](super::presence) has the present members |
-//! | atomic operations | entries are applied one at a time, each as a whole |
+//! [`MessageStorage`] has the messages, room by room. Entries are applied one at a time, each as a whole.
 //!
 //! **Exactly once.** A client repeats a message that was not acknowledged, so the log may contain it twice. The second
 //! entry changes nothing. Message ids expire by *log time*, the timestamps that leaders gave, never by a local clock:
 //! otherwise servers would forget them at different entries. A message whose id may have been forgotten is refused, see
 //! [`sessions`].
 //!
-//! Source: raft-messaging.txt, "Data Replication" (`MessageStorage`: a `ReplicatedDict`
-//! of messages, a `ReplicatedList` as their index); Ongaro (2014), section 6.3.
+//! Source: Ongaro (2014), section 6.3.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;

@@ -8,9 +8,7 @@
 //!
 //! Settling costs more than handling most messages: it sends a request to each follower and writes to each member. When
 //! many clients send one message each at the same time, their readers wait for the lock, and the last of them settles
-//! for all. No reader waits longer for this: if no other one is waiting, it settles at once. With 256 such clients,
-//! three servers of `raft` handle 1.5 times as many messages. A room with a hundred members, of whom ten send one
-//! message each, takes a quarter less processor time (on two cores).
+//! for all. No reader waits longer for this: if no other one is waiting, it settles at once.
 //!
 //! **Turns.** A reader handles frames for [`STEP_TIME`], then unlocks, however many are left. About every half
 //! millisecond `parking_lot` gives a lock to the thread that has waited longest. So a thread waits for at most one step
@@ -197,9 +195,8 @@ impl Shell {
     /// Does the I/O that a step queued, without holding a lock.
     fn flush_queued_io(&self) {
         self.cm.flush();
-        // Waking a thread on an idle processor takes 15 us. First let the clients run that were just written to and
-        // share this processor. At 1,000 messages a second to ten clients on the same machine, this reduces p50 from 98
-        // to 50 us.
+        // Waking a thread on an idle processor is slow. First let the clients run that were just written to and share
+        // this processor.
         if self.log.is_asleep() && self.combiner.waiting() == 0 {
             std::thread::yield_now();
         }

@@ -1,4 +1,4 @@
-//! The messages of all rooms, in order: raft-messaging.txt's `MessageStorage`.
+//! The messages of all rooms, in order.
 //!
 //! ```text
 //!   lobby:  12 message   15 message   16 deleted   20 deletion of 16   21 message
@@ -10,9 +10,7 @@
 //!
 //! **Memory.** All messages are in memory, but not as [`Message`]s. A room's messages are rows in blocks, the old ones
 //! compressed, beside columns of numbers (`packed`, `room`, `ids`, `times`). A [`Message`] is built from its row on
-//! demand. A million messages of 64 letters from 256 sessions in one room take 80 bytes each (natural language) or 114
-//! (random letters), and 87 in 64 rooms. As messages in B-trees they took 800. Applying one takes 1.1 to 1.7 µs on two
-//! busy cores, half of it for the compression; it took 3.1 to 4.3.
+//! demand. `docs/performance.md` has the memory that a message takes.
 //!
 //! Leaves out: messages that are only on disk. The end of a room, which is read often, is not compressed. The rest is
 //! decompressed a block at a time.
