@@ -3,7 +3,7 @@
 # Before that, once, the key by which the servers know each other:
 #   docker run --rm roundtable key create | kubectl --namespace chat create secret generic roundtable --from-file=cluster.key=/dev/stdin
 #
-# README.md beside this file says what to change, how to roll and how to add a server.
+# docs/containers.md says what to change, how to roll and how to add a server.
 ---
 # Names for the servers: roundtable-0.roundtable.NAMESPACE.svc and so on.
 apiVersion: v1
@@ -83,12 +83,14 @@ spec:
       containers:
         - name: roundtable
           image: roundtable
+          # Most pod networks drop broadcasts, so the peers are named. A name without an address is tried again.
           args: [server, --no-discovery]
           ports:
             - { name: roundtable, containerPort: 7001 }
           env:
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # A pod that is created again gets the same name and volume, and a data folder accepts only its own id.
             - name: ROUNDTABLE_ID
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             # As the peers write it, so that a server knows which of them is itself.

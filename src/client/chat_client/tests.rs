@@ -269,12 +269,7 @@ fn a_heartbeat_is_answered_over_the_wire_and_questions_too() {
     let names = vec!["alice".to_string()];
     assert_eq!(
         told.last(),
-        Some(&Event::Members {
-            room: "lobby".into(),
-            names,
-            notes: BTreeMap::new(),
-            more: 0
-        })
+        Some(&Event::Members { room: "lobby".into(), names, notes: BTreeMap::new(), more: 0 })
     );
     let kinds: Vec<_> = cluster.heard.lock().iter().map(|msg| msg.message_type).collect();
     assert!(kinds.contains(&MessageType::Heartbeat), "{kinds:?}");
