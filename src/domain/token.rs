@@ -51,6 +51,23 @@ impl Token {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct TokenId(#[serde(with = "hex")] [u8; 16]);
 
+impl TokenId {
+    /// The last bytes of the id of a lasting login.
+    const LASTING: [u8; 4] = *b"last";
+
+    /// The id under which servers know this token if a browser keeps it in place of the password.
+    #[cfg(feature = "replicated-log")]
+    pub(crate) fn lasting(mut self) -> Self {
+        self.0[12..].copy_from_slice(&Self::LASTING);
+        self
+    }
+
+    /// Whether it is the id of a lasting login.
+    pub(crate) fn is_lasting(self) -> bool {
+        self.0.ends_with(&Self::LASTING)
+    }
+}
+
 impl fmt::Display for TokenId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&hex::encode(self.0))

@@ -45,6 +45,9 @@ impl LogEngine {
         trusted: bool,
         step: &Step,
     ) -> Result<(), Blocked> {
+        if let Ok(asked) = msg.content.parse() {
+            return self.handle_own_login(core, (conn, session), msg, asked, step);
+        }
         let asked: AccountContent = parse(msg)?;
         let (session, user) = match core.clients.get(session) {
             Some(client) => (session.to_string(), client.user.to_string()),
@@ -246,7 +249,7 @@ impl Core {
 }
 
 /// The session under which the changes of an operator are forwarded. No client can have it.
-fn operator_session(core: &Core, conn: ConnId) -> String {
+pub(super) fn operator_session(core: &Core, conn: ConnId) -> String {
     Secret::id_without(&format!("operator {} {}", core.config.incarnation, conn.0))
 }
 

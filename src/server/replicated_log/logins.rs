@@ -298,8 +298,8 @@ impl LogEngine {
     /// The valid token that a client gave instead of a password, and whether it is an invitation.
     fn token_of(&self, msg: &Message, join: &ClientJoin, step: &Step) -> Option<(TokenId, bool)> {
         let id = Token::parse(join.password.as_deref()?)?.id();
-        let invites = self.storage.account(&msg.sender_id)?.token(&id, self.token_time_ms(step))?;
-        Some((id, invites))
+        let (account, now_ms) = (self.storage.account(&msg.sender_id)?, self.token_time_ms(step));
+        [id, id.lasting()].into_iter().find_map(|id| Some((id, account.token(&id, now_ms)?)))
     }
 
     /// Queues the password of a client for checking, unless too many are waiting or this client is guessing. With an

@@ -46,6 +46,7 @@ mod entry_log;
 mod erasure;
 pub mod forwarding;
 mod history;
+mod lasting;
 mod log_engine;
 mod login_queue;
 pub mod logins;

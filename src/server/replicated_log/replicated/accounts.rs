@@ -80,6 +80,11 @@ pub struct Login {
 }
 
 impl Login {
+    /// The token that was used in place of the password.
+    pub(crate) fn token(self) -> Option<TokenId> {
+        self.token
+    }
+
     /// The login of a registration, if it has one.
     fn of(registration: &Registration) -> Option<Self> {
         let Registration { authenticated, checked, token, .. } = *registration;
@@ -104,6 +109,11 @@ impl Account {
         token.map(|token| token.invites)
     }
 
+    /// How many of its tokens are valid at the log time `now_ms`.
+    pub(crate) fn count_tokens(&self, now_ms: u64) -> usize {
+        self.tokens.values().filter(|token| !token.is_over(now_ms)).count()
+    }
+
     /// Whether a session with this login may act at the log time `now_ms`.
     fn accepts(&self, login: &Login, now_ms: u64) -> bool {
         match &login.token {
@@ -112,9 +122,9 @@ impl Account {
         }
     }
 
-    /// Replaces the password by the entry `seq`. Former invitations expire.
+    /// Replaces the password by the entry `seq`. Former invitations and the logins of browsers expire.
     fn set_login(&mut self, login: &NewLogin, seq: Index, now_ms: u64) {
-        self.tokens.retain(|_, token| !token.invites);
+        self.tokens.retain(|id, token| !token.invites && !id.is_lasting());
         self.password_since = seq;
         self.verifier = match login {
             NewLogin::Verifier(verifier) => Some(verifier.clone()),

@@ -4,6 +4,7 @@ mod access;
 mod accounts;
 mod erased;
 mod forgotten;
+mod lasting;
 mod late;
 mod missed;
 mod notes;

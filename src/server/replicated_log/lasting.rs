@@ -1,0 +1,139 @@
+//! Logins that last: a browser keeps a token in place of the password.
+//!
+//! ```text
+//!   CLIENT_JOIN with the password ── ACCOUNT remember, id of a new token ──▶ an ordinary `token` entry: valid for 30 days
+//!   CLIENT_JOIN with that token ──── ACCOUNT remember ─────────────────────▶ the same entry again: 30 days from now
+//!                                    ACCOUNT forget ───────────────────────▶ a `revoke` entry: all tabs are logged out
+//! ```
+//!
+//! The server checks the request, and appends the change as an operator would. The entry names the index of that check, so it
+//! [changes nothing](LogEngine::is_outdated) if a reset or a revocation came in between.
+//!
+//! The id of such a token [has a mark](TokenId::lasting), by which a new password ends it, while the tokens of bots stay. Version 0.2 lacks
+//! this rule, so no such token is made while one of its servers is a member.
+
+use serde::{Deserialize, Serialize};
+
+use super::LogEngine;
+use super::accounts::{answer_change, not_allowed, operator_session};
+use super::replicated::Account;
+use crate::domain::content::{AccountContent, NewToken, Position, Release, Role};
+use crate::domain::ids::Name;
+use crate::domain::{Message, MessageType, TokenId};
+use crate::error::RequestError;
+use crate::network::ConnId;
+use crate::server::core::Core;
+use crate::server::core::clients::check_id;
+use crate::server::core::connections::Blocked;
+use crate::server::core::limits::{REQUEST_WORK, TELL_WORK};
+use crate::server::step::Step;
+
+/// The first release that ends these tokens with the password.
+const LASTING_SINCE: Release = Release(0, 3);
+/// How long a login lasts without use.
+const LASTS_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+/// A login is renewed at most this often, so that opening a tab costs no entry.
+const RENEWED_MS: u64 = 12 * 60 * 60 * 1000;
+/// An account with this many valid tokens gets no other lasting login. It is below the limit of all tokens, so that renewals succeed.
+const LASTING_MAX: usize = 80;
+
+/// ACCOUNT of a client about its own login.
+#[derive(Debug, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub(super) enum OwnLogin {
+    /// Asks for the name and the role of the account.
+    Own,
+    /// After a login with the password: lets `token` log in from now on. After a login with such a token: renews it.
+    Remember { token: Option<TokenId> },
+    /// Revokes the lasting token with which the session has logged in.
+    Forget,
+}
+
+/// The answer to [`OwnLogin::Own`].
+#[derive(Debug, Serialize)]
+#[serde(tag = "kind", rename = "own")]
+struct Own {
+    name: Name,
+    role: Role,
+}
+
+impl LogEngine {
+    /// Handles `asked`, the content of `msg` from the client `session`.
+    pub(super) fn handle_own_login(
+        &mut self,
+        core: &mut Core,
+        (conn, session): (ConnId, &str),
+        msg: &Message,
+        asked: OwnLogin,
+        step: &Step,
+    ) -> Result<(), Blocked> {
+        check_id(msg)?;
+        let refused = || not_allowed(msg.message_id.clone());
+        let (name, account, used) = self.own_login(session).ok_or_else(refused)?;
+        let change = match (asked, used) {
+            (OwnLogin::Own, _) => {
+                let answer = Message::new(MessageType::Account, core.server_id.as_str());
+                let answer =
+                    answer.with_id(&msg.message_id).with_content(&Own { name, role: account.role });
+                step.cm.send_to_conn(conn, &answer.to_frame());
+                return Ok(());
+            }
+            (OwnLogin::Remember { token: Some(id) }, None) => {
+                self.check_space(account, msg)?;
+                lasting(name, id.lasting())
+            }
+            (OwnLogin::Remember { .. }, Some(id)) if id.is_lasting() => {
+                let fresh_until_ms = step.wall_ms.saturating_add(LASTS_MS - RENEWED_MS);
+                if account.token(&id, fresh_until_ms).is_some() {
+                    answer_change(core, conn, &msg.message_id, step);
+                    return Ok(());
+                }
+                lasting(name, id)
+            }
+            (OwnLogin::Forget, Some(id)) if id.is_lasting() => {
+                AccountContent::Revoke { name, token: Some(id.to_string()) }
+            }
+            // The token of a bot must not make one that outlives it.
+            _ => return Err(refused().into()),
+        };
+        let operator = operator_session(core, conn);
+        core.may_write(session, &msg.message_id, step)?;
+        self.may_forward(&operator, &msg.message_id)?;
+        core.note_written(session, 1, 0, step);
+        let mut entry =
+            Message::new(MessageType::Account, "").with_id(&msg.message_id).with_content(&change);
+        entry.position = Some(Position::Sequence(self.storage.applied()));
+        self.forward(conn, &operator, entry, step);
+        // Each server then checks all its clients.
+        core.charge(conn, REQUEST_WORK + core.presence.count_users() as u64 * TELL_WORK, step);
+        Ok(())
+    }
+
+    /// The account that `session` is logged in to, and the token that it used.
+    fn own_login(&self, session: &str) -> Option<(Name, &Account, Option<TokenId>)> {
+        let known = self.storage.session(session)?;
+        let login = known.login.filter(|_| self.storage.is_logged_in(session, &known.user))?;
+        Some((known.user.parse().ok()?, self.storage.account(&known.user)?, login.token()))
+    }
+
+    /// Refuses a new lasting login to `account` if a server would not end it with the password, or if there are too many.
+    fn check_space(&self, account: &Account, msg: &Message) -> Result<(), RequestError> {
+        let reason = if let Some(old) = self.log.member_before(LASTING_SINCE) {
+            format!("logins last once all servers are upgraded; {old} is not")
+        } else if account.count_tokens(self.storage.log_time_ms()) >= LASTING_MAX {
+            format!("this account has {LASTING_MAX} tokens; an admin can revoke some")
+        } else {
+            return Ok(());
+        };
+        Err(RequestError::ChangeRefused {
+            message_id: msg.message_id.clone(),
+            reason,
+            later: false,
+        })
+    }
+}
+
+/// The change that makes the token `id` valid for [`LASTS_MS`] from now.
+fn lasting(name: Name, id: TokenId) -> AccountContent {
+    AccountContent::Token { name, token: NewToken { id, lasts_ms: Some(LASTS_MS) } }
+}
