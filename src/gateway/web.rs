@@ -94,6 +94,8 @@ pub struct WebGateway {
     is_private: bool,
     /// Whether the servers take clients of other machines only with TLS.
     needs_tls: bool,
+    /// Whether the page begins with the form for a password.
+    refuses_guests: bool,
     /// The proxies whose `X-Forwarded-For` is believed.
     trusted_proxies: Vec<IpNet>,
     /// The authority that people can install, if browsers get its certificates.
@@ -121,6 +123,11 @@ impl WebGateway {
             private: tls.accepts.as_ref().and_then(|tls| tls.private().cloned()),
             ..self
         }
+    }
+
+    /// The gateway of a server that was started with `--guests no`, or without.
+    pub(crate) fn refusing_guests(self, refuses_guests: bool) -> Self {
+        Self { refuses_guests, ..self }
     }
 
     /// Whether this server has the page `/certificate`.
@@ -289,7 +296,14 @@ impl WebGateway {
                 certificate::answer(head, self.private.as_deref(), status)
             }
             path => match files::find(path) {
-                Some((file, is_fixed)) => Response::file(file, is_fixed, request, &hosts),
+                Some((file, is_fixed)) => {
+                    let facts = files::Facts {
+                        takes_guests: !self.refuses_guests,
+                        is_proxied: head.is_proxied,
+                        offers_authority: self.offers_authority(),
+                    };
+                    Response::file(file, facts, is_fixed, request, &hosts)
+                }
                 None => Response::text(404, "There is no such page. The chat is at /".into()),
             },
         }

@@ -1,54 +1,87 @@
 //! The files of the pages. They are compiled into the program.
 //!
-//! The pages name their scripts and styles with the version of all files: `/3f2a90c1/chat/main.js`. So a browser can keep these files and
-//! ask for them only once, and never mixes files of two versions. The same files without the version are for the laboratory.
+//! The pages name their scripts and styles with the version of all files: `3f2a90c1/chat/main.js`. So a browser can keep these files and
+//! ask for them only once, and never mixes files of two versions. The same files without the version are for the laboratory. The names
+//! are relative, so that a proxy can serve the pages under any path.
 
+use std::borrow::Cow;
 use std::sync::LazyLock;
 
 /// The version of all files: a checksum.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     let mut sum = crc32fast::Hasher::new();
-    FILES.iter().for_each(|file| sum.update(file.text.as_bytes()));
-    format!("/{:08x}", sum.finalize())
+    FILES.iter().for_each(|file| sum.update(file.bytes));
+    format!("{:08x}", sum.finalize())
 });
 
 /// A file of a page.
 #[derive(Debug)]
 pub(super) struct File {
-    /// The path of its URL.
+    /// The path of its URL. A file directly below `/` is a template: see [`File::bytes`].
     path: &'static str,
-    text: &'static str,
+    bytes: &'static [u8],
+}
+
+/// What the chat page has to know before it connects.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Facts {
+    /// Whether users without an account may chat.
+    pub(super) takes_guests: bool,
+    /// Whether the request came through a proxy.
+    pub(super) is_proxied: bool,
+    /// Whether the server has the page `certificate`.
+    pub(super) offers_authority: bool,
 }
 
 /// A file whose path in this folder is also the path of its URL.
 macro_rules! file {
     ($path:literal) => {
-        File { path: $path, text: include_str!(concat!(".", $path)) }
+        File { path: $path, bytes: include_bytes!(concat!(".", $path)) }
     };
 }
 
 /// All files that are served.
 const FILES: &[File] = &[
-    File { path: "/", text: include_str!("chat/index.html") },
+    File { path: "/", bytes: include_bytes!("chat/index.html") },
+    File { path: "/manifest.webmanifest", bytes: include_bytes!("chat/manifest.webmanifest") },
+    // A service worker controls only the pages below its own folder.
+    File { path: "/service_worker.js", bytes: include_bytes!("chat/service_worker.js") },
     file!("/chat/chat.css"),
+    file!("/chat/icon.png"),
     file!("/chat/icon.svg"),
+    file!("/chat/answers.js"),
     file!("/chat/attention.js"),
+    file!("/chat/clock.js"),
+    file!("/chat/clock_worker.js"),
     file!("/chat/commands.js"),
     file!("/chat/composer.js"),
     file!("/chat/connection.js"),
+    file!("/chat/dial.js"),
     file!("/chat/dom.js"),
+    file!("/chat/entrance.js"),
+    file!("/chat/errands.js"),
     file!("/chat/finder.js"),
+    file!("/chat/irc_styles.js"),
+    file!("/chat/links.js"),
     file!("/chat/main.js"),
     file!("/chat/memory.js"),
+    file!("/chat/notice.js"),
+    file!("/chat/offline.js"),
+    file!("/chat/outage.js"),
     file!("/chat/panels.js"),
+    file!("/chat/reach.js"),
+    file!("/chat/reading.js"),
     file!("/chat/rooms.js"),
     file!("/chat/session.js"),
     file!("/chat/session_state.js"),
     file!("/chat/silence.js"),
+    file!("/chat/slots.js"),
     file!("/chat/text.js"),
+    file!("/chat/theme.js"),
     file!("/chat/timeline.js"),
+    file!("/chat/times.js"),
     file!("/chat/welcome.js"),
-    File { path: "/cluster", text: include_str!("cluster/index.html") },
+    File { path: "/cluster", bytes: include_bytes!("cluster/index.html") },
     file!("/cluster/cluster.css"),
     file!("/cluster/colours.css"),
     file!("/cluster/diagram.js"),
@@ -65,21 +98,32 @@ const FILES: &[File] = &[
 
 /// The file at `path`, and whether `path` has its version, so that it never changes.
 pub(super) fn find(path: &str) -> Option<(&'static File, bool)> {
-    let versioned = path.strip_prefix(VERSION.as_str());
+    let versioned = path.strip_prefix('/').and_then(|path| path.strip_prefix(VERSION.as_str()));
     let path = versioned.unwrap_or(path);
-    FILES.iter().find(|file| file.path == path).map(|file| (file, versioned.is_some()))
+    let file = FILES.iter().find(|file| file.path == path)?;
+    Some((file, versioned.is_some() && !file.is_template()))
 }
 
 impl File {
-    /// The text. A page names its files with the version.
-    pub(super) fn text(&self) -> String {
-        if self.path.contains('.') {
-            return self.text.into();
+    fn is_template(&self) -> bool {
+        self.path.rfind('/') == Some(0)
+    }
+
+    /// The content. A template names its files with the version, and gets `$FACTS`, `$VERSION` and the `$FILES` of the chat filled in.
+    pub(super) fn bytes(&self, facts: Facts) -> Cow<'static, [u8]> {
+        if !self.is_template() {
+            return self.bytes.into();
         }
         let version = VERSION.as_str();
-        let named = |folder: &str| (format!("\"{folder}"), format!("\"{version}{folder}"));
-        let [chat, cluster] = ["/chat/", "/cluster/"].map(named);
-        self.text.replace(&chat.0, &chat.1).replace(&cluster.0, &cluster.1)
+        let of_chat = FILES.iter().filter(|file| file.path.starts_with("/chat/"));
+        let of_chat: Vec<String> = of_chat.map(|file| format!("{version}{}", file.path)).collect();
+        let text = String::from_utf8_lossy(self.bytes)
+            .replace("\"/chat/", &format!("\"{version}/chat/"))
+            .replace("\"/cluster/", &format!("\"{version}/cluster/"))
+            .replace("$FACTS", &facts.attributes())
+            .replace("$VERSION", version)
+            .replace("$FILES", &of_chat.join(" "));
+        text.into_bytes().into()
     }
 
     /// The media type, by the ending of the path.
@@ -87,8 +131,20 @@ impl File {
         match self.path.rsplit_once('.') {
             Some((_, "js")) => "text/javascript; charset=utf-8",
             Some((_, "css")) => "text/css; charset=utf-8",
+            Some((_, "png")) => "image/png",
             Some((_, "svg")) => "image/svg+xml",
+            Some((_, "webmanifest")) => "application/manifest+json",
             _ => "text/html; charset=utf-8",
         }
+    }
+}
+
+impl Facts {
+    /// The facts as attributes of an HTML element.
+    fn attributes(self) -> String {
+        let [guests, proxy, authority] =
+            [self.takes_guests, self.is_proxied, self.offers_authority]
+                .map(|is_so| if is_so { "yes" } else { "no" });
+        format!(r#"data-guests="{guests}" data-proxy="{proxy}" data-authority="{authority}""#)
     }
 }

@@ -7,7 +7,6 @@
 //! * Origin: the server whose page sent the request. It must be this one, or another one of the cluster: a page connects there when its own server
 //!   dies.
 
-use std::fmt::Write;
 use std::net::IpAddr;
 
 use crate::domain::content::Status;
@@ -76,18 +75,15 @@ impl Hosts<'_> {
         })
     }
 
-    /// Where a page may open a WebSocket, for its `Content-Security-Policy`.
+    /// Where a page may open a WebSocket, for its `Content-Security-Policy`. The policy is fixed when the page loads, and has no way to
+    /// write an IPv6 address. So it cannot list the servers.
     pub(super) fn web_sockets(&self) -> String {
-        let mut sources = String::new();
-        for known in self.known() {
-            let ports = if split(known).1.is_empty() { ":*" } else { "" };
-            // Only an impostor would answer there without TLS, and the page would send it the password.
-            if !self.needs_tls || is_loopback(split(known).0) {
-                let _ = write!(sources, " ws://{known}{ports}");
-            }
-            let _ = write!(sources, " wss://{known}{ports}");
+        if !self.needs_tls {
+            return " ws: wss:".into();
         }
-        sources
+        // Elsewhere only an impostor would answer without TLS, and the page would send it the password.
+        let local = self.known().map(split).filter(|(name, _)| is_loopback(name));
+        local.fold(" wss:".into(), |sources, (name, _)| format!("{sources} ws://{name}:*"))
     }
 }
 

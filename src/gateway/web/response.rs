@@ -7,7 +7,7 @@ use jiff::fmt::rfc2822::DateTimePrinter;
 use serde_json::json;
 use tungstenite::handshake::derive_accept_key;
 
-use super::files::File;
+use super::files::{Facts, File};
 use super::hosts::Hosts;
 use super::request::{Fault, HEAD_BYTES_MAX, Request};
 use crate::domain::content::Status;
@@ -69,13 +69,18 @@ impl Response {
     }
 
     /// A file of a page, or 304 if the browser already has it. `is_fixed` says that the file at this path never changes.
-    pub(super) fn file(file: &File, is_fixed: bool, request: &Request, hosts: &Hosts) -> Self {
-        let text = file.text();
-        let tag = format!("\"{:08x}\"", crc32fast::hash(text.as_bytes()));
+    pub(super) fn file(
+        file: &File,
+        facts: Facts,
+        is_fixed: bool,
+        request: &Request,
+        hosts: &Hosts,
+    ) -> Self {
+        let bytes = file.bytes(facts);
+        let tag = format!("\"{:08x}\"", crc32fast::hash(&bytes));
         let is_known = request.has_version(&tag);
-        let body = if is_known { String::new() } else { text };
-        let mut response =
-            Self::new(if is_known { 304 } else { 200 }, file.media_type(), body.into());
+        let body = if is_known { Vec::new() } else { bytes.into_owned() };
+        let mut response = Self::new(if is_known { 304 } else { 200 }, file.media_type(), body);
         if is_fixed {
             response.headers = response.headers.replace("no-cache", "max-age=31536000, immutable");
         }
@@ -84,7 +89,7 @@ impl Response {
         let _ = write!(
             response.headers,
             "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
-             connect-src 'self'{}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n",
+             manifest-src 'self'; connect-src 'self'{}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n",
             hosts.web_sockets()
         );
         response

@@ -123,12 +123,7 @@ fn a_page_may_run_its_own_scripts_alone_and_reach_the_whole_cluster() {
     assert!(page.starts_with("HTTP/1.1 200 OK\r\n"), "{page}");
     let policy =
         page.lines().find_map(|line| line.strip_prefix("Content-Security-Policy: ")).unwrap();
-    for part in [
-        "default-src 'none';",
-        "script-src 'self';",
-        "ws://chat2.example:7002 ",
-        "wss://chat.example:* ",
-    ] {
+    for part in ["default-src 'none';", "script-src 'self';", "connect-src 'self' ws: wss:;"] {
         assert!(policy.contains(part), "{policy}");
     }
     assert!(answer(&get("/chat/main.js", "")).contains("\r\nContent-Type: text/javascript; "));
@@ -143,9 +138,9 @@ fn a_browser_keeps_the_files_that_a_page_names_and_asks_for_the_page_itself() {
         let page = answer(&get(path, ""));
         assert!(page.contains("\r\nCache-Control: no-cache\r\n"), "{page}");
         let named = page.split('"').find(|part| part.ends_with(script)).unwrap();
-        let kept = answer(&get(named, ""));
+        let kept = answer(&get(&format!("/{named}"), ""));
         assert!(kept.contains("\r\nCache-Control: max-age=31536000, immutable\r\n"), "{kept}");
-        assert_eq!(named.len(), "/3f2a90c1".len() + script.len());
+        assert_eq!(named.len(), "3f2a90c1".len() + script.len());
         assert!(answer(&get(&format!("/00000000{script}"), "")).starts_with("HTTP/1.1 404 "));
     }
 }
@@ -271,7 +266,7 @@ fn metrics_have_a_help_a_type_and_a_unit() {
 #[test]
 fn a_page_may_not_leave_this_machine_without_tls_if_the_servers_need_it() {
     let sources = Hosts { names: &[], status: &status(), needs_tls: true }.web_sockets();
-    assert_eq!(sources, " ws://127.0.0.1:7001 wss://127.0.0.1:7001 wss://chat2.example:7002");
+    assert_eq!(sources, " wss: ws://127.0.0.1:*");
 }
 
 #[test]

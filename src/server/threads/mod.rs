@@ -201,7 +201,8 @@ impl ServerNode {
         let cm = ConnectionManager::new(outside.connections, threads.clone());
         #[cfg(feature = "web")]
         let web = WebGateway::new(outside.web_hosts, outside.is_private, cm.needs_tls())
-            .with(&tls, proxies);
+            .with(&tls, proxies)
+            .refusing_guests(self.config.admission != super::settings::Admission::Everyone);
         let shell = Arc::new(Shell {
             node: Mutex::new(self),
             combiner: StepCombiner::default(),

@@ -165,6 +165,9 @@ async (load) => {
     same([course(10), course(null), course(4 * 65_536)], [[2000, 3500], [5000, 8000], [2000, 7500]]);
     const slept = new Silence(0);
     same([slept.tick(60_000, 10), slept.tick(60_500, 10)], ["ask", "wait"]);
+    const throttled = new Silence(0);
+    const verdicts = [throttled.tick(60_000, null), throttled.heard(60_010), throttled.tick(120_000, null), throttled.tick(180_000, null)];
+    same(verdicts, ["ask", undefined, "ask", "gone"]);
     held.push("an unanswered question proves that a server is gone, a silence does not");
   }
   {

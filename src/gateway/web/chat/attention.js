@@ -1,7 +1,9 @@
 // Informs users who do not look at the page: through a screen reader, notifications, and the title of the tab.
 
 import { $, element } from "./dom.js";
+import { withoutStyles } from "./irc_styles.js";
 import { keepForAll, ofAll } from "./memory.js";
+import { registration } from "./offline.js";
 
 // If more messages arrive at once, only their number is read out.
 const READ_OUT_MAX = 3;
@@ -16,7 +18,7 @@ export function readOut(text) {
   setTimeout(() => {
     const said = waiting.length > READ_OUT_MAX ? [`${waiting.length} new messages`] : waiting;
     waiting = [];
-    $("read-out").replaceChildren(...said.map((line) => element("p", {}, line)));
+    $("read-out").replaceChildren(...said.map((line) => element("p", {}, withoutStyles(line))));
   }, TOLD_MS);
 }
 
@@ -24,30 +26,45 @@ export function readOut(text) {
 const isPossible = () => "Notification" in window && isSecureContext;
 const isOn = () => isPossible() && Notification.permission === "granted" && ofAll().notify === true;
 
-export function offerNotifications(button) {
+// On Android only a service worker can show a notification.
+function canPageNotify() {
+  if (Notification.permission === "granted") return !/Android/.test(navigator.userAgent);
+  try {
+    // Without the permission this shows nothing.
+    new Notification("").close();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+export async function offerNotifications(button) {
   const show = () => {
     button.ariaPressed = String(isOn());
     button.title = isOn() ? "Notifications are on" : "Notify me when somebody mentions me";
   };
-  button.hidden = !isPossible();
   button.onclick = async () => {
     keepForAll({ notify: !isOn() && (await Notification.requestPermission()) === "granted" });
     show();
   };
   show();
+  button.hidden = !(isPossible() && ((await registration) || canPageNotify()));
 }
 
-export function notify({ sender, text }, room, open) {
+export async function notify({ sender, text }, room, open) {
   if (!isOn()) return;
-  try {
-    const shown = new Notification(room.includes("+") ? sender : `${sender} in #${room}`, { body: text.slice(0, 200), tag: room });
+  const title = room.includes("+") ? sender : `${sender} in #${room}`;
+  // It replaces the last one of its room, which is silent without `renotify`.
+  const options = { body: withoutStyles(text).slice(0, 200), tag: room, renotify: true };
+  const worker = await registration;
+  if (worker?.active) worker.showNotification(title, options);
+  else if (canPageNotify()) {
+    const shown = new Notification(title, options);
     shown.onclick = () => {
       window.focus();
       shown.close();
       open(room);
     };
-  } catch {
-    // Some mobile browsers define `Notification`, but its constructor throws.
   }
 }
 

@@ -1,14 +1,14 @@
-// The field where the user writes: Enter sends, Shift+Enter starts a new line, Tab completes a name. Drafts survive a reload.
+// The field where the user writes: Enter sends, Shift+Enter starts a new line, Tab completes a name. Drafts are stored as they are typed.
 
-import { ofTab, pairs } from "./memory.js";
+import { isComposing } from "./dom.js";
+import { keepForUser, ofUser, pairs } from "./memory.js";
 
 const LINES_MAX = 12;
 
 export class Composer {
   // `say(text)` returns whether it accepted the text. `names()` returns the names that Tab completes.
   constructor(form, field, say, names) {
-    Object.assign(this, { field, say, names, room: "" });
-    this.drafts = pairs(ofTab().drafts);
+    Object.assign(this, { field, say, names, room: "", user: "" });
     form.onsubmit = (event) => {
       event.preventDefault();
       this.#send();
@@ -17,12 +17,19 @@ export class Composer {
     field.onkeydown = (event) => this.#onKey(event);
   }
 
-  open({ id, title }) {
-    this.room = id;
-    this.field.value = this.drafts.get(id) ?? "";
+  // Shows the draft for a room.
+  open({ id, me, title }) {
+    if (id === this.room && me === this.user) return;
+    Object.assign(this, { room: id, user: me });
+    this.field.value = pairs(ofUser(me).drafts).get(id) ?? "";
     this.field.placeholder = `Message ${title}`;
     this.field.ariaLabel = `Message to ${title}`;
-    this.#changed();
+    this.#resize();
+  }
+
+  close() {
+    Object.assign(this, { room: "", user: "" });
+    this.field.value = "";
   }
 
   #send() {
@@ -35,24 +42,28 @@ export class Composer {
   }
 
   #clear(room) {
-    this.drafts.delete(room);
+    this.#keep(room, "");
     if (room === this.room) this.field.value = "";
   }
 
   #changed() {
-    const text = this.field.value;
-    this.field.rows = Math.min(text.split("\n").length, LINES_MAX);
-    if (text) this.drafts.set(this.room, text);
-    else this.drafts.delete(this.room);
+    this.#resize();
+    this.#keep(this.room, this.field.value);
   }
 
-  save() {
-    return [...this.drafts];
+  #resize() {
+    this.field.rows = Math.min(this.field.value.split("\n").length, LINES_MAX);
+  }
+
+  #keep(room, text) {
+    const drafts = pairs(ofUser(this.user).drafts).set(room, text);
+    keepForUser(this.user, { drafts: [...drafts].filter(([, draft]) => draft !== "") });
   }
 
   #onKey(event) {
-    // On a phone, Enter starts a new line, and the button sends. While an input method is composing, Enter belongs to it.
-    const sends = event.key === "Enter" && !event.shiftKey && !event.isComposing;
+    if (isComposing(event)) return;
+    // On a phone, Enter starts a new line, and the button sends.
+    const sends = event.key === "Enter" && !event.shiftKey;
     if (sends && matchMedia("(pointer: fine), (hover: hover)").matches) {
       event.preventDefault();
       this.#send();

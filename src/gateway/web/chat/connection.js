@@ -1,81 +1,89 @@
 // Keeps a session connected: adds the WebSocket, the clock and the waits to session.js.
 
-const TICK_MS = 500;
-// Only for opening the connection: a server may delay its welcome by 5 s.
-const OPEN_MS_MAX = 3000;
+import { after } from "./clock.js";
+import { dial } from "./dial.js";
+
+const TICK_MS = 250;
+const HIDDEN_TICK_MS = 1000;
 const BACKOFF_MS_MIN = 50;
 const BACKOFF_MS_MAX = 2000;
 const PAUSE_MS_MAX = 60_000;
 // After a connection that lasted longer, the next wait is short again.
 const LASTED_MS = 5000;
-
-function socketUrl(address) {
-  return `${location.protocol === "https:" ? "wss" : "ws"}://${address}/ws`;
-}
+// The events after which the session's saved state is outdated.
+const SAVED_AFTER = ["queued", "safe", "refused", "closed", "online", "moved"];
 
 export class Connection {
   #socket = null;
   #openedAt = 0;
   #backoff = BACKOFF_MS_MIN;
-  #timers = [];
+  #isOver = false;
+  #cancelTick = () => {};
+  #cancelAttempt = () => {};
 
-  // `onEvent` gets each event of the session. `save` is called before a message is sent.
-  constructor(session, onEvent, save) {
+  // `onEvent` gets each event of the session, and "stranded" whenever no server could be reached. `save` stores the session.
+  constructor(session, onEvent, save = () => {}) {
     this.session = session;
     this.onEvent = onEvent;
     this.save = save;
   }
 
   start() {
-    this.#timers.push(setInterval(() => this.do(this.session.tick(Date.now())), TICK_MS));
     this.#connect();
+    this.#tick();
   }
 
   // Ends the session, and tells the server.
   stop() {
     this.do(this.session.end());
     this.#close();
-    this.#timers.forEach(clearTimeout);
+    this.#finish();
   }
 
   // Executes a step of the session.
   do({ send, events, next }) {
-    // A message is saved before it is sent. Everything else is saved when the user leaves the page.
-    if (send.some(({ type }) => type === "CHAT" || type === "CLIENT_JOIN")) this.save();
+    if (this.#isOver) return;
+    // A message is saved before it is sent.
+    const sends = send.some(({ type }) => type === "CHAT" || type === "CLIENT_JOIN");
+    if (sends || events.some(({ type }) => SAVED_AFTER.includes(type))) this.save();
     for (const message of send) this.#socket?.send(JSON.stringify(message));
     if (next) this.#close();
-    if (next?.end) this.#timers.forEach(clearTimeout);
-    for (const event of events) this.onEvent(event);
     if (next?.move) this.#connectLater();
+    for (const event of events) if (!this.#isOver) this.onEvent(event);
+    if (next?.end) this.#finish();
+  }
+
+  #tick() {
+    this.#cancelTick = after(document.hidden ? HIDDEN_TICK_MS : TICK_MS, () => this.#tick());
+    this.do(this.session.tick(Date.now(), document.hidden));
   }
 
   #connect() {
-    const address = this.session.servers.takeTurn();
-    let socket;
-    try {
-      socket = new WebSocket(socketUrl(address));
-    } catch {
-      // The address that another server announced may be invalid.
-      this.session.unreachable(address);
+    const { session } = this;
+    const addresses = session.servers.inTurn();
+    this.#cancelAttempt = dial(addresses, (socket, address) => {
+      for (const failed of socket ? addresses.slice(0, addresses.indexOf(address)) : addresses) session.unreachable(failed);
+      this.#openedAt = Date.now();
+      if (socket) {
+        this.#use(socket, address);
+        return;
+      }
       this.#connectLater();
-      return;
-    }
+      this.onEvent({ type: "stranded" });
+    });
+  }
+
+  #use(socket, address) {
     this.#socket = socket;
-    this.#openedAt = Date.now();
-    const tooLong = setTimeout(() => socket.readyState === WebSocket.CONNECTING && ended(), OPEN_MS_MAX);
-    const ended = () => {
-      clearTimeout(tooLong);
-      if (this.#socket !== socket) return;
+    socket.onclose = () => {
       this.#close();
       this.session.unreachable(address);
-      this.do(this.session.lost());
       this.#connectLater();
+      this.do(this.session.lost());
     };
-    socket.onopen = () => this.do(this.session.connected(address, Date.now()));
-    socket.onclose = ended;
-    socket.onmessage = ({ data }) => {
-      if (this.#socket === socket) this.#receive(data);
-    };
+    socket.onmessage = ({ data }) => this.#receive(data);
+    this.session.servers.passTurn(address);
+    this.do(this.session.connected(address, Date.now()));
   }
 
   #receive(data) {
@@ -93,22 +101,20 @@ export class Connection {
     // The random part prevents that all pages of a dead server connect at the same time.
     const wait = Math.max(this.#backoff * (0.5 + Math.random() / 2), Math.min(this.session.pause, PAUSE_MS_MAX));
     this.#backoff = Math.min(this.#backoff * 2, BACKOFF_MS_MAX);
-    this.#timers[1] = setTimeout(() => this.#connect(), wait);
+    this.#cancelAttempt = after(wait, () => this.#connect());
   }
 
   #close() {
     const socket = this.#socket;
     this.#socket = null;
-    socket?.close();
-  }
-}
-
-// Requests the status from a server, without a session. `answer` is called at most once.
-export function askStatus(address, answer) {
-  const socket = new WebSocket(socketUrl(address));
-  socket.onopen = () => socket.send('{"message_id":"s","type":"STATUS"}');
-  socket.onmessage = ({ data }) => {
+    if (!socket) return;
+    socket.onclose = socket.onmessage = null;
     socket.close();
-    answer(JSON.parse(data).content);
-  };
+  }
+
+  #finish() {
+    this.#isOver = true;
+    this.#cancelTick();
+    this.#cancelAttempt();
+  }
 }

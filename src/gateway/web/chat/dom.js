@@ -2,6 +2,12 @@
 
 export const $ = (id) => document.getElementById(id);
 
+// What the server has written into the page: {guests, proxy, authority}, each "yes" or "no".
+export const facts = document.body.dataset;
+
+// Whether a key belongs to an input method. Safari ends the composition before it reports the last key, which then has only this code.
+export const isComposing = (event) => event.isComposing || event.keyCode === 229;
+
 // An element `name` with properties, attributes of accessibility (in `aria`) and children.
 export function element(name, { aria = {}, ...properties } = {}, ...children) {
   const made = Object.assign(document.createElement(name), properties);

@@ -1,6 +1,6 @@
 // The dialog to find or create a room.
 
-import { $, element, place } from "./dom.js";
+import { $, element, isComposing, place } from "./dom.js";
 import { counted, isName } from "./text.js";
 
 export class Finder {
@@ -57,7 +57,7 @@ export class Finder {
 
   #onKey(event) {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (!step) return;
+    if (!step || isComposing(event)) return;
     event.preventDefault();
     const stops = [this.field, ...this.list.querySelectorAll("button")];
     stops[(stops.indexOf(document.activeElement) + step + stops.length) % stops.length].focus();

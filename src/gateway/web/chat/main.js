@@ -8,82 +8,93 @@ import { notify, offerNotifications, readOut, showTitle } from "./attention.js";
 import { parse } from "./commands.js";
 import { Composer } from "./composer.js";
 import { Connection } from "./connection.js";
-import { $ } from "./dom.js";
+import { $, isComposing } from "./dom.js";
+import { Entrance, invitation } from "./entrance.js";
+import { newSession } from "./errands.js";
 import { Finder } from "./finder.js";
-import { answerFor, isUsed, keepForAll, keepForTab, ofAll, ofTab, pairs } from "./memory.js";
+import { withoutStyles } from "./irc_styles.js";
+import { keepForUser, ofUser } from "./memory.js";
+import { say, warn } from "./notice.js";
+import { onNotificationClick } from "./offline.js";
+import { Outage } from "./outage.js";
 import { showMembers, showRooms } from "./panels.js";
-import { HISTORY_FIRST, HISTORY_MORE, Room } from "./rooms.js";
-import { Session } from "./session.js";
+import { Reach } from "./reach.js";
+import { Reading } from "./reading.js";
+import { Room } from "./rooms.js";
 import { conversation, partner } from "./session_state.js";
-import { counted, isName } from "./text.js";
+import { counted, isName, isolated } from "./text.js";
+import { offerThemes } from "./theme.js";
 import { Timeline } from "./timeline.js";
-import { Welcome } from "./welcome.js";
 
 const ROOM = "lobby";
-const NOTICE_MS = 7000;
-// The servers are told at most this often what the user has read.
-const READ_MS = 5000;
-// How many of the latest conversations are opened at the start.
+// How many of the latest conversations are opened at the start, besides those with unread messages.
 const CONVERSATIONS_MAX = 20;
-// If a tab was closed without CLIENT_LEAVE, the servers reserve its name for about this time.
-const NAME_KEPT_MS = 8000;
-const loadedAt = Date.now();
+// How often the page asks for new servers, renews the login, and looks whether it is another day.
+const UPKEEP_MS = 30_000;
 
 let session = null;
 let connection = null;
+let reading = null;
 let rooms = new Map();
 let present = null;
+// The role of the user's account, once the servers have told it.
+let role;
 
-const save = () => keepForTab({ life: session.save() });
-const keepAll = () => {
-  if (present) keepForTab({ life: session.save(), drafts: composer.save() });
-};
 const act = (step) => connection.do(step);
 
 // ---------------------------------------------------------------- coming and going
 
-function start(life, password, chosen) {
-  session = new Session(life, location.host, password, chosen);
-  connection = new Connection(session, onEvent, save);
+function start(slot, password) {
+  session = newSession(slot.life, password);
+  connection = new Connection(session, onEvent, () => slot.save(session.save()));
   rooms = new Map();
-  const { rooms: known = [ROOM], last = ROOM } = ofAll();
+  reading = new Reading(session, connection.do.bind(connection), rooms);
+  const { rooms: known = [ROOM], last = ROOM } = ofUser(session.name);
   const asked = location.hash.slice(1).toLowerCase();
   const first = isRoom(asked) ? asked : isRoom(last) ? last : ROOM;
   // The servers send the messages of the rooms in this order.
-  for (const id of [first, ...known.filter(isRoom)]) enter(id);
+  for (const id of [first, ...known.filter(isRoom), ...session.unsent.all.map((chat) => chat.room)]) enter(id);
   open(first);
   connection.start();
 }
 
-function showChat() {
-  welcome.hide();
+function show() {
+  if (!$("chat").hidden) return;
+  entrance.hide();
   $("chat").hidden = false;
   $("me").textContent = session.name;
   open(present.id);
+  if (!session.isOnline) outage.expect();
   if (matchMedia("(hover: hover)").matches) $("field").focus();
 }
 
-function leave() {
+function stop() {
   connection.stop();
-  // The next person at this computer must not go on as this one, nor see the names of the rooms.
-  keepForAll({ stays: false, rooms: undefined, last: undefined, read: undefined });
-  keepForTab({ life: undefined, drafts: undefined });
-  history.replaceState(null, "", location.pathname);
+  composer.close();
   $("chat").hidden = true;
-  present = null;
+  [session, present, role] = [null, null, undefined];
+  outage.ends();
   showTitle();
-  const { name } = session;
-  session = null;
-  welcome.show({ name });
 }
 
-function onEnded({ code, reason }) {
-  if (code === "NAME_IN_USE" && ofAll().stays && Date.now() - loadedAt < NAME_KEPT_MS) {
-    start(session.save());
-    return;
+function keepUp() {
+  if (session?.isOnline) {
+    entrance.confirm(session.name);
+    act(session.askServers());
+    if (session.hasAccount) for (const kind of ["own", "remember"]) act(session.askLogin({ kind }));
   }
-  $("chat").hidden = true;
-  welcome.show({ name: session.name, code, reason });
+  changed();
+}
+
+// After each connection.
+async function settleIn() {
+  keepUp();
+  const { unsent } = session;
+  for (const { room, text, at, failure } of await entrance.deliverLeft()) {
+    if (session?.unsent !== unsent) return;
+    enter(room);
+    changeUnsent(() => unsent.add(room, text, at, failure));
+  }
 }
 
 // ---------------------------------------------------------------- rooms
@@ -96,13 +107,10 @@ const sortedRooms = () => [...rooms.values()].sort((a, b) => a.isPrivate - b.isP
 
 function enter(id) {
   if (rooms.has(id)) return;
-  rooms.set(id, new Room(id, session.name, pairs(ofAll().read).get(id)));
-  readHistory(rooms.get(id));
-}
-
-function readHistory({ id, asked, isPrivate }) {
-  act(isPrivate ? session.readBack(id, asked) : session.join(id, asked));
-  if (isPrivate) watchPartners();
+  const room = new Room(id, session.name, reading.markerOf(id));
+  rooms.set(id, room);
+  reading.loadLatest(room);
+  if (room.isPrivate) watchPartners();
 }
 
 const conversations = () => [...rooms.values()].filter((room) => room.isPrivate);
@@ -114,7 +122,7 @@ function open(id) {
   enter(id);
   if (present?.unread === 0) present.newFrom = null;
   present = rooms.get(id);
-  keepForAll({ rooms: [...rooms.keys()], last: id });
+  keepForUser(session.name, { rooms: [...rooms.keys()], last: id });
   if (location.hash !== `#${id}`) history.replaceState(null, "", `#${id}`);
   $("title").textContent = present.name;
   $("title").classList.toggle("private", present.isPrivate);
@@ -132,7 +140,7 @@ function leaveRoom() {
   open(rooms.keys().next().value ?? ROOM);
 }
 
-const isLooking = (room) => room === present && document.hasFocus() && !document.hidden && timeline.isAtEnd;
+const isLooking = (room) => room === present && !room.isCatchingUp && document.hasFocus() && !document.hidden && timeline.isAtEnd;
 
 let isDue = false;
 
@@ -149,11 +157,8 @@ function refresh() {
   isDue = false;
   if (!present || $("chat").hidden) return;
   timeline.draw();
-  if (isLooking(present) && present.markRead()) {
-    keepForAll({ read: [...pairs(ofAll().read).set(present.id, present.readUntil)] });
-    tellRead();
-  }
-  $("topic").textContent = $("topic").title = present.topic;
+  if (isLooking(present) && present.markRead()) reading.keepMarker(present);
+  $("topic").textContent = $("topic").title = withoutStyles(present.topic);
   $("server").textContent = session.isOnline ? `on ${session.server}` : "connecting";
   const sorted = sortedRooms();
   showRooms(sorted, present);
@@ -164,59 +169,47 @@ function refresh() {
   $("to-end").textContent = present.unread > 0 ? `${counted(present.unread, "new message")} ↓` : "To the newest ↓";
 }
 
-let isTelling = false;
-
-// Tells the servers, and so the user's other devices, what was read.
-function tellRead() {
-  if (isTelling || session.design === "ring") return;
-  isTelling = true;
-  setTimeout(() => {
-    isTelling = false;
-    for (const room of session ? rooms.values() : []) {
-      const until = room.readUntil ?? 0;
-      if (until > room.toldUntil) act(session.change("READ", room.id, { until }));
-      room.toldUntil = Math.max(room.toldUntil, until);
-    }
-  }, READ_MS);
-}
-
 // ---------------------------------------------------------------- what the session tells
 
 const handlers = {
   online: () => {
-    keepForAll({ name: session.name, stays: true });
-    conversations().forEach(readHistory);
-    act(session.askOwn());
-    showChat();
-  },
-  offline: ({ from }) => {
-    say(`${from} does not answer. Looking for another server; you can go on writing.`);
-  },
-  moved: ({ from, server, isSlow, resent }) => {
-    for (const room of rooms.values()) {
-      // The answer to a request for earlier messages is lost.
-      if (room.messages.length > 0) room.isLoading = false;
-      else if (room.isPrivate) readHistory(room);
-    }
+    for (const room of conversations()) reading.loadLatest(room);
     watchPartners();
+    act(session.askOwn());
+    outage.ends();
+    show();
+    settleIn();
+  },
+  offline: ({ from }) => outage.begins(`${from} does not answer. Trying the other servers.`),
+  stranded: () => ($("chat").hidden ? entrance.ended({ code: "STRANDED" }) : outage.stranded(session.servers.list.slice(1))),
+  paused: (event) => ($("chat").hidden ? entrance.ended(event) : outage.explain(`The servers take no messages now: ${event.reason}.`)),
+  moved: ({ from, server, isSlow, resent }) => {
+    for (const room of rooms.values()) reading.resume(room);
+    watchPartners();
+    outage.ends();
+    settleIn();
     const again = resent > 0 ? ` ${counted(resent, "message")} went out again.` : "";
     if (isSlow) {
-      say(`Messages came faster than this page could read them, so it connected again. No message was lost.${again}`, NOTICE_MS);
+      say(`Messages came faster than this page could read them, so it connected again. No message was lost.${again}`);
       return;
     }
     const where = from === server ? "You are back" : `The connection to ${from} ended. You are on ${server} now`;
-    say(`${where}, and no message was lost.${again}`, NOTICE_MS);
+    say(`${where}, and no message was lost.${again}`);
   },
-  ended: onEnded,
+  ended: (event) => entrance.ended(event),
+  servers: ({ servers }) => reach.learn(servers, session),
+  login: (answer) => {
+    role = answer.role ?? role;
+  },
   joined: ({ room, replay, gap, topic, readUntil }) => {
     rooms.get(room).topic = topic?.text ?? "";
     rooms.get(room).readTo(readUntil ?? 0);
     if (replay !== "again") act(session.askStatus(room));
-    if (gap) say(`Some messages of #${room} are on a server that is gone. They return with it.`, NOTICE_MS);
+    if (gap) warn(`Some messages of #${room} are on a server that is gone. They return with it.`);
   },
   closed: ({ room, reason }) => {
     rooms.delete(room);
-    say(`#${room}: ${reason}`, NOTICE_MS);
+    warn(`#${room}: ${reason}`);
     if (present.id !== room) return;
     // A user who was removed must not return at once: without another room, the page shows the user's own notes.
     const next = rooms.keys().next().value ?? (room === ROOM ? undefined : ROOM);
@@ -225,14 +218,22 @@ const handlers = {
   },
   history: ({ room, messages }) => {
     const known = rooms.get(room);
-    const isFirst = known.messages.length === 0;
+    if (!known) return;
+    const wasCatchingUp = known.isCatchingUp;
     const count = known.addHistory(messages);
+    // A marker that was never stored would begin anew at the next visit, after the messages that were missed.
+    if (wasCatchingUp) reading.keepMarker(known);
+    dropArrived(known);
+    reading.catchUp(known);
     if (known !== present) return;
-    if (isFirst) timeline.show(known);
+    if (wasCatchingUp) timeline.show(known);
     else timeline.shifted(count);
   },
   message: ({ room, chat }) => {
-    if (!rooms.has(room)) enter(room);
+    if (!rooms.has(room)) {
+      enter(room);
+      act(session.askOwn());
+    }
     const known = rooms.get(room);
     const looks = isLooking(known);
     const message = known.add(chat, looks);
@@ -245,7 +246,7 @@ const handlers = {
     if (looks) timeline.shifted(-known.trim());
   },
   deleted: ({ room, name, id }) => rooms.get(room)?.remove(name, id),
-  refused: ({ reason }) => reason && say(reason, NOTICE_MS),
+  refused: ({ reason }) => reason && warn(reason),
   changed: ({ what, name, room, content }) => {
     const known = rooms.get(room);
     if (what === "AWAY") {
@@ -258,15 +259,15 @@ const handlers = {
     else if (what === "READ") known?.readTo(content.until);
     else if (what === "KICK" && known) {
       known.members.delete(content.user);
-      say(`${name} removed ${content.user} from #${room}. ${content.reason ?? ""}`, NOTICE_MS);
+      say(`${name} removed ${content.user} from #${room}. ${isolated(content.reason)}`);
     } else if (what === "MODE") act(session.askStatus(room));
   },
   own: ({ rooms: found }) => {
     const talks = found.filter(({ room_id: id }) => partner(id, session.name));
     talks.sort((a, b) => (b.last_ms ?? 0) - (a.last_ms ?? 0));
-    for (const { room_id: id, read_until: readUntil } of talks.slice(0, CONVERSATIONS_MAX)) {
-      enter(id);
-      rooms.get(id).readTo(readUntil ?? 0);
+    for (const [at, { room_id: id, last_ms: last, read_until: readUntil = 0 }] of talks.entries()) {
+      if (at < CONVERSATIONS_MAX || last > readUntil) enter(id);
+      rooms.get(id)?.readTo(readUntil);
     }
   },
   users: ({ names, users }) => {
@@ -295,6 +296,12 @@ const handlers = {
   },
 };
 
+// A session that the servers have forgotten cannot ask whether a message arrived. The history can tell.
+function dropArrived({ id: room, byKey }) {
+  const arrived = session.unsent.in(room).filter(({ id, failure }) => failure && byKey.has(`${session.name}/${id}`));
+  for (const { id } of arrived) changeUnsent(() => session.unsent.take(id));
+}
+
 function onRenamed(name, to) {
   for (const { members } of rooms.values()) if (members.delete(name)) members.add(to);
   if (to !== session.name) return;
@@ -303,8 +310,8 @@ function onRenamed(name, to) {
     // Private messages stay with the old name.
     if (room.isPrivate) rooms.delete(room.id);
   }
-  keepForAll({ name: to });
-  save();
+  entrance.confirm(to);
+  connection.save();
   $("me").textContent = to;
   open(rooms.has(present.id) ? present.id : rooms.keys().next().value ?? ROOM);
 }
@@ -314,30 +321,10 @@ function onEvent(event) {
   changed();
 }
 
-let noticeTimer;
-
-// Shows a line above the messages. It stays if `ms` is not given.
-function say(text, ms) {
-  clearTimeout(noticeTimer);
-  $("notice").textContent = text;
-  if (ms) noticeTimer = setTimeout(() => say(""), ms);
-}
-
 // ---------------------------------------------------------------- what the user does
 
 const timeline = new Timeline($("scroller"), $("messages"), {
-  older: () => {
-    present.isLoading = true;
-    const [first] = present.messages;
-    if (first?.seq) {
-      present.asked = HISTORY_MORE;
-      act(session.readBack(present.id, HISTORY_MORE, first.seq));
-      return;
-    }
-    // In the design `ring` the server always sends the latest messages, also known ones. So each request is for twice as many.
-    present.asked = Math.max(present.asked, present.messages.length) * 2;
-    readHistory(present);
-  },
+  older: () => reading.loadOlder(present),
   moved: changed,
   unsent: (room) =>
     session.unsent
@@ -346,7 +333,6 @@ const timeline = new Timeline($("scroller"), $("messages"), {
         ...chat,
         key: `${session.name}/${chat.id}`,
         sender: session.name,
-        day: new Date(chat.at).toDateString(),
         isMine: true,
       }))
       .filter((chat) => !room.byKey.has(chat.key)),
@@ -358,12 +344,15 @@ const timeline = new Timeline($("scroller"), $("messages"), {
   promise: () => (session.design === "ring" ? "Safe: on the disks of two servers" : "Safe: on the disks of most servers"),
   retry: (id) => changeUnsent(() => act(session.retry(id, Date.now()))),
   drop: (id) => changeUnsent(() => session.unsent.take(id)),
-  mayDelete: ({ sender, id }) => (sender === session.name ? session.mayDelete(id) : present.moderators.has(session.name)),
+  mayDelete: ({ sender, id }) => (sender === session.name ? session.mayDelete(id) : isModerator()),
   remove: ({ id, seq }) => act(session.change("DELETE", present.id, { target: id, index: seq })),
 });
 
+const isModerator = () => present.moderators.has(session.name) || (!present.isPrivate && ["moderator", "admin"].includes(role));
+
 function changeUnsent(change) {
   change();
+  connection.save();
   changed();
 }
 
@@ -373,7 +362,7 @@ const composer = new Composer(
   (line) => {
     const { text, to, type, content, wrong } = parse(line);
     if (wrong) {
-      say(wrong, NOTICE_MS);
+      warn(wrong);
       return false;
     }
     if (type) {
@@ -383,7 +372,7 @@ const composer = new Composer(
     if (to) talkTo(to);
     if (!text) return true;
     if (session.unsent.isFull) {
-      say("Too many messages wait for a server. Wait a moment.", NOTICE_MS);
+      warn("Too many messages wait for a server. Wait a moment.");
       return false;
     }
     act(session.say(present.id, text, Date.now()));
@@ -395,7 +384,9 @@ const composer = new Composer(
 );
 
 const finder = new Finder(open, (after) => act(session.askStatus(undefined, after)));
-const welcome = new Welcome(start, () => session?.save());
+const outage = new Outage();
+const reach = new Reach(() => session && act(session.askServers()));
+const entrance = new Entrance({ start, show, stop, warn });
 
 function showPanel(name) {
   document.body.dataset.panel = document.body.dataset.panel === name ? "" : name;
@@ -403,29 +394,18 @@ function showPanel(name) {
 
 const find = () => finder.show(sortedRooms());
 $("find").onclick = find;
-$("leave").onclick = leave;
+$("leave").onclick = () => entrance.leave();
 $("leave-room").onclick = leaveRoom;
 $("to-end").onclick = () => timeline.toEnd();
 $("show-rooms").onclick = () => showPanel("rooms");
 $("show-members").onclick = () => showPanel("members");
 $("scroller").onclick = () => showPanel("");
 offerNotifications($("notifications"));
-
-const THEMES = ["", "light", "dark"];
-
-function showTheme(theme = "") {
-  document.documentElement.dataset.theme = theme;
-  $("theme-switch").title = $("theme-switch").ariaLabel = `Colours: ${theme || "as the system"}`;
-}
-
-$("theme-switch").onclick = () => {
-  const theme = THEMES[(THEMES.indexOf(ofAll().theme ?? "") + 1) % THEMES.length];
-  keepForAll({ theme });
-  showTheme(theme);
-};
+offerThemes($("theme-switch"));
+onNotificationClick((id) => present && isRoom(id) && open(id));
 
 document.onkeydown = (event) => {
-  if ($("chat").hidden || $("finder").open) return;
+  if ($("chat").hidden || $("finder").open || isComposing(event)) return;
   const { key, altKey, ctrlKey, metaKey, target } = event;
   if ((ctrlKey || metaKey) && key === "k") find();
   else if (altKey && (key === "ArrowUp" || key === "ArrowDown")) {
@@ -445,22 +425,15 @@ document.onkeydown = (event) => {
 
 window.onhashchange = () => {
   const id = location.hash.slice(1).toLowerCase();
-  if (present && isRoom(id)) open(id);
+  if (invitation()) location.reload();
+  else if (present && isRoom(id)) open(id);
 };
-window.onfocus = changed;
-window.onpagehide = keepAll;
+// The user may have mended a certificate in another window.
+window.onfocus = keepUp;
 document.onvisibilitychange = () => {
+  if (document.hidden) reading?.tell();
   changed();
-  keepAll();
 };
+setInterval(keepUp, UPKEEP_MS);
 
-// ---------------------------------------------------------------- the first moment
-
-showTheme(ofAll().theme);
-const { life } = ofTab();
-const name = life?.name ?? (ofAll().stays ? ofAll().name : undefined);
-const isElsewhere = name !== undefined && (await isUsed(name));
-answerFor(() => ($("chat").hidden ? undefined : session?.name));
-if (name && !isElsewhere) start(life ?? { name });
-else welcome.show({ name: isElsewhere ? `${name}-2` : ofAll().name });
-if (life && !isElsewhere) showChat();
+entrance.open();

@@ -1,47 +1,70 @@
-// Data stored in the browser: the session and drafts of this tab, and the user's name and rooms for all tabs.
+// What the browser stores: for this tab, for all tabs, and for each user. Where it refuses to, the page keeps the data until it is closed.
 
-const TAB = "roundtable.tab";
-const ALL = "roundtable";
+// Two chats under different paths of one host share the browser's storage.
+const folder = new URL(".", location.href).pathname;
+export const ALL = folder === "/" ? "roundtable" : `roundtable${folder}`;
+const TAB = `${ALL}.tab`;
 
-function read(storage, key) {
+const unstored = new Map();
+
+// Even the variables `localStorage` and `sessionStorage` throw where site data is blocked. So `area` is the name of one.
+function read(area, key) {
   try {
-    return JSON.parse(storage.getItem(key)) ?? {};
+    return JSON.parse(unstored.get(key) ?? window[area].getItem(key)) ?? {};
   } catch {
     return {}; // Switched off, or written by somebody else.
   }
 }
 
-function write(storage, key, changes) {
+function write(area, key, value) {
+  const text = JSON.stringify(value);
   try {
-    storage.setItem(key, JSON.stringify({ ...read(storage, key), ...changes }));
+    window[area].setItem(key, text);
+    unstored.delete(key);
   } catch {
-    // The storage is full or disabled: the page works without it.
+    unstored.set(key, text);
   }
 }
+
+export const load = (key) => read("localStorage", key);
+export const store = (key, value) => write("localStorage", key, value);
+
+export function remove(key) {
+  unstored.delete(key);
+  if (keysWith(key).length > 0) localStorage.removeItem(key);
+}
+
+export function keysWith(prefix) {
+  try {
+    return Object.keys(localStorage).filter((key) => key.startsWith(prefix));
+  } catch {
+    return [];
+  }
+}
+
+// Whether everything that was stored will survive a restart of the browser.
+export const isAllStored = () => unstored.size === 0;
 
 // A map from stored pairs. It is empty if an earlier version stored another format.
 export const pairs = (kept) => new Map(Array.isArray(kept) ? kept : []);
 
-// {life: what the session saves, drafts: [room, text], …}
-export const ofTab = () => read(sessionStorage, TAB);
-export const keepForTab = (changes) => write(sessionStorage, TAB, changes);
+// {slot: the key of this tab's session}
+export const ofTab = () => read("sessionStorage", TAB);
+export const keepForTab = (value) => write("sessionStorage", TAB, value);
 
-// {name, stays: join at once next time, rooms: names, read: [room, time], …, theme, notify}
-export const ofAll = () => read(localStorage, ALL);
-export const keepForAll = (changes) => write(localStorage, ALL, changes);
+// {name, stays: join at once next time, servers, theme, notify}
+export const ofAll = () => load(ALL);
+export const keepForAll = (changes) => store(ALL, { ...ofAll(), ...changes });
 
-// A duplicated tab has a copy of the session. So tabs ask each other whether a name is in use.
-const tabs = new BroadcastChannel(ALL);
-const ANSWER_MS = 30;
+// {token, usedAt, rooms: names, last: the open room, read: [room, time], …, drafts: [room, text], …}
+const userKey = (name) => `${ALL}.user.${name}`;
+export const ofUser = (name) => load(userKey(name));
+export const keepForUser = (name, changes) => store(userKey(name), { ...ofUser(name), ...changes });
+export const forgetUser = (name) => remove(userKey(name));
 
-export function answerFor(name) {
-  tabs.onmessage = ({ data }) => data?.asked === name() && tabs.postMessage({ used: data.asked });
-}
-
-export function isUsed(name) {
-  return new Promise((resolve) => {
-    tabs.onmessage = ({ data }) => data?.used === name && resolve(true);
-    tabs.postMessage({ asked: name });
-    setTimeout(resolve, ANSWER_MS, false);
-  });
+// Version 0.2 stored one user's rooms for all tabs, and the drafts for each tab.
+const { name, rooms, last, read: markers } = ofAll();
+if (name && rooms) {
+  keepForUser(name, { rooms, last, read: markers, drafts: ofTab().drafts });
+  keepForAll({ rooms: undefined, last: undefined, read: undefined });
 }

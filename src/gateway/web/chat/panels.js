@@ -1,7 +1,7 @@
 // The lists beside the messages: the user's rooms, and the members of the open one.
 
 import { $, element, place } from "./dom.js";
-import { counted, hueOf } from "./text.js";
+import { counted, hueOf, isolated } from "./text.js";
 
 const links = new Map();
 let shownRoom = null;
@@ -18,14 +18,14 @@ export function showRooms(rooms, present) {
     }
     const link = item.firstChild;
     const { unread, mentions } = room;
-    const state = `${unread} ${mentions} ${room === present}`;
+    const state = `${unread} ${mentions} ${room.hasMoreUnread} ${room === present}`;
     if (link.dataset.state === state) return item;
     link.dataset.state = state;
     link.classList.toggle("unread", unread > 0);
     link.classList.toggle("mentioned", mentions > 0);
     link.ariaCurrent = room === present ? "page" : null;
     const count = mentions > 0 ? `@${mentions}` : unread > 99 ? "99+" : String(unread || "");
-    const says = [unread && `${unread} unread`, mentions && counted(mentions, "mention")].filter(Boolean).join(", ");
+    const says = [unread && `${room.hasMoreUnread ? "at least " : ""}${unread} unread`, mentions && counted(mentions, "mention")].filter(Boolean).join(", ");
     link.lastChild.textContent = count;
     link.ariaLabel = says ? `${room.name}, ${says}` : room.name;
     return item;
@@ -43,7 +43,7 @@ export function showMembers(room, me, talkTo) {
   if (state === shownMembers) return;
   shownMembers = state;
   const item = (name, isHere) => {
-    const notes = [name === me && "you", moderators.has(name) && "moderator", away.has(name) && (away.get(name) || "away")];
+    const notes = [name === me && "you", moderators.has(name) && "moderator", away.has(name) && (away.get(name) ? isolated(away.get(name)) : "away")];
     const note = notes.filter(Boolean).join(", ");
     const title = `Write to ${name} privately`;
     const button = element("button", { type: "button", title, onclick: () => talkTo(name) }, name);

@@ -9,8 +9,6 @@ const MESSAGES_MAX = 20_000;
 const TIME_MAX = 8.64e15;
 
 export const HISTORY_FIRST = 60;
-// How many earlier messages are loaded at once while the user scrolls up.
-export const HISTORY_MORE = 200;
 
 export class Room {
   messages = [];
@@ -29,6 +27,8 @@ export class Room {
   // The first unread message. A line is shown above it.
   newFrom = null;
   isLoading = true;
+  // Whether the first history has arrived.
+  isOpened = false;
   isComplete = false;
   asked = HISTORY_FIRST;
 
@@ -47,7 +47,7 @@ export class Room {
     const text = String(content);
     const isMine = sender === this.me;
     const isMention = !isMine && (this.isPrivate || mentions(text, this.me));
-    return { key: `${sender}/${id}`, id, seq, sender, text, at, day: new Date(at).toDateString(), isMine, isMention };
+    return { key: `${sender}/${id}`, id, seq, sender, text, at, isMine, isMention };
   }
 
   // Adds a new message. Returns it, or undefined if it is already known.
@@ -67,14 +67,29 @@ export class Room {
     const unknown = chats.filter((chat) => !this.byKey.has(`${chat.sender_id}/${chat.message_id}`));
     const older = unknown.map((chat) => this.#message(chat));
     for (const message of older) this.byKey.set(message.key, message);
-    const isFirst = this.messages.length === 0;
     this.messages = older.concat(this.messages);
-    if (isFirst) {
-      // In a room that the user joins for the first time, nothing counts as unread.
-      this.readUntil ??= this.messages.at(-1)?.at ?? 0;
-      for (const message of older) if (message.at > this.readUntil) this.#count(message);
-    }
+    this.isOpened = true;
+    // Without a marker, nothing is unread in a room that the user joins, and in a conversation everything after the user's last message.
+    this.readUntil ??= this.messages.findLast((message) => message.isMine || !this.isPrivate)?.at ?? 1;
+    this.#recount();
     return older.length;
+  }
+
+  // Whether there may be unread messages before the loaded ones.
+  get hasMoreUnread() {
+    return this.isOpened && !this.isComplete && this.messages[0]?.at > this.readUntil;
+  }
+
+  // Whether the page still has to load messages, before it knows what the user has missed.
+  get isCatchingUp() {
+    return !this.isOpened || (this.hasMoreUnread && this.messages.length < MESSAGES_MAX);
+  }
+
+  #recount() {
+    const unread = this.messages.filter(({ at, isMine, text }) => at > this.readUntil && !isMine && text !== null);
+    this.unread = unread.length;
+    this.mentions = unread.filter((message) => message.isMention).length;
+    this.newFrom = unread[0] ?? this.newFrom;
   }
 
   #count(message) {
@@ -86,7 +101,9 @@ export class Room {
 
   remove(sender, id) {
     const message = this.byKey.get(`${sender}/${id}`);
-    if (message) message.text = null;
+    if (!message) return;
+    message.text = null;
+    if (this.unread > 0) this.#recount();
   }
 
   // Marks all messages as read. The line above the new ones stays until the room is opened again.
@@ -105,9 +122,7 @@ export class Room {
     this.toldUntil = Math.max(this.toldUntil, until);
     if (until <= (this.readUntil ?? 0)) return;
     this.readUntil = until;
-    const unread = this.messages.filter((message) => !message.isMine && message.at > until);
-    this.unread = Math.min(this.unread, unread.length);
-    this.mentions = Math.min(this.mentions, unread.filter((message) => message.isMention).length);
+    this.#recount();
     if (this.unread === 0) this.newFrom = null;
   }
 

@@ -8,6 +8,7 @@
 // A session outlives its connections. Each input returns a step: `send` (messages for the server), `events` (for the
 // page) and `next`: undefined, {move: reason} or {end: reason, code}. The caller handles them in this order.
 
+import { READERS } from "./answers.js";
 import { RoomView, Servers, Unsent, partner, randomHex } from "./session_state.js";
 import { Silence } from "./silence.js";
 
@@ -35,6 +36,7 @@ export class Session {
   #behind = new Set();
   #tried = new Set();
   #full = new Set();
+  #turnedAway = new Set();
   // Changes without an answer, from before the connection was lost.
   #changes = [];
 
@@ -71,7 +73,7 @@ export class Session {
     this.#silence = new Silence(now);
     this.connections += 1;
     const { secret, since, connections: connection } = this;
-    const [password, new_password] = this.#authenticated && this.design !== "ring" ? [] : [this.password, this.chosen];
+    const [password, new_password] = this.hasAccount ? [] : [this.password, this.chosen];
     const after = this.#private.position;
     const content = { secret, since, connection, password, new_password, after };
     this.#ask({ type: "CLIENT_JOIN", sender_id: this.name, content }, { kind: "hello" });
@@ -88,9 +90,9 @@ export class Session {
   }
 
   // Called regularly: detects a silent server, and reports a connection that has been lost for a while.
-  tick(now) {
+  tick(now, isHidden) {
     const isAsked = [...this.#requests.values()].some((request) => request.kind !== "probe");
-    const owed = isAsked || this.unsent.isWaiting ? this.unsent.bytes : null;
+    const owed = !isHidden || isAsked || this.unsent.isWaiting ? this.unsent.bytes : null;
     const verdict = this.#silence?.tick(now, owed);
     if (verdict === "ask") this.#ask({ type: "HEARTBEAT" }, { kind: "probe" });
     if (verdict === "gone") this.#move("it does not answer");
@@ -127,6 +129,7 @@ export class Session {
   // Sends `text` now, or once the room is joined on the next connection.
   say(room, text, at) {
     this.unsent.add(room, text, at);
+    this.#tell("queued", { room });
     this.#flush();
     return this.#done();
   }
@@ -147,13 +150,25 @@ export class Session {
   // Requests the last `last` messages of a room or a conversation, or those before the index `before`. Not in the design `ring`.
   readBack(room, last, before) {
     const content = { last, before };
-    if (this.isOnline) this.#ask({ type: "HISTORY", room_id: room, content }, { kind: "history", room, content, messages: [] });
+    if (this.isOnline) this.#ask({ type: "HISTORY", room_id: room, content }, { kind: "history", room, asked: content, messages: [] });
     return this.#done();
   }
 
   // Requests the user's rooms and conversations, with the number of unread messages.
   askOwn() {
-    if (this.isOnline && this.design !== "ring") this.#ask({ type: "STATS" }, { kind: "own" });
+    if (this.isOnline && this.design !== "ring") this.#ask({ type: "STATS" }, { kind: "own", rooms: [] });
+    return this.#done();
+  }
+
+  // Requests the servers and their states. No room comes after the last possible name, so the answer is short.
+  askServers() {
+    if (this.isOnline) this.#ask({ type: "STATUS", content: { after: "z".repeat(32) } }, { kind: "servers" });
+    return this.#done();
+  }
+
+  // Asks about the user's own login, or changes it: "own", "remember" or "forget". The answer is the event "login".
+  askLogin(content) {
+    if (this.isOnline) this.#ask({ type: "ACCOUNT", content }, { kind: "login" });
     return this.#done();
   }
 
@@ -171,6 +186,10 @@ export class Session {
     else if (SENT_ONCE.includes(type)) this.#tell("refused", { reason: "There is no connection. Try again later." });
     else this.#changes.push(message);
     return this.#done();
+  }
+
+  get hasAccount() {
+    return this.#authenticated && this.design !== "ring";
   }
 
   // Whether the servers let this session delete the message `id` of its user.
@@ -193,10 +212,7 @@ export class Session {
     else if (type === "ERROR") this.#onError(message);
     else if (type === "CHAT") this.#onChat(message);
     else if (type === "DELETE") this.#onDelete(message);
-    else if (type === "STATUS") this.#onStatus(message);
-    else if (type === "STATS") this.#onOwn(message);
-    else if (type === "HISTORY") this.#onHistory(message);
-    else if (type === "USERS") this.#onUsers(message);
+    else if (["STATUS", "STATS", "HISTORY", "USERS", "ACCOUNT"].includes(type)) this.#onAnswer(message);
     else if (["TOPIC", "MODE", "KICK", "AWAY", "READ", "RENAME"].includes(type)) this.#onChange(message);
     else if (type === "HEARTBEAT") this.#step.send.push({ type: "HEARTBEAT" });
     else if (type === "JOIN_ROOM" && this.#rooms.has(room)) this.#tell("came", { room, name });
@@ -216,23 +232,13 @@ export class Session {
     return partner(room, this.name) ? this.#private : this.#rooms.get(room);
   }
 
-  #onHistory({ message_id: id, content }) {
-    const request = this.#takeRequest(id);
-    if (request?.kind !== "history") return;
-    const { room, messages } = request;
-    messages.push(...(Array.isArray(content?.messages) ? content.messages : []));
-    const next = { ...request.content, after: content?.next };
-    if (content?.next) this.#ask({ type: "HISTORY", room_id: room, content: next }, { ...request, content: next });
-    else this.#tell("history", { room, messages });
-  }
-
-  #onOwn({ message_id: id, content }) {
-    if (this.#takeRequest(id)?.kind === "own") this.#tell("own", { rooms: Array.isArray(content?.rooms) ? content.rooms : [] });
-  }
-
-  #onUsers({ message_id: id, sender_id: name, content }) {
-    const names = id ? this.#takeRequest(id)?.names : [name];
-    if (names && Array.isArray(content?.users)) this.#tell("users", { names, users: content.users });
+  #onAnswer({ type, message_id: id, sender_id: name, content }) {
+    // The server also tells of a watched user without a request.
+    const request = type === "USERS" && !id ? { kind: "users", names: [name] } : this.#takeRequest(id);
+    const { event, next } = READERS[request?.kind]?.(request, content ?? {}) ?? {};
+    if (next) this.#ask(next, request);
+    if (event?.servers) this.servers.learn(event.servers, this.server, this.address);
+    if (event) this.#tell(request.kind, event);
   }
 
   #onChange({ type: what, sender_id: name, room_id: room = "", content = {}, position }) {
@@ -241,7 +247,7 @@ export class Session {
     const isOut = what === "KICK" && content.user === this.name;
     if (isOut) this.#rooms.delete(room);
     this.#tell("changed", { what, name, room, content });
-    if (isOut) this.#tell("closed", { room, reason: `${name} removed you. ${content.reason ?? ""}` });
+    if (isOut) this.#tell("closed", { room, reason: `${name} removed you. \u2068${content.reason ?? ""}\u2069` });
   }
 
   #onDelete(message) {
@@ -268,6 +274,7 @@ export class Session {
 
   #onWelcome({ sender_id: server, content }) {
     this.#phase = "online";
+    this.#turnedAway.clear();
     this.server = server;
     this.design = String(content?.design ?? "");
     this.since ??= content?.log_time;
@@ -321,18 +328,13 @@ export class Session {
     this.#gone = null;
   }
 
-  #onStatus({ message_id: id, content }) {
-    const request = this.#takeRequest(id);
-    if (request?.kind !== "status" || !Array.isArray(content?.rooms)) return;
-    this.#tell("status", { room: request.room, rooms: content.rooms, next: content.next });
-  }
-
   #onError({ message_id: id, content }) {
     const code = String(content?.code ?? "UNKNOWN");
     const reason = String(content?.reason ?? "the server refused without a reason");
     this.pause = (Number(content?.retry_after_s) || 0) * 1000;
     const request = this.#takeRequest(id);
     const isHello = request?.kind === "hello";
+    if (isHello && content?.retryable === true) this.#onTurnedAway(code, reason);
     if (code === "BEHIND" && request?.kind === "join") this.#onBehind(request.room, reason);
     else if (code === "STORAGE_FULL" && this.#anotherHasRoom()) this.#move("its disk is full");
     else if (code === "SESSION_EXPIRED") this.#onExpired(reason);
@@ -343,7 +345,8 @@ export class Session {
     else if (code === "PASSWORD_NEEDED" && isHello && this.#authenticated && this.password) {
       this.#authenticated = false;
       this.#move(reason);
-    } else if (request?.kind === "probe") return;
+    } else if (request?.kind === "probe" || request?.kind === "servers") return;
+    else if (request?.kind === "login") this.#tell("login", { reason, isRetryable: content?.retryable === true });
     else if (code === "HELLO_TIMEOUT" || (content?.retryable === true && code !== "STORAGE_FULL")) {
       if (SENT_ONCE.includes(request?.message?.type)) this.#tell("refused", { reason });
       this.#move(reason);
@@ -353,6 +356,13 @@ export class Session {
     else if (code === "FRAME_TOO_LONG" && this.unsent.refuseLongest(reason)) this.#move(reason);
     // An error with an unknown id answers a request from before a reconnect, and is ignored.
     else if (!id) this.#end(code, reason);
+  }
+
+  // A server takes no client now. The user is told if another one will not help.
+  #onTurnedAway(code, reason) {
+    const isNew = !this.#turnedAway.has(this.address);
+    this.#turnedAway.add(this.address);
+    if (!isNew || code === "TOO_MANY_LOGINS") this.#tell("paused", { code, reason });
   }
 
   #anotherHasRoom() {

@@ -6,10 +6,8 @@ const UNSENT_SPAN_MAX = 1000;
 const SHOWN_MAX = 10_000;
 const SERVERS_MAX = 64;
 
-export function randomHex(bytes) {
-  const random = crypto.getRandomValues(new Uint8Array(bytes));
-  return Array.from(random, (byte) => byte.toString(16).padStart(2, "0")).join("");
-}
+export const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+export const randomHex = (bytes) => hex(crypto.getRandomValues(new Uint8Array(bytes)));
 
 // The name of the conversation between two users. It follows src/domain/ids/conversation.rs.
 export const conversation = (one, other) => [one, other].sort().join("+");
@@ -30,32 +28,35 @@ export class Unsent {
   constructor({ prefix = randomHex(8), last = 0, chats = [] }) {
     this.prefix = prefix;
     this.last = last;
-    // They may have been sent before the page was reloaded.
-    for (const chat of chats) this.#chats.set(chat.id, { ...chat, sent: false, doubtful: true });
+    for (const chat of chats) this.#chats.set(chat.id, { doubtful: true, ...chat, sent: false });
   }
 
   save() {
-    const kept = ({ id, room, text, at, bytes, failure }) => ({ id, room, text, at, bytes, failure });
-    return { prefix: this.prefix, last: this.last, chats: [...this.#chats.values()].map(kept) };
+    const kept = ({ sent, doubtful, ...chat }) => ({ ...chat, doubtful: sent || doubtful });
+    return { prefix: this.prefix, last: this.last, chats: this.all.map(kept) };
   }
 
-  add(room, text, at) {
+  add(room, text, at, failure) {
     this.last += 1;
     const id = `${this.prefix}-${this.last}`;
     const bytes = new TextEncoder().encode(text).length;
-    this.#chats.set(id, { id, room, text, at, bytes, sent: false, doubtful: false });
+    this.#chats.set(id, { id, room, text, at, bytes, sent: false, doubtful: false, failure });
   }
 
   get(id) {
     return this.#chats.get(id);
   }
 
+  get all() {
+    return [...this.#chats.values()];
+  }
+
   in(room) {
-    return [...this.#chats.values()].filter((chat) => chat.room === room);
+    return this.all.filter((chat) => chat.room === room);
   }
 
   get #waiting() {
-    return [...this.#chats.values()].filter((chat) => !chat.failure);
+    return this.all.filter((chat) => !chat.failure);
   }
 
   get isWaiting() {
@@ -195,33 +196,44 @@ export class RoomView {
   }
 }
 
-// The servers of the cluster, which are tried round-robin. None is removed, because a dead server may return.
+// The servers of the cluster, which are tried round-robin. The first address is that of the page, which may be a proxy's.
 export class Servers {
   #next = 0;
 
-  constructor(address) {
-    this.list = [{ id: "", address }];
+  constructor(home) {
+    this.list = [{ id: "", address: home }];
   }
 
   get addresses() {
     return this.list.map((server) => server.address);
   }
 
-  // Adds the servers of a Welcome. The server `id` has just answered at `address`, so this address is kept for it.
-  learn(servers, id, address) {
-    const present = this.list.find((server) => server.address === address);
-    if (present) present.id = id;
-    for (const server of Array.isArray(servers) ? servers : []) {
-      const known = this.list.some((old) => old.id === server.id || old.address === server.address);
-      if (!known && this.list.length < SERVERS_MAX) {
-        this.list.push({ id: String(server.id), address: String(server.address) });
-      }
-    }
+  // The server that last answered at the address of the page.
+  get homeId() {
+    return this.list[0].id;
   }
 
-  takeTurn() {
-    const { address } = this.list[this.#next % this.list.length];
-    this.#next = (this.#next % this.list.length) + 1;
-    return address;
+  // Adds `servers`, of which the server `id` at `address` has told. A dead one stays, because it may return.
+  learn(servers, id, address) {
+    const [home, ...others] = this.list;
+    if (address === home.address) home.id = id ?? "";
+    const told = (Array.isArray(servers) ? servers : []).map((server) => ({ id: String(server?.id), address: String(server?.address) }));
+    for (const server of told.filter((one) => one.id !== home.id && one.address !== home.address)) {
+      const known = others.find((one) => one.id === server.id || one.address === server.address);
+      if (known) Object.assign(known, server);
+      else others.push(server);
+    }
+    this.list = [home, ...others.slice(1 - SERVERS_MAX)];
+  }
+
+  // All addresses, from the one whose turn it is.
+  inTurn() {
+    const { addresses } = this;
+    return [...new Set([...addresses.slice(this.#next), ...addresses])];
+  }
+
+  // A connection to `address` is open: the next one goes to another server first.
+  passTurn(address) {
+    this.#next = this.addresses.indexOf(address) + 1;
   }
 }

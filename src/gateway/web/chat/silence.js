@@ -1,15 +1,18 @@
 // Decides when a silent server counts as gone, with the rules and times of src/client/session/silence.rs.
 //
-//   heard ── 2 s (5 s when nothing is owed) ──▶ HEARTBEAT, "are you there?" ── 1.5 s (3 s) ──▶ gone
+//   heard ── 2 s ──▶ HEARTBEAT, "are you there?" ── 1.5 s ──▶ gone        5 s and 3 s for a hidden page to which nothing is owed
 
-const OWED = { askAfter: 2000, answerWithin: 1500 };
+const QUICK = { askAfter: 2000, answerWithin: 1500 };
 const IDLE = { askAfter: 5000, answerWithin: 3000 };
-// In hidden pages, browsers reduce timers to one tick per second. A later tick means that the page was suspended.
+// A later tick means that the page was suspended, or that the browser slows its timers down.
 const TICK_LATE = 2500;
 const LINE_BYTES_PER_SECOND = 64 * 1024;
 const LINE_MS_MAX = 10_000;
 
 export class Silence {
+  // Whether the open question was asked at a late tick.
+  #wasLate = false;
+
   // A connection begins with a request, CLIENT_JOIN.
   constructor(now) {
     this.heardAt = now;
@@ -20,21 +23,21 @@ export class Silence {
   heard(now) {
     this.heardAt = now;
     this.askedAt = null;
+    this.#wasLate = false;
   }
 
-  // Returns "wait", "ask" or "gone". `bytes` is the size of our unacknowledged messages, or null if no answer is due.
+  // Returns "wait", "ask" or "gone". `bytes` is the size of our unacknowledged messages, or null if nobody waits for this server.
   tick(now, bytes) {
-    const late = now - this.tickedAt > TICK_LATE;
+    const isLate = now - this.tickedAt > TICK_LATE;
     this.tickedAt = now;
-    const { askAfter, answerWithin } = bytes === null ? IDLE : OWED;
-    // Messages that arrived while the page was suspended may still be unread.
-    if (late) this.heard(now);
-    if (this.askedAt === null) {
-      if (now - this.heardAt < askAfter && !(late && bytes !== null)) return "wait";
+    const { askAfter, answerWithin } = bytes === null ? IDLE : QUICK;
+    // An answer that arrived while the page was suspended may still be unread. So the first late tick only asks.
+    if (isLate ? !this.#wasLate : this.askedAt === null && now - this.heardAt >= askAfter) {
       this.askedAt = now;
+      this.#wasLate = isLate;
       return "ask";
     }
     const onTheLine = Math.min(Math.floor(bytes / LINE_BYTES_PER_SECOND) * 1000, LINE_MS_MAX);
-    return now - this.askedAt >= answerWithin + onTheLine ? "gone" : "wait";
+    return this.askedAt !== null && now - this.askedAt >= answerWithin + onTheLine ? "gone" : "wait";
   }
 }

@@ -1,57 +1,68 @@
 // Turns the texts of users into elements. They become text nodes, and are never parsed as markup.
 
 import { element } from "./dom.js";
+import { styleRuns, withoutStyles } from "./irc_styles.js";
+import { addressIn } from "./links.js";
 
-const PARTS = /```(?:[\w+-]*\n)?([^]*?)```|`([^`\n]+)`|(https?:\/\/[^\s<>"`]+)|@([a-z][a-z0-9_-]*)/gi;
-const PUNCTUATION = ".,;:!?'*]";
+// A block of code, code in a line, the start of an address, and a name that is not the host of an e-mail address.
+const PARTS = /```(?:[\w+-]*\r?\n)?([^]*?)```|`([^`\n]+)`|(https?:\/\/)|(?<![\w@/-])@([a-z][a-z0-9_-]*)/gi;
+// A longer address is no link.
+const ADDRESS_MAX = 8192;
 
-// The text of a message, with code, links and names. `me` is the user's own name.
-export function formatted(text, me) {
+// The text of a message, with code, links, names and the styles of IRC. `me` is the user's own name. It ends after about `length`
+// characters: a link stays whole, and a block of code that is cut stays a block.
+export function formatted(styled, me, length = Infinity) {
+  const text = withoutStyles(styled);
+  const runs = styleRuns(styled);
+  const parts = new RegExp(PARTS);
   const nodes = [];
   let end = 0;
-  for (const part of text.matchAll(PARTS)) {
-    const [whole, block, code, address, name] = part;
-    const made = partOf(block, code, address, name, me);
+  for (let part = parts.exec(text); part && part.index < length; part = parts.exec(text)) {
+    const made = partOf(part, me, length - part.index);
     if (!made) continue;
-    nodes.push(text.slice(end, part.index), made);
-    end = part.index + (address ? made.textContent.length : whole.length);
+    nodes.push(...inStyles(text, runs, end, part.index), made);
+    end = part.index + (part[3] ? made.textContent.length : part[0].length);
     // A code block already ends its line.
-    if (block !== undefined && text[end] === "\n") end += 1;
+    if (part[1] !== undefined && text[end] === "\n") end += 1;
+    parts.lastIndex = end;
   }
-  nodes.push(text.slice(end));
+  nodes.push(...inStyles(text, runs, end, cut(text, length).length));
   return nodes;
 }
 
-function partOf(block, code, address, name, me) {
-  if (block !== undefined) return element("pre", { tabIndex: 0 }, element("code", {}, block.replace(/\n$/, "")));
-  if (code !== undefined) return element("code", {}, code);
-  if (name !== undefined) {
-    return element("span", { className: name.toLowerCase() === me ? "at me" : "at" }, `@${name}`);
-  }
-  return link(address);
+// The first `length` units of `text`, without half a character at the end.
+const cut = (text, length) => (text.length > length ? text.slice(0, length).replace(/[\ud800-\udbff]$/, "") : text);
+
+function inStyles(text, runs, from, to) {
+  return runs.flatMap(({ from: start, className }, at) => {
+    const piece = text.slice(Math.max(start, from), Math.min(runs[at + 1]?.from ?? to, to));
+    if (piece === "") return [];
+    return className ? element("span", { className }, piece) : piece;
+  });
 }
 
-// Removes punctuation after an address, and a closing bracket if the address has no opening one.
-function withoutEnd(address) {
-  const others = address.includes("(") ? PUNCTUATION : `${PUNCTUATION})`;
-  let { length } = address;
-  while (others.includes(address[length - 1])) length -= 1;
-  return address.slice(0, length);
+function partOf({ 1: block, 2: code, 4: name, index, input }, me, length) {
+  if (block !== undefined) return element("pre", { tabIndex: 0, dir: "ltr" }, element("code", {}, cut(block.replace(/\r?\n$/, ""), length)));
+  if (code !== undefined) return element("code", { dir: "ltr" }, cut(code, length));
+  if (name !== undefined) return element("span", { className: name.toLowerCase() === me ? "at me" : "at", dir: "ltr" }, `@${name}`);
+  return link(addressIn(input.slice(index, index + ADDRESS_MAX), input.slice(Math.max(0, index - 2), index)));
 }
 
-function link(address) {
-  const shown = withoutEnd(address);
-  const url = URL.canParse(shown) ? new URL(shown) : null;
+function link(shown) {
+  const url = shown.length < ADDRESS_MAX && URL.canParse(shown) ? new URL(shown) : null;
   // A user name before "@" could be mistaken for the host.
   if (!["http:", "https:"].includes(url?.protocol) || url.username) return null;
-  return element("a", { href: url.href, target: "_blank", rel: "noopener noreferrer" }, shown);
+  return element("a", { href: url.href, target: "_blank", rel: "noopener noreferrer", dir: "ltr" }, shown);
 }
 
 // Whether `text` mentions `me`: "@me" anywhere, or "me:" at its start.
 export function mentions(text, me) {
   // Names contain no special characters of regular expressions.
-  return new RegExp(`(^|[^\\w@-])@${me}(?![\\w-])|^${me}[:,]`, "i").test(text);
+  return new RegExp(`(?<![\\w@/-])@${me}(?![\\w-])|^${me}[:,：，]`, "i").test(withoutStyles(text));
 }
+
+// A user's text inside a sentence of the page. Its direction of writing does not spread to the sentence.
+export const isolated = (text = "") => `\u2068${withoutStyles(text)}\u2069`;
 
 // Whether servers accept `text` as a name.
 export function isName(text) {
@@ -63,25 +74,6 @@ export function hueOf(name) {
   let hash = 7;
   for (const letter of name) hash = (hash * 31 + letter.charCodeAt(0)) % 9973;
   return (hash * 137) % 360;
-}
-
-const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "short" });
-const full = new Intl.DateTimeFormat(undefined, { dateStyle: "full", timeStyle: "medium" });
-const day = new Intl.DateTimeFormat(undefined, { weekday: "long", day: "numeric", month: "long" });
-const oldDay = new Intl.DateTimeFormat(undefined, { dateStyle: "long" });
-
-export const clockTime = (ms) => clock.format(ms);
-export const fullTime = (ms) => full.format(ms);
-
-// "Today", "Yesterday", a weekday with its date, or with the year when that is another one.
-export function dayName(ms, now = Date.now()) {
-  const date = new Date(ms);
-  const midnight = new Date(now).setHours(0, 0, 0, 0);
-  if (ms >= midnight) return "Today";
-  // Half a day before midnight is yesterday, also when the clocks change.
-  if (ms >= new Date(midnight - 43_200_000).setHours(0, 0, 0, 0)) return "Yesterday";
-  const isThisYear = date.getFullYear() === new Date(now).getFullYear();
-  return (isThisYear ? day : oldDay).format(ms);
 }
 
 // "1 message", "3 messages".

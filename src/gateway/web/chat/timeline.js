@@ -5,7 +5,9 @@
 
 import { actionOf, withoutCommand } from "./commands.js";
 import { element, place } from "./dom.js";
-import { clockTime, dayName, formatted, fullTime, hueOf } from "./text.js";
+import { withoutStyles } from "./irc_styles.js";
+import { formatted, hueOf } from "./text.js";
+import { areLabelsOutdated, clockTime, dayName, dayOf, fullTime } from "./times.js";
 
 // How many messages the window grows by, and how many are drawn at most.
 const CHUNK = 20;
@@ -16,6 +18,8 @@ const AHEAD = 100;
 const GROUP_MS = 300_000;
 // The rest of a longer text is shown on demand.
 const TEXT_MAX = 3000;
+
+const labelsOf = (at) => ({ title: fullTime(at), textContent: clockTime(at), dateTime: new Date(at).toISOString() });
 
 export class Timeline {
   #elements = new Map();
@@ -113,6 +117,7 @@ export class Timeline {
   draw() {
     const { room, scroller } = this;
     if (!room) return;
+    if (areLabelsOutdated()) this.#relabel();
     const isAtEnd = this.isAtEnd;
     if (this.#follows) {
       this.#to = room.messages.length;
@@ -123,6 +128,11 @@ export class Timeline {
     place(this.list, nodes);
     // The text that the user reads must not move.
     if (anchor) scroller.scrollTop += anchor.node.getBoundingClientRect().top - anchor.top;
+  }
+
+  #relabel() {
+    for (const key of this.#elements.keys()) if (key.startsWith("day ")) this.#elements.delete(key);
+    for (const time of this.list.querySelectorAll("time")) Object.assign(time, labelsOf(Date.parse(time.dateTime)));
   }
 
   // The first visible element that will stay.
@@ -149,7 +159,7 @@ export class Timeline {
       nodes.push(node);
     };
     const add = (message, previous) => {
-      const isNewDay = message.day !== previous?.day;
+      const isNewDay = !previous || dayOf(message.at) !== dayOf(previous.at);
       const isNew = message === room.newFrom;
       if (isNewDay) line(`day ${message.key}`, "day", dayName(message.at));
       if (isNew) line("new", "new", "New");
@@ -173,7 +183,7 @@ export class Timeline {
   }
 
   #build({ key, sender, text, at, isMention }) {
-    const time = element("time", { title: fullTime(at), dateTime: new Date(at).toISOString() }, clockTime(at));
+    const time = element("time", labelsOf(at));
     const head = element("p", { className: "head" }, element("b", {}, sender), " ", time);
     const body = element("div", { className: "body", dir: "auto" });
     this.#fill(body, text, TEXT_MAX);
@@ -191,12 +201,12 @@ export class Timeline {
       text = does;
     }
     text = withoutCommand(text);
-    const isLong = text.length > length;
-    body.replaceChildren(...formatted(isLong ? text.slice(0, length) : text, this.room.me));
+    const isLong = withoutStyles(text).length > length;
+    body.replaceChildren(...formatted(text, this.room.me, length));
     if (!isLong) return;
     const more = element("button", { className: "more", type: "button" }, "Show all of it");
     more.onclick = () => this.#fill(body, text, Infinity);
-    body.append("… ", more);
+    body.append(body.lastChild?.localName === "pre" ? "" : "… ", more);
   }
 
   // Updates the state of an own message, and shows whether a message was deleted.
@@ -213,7 +223,8 @@ export class Timeline {
       return;
     }
     const state = message.text === null ? "" : this.hooks.stateOf(message);
-    if (node.dataset.state === state) return;
+    const may = state === "safe" && this.hooks.mayDelete(message);
+    if (node.dataset.state === state && may === (node.querySelector(".delete") !== null)) return;
     node.dataset.state = state;
     for (const old of node.querySelectorAll(".state, .delete")) old.remove();
     if (state === "failed") node.append(this.#failure(message));
@@ -221,7 +232,7 @@ export class Timeline {
       const says = state === "safe" ? this.hooks.promise() : "Sending";
       node.append(element("span", { className: "state", title: says, role: "img", aria: { label: says } }));
     }
-    if (state === "safe" && this.hooks.mayDelete(message)) node.append(this.#deleteButton(message));
+    if (may) node.append(this.#deleteButton(message));
   }
 
   // The button has to be pressed twice, because nobody can bring the text back.

@@ -1,0 +1,29 @@
+// The control characters with which IRC clients and bots style their text.
+
+const SWITCHES = { "\x02": "bold", "\x1d": "italic", "\x1f": "underline", "\x1e": "strike", "\x11": "mono", "\x16": "bold" };
+// The 16 colours, by the nearest one that can be read on both themes. White, black and backgrounds are left out.
+const COLOURS = ["", "", "blue", "green", "red", "red", "purple", "orange", "orange", "green", "teal", "teal", "blue", "purple", "grey", "grey"];
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what IRC sends
+const CODES = /\x03(?:(\d\d?)(?:,\d\d?)?)?|\x04(?:[0-9a-f]{6}(?:,[0-9a-f]{6})?)?|[\x02\x0f\x11\x16\x1d-\x1f]/gi;
+// Later codes of a message change nothing, so that it cannot make a huge number of elements.
+const RUNS_MAX = 1000;
+
+export const withoutStyles = (text) => text.replace(CODES, "");
+
+// Where the style of `text` changes: [{from: an index in the text without styles, className}].
+export function styleRuns(text) {
+  const runs = [{ from: 0, className: "" }];
+  const on = new Set();
+  let colour = "";
+  let removed = 0;
+  for (const { 0: code, 1: number, index } of text.matchAll(CODES)) {
+    const style = SWITCHES[code];
+    if (!style) colour = COLOURS[Number(number)] ?? "";
+    else if (!on.delete(style)) on.add(style);
+    if (code === "\x0f") on.clear();
+    const names = [...on, colour].filter(Boolean);
+    if (runs.push({ from: index - removed, className: names.map((name) => `irc-${name}`).join(" ") }) > RUNS_MAX) break;
+    removed += code.length;
+  }
+  return runs;
+}

@@ -1,0 +1,62 @@
+// Keeps a copy of the page, so that it opens while its server is dead and connects to another one.
+//
+// The server fills in the two constants. So each version of the files is another worker, which replaces the former one and its copy.
+
+const VERSION = "$VERSION";
+const FILES = "$FILES".split(" ");
+
+const PAGE = self.registration.scope;
+const CACHE = `${PAGE} ${VERSION}`;
+// A server that is silent for this long may be stopped.
+const WAIT_MS = 1500;
+
+async function install() {
+  const page = await fetch(PAGE, { cache: "no-cache" });
+  // During an upgrade, a proxy may lead to servers of two versions.
+  if (!(await page.clone().text()).includes(VERSION)) throw new Error("the page is of another version");
+  const cache = await caches.open(CACHE);
+  await cache.addAll(FILES);
+  await cache.put(PAGE, page);
+  await self.skipWaiting();
+}
+
+async function activate() {
+  const former = (await caches.keys()).filter((name) => name.startsWith(`${PAGE} `) && name !== CACHE);
+  await Promise.all(former.map((name) => caches.delete(name)));
+  await self.clients.claim();
+}
+
+// The server's page if it comes in time, since it may be newer. A proxy without a server answers with a status of 500 or more.
+async function freshPage(request) {
+  const kept = await caches.match(PAGE, { cacheName: CACHE });
+  if (!kept) return fetch(request);
+  const fresh = fetch(request).then(
+    (answer) => (answer.status < 500 ? answer : kept),
+    () => kept,
+  );
+  return Promise.race([fresh, new Promise((resolve) => setTimeout(resolve, WAIT_MS, kept))]);
+}
+
+async function file(request) {
+  return (await caches.match(request, { cacheName: CACHE })) ?? fetch(request);
+}
+
+async function showRoom(room) {
+  const windows = await self.clients.matchAll({ type: "window" });
+  const tab = windows.find(({ url }) => url.split(/[?#]/)[0] === PAGE);
+  if (!tab) return self.clients.openWindow(`${PAGE}#${room}`);
+  tab.postMessage({ room });
+  return tab.focus();
+}
+
+self.addEventListener("install", (event) => event.waitUntil(install()));
+self.addEventListener("activate", (event) => event.waitUntil(activate()));
+self.addEventListener("fetch", (event) => {
+  const [url] = event.request.url.split(/[?#]/);
+  if (url === PAGE) event.respondWith(freshPage(event.request));
+  else if (url.startsWith(`${PAGE}${VERSION}/`)) event.respondWith(file(event.request));
+});
+self.addEventListener("notificationclick", (event) => {
+  event.notification.close();
+  event.waitUntil(showRoom(event.notification.tag));
+});

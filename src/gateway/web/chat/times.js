@@ -1,0 +1,42 @@
+// Labels of times and days, in the user's language and time zone.
+
+const DAY_MS = 86_400_000;
+
+function formats() {
+  const format = (options) => new Intl.DateTimeFormat(undefined, options);
+  return {
+    clock: format({ timeStyle: "short" }),
+    full: format({ dateStyle: "full", timeStyle: "medium" }),
+    day: format({ weekday: "long", day: "numeric", month: "long" }),
+    oldDay: format({ dateStyle: "long" }),
+  };
+}
+
+let known = formats();
+
+export const clockTime = (ms) => known.clock.format(ms);
+export const fullTime = (ms) => known.full.format(ms);
+
+// The number of the local day of `ms`.
+export const dayOf = (ms) => Math.floor((ms - new Date(ms).getTimezoneOffset() * 60_000) / DAY_MS);
+
+// "Today", "Yesterday", a weekday with its date, or with the year when that is another one.
+export function dayName(ms, now = Date.now()) {
+  const ago = dayOf(now) - dayOf(ms);
+  if (ago === 0) return "Today";
+  if (ago === 1) return "Yesterday";
+  const isThisYear = new Date(ms).getFullYear() === new Date(now).getFullYear();
+  return (isThisYear ? known.day : known.oldDay).format(ms);
+}
+
+const calendar = () => `${dayOf(Date.now())} ${new Date().getTimezoneOffset()}`;
+let labelledAt = calendar();
+
+// Whether the labels that were made before the last call are wrong now: it is another day, or another time zone.
+export function areLabelsOutdated() {
+  const now = calendar();
+  if (now === labelledAt) return false;
+  labelledAt = now;
+  known = formats();
+  return true;
+}
