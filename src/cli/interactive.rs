@@ -24,7 +24,7 @@ use super::explain::why;
 use super::output::{say, show};
 use super::render::{Style, counted, local, plain};
 use super::status::{rooms_table, statistics_table, table};
-use super::user::{self, Order};
+use super::user;
 use super::window::Window;
 use super::{Outcome, complain, on_signal};
 use crate::client::{ChatClient, Event, Question};
@@ -245,11 +245,9 @@ impl TerminalClient {
 
     /// Sends an admin's request about accounts. The token that it creates is shown only here.
     fn manage(&self, words: &str) -> Result<(), String> {
-        let Order { request, token } = user::typed(words)?;
-        if let Some((token, about)) = token {
-            say!("* {about} {}", token.reveal());
-        }
-        self.client.ask(Question::Account(request));
+        let order = user::typed(words)?;
+        order.lines_for(&self.client).iter().for_each(|line| say!("* {line}"));
+        self.client.ask(Question::Account(order.request));
         Ok(())
     }
 

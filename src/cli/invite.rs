@@ -53,6 +53,9 @@ pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
     let servers = status.servers.iter().map(|server| server.address.to_string());
     let invitation = Invitation { servers: servers.collect(), fingerprint };
     say!("{}", visible(&invitation.to_string()));
+    if let Some(address) = invitation.servers.first().filter(|_| cfg!(feature = "web")) {
+        note!("In a browser: {}", visible(&super::page_link::page_of(address, true)));
+    }
     if status.design == Design::Ring.name() {
         note!("With --guests no, people also need what `roundtable invite --password` prints.");
     }

@@ -36,6 +36,7 @@ mod environment;
 #[cfg(feature = "tls")]
 mod invite;
 mod laboratory;
+mod page_link;
 mod password;
 #[cfg(feature = "replicated-log")]
 pub mod restore;
@@ -210,7 +211,7 @@ pub fn dispatch_with(command: Subcommand, more: More) -> Result<Outcome, StartEr
         Subcommand::Explain(args) => explain::run(&args),
         Subcommand::Top(args) => top::run(&args),
         Subcommand::Member { what, args } => member::run(what, &args),
-        Subcommand::User(args) => user::run(&args),
+        Subcommand::User(args) => user::run_with(&args, more.user.page_url),
         #[cfg(feature = "tls")]
         Subcommand::Invite(args) => invite::run(&args),
         Subcommand::Backup(args) => backup::run(&args),

@@ -11,7 +11,8 @@ use super::args::{Format, UserArgs, UserCommand};
 use super::connect::{Servers, failure, operator};
 use super::output::{json_line, note, show};
 use super::render::{columns, local};
-use super::{Outcome, text_of};
+use super::{Outcome, page_link, text_of};
+use crate::client::{ChatClient, query_status};
 use crate::domain::Token;
 use crate::domain::content::{AccountContent, AccountStatus, NewLogin, NewToken, TokenStatus};
 use crate::domain::ids::Name;
@@ -20,6 +21,8 @@ use crate::visible::visible_lines;
 
 /// How long an invitation is valid.
 const INVITATION_MS: u64 = 7 * 24 * 60 * 60 * 1000;
+/// What is said before the link of an invitation.
+const SEND_LINK: &str = "Send this link. It works once, within 7 days:";
 /// The shown digits of a token's id.
 const ID_DIGITS: usize = 8;
 
@@ -31,14 +34,56 @@ pub(super) struct Order {
     pub(super) token: Option<(Token, String)>,
 }
 
+impl Order {
+    /// What an admin who uses `client` has to pass on.
+    pub(super) fn lines_for(&self, client: &ChatClient) -> Vec<String> {
+        let Some((token, about)) = &self.token else { return Vec::new() };
+        let server = client.known_servers().into_iter().next().unwrap_or_default();
+        let link =
+            link_of(&self.request, token, || page_link::page_of(&server, client.tls().is_some()));
+        let link = link.map(|link| format!("{SEND_LINK} {}", visible_lines(&link)));
+        link.into_iter().chain([format!("{about} {}", token.reveal())]).collect()
+    }
+}
+
+/// The link for the invitation `code` that `request` makes valid, if it does.
+fn link_of(
+    request: &AccountContent,
+    code: &Token,
+    page: impl FnOnce() -> String,
+) -> Option<String> {
+    let (AccountContent::Add { name, .. } | AccountContent::Reset { name, .. }) = request else {
+        return None;
+    };
+    Some(page_link::invitation(&page(), name, code))
+}
+
+/// The page of the server at `address`. An operator on the server's own machine gets the address that it advertises.
+fn page_at(address: &str, servers: &Servers) -> String {
+    let tls = servers.tls.as_ref();
+    let status =
+        page_link::is_local(address).then(|| query_status(address, "", tls).ok()).flatten();
+    let own = status.and_then(|it| it.servers.into_iter().find(|server| server.id == it.node));
+    page_link::page_of(own.as_ref().map_or(address, |own| &own.address), tls.is_some())
+}
+
 /// Executes the command.
 pub fn run(args: &UserArgs) -> Result<Outcome, StartError> {
+    run_with(args, None)
+}
+
+/// [`run`], with the address of the chat `page` for invitations.
+pub(super) fn run_with(args: &UserArgs, page: Option<String>) -> Result<Outcome, StartError> {
     let servers = Servers::find(&args.connect)?;
     let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
     let Order { mut request, token } = order(args.what.clone(), new_password)?;
     let (mut accounts, mut operator) = (Vec::new(), operator(&args.connect));
+    let mut asked = String::new();
     loop {
-        let answer = servers.ask(|address, tls| operator.ask_accounts(address, &request, tls));
+        let answer = servers.ask(|address, tls| {
+            address.clone_into(&mut asked);
+            operator.ask_accounts(address, &request, tls)
+        });
         let answer = answer.map_err(|error| failure(&error, &operator, "user list"))?;
         let AccountContent::Listed { accounts: page, next } = answer else { break };
         accounts.extend(page);
@@ -52,6 +97,11 @@ pub fn run(args: &UserArgs) -> Result<Outcome, StartError> {
         request = AccountContent::List { after: next };
     }
     if let Some((token, about)) = &token {
+        let page = || page.unwrap_or_else(|| page_at(&asked, &servers));
+        if let Some(link) = link_of(&request, token, page).filter(|_| cfg!(feature = "web")) {
+            note!("{SEND_LINK}\n\n  {}\n", visible_lines(&link));
+        }
+        // Scripts read the token alone from the standard output.
         note!("{about}");
         show!("{}\n", token.reveal());
     }
@@ -96,7 +146,7 @@ fn order(
     let about = match &what {
         UserCommand::Add { name, invite: true, .. }
         | UserCommand::Passwd { name, invite: true } => Some(format!(
-            "{name} logs in once with this invitation in place of a password, within 7 days, and chooses a password:"
+            "In the terminal client, {name} gives this invitation in place of a password:"
         )),
         UserCommand::Token { name, .. } => {
             Some(format!("{name} logs in with this token in place of the password:"))
@@ -160,7 +210,8 @@ pub(super) fn table(accounts: &[AccountStatus]) -> String {
 
 /// `5d0c1a9e until 2026-12-30`.
 fn token_text(token: &TokenStatus) -> String {
-    let id = format!("{:.ID_DIGITS$}", token.id);
+    let kind = if token.id.is_lasting() { " browser" } else { "" };
+    let id = format!("{:.ID_DIGITS$}{kind}", token.id);
     match token.expires_ms {
         Some(ms) => format!("{id} until {}", local(ms).date()),
         None => id,

@@ -23,6 +23,7 @@ pub struct CommandLine<C> {
 pub struct More {
     pub(crate) server: MoreSettings,
     pub(crate) client: MoreClientArgs,
+    pub(crate) user: MoreUserArgs,
 }
 
 // A doc comment on the struct would replace the description of the command.
@@ -34,11 +35,20 @@ pub(crate) struct MoreClientArgs {
     pub(crate) outbox: Option<PathBuf>,
 }
 
+#[derive(Args, Clone, Debug, Default)]
+#[command(next_help_heading = None::<&str>)]
+pub(crate) struct MoreUserArgs {
+    /// Address of the chat page in invitations, such as that of a proxy [default: the server's]
+    #[arg(long, value_name = "URL", value_parser = crate::cli::page_link::page_url, global = true)]
+    pub(crate) page_url: Option<String>,
+}
+
 impl<C: CommandFactory> CommandFactory for CommandLine<C> {
     fn command() -> Command {
         C::command().mut_subcommands(|command| match command.get_name() {
             "server" => old::add_options(MoreSettings::augment_args(command)),
             "client" => MoreClientArgs::augment_args(command),
+            "user" => MoreUserArgs::augment_args(command),
             _ => command,
         })
     }
@@ -52,8 +62,11 @@ impl<C: FromArgMatches> FromArgMatches for CommandLine<C> {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let agreement = matches.subcommand_matches("server").map_or(Ok(()), old::check);
         agreement.map_err(|problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem))?;
-        let more =
-            More { server: options_of(matches, "server")?, client: options_of(matches, "client")? };
+        let more = More {
+            server: options_of(matches, "server")?,
+            client: options_of(matches, "client")?,
+            user: options_of(matches, "user")?,
+        };
         Ok(Self { cli: C::from_arg_matches(matches)?, more })
     }
 

@@ -1,0 +1,58 @@
+//! Links to the chat page, for invitations.
+
+use std::net::IpAddr;
+
+use crate::domain::Token;
+
+/// The address of the page of the server at `address`, a `host:port`.
+pub(super) fn page_of(address: &str, has_tls: bool) -> String {
+    let (scheme, usual_port) = if has_tls { ("https", ":443") } else { ("http", ":80") };
+    format!("{scheme}://{}/", address.strip_suffix(usual_port).unwrap_or(address))
+}
+
+/// Whether `address` leads to this machine, so that a link with it is useless for others.
+pub(super) fn is_local(address: &str) -> bool {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
+    host.parse().map_or(host.eq_ignore_ascii_case("localhost"), |ip: IpAddr| ip.is_loopback())
+}
+
+/// Parses `--page-url`: an address as a browser shows it. Without a scheme it is `https`.
+pub(crate) fn page_url(text: &str) -> Result<String, String> {
+    let url = text.trim().split(['#', '?']).next().unwrap_or_default().trim_end_matches('/');
+    let (scheme, rest) = url.split_once("://").unwrap_or(("https", url));
+    let scheme = scheme.to_ascii_lowercase();
+    if !["http", "https"].contains(&&*scheme)
+        || rest.is_empty()
+        || rest.contains(char::is_whitespace)
+    {
+        return Err("give the address of the chat page, such as https://example.org/chat/".into());
+    }
+    Ok(format!("{scheme}://{rest}/"))
+}
+
+/// The link with which `name` chooses a password at `page`. Browsers send nothing after `#` to a server or a proxy.
+pub(super) fn invitation(page: &str, name: &str, code: &Token) -> String {
+    format!("{page}#invitation={name}:{}", code.reveal())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_names_a_port_only_if_it_must() {
+        assert_eq!(page_of("chat.example:443", true), "https://chat.example/");
+        assert_eq!(page_of("[::1]:443", false), "http://[::1]:443/");
+        assert!(is_local("[::1]:443") && is_local("localhost:1") && !is_local("chat.example:443"));
+    }
+
+    #[test]
+    fn the_page_is_named_as_people_copy_it() {
+        for text in ["example.org/chat", " HTTPS://example.org/chat/#lobby"] {
+            assert_eq!(page_url(text).unwrap(), "https://example.org/chat/");
+        }
+        for wrong in ["", "ftp://example.org", "two words"] {
+            assert!(page_url(wrong).is_err(), "{wrong}");
+        }
+    }
+}
