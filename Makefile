@@ -37,6 +37,7 @@ WITHOUT_ERASE = 2a139b9
 TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
 # Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
+BROWSER_TEST = python3 -B -m unittest discover --start-directory tests/browser --verbose
 # The laboratory: it shows, breaks, simulates and measures clusters.
 LABORATORY = cargo run --release --quiet --locked --package roundtable-lab
 TEXTBOOK = cargo run --quiet --locked --package textbook --
@@ -127,9 +128,11 @@ install: ## build roundtable and roundtable-lab with optimisation, and put them 
 
 test: build-tests ## run all tests
 	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) test-units test-processes
+	@$(MAKE) --no-print-directory test-browser
 
 check: build-tests ## run all tests, and lint
 	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) lint-last test-processes
+	@$(MAKE) --no-print-directory test-browser
 
 build-tests:
 	@$(TEST) --no-run
@@ -142,6 +145,16 @@ test-processes:
 test-units:
 	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide
 	$(TEST) --doc
+
+.PHONY: test-browser browser-test
+# Alone, because one of them measures a failover. They are skipped without Debian's chromium-driver and libnss3-tools.
+test-browser:
+	$(BROWSER_TEST)
+
+browser-test: build ## the chat page with Firefox, with certificates from pebble, and with a stopped server; needs firefox-esr, geckodriver, certbot, pebble
+	BROWSER=firefox $(BROWSER_TEST) -k Story
+	tests/browser/with-pebble.sh $(BROWSER_TEST) -k Story
+	TIMED=1 $(BROWSER_TEST) -k Silence
 
 # The names of version 0.1.
 .PHONY: build-simulated build-others test-simulated

@@ -1,0 +1,196 @@
+"""A real browser, driven by WebDriver: Chromium, or Firefox if BROWSER=firefox. It ignores no certificate, and reaches only loopback."""
+
+import base64
+import contextlib
+import json
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+from servers import DEADLINE, ENV, Cluster, free_port, listens, until
+
+IS_FIREFOX = os.environ.get("BROWSER") == "firefox"
+DRIVER = "geckodriver" if IS_FIREFOX else "chromedriver"
+# A folder for screenshots of the states that the tests pass, at the size of a desktop and of a phone.
+SCREENSHOTS = os.environ.get("SCREENSHOTS")
+ENTER = "\ue007"
+PASSWORD = "a long enough phrase"
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+def chromium_options(profile):
+    flags = [
+        "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--window-size=1280,800", "--lang=en-US",
+        "--no-proxy-server", "--disable-background-networking", "--disable-component-update", f"--user-data-dir={profile}",
+        "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.*, EXCLUDE ::1, EXCLUDE *.test",
+        # Hidden tabs are slowed down as for users, but after 10 s instead of five minutes.
+        "--enable-features=IntensiveWakeUpThrottling:grace_period_seconds/10",
+        # As on a desktop with a mouse.
+        "--blink-settings=primaryPointerType=4,availablePointerTypes=4,primaryHoverType=2,availableHoverTypes=2",
+    ]
+    of_driver = ["disable-background-timer-throttling", "disable-backgrounding-occluded-windows"]
+    return {"goog:chromeOptions": {"binary": shutil.which("chromium"), "args": flags, "excludeSwitches": of_driver}}
+
+
+def firefox_options(profile):
+    # What is not for the servers goes to a proxy that does not exist.
+    nowhere = {"type": 1, "no_proxies_on": ".test", "failover_direct": False, "allow_bypass": False}
+    nowhere |= {"http": "127.0.0.1", "http_port": 9, "ssl": "127.0.0.1", "ssl_port": 9}
+    prefs = {f"network.proxy.{name}": value for name, value in nowhere.items()}
+    prefs |= {"network.trr.mode": 5, "network.captive-portal-service.enabled": False, "network.connectivity-service.enabled": False}
+    prefs |= {"ui.primaryPointerCapabilities": 6, "ui.allPointerCapabilities": 6}
+    return {"moz:firefoxOptions": {"binary": shutil.which("firefox-esr"), "args": ["-headless", "-profile", str(profile)], "prefs": prefs}}
+
+
+class Browser:
+    """Its profile is in `home`, and outlives `restart`. It trusts the `authority`, a PEM file."""
+
+    def __init__(self, home, authority=None, prefs=None):
+        self.profile, self.prefs, self.session = home / "profile", prefs, ""
+        self.profile.mkdir(parents=True)
+        if authority:
+            store = self.profile if IS_FIREFOX else home / ".pki/nssdb"
+            store.mkdir(parents=True, exist_ok=True)
+            for words in (["-N", "--empty-password"], ["-A", "-t", "C,,", "-n", "authority", "-i", authority]):
+                subprocess.run(["certutil", "-d", f"sql:{store}", *words], check=True)
+        self.port = free_port()
+        quiet = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+        self.driver = subprocess.Popen([DRIVER, f"--port={self.port}"], env={**ENV, "HOME": str(home)}, start_new_session=True, **quiet)
+        until("the driver listens", lambda: listens("127.0.0.1", self.port))
+
+    def start(self):
+        options = (firefox_options if IS_FIREFOX else chromium_options)(self.profile)
+        if self.prefs:
+            options["goog:chromeOptions"]["prefs"] = self.prefs
+        self.session = "/" + self.call("", {"capabilities": {"alwaysMatch": options}})["sessionId"]
+        return self
+
+    def quit(self):
+        self.call("", method="DELETE")
+        self.session = ""
+
+    def close(self):
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.driver.pid, signal.SIGKILL)
+        self.driver.wait()
+
+    def call(self, path, body=None, method=None):
+        data = None if body is None else json.dumps(body).encode()
+        url = f"http://127.0.0.1:{self.port}/session{self.session}{path}"
+        try:
+            with DIRECT.open(urllib.request.Request(url, data, {"Content-Type": "application/json"}, method=method), timeout=2 * DEADLINE) as answer:
+                return json.load(answer)["value"]
+        except urllib.error.HTTPError as error:
+            raise AssertionError(f"{path}: {error.read().decode()[:500]}") from None
+
+    def go(self, url):
+        self.call("/url", {"url": url})
+
+    def reload(self):
+        self.call("/refresh", {})
+
+    def js(self, script, *arguments):
+        return self.call("/execute/sync", {"script": script, "args": arguments})
+
+    def devtools(self, command, **parameters):
+        return self.call("/goog/cdp/execute", {"cmd": command, "params": parameters})
+
+    def element(self, selector):
+        self.wait_for(selector)
+        return "/element/" + next(iter(self.call("/element", {"using": "css selector", "value": selector}).values()))
+
+    def type(self, selector, keys):
+        self.call(self.element(selector) + "/value", {"text": keys})
+
+    def click(self, selector):
+        self.call(self.element(selector) + "/click", {})
+
+    def shows(self, selector):
+        return self.js("return document.querySelector(arguments[0])?.checkVisibility() === true", selector)
+
+    def texts(self, selector):
+        return self.js("return [...document.querySelectorAll(arguments[0])].map((one) => one.textContent)", selector)
+
+    def until(self, what, look):
+        try:
+            return until(what, look)
+        except AssertionError as error:
+            raise AssertionError(f"{error}; the page shows {self.js('return document.body.innerText')!r}") from None
+
+    def wait_for(self, selector, text=""):
+        self.until(f"{selector} shows {text!r}", lambda: self.shows(selector) and any(text in one for one in self.texts(selector)))
+
+    def new_tab(self, url):
+        """Opens `url` in a new tab, and returns the former one."""
+        former = self.call("/window")
+        self.switch(self.call("/window/new", {"type": "tab"})["handle"])
+        self.go(url)
+        return former
+
+    def switch(self, tab):
+        self.call("/window", {"handle": tab})
+
+    def screenshot(self, name):
+        if not SCREENSHOTS or IS_FIREFOX:
+            return
+        for size, width, height in (("desktop", 1280, 720), ("phone", 390, 780)):
+            self.devtools("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=size == "phone")
+            self.js("return Promise.all(document.getAnimations().map((one) => one.finished)).then(() => 0, () => 0)")
+            (Path(SCREENSHOTS) / f"{name}-{size}.png").write_bytes(base64.b64decode(self.call("/screenshot")))
+        self.devtools("Emulation.clearDeviceMetricsOverride")
+
+    # What a user of the chat does and sees.
+
+    def log_in(self, name, password=None):
+        self.wait_for("#name")
+        self.js("document.querySelector('#name').value = ''")
+        self.type("#name", name)
+        if password:
+            if not self.shows("#password"):
+                self.click("#use-password")
+            self.type("#password", password)
+        self.click("#join")
+        return self.server()
+
+    def server(self):
+        """The name of the server that the page is connected to."""
+        self.wait_for("#server", "on ")
+        return self.texts("#server")[0].removeprefix("on ")
+
+    def say(self, text):
+        self.type("#field", text + ENTER)
+        self.wait_for("[data-state=safe] .body", text)
+
+    def messages(self):
+        return self.texts(".message .body")
+
+    def label(self, room):
+        return self.js("return document.querySelector(arguments[0])?.ariaLabel", f"#rooms a[href='#{room}']")
+
+    def wait_until_installed(self):
+        self.until("the service worker runs", lambda: self.js("return navigator.serviceWorker.controller?.state === 'activated'"))
+
+
+@unittest.skipUnless(shutil.which(DRIVER) and shutil.which("certutil"), f"needs {DRIVER} and certutil")
+class Case(unittest.TestCase):
+    """Ends what it has started."""
+
+    def folder(self):
+        return Path(self.enterContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
+
+    def closing(self, thing):
+        return self.enterContext(contextlib.closing(thing))
+
+    def cluster(self, hosts, *flags, **options):
+        return self.closing(Cluster(self.folder(), hosts, *flags, **options)).wait()
+
+    def browser(self, url, **options):
+        browser = self.closing(Browser(self.folder(), **options)).start()
+        browser.go(url)
+        return browser
