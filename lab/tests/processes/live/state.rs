@@ -219,8 +219,18 @@ const BANNERS_AND_WORDS: &str = "(async () => {
     ];
 })()";
 
+/// Gives the caption of a log whose entry 2 of term 1 was not committed, and then is committed with term 1, or with term 2.
+const CAPTIONS: &str = "(async () => {
+    const { drawLogs, withMemory } = await import('/cluster/logs.js');
+    const log = (current_term, commit_index, terms) => ({
+        current_term, commit_index, last_index: terms.length, timer_ms: null, entries: terms.map((term, at) => ({ index: at + 1, term })),
+    });
+    const caption = (terms) => drawLogs([{ id: 'n1', view: { log: withMemory(log(2, 3, terms), log(1, 1, [1, 1])) } }]).legend;
+    return [[1, 1, 2], [1, 2, 2]].map((terms) => caption(terms).textContent ?? null);
+})()";
+
 #[test]
-fn the_banner_says_what_is_true_and_a_probe_is_no_vote() {
+fn the_words_on_the_page_say_what_is_true() {
     let Some(browser) = installed() else { return };
     let cluster = Cluster::start(1, &[]);
     let mut page = Page::open(&browser, &format!("http://{}/cluster", cluster.address(0)));
@@ -237,4 +247,5 @@ fn the_banner_says_what_is_true_and_a_probe_is_no_vote() {
         { "text": "", "isReply": true },
     ]);
     assert_eq!(page.eval(BANNERS_AND_WORDS), expected);
+    assert_eq!(page.eval(CAPTIONS), json!([null, "At n1, entry 2 of term 1 was overwritten."]));
 }

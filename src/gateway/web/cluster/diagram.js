@@ -129,12 +129,14 @@ export class Diagram {
   // Writes the words on an arrow, at the first spot where they hide no others.
   drawWord(ctx, arrow, taken) {
     if (!arrow.text || !arrow.to || arrow.to.place > this.head) return;
-    const { colours, size } = this, rows = arrow.text.split("\n"), pitch = 20 * size;
+    // A question to all servers is written once.
+    if (!arrow.candidate && taken.some((box) => box.arrow?.from === arrow.from && box.arrow.text === arrow.text)) return;
+    const { colours, size } = this, rows = arrow.text.split("\n"), pitch = (this.story.lines.length < 4 ? 23 : 20) * size;
     ctx.font = `700 ${(this.story.lines.length < 4 ? 21 : 18) * size}px system-ui, sans-serif`;
     const wide = Math.max(...rows.map((row) => ctx.measureText(row).width)) + 8 * size, tall = rows.length * pitch + 2 * size;
     const boxAt = (part) => ({
       x: this.xOf(arrow.from.line) * (1 - part) + this.xOf(arrow.to.line) * part,
-      y: this.yOf(arrow.from.place) * (1 - part) + this.yOf(arrow.to.place) * part, wide, tall,
+      y: this.yOf(arrow.from.place) * (1 - part) + this.yOf(arrow.to.place) * part, wide, tall, arrow,
     });
     // Between two lines, so that they stay visible.
     const gaps = Math.abs(this.story.lines.indexOf(arrow.from.line) - this.story.lines.indexOf(arrow.to.line));

@@ -22,6 +22,13 @@ export function fill(parent, children) {
   if (old.length !== children.length || children.some((child, at) => !child.isEqualNode(old[at]))) parent.replaceChildren(...children);
 }
 
+// An element whose text becomes smaller if it is too long for its box. Counts grow for as long as a cluster runs.
+export function fitted(tag, text) {
+  const element = html(tag, "", text);
+  element.style.setProperty("--length", String(text).length);
+  return html("div", "fitted", element);
+}
+
 // A row of a table about `server`. It is pale if the page has only the server's last state.
 export const rowOf = (server, ...cells) => html("tr", server.status === "up" ? "" : "stale", html("th", "", server.id), ...cells);
 

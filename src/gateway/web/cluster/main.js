@@ -2,7 +2,7 @@
 
 import { Diagram } from "./diagram.js";
 import { by, fill, html } from "./dom.js";
-import { drawLogs, withEarlierEntries } from "./logs.js";
+import { drawLogs, withMemory } from "./logs.js";
 import { drawMap } from "./map.js";
 import { drawRooms, stampText } from "./rooms.js";
 import { headline, situationOf } from "./situation.js";
@@ -16,9 +16,13 @@ const TICK_MS = 100;
 // The state of the last five minutes can be looked at again.
 const PAST_MAX = 3000;
 
-// Tells "leads" and "holds" with the line of the server, and "holds" also with the situation. A lesson stops the picture at these moments.
+// Tells "leads" and "holds" with the line of the server and the situation. A lesson stops the picture at these moments.
 export const moments = new EventTarget();
-const tell = (what, line, event) => moments.dispatchEvent(new CustomEvent(what, { detail: { line, situation: event?.situation } }));
+function tell(what, line, view = line.view) {
+  // The queue may be empty again by now, so the server keeps the view in which it was not.
+  const situation = situationOf(story.lines.map((other) => (other === line ? { ...line, view } : other)), faults);
+  moments.dispatchEvent(new CustomEvent(what, { detail: { line, situation } }));
+}
 export const story = new Story(tell);
 export const diagram = new Diagram(by("canvas"), story);
 
@@ -53,9 +57,9 @@ function watch(id, address) {
 
 function see(line, view) {
   const before = line.view, heldIn = (view) => view?.room?.held.map(({ stamp }) => stampText(stamp)) ?? [];
-  line.view = view.log ? { ...view, log: withEarlierEntries(view.log, before?.log) } : view;
+  line.view = view.log ? { ...view, log: withMemory(view.log, before?.log) } : view;
   const fresh = heldIn(view).find((stamp) => !heldIn(before).includes(stamp));
-  if (fresh) story.hear({ kind: "held", node: line.id, at: performance.now(), say: fresh, situation: situationOf(story.lines, faults) });
+  if (fresh) story.hear({ kind: "held", node: line.id, at: performance.now(), say: fresh, view });
 }
 
 // ---------------------------------------------------------------- the state

@@ -1,9 +1,9 @@
 // The state of the design `ring`, for one room: the vector clocks, the order of delivery, and the hold-back queues.
 
-import { html, rowOf, tone } from "./dom.js";
+import { fitted, html, rowOf, tone } from "./dom.js";
 
 const CLOCK_ENTRIES = 7;
-const DELIVERED = 9;
+const DELIVERED = 8;
 
 // The server of an incarnation such as `n3.2-9f2c`, and how often it has started.
 function parse(incarnation) {
@@ -43,7 +43,7 @@ function clocks(servers, toneOf) {
   const cell = (room, origin) => {
     const count = room?.clock.find(([other]) => other === origin)?.[1] ?? 0;
     const isBehind = entries.some(([other, most]) => other === origin && most > count);
-    return html("td", room && isBehind ? "behind" : "", room ? count : "–");
+    return html("td", room && isBehind ? "behind" : "", fitted("b", room ? count : "–"));
   };
   return [
     html("caption", "", origins.length > shown.length ? "Vector clocks (latest entries)" : "Vector clocks"),
@@ -54,7 +54,7 @@ function clocks(servers, toneOf) {
 
 function delivered({ view }, toneOf) {
   const stamps = view?.room?.delivered.slice(-DELIVERED) ?? [];
-  const chip = ([origin, count]) => html("div", `chip ${toneOf(origin)}`, html("span", "", nameOf(origin)), html("b", "", count));
+  const chip = ([origin, count]) => html("div", `chip ${toneOf(origin)}`, fitted("span", nameOf(origin)), fitted("b", count));
   return Array.from({ length: DELIVERED }, (_, at) => html("td", "", stamps[at] ? chip(stamps[at]) : ""));
 }
 
@@ -62,7 +62,7 @@ function queue(room) {
   const [first] = room?.held ?? [];
   if (!first) return html("td", "queue", room ? "empty" : "no copy");
   const more = room.held_count > 1 ? ` +${room.held_count - 1}` : "";
-  const chip = html("div", "chip held", html("b", "", stampText(first.stamp) + more), html("span", "", `waits for ${stampText(first.awaits)}`));
+  const chip = html("div", "chip held", fitted("b", stampText(first.stamp) + more), fitted("span", `needs ${stampText(first.awaits)}`));
   return html("td", "queue", chip);
 }
 

@@ -20,10 +20,10 @@ const SUCCESSION_MS = 10000;
 const shortened = (names) => (names.length > 3 ? `${names.slice(0, 2).join(", ")} and ${names.length - 2} more` : names.join(", "));
 
 export class Story {
-  // `tell(what, line, event)` is called when a server "leads", or "holds" a message back.
+  // `tell(what, line, view)` is called when a server "leads", or "holds" a message back.
   constructor(tell) {
     Object.assign(this, { tell, lines: [], dots: [], arrows: [], notes: [], sent: new Map(), unsafe: new Set(), end: 0, showsAll: false });
-    // Where and when the connection to a leader was last lost.
+    // Where a leader was last lost and, if its connection broke, when.
     this.fall = null;
     this.moment = { at: 0, place: 0 };
     this.last = { at: performance.now(), place: 0 };
@@ -82,7 +82,7 @@ export class Story {
     this.live(line, "ASLEEP", place);
     const dot = { place, line, kind: "pause", text: isDown ? "no connection" : "silent", colour: "asleep", keys: [] };
     if (before && link !== "full") this.add(dot);
-    if (line.state === "LEADER") this.fall = { place, at: line.linkAt };
+    if (line.state === "LEADER") this.fall = { place, at: isDown ? line.linkAt : -Infinity };
     if (isDown) Object.assign(line, { state: "LOOKING", leader: "", term: "", loss: dot });
   }
 
@@ -158,7 +158,7 @@ export class Story {
     const [before, term] = [line.state, line.term];
     Object.assign(line, { state: event.state, leader: event.leader || "", term: event.term || line.term });
     if (line.state === before && (line.state !== "LEADER" || term === line.term)) return;
-    const since = event.at - this.fall?.at, after = since < SUCCESSION_MS ? ` after ${(Math.max(since, 100) / 1000).toFixed(1)} s` : "";
+    const since = event.at - this.fall?.at, after = since >= 50 && since < SUCCESSION_MS ? ` after ${(since / 1000).toFixed(1)} s` : "";
     const texts = { LEADER: [`leads${after}`, "leader"], ELECTION_IN_PROGRESS: ["campaigns", "vote"] };
     const [text, colour] = texts[line.state] || [];
     const place = this.place(event.at, line, null, text ? ROW : 0);
@@ -175,16 +175,16 @@ export class Story {
   holds(event, line) {
     this.mark(event, line, { text: `holds ${event.say} back`, colour: "vote" });
     line.last += ROW * 0.5;
-    this.tell("holds", line, event);
+    this.tell("holds", line, event.view);
   }
 
   sends(event, line) {
     const sent = { at: event.at, peers: new Set(event.peers), dot: null, isAnswer: event.type === "ACK" };
     this.sent.set(event.frame, sent);
     if (!this.isShown(event, line)) return;
-    const near = this.dots.at(-1);
+    const near = this.dots.findLast((dot) => dot.line === line);
     // Messages that a server sends at the same time start at one dot.
-    const isSame = near && near.line === line && near.place === line.last && event.at - near.at < 2;
+    const isSame = near && near.place === line.last && event.at - near.at < 2;
     sent.dot = isSame ? near : this.mark(event, line, {}, null, sortNamed(event.type) === "vote" ? 2 * NEXT : NEXT);
     for (const key of event.about || []) if (!sent.dot.keys.includes(key)) sent.dot.keys.push(key);
     sent.sort = sortNamed(event.type);
@@ -278,16 +278,14 @@ export function meaningOf({ type, say = "" }) {
 }
 
 function wordOf(type, say, field) {
-  const isPreVote = field("pre_vote") === "true";
+  // In the design `sequencer`, ELECTION is a pre-vote.
+  if (["REQUEST_VOTE", "ELECTION"].includes(type) && say.startsWith("request")) {
+    return field("pre_vote") === "true" ? "would you\nvote for me?" : "vote for me!";
+  }
   switch (type) {
-    case "REQUEST_VOTE":
-      if (say.startsWith("request")) return isPreVote ? "would you\nvote for me?" : "vote for me!";
-      return field("vote_granted") === "true" ? "yes" : "no";
-    case "ELECTION":
-      if (say.startsWith("announcement")) return `${field("id")} leads!`;
-      // The Bully.
-      return "anyone higher?";
-    case "ELECTION_OK": return "yes, me!";
+    case "REQUEST_VOTE": return field("vote_granted") === "true" ? "yes" : "no";
+    case "ELECTION": return say.startsWith("announcement") ? `${field("id")} leads!` : "anyone higher?";
+    case "ELECTION_OK": return "I rank higher";
     case "COORDINATOR": return "I lead!";
     case "TIMEOUT_NOW": return "take over!";
     default: return "";
