@@ -30,7 +30,7 @@ export function fitted(tag, text) {
 }
 
 // A row of a table about `server`. It is pale if the page has only the server's last state.
-export const rowOf = (server, ...cells) => html("tr", server.status === "up" ? "" : "stale", html("th", "", server.id), ...cells);
+export const rowOf = ({ id, status }, ...cells) => html("tr", status === "up" ? "" : `stale ${status}`, html("th", "", fitted("span", id)), ...cells);
 
 export const TONES = 5;
 // The class with the colour for the number `count`: that of a term, or the index of a server.

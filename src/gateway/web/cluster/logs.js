@@ -21,7 +21,7 @@ export function withMemory(log, before, now = performance.now()) {
 export function drawLogs(servers) {
   const logs = servers.map(({ view }) => view?.log).filter(Boolean);
   const columns = columnsOf(logs);
-  const heads = ["", "term", "voted for", "election timer"].map((text) => html("th", "", text));
+  const heads = [html("th", ""), html("th", "term", "term"), html("th", "voted", "voted for"), html("th", "", "election timer")];
   const indexes = columns.map((index) => (index ? html("th", "", fitted("span", index)) : html("th", "gap", "…")));
   const cellsOf = (log) => [...columns.map((index) => cell(log, index, logs)), html("td", "count", fitted("b", log?.commit_index ?? ""))];
   return {
@@ -74,8 +74,8 @@ function cell(log, index, logs) {
 function factsOf(server) {
   const log = server.view?.log;
   if (!log) return rowOf(server);
-  const term = html("td", "", html("b", `pill ${tone(log.current_term)}`, log.current_term));
-  return rowOf(server, term, html("td", "", log.voted_for ?? "–"), html("td", "wide", timerOf(server, log)));
+  const term = html("td", "", html("div", `chip ${tone(log.current_term)}`, fitted("b", log.current_term)));
+  return rowOf(server, term, html("td", "", fitted("span", log.voted_for ?? "–")), html("td", "", timerOf(server, log)));
 }
 
 function timerOf({ status, role }, { timer_ms: left, timer_max_ms: most }) {

@@ -79,6 +79,7 @@ function tick() {
 
 function showState(situation) {
   fill(by("map"), drawMap(situation));
+  by("state").style.setProperty("--id-length", Math.max(...situation.servers.map(({ id }) => id.length)));
   by("past").hidden = !frozen;
   const view = situation.servers.find((server) => server.view)?.view;
   if (!view) return;

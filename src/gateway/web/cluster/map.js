@@ -39,8 +39,9 @@ const middleOf = ([one, other]) => `translate(${(one.x + other.x) / 2} ${(one.y 
 
 // Whether `to` is the right neighbour of `from` on the ring as `from` sees it, or follows the log of `from`.
 function pointsAt(from, to) {
-  if (from === to || from.status !== "up" || !from.view) return false;
-  if (from.view.log) return from.role === "leader" && to.leader === from.id;
+  if (from === to) return false;
+  if (to.view?.log) return from.role === "leader" && to.leader === from.id;
+  if (from.status !== "up" || !from.view?.ring) return false;
   const { ring } = from.view;
   return ring.includes(from.id) && ring[(ring.indexOf(from.id) + 1) % ring.length] === to.id;
 }
@@ -51,7 +52,7 @@ function arrow(from, to, radius) {
   // Each arrow keeps to its left, so that both of a ring of two are seen.
   const isMutual = pointsAt(to, from);
   return svg("path", {
-    class: from.view.log ? "arrow leads" : "arrow",
+    class: to.view?.log ? "arrow leads" : "arrow",
     d: `M${start} -4H${tip - 22}V-13L${tip} 0L${tip - 22} 13V4H${start}Z`,
     transform: `translate(${from.x} ${from.y}) rotate(${degrees}) translate(0 ${isMutual ? -13 : 0})`,
   });

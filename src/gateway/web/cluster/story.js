@@ -22,7 +22,7 @@ const shortened = (names) => (names.length > 3 ? `${names.slice(0, 2).join(", ")
 export class Story {
   // `tell(what, line, view)` is called when a server "leads", or "holds" a message back.
   constructor(tell) {
-    Object.assign(this, { tell, lines: [], dots: [], arrows: [], notes: [], sent: new Map(), unsafe: new Set(), end: 0, showsAll: false });
+    Object.assign(this, { tell, lines: [], dots: [], arrows: [], notes: [], sent: new Map(), early: new Set(), unsafe: new Set(), end: 0, showsAll: false });
     // Where a leader was last lost and, if its connection broke, when.
     this.fall = null;
     this.moment = { at: 0, place: 0 };
@@ -131,7 +131,9 @@ export class Story {
     for (const [frame, sent] of this.sent) {
       if (now - sent.at < LOST_MS) break;
       for (const peer of sent.dot && !sent.isAnswer ? sent.peers : []) {
-        this.arrows.push({ from: sent.dot, towards: this.line(peer), sort: "down", keys: sent.dot.keys });
+        // A living server that tells this page nothing may well have received it.
+        const towards = this.line(peer), isLost = towards.link === "up" || towards.lives.at(-1).state === "DOWN";
+        if (isLost) this.arrows.push({ from: sent.dot, towards, sort: "down", keys: sent.dot.keys });
       }
       this.sent.delete(frame);
     }
@@ -179,7 +181,8 @@ export class Story {
   }
 
   sends(event, line) {
-    const sent = { at: event.at, peers: new Set(event.peers), dot: null, isAnswer: event.type === "ACK" };
+    const underWay = (event.peers ?? []).filter((peer) => !this.early.delete(`${event.frame} ${peer}`));
+    const sent = { at: event.at, peers: new Set(underWay), dot: null, isAnswer: event.type === "ACK" };
     this.sent.set(event.frame, sent);
     if (!this.isShown(event, line)) return;
     const near = this.dots.findLast((dot) => dot.line === line);
@@ -196,7 +199,12 @@ export class Story {
 
   receives(event, line) {
     const sent = this.sent.get(event.frame);
-    if (!sent) return;
+    if (!sent) {
+      // The sender's events are very late. The message gets no arrow, but must not count as lost.
+      if (this.early.size > DOTS_MAX) this.early.clear();
+      this.early.add(`${event.frame} ${line.id}`);
+      return;
+    }
     sent.peers.delete(line.id);
     if (!sent.peers.size) this.sent.delete(event.frame);
     if (!sent.dot) return;

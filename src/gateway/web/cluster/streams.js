@@ -42,7 +42,9 @@ export class Stream {
     // The event with the shortest delay shows the difference of the clocks.
     this.ahead = Math.min(this.ahead, this.heard - event.time_us / 1000);
     Stream.ahead ??= this.ahead;
-    const ahead = Math.abs(this.ahead - Stream.ahead) < SAME_CLOCK_MS ? Stream.ahead : this.ahead;
+    const isSameClock = Math.abs(this.ahead - Stream.ahead) < SAME_CLOCK_MS;
+    if (isSameClock) Stream.ahead = Math.min(Stream.ahead, this.ahead);
+    const ahead = isSameClock ? Stream.ahead : this.ahead;
     this.take({ ...event, at: event.time_us / 1000 + ahead });
   }
 }
