@@ -95,6 +95,35 @@ pub fn irc(data: &[u8]) {
     }
 }
 
+/// Lets a client of the first protocol send the lines of `data`. The node gets valid ids, and the client gets JSON.
+pub fn first(data: &[u8]) {
+    use crate::domain::ids::{Name, Named};
+    use crate::gateway::first::{Directory, FirstClient};
+    use crate::network::translator::Translator;
+
+    struct Known;
+    impl Directory for Known {
+        fn kept_apart(&self, _: Named, old: &str) -> Option<Name> {
+            (old == "Ops").then(|| Name::with_checksum(old))
+        }
+
+        fn verifier(&self, _: &str) -> Option<&str> {
+            Some("verifier")
+        }
+    }
+    let mut gateway = None;
+    let lines = data.split(|byte| *byte == b'\n').filter_map(|line| Message::decode(line).ok());
+    for (number, msg) in lines.enumerate() {
+        gateway = gateway.or_else(|| FirstClient::of(&msg, &"n1".into(), &Known));
+        let Some(gateway) = &gateway else { continue };
+        let Ok(request) = gateway.request(msg, number == 0, &Known) else { continue };
+        assert_eq!(request.check_id(), Ok(()));
+        gateway.translate(&request.to_frame(), &mut |line| {
+            assert!(serde_json::from_slice::<serde::de::IgnoredAny>(line).is_ok());
+        });
+    }
+}
+
 /// Reads a file outside the data folder of a server. The first byte selects which.
 pub fn files(data: &[u8]) {
     let Some((which, data)) = data.split_first() else { return };
@@ -148,6 +177,7 @@ mod tests {
     const TARGETS: &[(&str, Target)] = &[
         ("cluster", cluster),
         ("files", files),
+        ("first", first),
         ("folder", folder),
         ("frames", frames),
         #[cfg(feature = "irc")]

@@ -7,4 +7,7 @@
 #![allow(warnings, unused, clippy::all, clippy::pedantic, reason = "generated, and never run")]
 
 #[rustfmt::skip]
+#[path = "07c76bc.rs"]
+mod first;
+#[rustfmt::skip]
 mod e7d39548;

@@ -3,6 +3,7 @@
 use super::*;
 use crate::domain::Content;
 use crate::domain::Message;
+use crate::domain::ids::{Name, Named};
 use crate::server::replicated_log::first_of_term;
 
 mod guests;
@@ -249,11 +250,12 @@ fn what_was_said_under_a_name_before_it_had_a_password_is_not_the_accounts() {
     assert_eq!(storage.apply(&by_alice(delete(4, "s", "x"))), Applied::Refused(Refusal::NotYours));
 }
 
-#[test]
-fn old_names_are_converted_where_a_term_begins_and_not_before() {
-    let by = |user: &str, room: &str, entry: Entry| -> Entry {
-        Message { sender_id: user.into(), room_id: room.into(), ..(*entry).clone() }.into()
-    };
+fn by(user: &str, room: &str, entry: Entry) -> Entry {
+    Message { sender_id: user.into(), room_id: room.into(), ..(*entry).clone() }.into()
+}
+
+/// A state with three users and two rooms whose names differ only in case.
+fn with_old_names() -> ReplicatedStorage {
     let mut storage = ReplicatedStorage::new();
     storage.apply(&by("Bob", "", login(1, "owner", Some("first"))));
     storage.apply(&by("bob", "", login(2, "other", Some("second"))));
@@ -267,7 +269,31 @@ fn old_names_are_converted_where_a_term_begins_and_not_before() {
     }
     let term_of_old = Message { content: Content::Empty, ..first_of_term(&"n1".into(), 5) };
     assert_eq!(storage.apply(&Message { seq: Some(7), ..term_of_old }.into()), Applied::Nothing);
-    let term = |seq| Message { seq: Some(seq), ..first_of_term(&"n1".into(), 5) }.into();
+    storage
+}
+
+#[test]
+fn old_names_stay_apart_also_across_snapshots() {
+    let reloaded = |it: &ReplicatedStorage| ReplicatedStorage::from_snapshot(&*it.to_snapshot());
+    let mut storage = reloaded(&with_old_names()).unwrap();
+    assert_eq!(storage.apply(&by("bob", "a+b", chat(8, "other", "m8", 5))), Applied::Stored);
+    let term = Message { seq: Some(9), ..first_of_term(&"n1".into(), 5) };
+    assert_eq!(storage.apply(&term.into()), Applied::Renamed);
+    let storage = reloaded(&storage).unwrap();
+    let owner = storage.kept_apart(Named::User, "Bob").unwrap();
+    let passwords = [&**owner, "bob"].map(|name| storage.account(name).unwrap().password());
+    assert_eq!(passwords, [Some("first"), Some("second")]);
+    assert!(storage.is_logged_in("owner", owner) && storage.is_logged_in("other", "bob"));
+    let rooms = ["lobby", storage.kept_apart(Named::Room, "Lobby").unwrap(), &Name::of_old("a+b")]
+        .map(|room| storage.messages(room).len());
+    assert_eq!(rooms, [1, 2, 1]);
+}
+
+#[test]
+fn an_entry_of_version_0_2_merges_old_names_where_its_term_begins_and_not_before() {
+    let mut storage = with_old_names();
+    let term =
+        |seq| Message { seq: Some(seq), ..first_of_term(&"n1".into(), 5).with_id("") }.into();
     assert_eq!(storage.apply(&term(8)), Applied::Renamed);
     assert_eq!(storage.apply(&term(9)), Applied::Nothing, "there is none left");
 
