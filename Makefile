@@ -223,6 +223,7 @@ package-test: ## follow docs/install.md with the package, on three containers wi
 # The program of an earlier commit. It is built beside this one, which has most of its dependencies.
 target/releases/%/roundtable:
 	rm -rf '$(@D)' && mkdir -p '$(@D)' && git archive $* | tar -x -m -C '$(@D)'
+	grep -q '^\[workspace]' '$(@D)/Cargo.toml' || printf '\n[workspace]\n' >>'$(@D)/Cargo.toml'
 	cargo build --locked --manifest-path '$(@D)/Cargo.toml' --target-dir "$${CARGO_TARGET_DIR:-target}"
 	mv $(PROGRAM) '$@'
 

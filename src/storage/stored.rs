@@ -61,8 +61,7 @@ impl Stored {
             is_whole &= !matches!(event, LogEvent::Full(_) | LogEvent::SnapshotNotSaved { .. });
         });
         written.map_err(|error| not_writable(path, error))?;
-        let problem =
-            "is incomplete, because the disk is full; delete it, free space, and try again";
+        let problem = "cannot be written, because the disk is full; delete what is left, free space, try again";
         let incomplete =
             || StartError::Data { path: path.into(), problem: problem.into(), source: None };
         is_whole.then_some(()).ok_or_else(incomplete)
