@@ -42,7 +42,9 @@ wait_until() { # WHAT COMMAND...
 
 if ! docker image inspect "$image" >/dev/null 2>&1; then
     say "debootstrap makes a machine"
-    debootstrap --variant=minbase --include=systemd-sysv,dbus,openssh-server,sudo,certbot,pebble,curl,ca-certificates bookworm "$temp/root" >/dev/null
+    # debootstrap does not find python3-cffi-backend by itself: certbot depends on it through a virtual package.
+    packages=systemd-sysv,dbus,openssh-server,sudo,certbot,python3-cffi-backend,pebble,curl,ca-certificates
+    debootstrap --variant=minbase --include=$packages bookworm "$temp/root" >/dev/null
     ln -s /dev/null "$temp/root/etc/systemd/system/certbot.timer"
     echo 'server = https://laptop:14000/dir' >>"$temp/root/etc/letsencrypt/cli.ini"
     tar --directory "$temp/root" --create . | docker import - "$image" >/dev/null
@@ -120,7 +122,7 @@ operator='export ROUNDTABLE_KEY_FILE=/root/roundtable-admin/cluster.key ROUNDTAB
 say "a private network"
 on laptop bash -euxo pipefail <<END
 $operator
-$(documented 2) | tee /root/links
+$(documented 3) | tee /root/links
 curl --silent --fail --output /root/authority.crt http://host1:7001/certificate/authority.crt
 test "\$(grep -c "\$(openssl x509 -in /root/authority.crt -noout -fingerprint -sha256 | cut -d = -f 2)" /root/links)" = 3
 for host in host1 host2 host3; do curl --silent --fail --cacert /root/authority.crt https://\$host:7001/health; done
@@ -139,7 +141,7 @@ for host in host1 host2 host3; do
     on laptop cat /root/pebble.crt | on $host sh -c 'cat >/usr/local/share/ca-certificates/pebble.crt && update-ca-certificates'
 done >/dev/null
 wait_until "pebble runs" on laptop curl --fail --cacert /root/pebble.crt --output /root/root.pem https://laptop:15000/roots/0
-documented 1 | sed 's/host[123]/&.chat.test/g' | on laptop sh -c 'cat >/root/page.sh'
+{ documented 1 && documented 2; } | sed 's/host[123]/&.chat.test/g' | on laptop sh -c 'cat >/root/page.sh'
 on laptop sh -c 'bash -euxo pipefail /root/page.sh 2>&1' | sed 's/^/       /'
 for host in host1 host2 host3; do
     wait_until "$host serves port 443" on laptop curl --fail --cacert /root/root.pem https://$host.chat.test/health
