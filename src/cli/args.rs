@@ -16,6 +16,7 @@ pub use client::ClientArgs;
 pub use cluster::{Check, ExplainArgs, MemberArgs, MemberCommand, StatusArgs};
 pub use connect::ConnectArgs;
 pub use files::{BackupArgs, KeyCommand, VerifyArgs};
+pub(crate) use more::MoreClientArgs;
 pub use more::{CommandLine, More};
 pub use user::{UserArgs, UserCommand};
 

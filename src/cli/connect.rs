@@ -3,14 +3,14 @@
 use std::fmt::Display;
 use std::io::{self, IsTerminal};
 use std::ops::ControlFlow;
-use std::path::Path;
 
-use super::args::{ClientArgs, ConnectArgs};
+use super::args::{ClientArgs, ConnectArgs, MoreClientArgs};
 use super::{complain, password};
 use crate::client::discovery::discover;
 use crate::client::{AskError, ChatClient, ClientSettings, Operator, Password};
 use crate::config;
 use crate::error::StartError;
+use crate::input::name::spelling;
 use crate::network::UDPHandler;
 use crate::network::tls::ClientTls;
 
@@ -96,17 +96,17 @@ fn may_log_in(args: &ConnectArgs) -> Result<bool, StartError> {
 }
 
 /// A connected client that has not joined a room yet. At a terminal it asks the user for a password if one is needed.
-pub(super) fn client(args: &ClientArgs, outbox: Option<&Path>) -> Result<ChatClient, StartError> {
+pub(super) fn client(args: &ClientArgs, more: &MoreClientArgs) -> Result<ChatClient, StartError> {
     let mut given = password::given(args.password_file.as_deref())?;
     let may_ask = given.is_none() && io::stdin().is_terminal();
-    let answer = match connected(args, outbox, given.clone(), None) {
+    let answer = match connected(args, more, given.clone(), None) {
         Err(StartError::PasswordNeeded(reason)) if !may_log_in(&args.connect)? => {
             Err(StartError::Other(format!("{reason}; {NAMED_ONLY}: add --connect HOST:PORT")))
         }
         Err(StartError::PasswordNeeded(reason)) if may_ask => {
             complain(&reason);
             given = Some(password::asked(&args.name)?);
-            connected(args, outbox, given.clone(), None)
+            connected(args, more, given.clone(), None)
         }
         other => other,
     };
@@ -115,7 +115,7 @@ pub(super) fn client(args: &ClientArgs, outbox: Option<&Path>) -> Result<ChatCli
         Err(StartError::NewPasswordNeeded(reason)) if io::stdin().is_terminal() => {
             complain(&reason);
             let chosen = password::chosen(&args.name, None)?;
-            connected(args, outbox, given, Some(Password::new(chosen)))
+            connected(args, more, given, Some(Password::new(chosen)))
         }
         other => other,
     }
@@ -123,7 +123,7 @@ pub(super) fn client(args: &ClientArgs, outbox: Option<&Path>) -> Result<ChatCli
 
 fn connected(
     args: &ClientArgs,
-    outbox: Option<&Path>,
+    more: &MoreClientArgs,
     password: Option<Password>,
     new_password: Option<Password>,
 ) -> Result<ChatClient, StartError> {
@@ -134,7 +134,7 @@ fn connected(
         return Err(StartError::Usage(problem));
     }
     let settings = ClientSettings {
-        username: args.name.to_string(),
+        username: spelling(&more.typed_name, &args.name).into(),
         cluster: args.connect.cluster.to_string(),
         frame_bytes_max: args.frame_bytes_max,
         password,
@@ -142,10 +142,11 @@ fn connected(
         tls,
         insecure: args.insecure,
     };
-    let client = match outbox {
+    let client = match &more.outbox {
         Some(path) => ChatClient::with_outbox(settings, path)?,
         None => ChatClient::new(settings)?,
     };
+    client.spell_next_join(spelling(&more.typed_room, &args.room));
     client.start_any(&addresses)?;
     Ok(client)
 }

@@ -159,7 +159,10 @@ impl TerminalClient {
         match (word, argument) {
             ("rooms", "") => self.client.ask(Question::Rooms),
             ("join", "") => return Err("no room given; use /join ROOM".into()),
-            ("join", _) => self.enter(&named()?, None),
+            ("join", _) => {
+                self.client.spell_next_join(name::spelling(argument, &named()?));
+                self.enter(&named()?, None);
+            }
             ("leave", _) => {
                 let room = room()?;
                 self.window.lock().forget(&room);

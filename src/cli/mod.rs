@@ -62,7 +62,7 @@ use crate::logging;
 use crate::storage::{OldKey, change_key};
 use crate::threads::Threads;
 use crate::visible::visible_lines;
-use args::{Cli, ClientArgs, CommandLine, KeyCommand, More, Subcommand};
+use args::{Cli, ClientArgs, CommandLine, KeyCommand, More, MoreClientArgs, Subcommand};
 use output::{note, show};
 
 /// The result of a command, and the exit code of the process.
@@ -206,7 +206,7 @@ pub fn dispatch_with(command: Subcommand, more: More) -> Result<Outcome, StartEr
             logging::finish(None);
             Ok(Outcome::Done)
         }
-        Subcommand::Client(args) => client(args, more.client.outbox.as_deref()),
+        Subcommand::Client(args) => client(args, &more.client),
         Subcommand::Status(args) => status::run(&args),
         Subcommand::Explain(args) => explain::run(&args),
         Subcommand::Top(args) => top::run(&args),
@@ -240,9 +240,9 @@ fn create_key(file: Option<&Path>) -> Result<Outcome, StartError> {
     Ok(Outcome::Done)
 }
 
-fn client(args: ClientArgs, outbox: Option<&Path>) -> Result<Outcome, StartError> {
+fn client(args: ClientArgs, more: &MoreClientArgs) -> Result<Outcome, StartError> {
     logging::init_quiet();
-    let client = connect::client(&args, outbox)?;
+    let client = connect::client(&args, more)?;
     if std::io::stdin().is_terminal() && std::io::stdout().is_terminal() {
         interactive::run(client.into(), &args)
     } else {

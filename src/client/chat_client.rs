@@ -147,6 +147,7 @@ impl ChatClient {
             last_reason: String::new(),
             spelled_user,
             spelled_rooms: BTreeMap::new(),
+            next_spelling: None,
         };
         let inner = Inner {
             settings,
@@ -259,12 +260,19 @@ impl ChatClient {
     /// [`join_room`](Self::join_room), with the last `history` messages first. In a room that is joined already, it shows them again.
     pub fn join_room_with_history(&self, room_id: &str, history: Option<u32>) {
         let (name, mut state) = (small(room_id), self.inner.state.lock());
+        let typed = state.next_spelling.take_if(|typed| typed.eq_ignore_ascii_case(&name));
+        let room_id = typed.as_deref().unwrap_or(room_id);
         if !state.session.has_room(&name) {
             state.spelled_rooms.remove(&name);
             state.spelled_rooms.extend((name != room_id).then(|| (name.clone(), room_id.into())));
         }
         drop(state);
         self.inner.step(|session| session.join_room(&name, history));
+    }
+
+    /// Makes the next join of the room `typed` use this spelling, whichever it is called with.
+    pub(crate) fn spell_next_join(&self, typed: &str) {
+        self.inner.state.lock().next_spelling = Some(typed.into());
     }
 
     /// Whether the client has joined the room, or is joining it. False once that was refused.

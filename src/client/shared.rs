@@ -59,6 +59,8 @@ pub(super) struct State {
     /// The user's name as it was given, and the names of rooms that were given with capital letters. A server may have kept `Ops` apart from `ops`.
     pub(super) spelled_user: String,
     pub(super) spelled_rooms: BTreeMap<String, String>,
+    /// The spelling for the next join of that room, if its caller has only the name.
+    pub(super) next_spelling: Option<String>,
 }
 
 impl State {

@@ -27,7 +27,16 @@ pub(crate) fn room(text: &str) -> Result<Name, NameFault> {
 
 /// Whether [`user`] or [`room`] makes another name of `text` than people expect.
 pub(crate) fn is_converted(text: &str, name: &Name) -> bool {
-    !trim(text).trim_start_matches(['@', '#']).eq_ignore_ascii_case(name)
+    !bare(text).eq_ignore_ascii_case(name)
+}
+
+/// `name` with the capital letters that it has in `text`. A server may have kept `Ops` apart from `ops`.
+pub(crate) fn spelling<'a>(text: &'a str, name: &'a str) -> &'a str {
+    Some(bare(text)).filter(|text| text.eq_ignore_ascii_case(name)).unwrap_or(name)
+}
+
+fn bare(text: &str) -> &str {
+    trim(text).trim_start_matches(['@', '#'])
 }
 
 fn without(text: &str, sign: char) -> &str {

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use crate::old_clients::OldClient;
 use crate::support::cluster::{Server, free_address};
-use crate::support::{DEADLINE, output_of, wait_until};
+use crate::support::{DEADLINE, output_of, program, wait_until};
 
 /// An unpacked archive.
 struct Sample {
@@ -144,7 +144,7 @@ fn format_0_is_verified_backed_up_restored_and_exported_without_a_change() {
 }
 
 #[test]
-fn the_library_reaches_names_that_only_their_case_tells_apart() {
+fn the_library_and_the_client_reach_names_that_only_their_case_tells_apart() {
     let sample = Sample::unpack("07c76bc-raft");
     let mut server = sample.server("data", &[]);
     server.start();
@@ -171,6 +171,15 @@ fn the_library_reaches_names_that_only_their_case_tells_apart() {
             shown.collect::<Vec<_>>(),
             old.chain([("new".into(), true)]).collect::<Vec<_>>()
         );
+
+        let mut command = program();
+        command.args(["client", "--name", user, "--room", &format!("#{room}"), "--connect"]);
+        command.env("ROUNDTABLE_PASSWORD", text(&named("accounts", user)["password"]));
+        let output = command.arg(server.address.to_string()).output().unwrap();
+        let printed = String::from_utf8(output.stdout).unwrap();
+        let old = list(&named("rooms", room)["messages"]);
+        assert_eq!(printed.lines().count(), old.len() + 1, "{printed}");
+        assert!(printed.contains(text(&old[0]["text"])), "{printed}");
     }
 }
 

@@ -33,6 +33,11 @@ pub(crate) struct MoreClientArgs {
     /// Keep unacknowledged messages in FILE, and send them at the next start
     #[arg(long, value_name = "FILE")]
     pub(crate) outbox: Option<PathBuf>,
+    /// `--name` and `--room` with their capital letters, which a `Name` drops.
+    #[arg(skip)]
+    pub(crate) typed_name: String,
+    #[arg(skip)]
+    pub(crate) typed_room: String,
 }
 
 #[derive(Args, Clone, Debug, Default)]
@@ -62,9 +67,17 @@ impl<C: FromArgMatches> FromArgMatches for CommandLine<C> {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let agreement = matches.subcommand_matches("server").map_or(Ok(()), old::check);
         agreement.map_err(|problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem))?;
+        let typed = |id| {
+            let text = matches.subcommand_matches("client")?.try_get_raw(id).ok()??.next()?;
+            Some(text.to_string_lossy().into_owned())
+        };
         let more = More {
             server: options_of(matches, "server")?,
-            client: options_of(matches, "client")?,
+            client: MoreClientArgs {
+                typed_name: typed("name").unwrap_or_default(),
+                typed_room: typed("room").unwrap_or_default(),
+                ..options_of(matches, "client")?
+            },
             user: options_of(matches, "user")?,
         };
         Ok(Self { cli: C::from_arg_matches(matches)?, more })
