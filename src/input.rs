@@ -32,3 +32,18 @@ pub(crate) fn yes_or_no(text: &str) -> Result<bool, String> {
         _ => Err("is neither yes nor no".into()),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn whatever_is_accepted_reads_the_same_in_its_clean_form() {
+        let pieces = "0|1|500|99999999999|.|,| |+|-|:|::|[|]|%|/|#|@|=|https://|a|M|m|d|GiB|kB|é|\u{301}|\u{feff}|\u{a0}";
+        let pieces: Vec<&str> = pieces.split('|').collect();
+        let mut rng = fastrand::Rng::with_seed(1);
+        for _ in 0..20_000 {
+            let text: String =
+                (0..rng.usize(..7)).map(|_| pieces[rng.usize(..pieces.len())]).collect();
+            crate::fuzzing::values(text.as_bytes());
+        }
+    }
+}
