@@ -179,7 +179,7 @@ fn the_library_and_the_client_reach_names_that_only_their_case_tells_apart() {
         let printed = String::from_utf8(output.stdout).unwrap();
         let old = list(&named("rooms", room)["messages"]);
         assert_eq!(printed.lines().count(), old.len() + 1, "{printed}");
-        assert!(printed.contains(text(&old[0]["text"])), "{printed}");
+        assert!(printed.contains(text(&old[0]["text"]).lines().next().unwrap()), "{printed}");
     }
 }
 

@@ -50,7 +50,10 @@ impl ConnectArgs {
     /// How to connect: with TLS if there is a key or a fingerprint, or if an address asks for it.
     pub fn tls(&self) -> Result<Option<ClientTls>, StartError> {
         let key = self.key()?;
-        let trust = self.tls.or_else(|| self.names_https().then_some(Trust::Public));
+        // A program without the feature `tls` refuses this, as it refuses `--tls public`.
+        let public = self.names_https().then(|| Trust::from_str("public")).transpose();
+        let public = public.map_err(|problem| StartError::Usage(format!("https: {problem}")))?;
+        let trust = self.tls.or(public);
         let tls = key.as_ref().map(ClientTls::with_key).or_else(|| trust.map(ClientTls::new));
         tls.transpose().map_err(|error| StartError::Other(format!("cannot use TLS: {error}")))
     }
