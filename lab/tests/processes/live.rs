@@ -235,7 +235,7 @@ fn the_page_shows_who_leads_after_the_teacher_killed_the_leader() {
 const TWO_MESSAGES: &str = "(async () => {
     const { Story } = await import('/cluster/story.js');
     const story = new Story(() => {}), at = performance.now() - 200;
-    for (const id of ['n1', 'n2']) story.link(id, 'up');
+    for (const id of ['n1', 'n2']) Object.assign(story.line(id), { link: 'up', linkAt: at });
     const chat = { type: 'CHAT', say: 'hello' };
     story.hear({ ...chat, at, node: 'n2', kind: 'receive', peers: ['n1'], frame: 'n1:1' });
     story.hear({ ...chat, at: at + 1, node: 'n1', kind: 'send', peers: ['n2'], frame: 'n1:1' });

@@ -112,7 +112,8 @@ fn a_user_returns_to_its_server_and_a_partition_shows_two_orders() {
     let own = ["n1", "n2"].map(|id| {
         let place = usize::from(id == "n2");
         let mut watcher = Watcher::with_views(at(place));
-        let before = delivered(&watcher.view("there is one", |_| true));
+        // An earlier view may be from before the cut.
+        let before = delivered(&watcher.view("it is alone", |view| view["live"] == json!([id])));
         let is_new = |stamp: &Value| {
             !before.contains(stamp) && stamp[0].as_str().is_some_and(|it| it.starts_with(id))
         };

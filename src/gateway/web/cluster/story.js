@@ -131,8 +131,9 @@ export class Story {
     for (const [frame, sent] of this.sent) {
       if (now - sent.at < LOST_MS) break;
       for (const peer of sent.dot && !sent.isAnswer ? sent.peers : []) {
-        // A living server that tells this page nothing may well have received it.
-        const towards = this.line(peer), isLost = towards.link === "up" || towards.lives.at(-1).state === "DOWN";
+        // A living server that this page did not watch at the time may well have received it.
+        const towards = this.line(peer), wasWatched = towards.link === "up" && towards.linkAt < sent.at;
+        const isLost = wasWatched || towards.lives.at(-1).state === "DOWN";
         if (isLost) this.arrows.push({ from: sent.dot, towards, sort: "down", keys: sent.dot.keys });
       }
       this.sent.delete(frame);
