@@ -97,6 +97,7 @@ fn neither_a_guest_nor_the_token_of_a_bot_makes_a_login_last() {
     cluster.manage("n1", &AccountContent::Token { name: "alice".parse().unwrap(), token });
     let clients = [tab(&mut cluster, "bot", &of_bot.reveal()), cluster.client("n1", "guest")];
     for client in &clients {
+        cluster.take(client);
         let remember = json!({ "kind": "remember", "token": Token::new([3; 16]).id() });
         for content in [remember, json!({ "kind": "forget" })] {
             assert_eq!(ask(&mut cluster, client, content), ["ERROR NOT_ALLOWED"]);
