@@ -4,8 +4,7 @@
 //!
 //! A timeout is a guess how long a healthy server may be silent. If it is too long, users wait when a machine dies. If it is too short, a
 //! healthy leader is replaced, and everybody waits for that as well. `roundtable status` shows how late the server's own heartbeats were,
-//! and how often the leader changed. On a machine of two cores with ten to twenty other busy threads, heartbeats of three servers with 64
-//! writers were 0.3 to 0.9 s late at the worst of a minute, and no leader was replaced.
+//! and how often the leader changed. On a busy machine, a healthy server can be late by most of a second.
 //!
 //! With the defaults, seven heartbeats in a row may be late or lost. Most leaders that die do not need the timeout: a killed process breaks
 //! its connections and refuses new ones, which the others notice at once. The timeout matters when a machine loses its power or its network.

@@ -28,7 +28,7 @@
 //! index of an earlier one replaces that one and all after it. [`EntryLog`] applies this rule when it reads the
 //! journal.
 //!
-//! Source: total-order-chat.txt, "Ordering Manager" and "Storage Manager"; Ongaro and Ousterhout (2014), section 5.3.
+//! Source: Ongaro and Ousterhout (2014), section 5.3.
 
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::TermStart;
@@ -79,7 +79,7 @@ pub use replica::LogReplica;
 pub use replicated::ReplicatedStorage;
 
 /// At most this many entries are applied in one step. After a start there can be millions, and other threads need the
-/// node's lock, too. One entry takes about 2 µs, plus 0.1 µs for each member that it is sent to.
+/// node's lock, too.
 pub const APPLIED_MAX: Index = 512;
 
 /// Serializes a snapshot. It owns a copy of the state, so it can run outside the node's lock.

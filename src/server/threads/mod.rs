@@ -23,7 +23,7 @@
 //! one held while others are taken (see [`crate::server`] for the order). While it is held, nothing blocks: all I/O is
 //! only queued. After unlocking, the thread writes the bytes, wakes the log writer, and starts the dials. Slow work has
 //! its own threads: `log-reader` reads old records and encodes snapshots, a `hasher` hashes passwords. Election
-//! messages go through a channel to their own thread, as the reference requires.
+//! messages go through a channel to their own thread.
 //!
 //! **Stop.** In the designs with one order, a leader first hands over leadership, and waits at most a second for its
 //! successor. Then clients are notified, the stop channel is closed, a connection wakes `tcp-accept`, and the sockets
