@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::plan::LASTING_CUT;
 use super::{EXPECTED, EXPECTED_SNAPSHOTS, Report};
 
 /// A run is busy if at least this many messages were acknowledged. Half of all runs must be busy.
@@ -35,7 +36,7 @@ impl Coverage {
     /// The required events that did not happen.
     pub fn missing(&self) -> Vec<&'static str> {
         let snapshots = EXPECTED_SNAPSHOTS.into_iter().filter(|_| self.makes_snapshots);
-        let all = EXPECTED.into_iter().chain(snapshots);
+        let all = EXPECTED.into_iter().chain([LASTING_CUT]).chain(snapshots);
         all.filter(|what| !self.counters.contains_key(what)).collect()
     }
 
@@ -65,7 +66,7 @@ mod tests {
     fn faults_that_did_not_happen_and_silent_runs_prove_nothing() {
         let mut coverage =
             Coverage { seeds: 4, busy: 1, makes_snapshots: true, ..Coverage::default() };
-        for what in EXPECTED.into_iter().chain(EXPECTED_SNAPSHOTS) {
+        for what in EXPECTED.into_iter().chain([LASTING_CUT]).chain(EXPECTED_SNAPSHOTS) {
             let complaint = coverage.complaint().unwrap();
             assert!(
                 complaint.contains("never happened") && complaint.contains(what),

@@ -14,6 +14,8 @@
 //!
 //! A run has three parts. First the faults of the plan happen. Then everything is healed, and the cluster must recover within 30 s of
 //! virtual time. Finally a new reader at each server reads everything, and the [`checker`] judges what users saw.
+//! In a run with partitions one more fault comes before the readers: some links stay cut until the cluster has steady leaders, and all
+//! users have talked in a new room. If that takes more than 60 s, the guarantee *progress* is violated.
 //!
 //! Guarantee: the same seed gives the same run, byte for byte. Cost: a second of virtual time with five servers takes about a millisecond.
 //! Not covered: threads (tests of real processes look for races). Full disks and wrong wall clocks happen only in a [`year`].

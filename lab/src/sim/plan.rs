@@ -30,6 +30,17 @@ pub struct Fault {
     pub kind: FaultKind,
 }
 
+/// The shape of a cut that begins after the cluster has recovered from the other faults, and ends when it has made progress. That must
+/// happen within [`Fault::lasts`].
+pub(super) const LASTING_CUT: &str = "lasting cut";
+
+impl Fault {
+    /// Whether it is a [`LASTING_CUT`].
+    pub(super) fn is_lasting_cut(&self) -> bool {
+        matches!(self.kind, FaultKind::Cut { shape: LASTING_CUT, .. })
+    }
+}
+
 /// The faults of machines and of the network.
 #[derive(Clone, Debug)]
 pub enum FaultKind {
@@ -205,6 +216,8 @@ impl Plan {
         };
         if let Some(year) = &options.year {
             year.shape(&mut plan, seed);
+        } else if class == Class::Partitions && nodes > 1 {
+            plan.faults.push(plan.lasting_cut(&mut stream(seed, LASTING_CUT, 0)));
         }
         plan.cut_down(options);
         plan
@@ -326,6 +339,28 @@ impl Plan {
             faults.push(Fault { pause, lasts, kind });
         }
         faults
+    }
+
+    /// Cuts some links between servers, a few of them in one direction only.
+    fn lasting_cut(&self, rng: &mut fastrand::Rng) -> Fault {
+        let mut links: Vec<(Host, Host)> =
+            (0..self.nodes).flat_map(|a| (0..a).map(move |b| (a, b))).collect();
+        rng.shuffle(&mut links);
+        let hub = rng.usize(0..self.nodes);
+        match rng.u32(0..4) {
+            // One link of the highest id, which leads in `ring` and `sequencer`.
+            0 => links = vec![(self.nodes - 1, rng.usize(0..self.nodes - 1))],
+            1 if self.nodes > 2 => links.retain(|(a, b)| *a != hub && *b != hub),
+            _ => links.truncate(rng.usize(1..=links.len().div_ceil(2))),
+        }
+        let directions = |(a, b)| match rng.u32(0..8) {
+            0 => vec![(a, b)],
+            1 => vec![(b, a)],
+            _ => vec![(a, b), (b, a)],
+        };
+        let pairs = links.into_iter().flat_map(directions).collect();
+        let kind = FaultKind::Cut { shape: LASTING_CUT, pairs, flaps: None };
+        Fault { pause: 0, lasts: 60 * SECOND, kind }
     }
 
     /// A cut of a random shape at `node`.

@@ -2,10 +2,11 @@
 //!
 //! The methods are grouped in modules: [`servers`](self) (steps, ticks, disks, starts), `network` (packets, dials, datagrams, cuts),
 //! `people` (clients and their users), `operator` (cluster membership), `clerk` (accounts),
-//! `faults` (the plan, and the end of a run), `nights` (the days of a year).
+//! `faults` (the plan, and the end of a run), `lasting_cut` (progress while links stay cut), `nights` (the days of a year).
 
 mod clerk;
 mod faults;
+mod lasting_cut;
 mod network;
 mod nights;
 mod operator;
@@ -38,6 +39,8 @@ enum Stage {
     Faults,
     /// Everything works since this time; users continue for a while.
     Healing(Micros),
+    /// Some links stay cut until the cluster has made progress.
+    LastingCut,
     /// The final readers have been reading since this time.
     Reading(Micros),
 }
@@ -64,6 +67,10 @@ pub(super) struct World {
     /// The leader of each term in `raft`, where terms are plain numbers.
     leaders: BTreeMap<u64, NodeId>,
     injector: faults::Injector,
+    /// The lasting cut, once it has begun.
+    lasting_cut: Option<lasting_cut::LastingCut>,
+    /// Whether crashes are among the faults.
+    may_crash: bool,
     operator: operator::Operator,
     clerk: clerk::Clerk,
     calendar: nights::Calendar,
@@ -133,6 +140,8 @@ impl World {
             design: options.design,
             leaders: BTreeMap::new(),
             injector: faults::Injector::new(&plan),
+            lasting_cut: None,
+            may_crash: options.faults.crash,
             operator: operator::Operator::new(seed, options, nodes),
             clerk: clerk::Clerk::new(seed, options),
             calendar: nights::Calendar::new(options.year),

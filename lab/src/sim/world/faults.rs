@@ -63,6 +63,7 @@ impl World {
             }
             Stage::Faults => self.inject(),
             Stage::Healing(since) => self.await_rest(since),
+            Stage::LastingCut => self.await_progress(),
             Stage::Reading(since) => self.await_readers(since),
         }
         if !self.over {
@@ -74,7 +75,8 @@ impl World {
 
     fn inject(&mut self) {
         let now = self.agenda.now();
-        let Some(fault) = self.plan.faults.get(self.injector.next).cloned() else { return };
+        let fault = self.plan.faults.get(self.injector.next);
+        let Some(fault) = fault.filter(|fault| !fault.is_lasting_cut()).cloned() else { return };
         let calm = match self.plan.class {
             Class::Partitions => true,
             Class::OneAtATime => self.injector.active.is_none() && self.is_whole(),
@@ -201,7 +203,7 @@ impl World {
         }
     }
 
-    fn set_cut(&mut self, number: usize, pairs: &[(Host, Host)], on: bool) {
+    pub(super) fn set_cut(&mut self, number: usize, pairs: &[(Host, Host)], on: bool) {
         if std::mem::replace(&mut self.injector.cut[number], on) == on {
             return;
         }
@@ -286,6 +288,9 @@ impl World {
             if now > since + REST_LIMIT {
                 self.violate("rest", format!("30 s after the last fault {unrest}"), &[]);
             }
+            return;
+        }
+        if self.begin_lasting_cut() {
             return;
         }
         self.stage = Stage::Reading(now);

@@ -14,12 +14,10 @@ use roundtable::client::session::{Next, Question, Session, Step};
 use roundtable::domain::content::JoinRoom;
 use roundtable::domain::{Frame, Message, MessageType, NodeId};
 
+mod rereading;
+
 /// How many unacknowledged messages a user may have.
 const AHEAD_MAX: usize = 20;
-/// How long connections of users who read everything again keep breaking, after everything works again.
-const BREAK_ON: Micros = 10 * SECOND;
-/// Such a connection breaks after fewer messages than this.
-const PAST_PART: u32 = 30;
 
 impl World {
     /// Steps the session of `host`, and performs its requests.
@@ -166,7 +164,7 @@ impl World {
     }
 
     /// The server that the client of `host` is connected to.
-    fn server_of(&mut self, host: Host) -> Option<Host> {
+    pub(super) fn server_of(&mut self, host: Host) -> Option<Host> {
         let conn = self.person(host).conn()?;
         Some(self.links.get(conn)?.ends[1].host)
     }
@@ -338,7 +336,7 @@ impl World {
 
     /// The user acts, from time to time.
     pub(super) fn act(&mut self, host: Host) {
-        if matches!(self.stage, Stage::Reading(_)) || self.is_quiet() {
+        if matches!(self.stage, Stage::Reading(_)) || self.is_quiet() || self.is_probing() {
             return;
         }
         let habits = self.plan.habits;
@@ -416,62 +414,29 @@ impl World {
     }
 
     fn write(&mut self, host: Host) {
+        let person = self.person(host);
+        if person.session.outstanding().len() < AHEAD_MAX {
+            let room = person.some_room();
+            self.write_in(host, &room);
+        }
+    }
+
+    /// Writes the user's next message in `room`, and returns its text.
+    pub(super) fn write_in(&mut self, host: Host, room: &str) -> String {
         let written = self.agenda.now();
         let now = instant(written);
         let person = self.person(host);
-        if person.session.outstanding().len() >= AHEAD_MAX {
-            return;
-        }
-        let room = person.some_room();
         person.wrote += 1;
         let text = format!("{}-{}", person.user, person.wrote);
-        self.record(host, Act::Wrote { room: room.clone(), text: text.clone() });
-        self.session(host, |session| session.send_message(&text, &room, now).1);
+        self.record(host, Act::Wrote { room: room.into(), text: text.clone() });
+        self.session(host, |session| session.send_message(&text, room, now).1);
         // The message's id is known only now. The acknowledgement cannot come before the next event.
         let person = self.person(host);
         let id = person.session.outstanding().iter().find(|chat| chat.text == text);
         if let Some(id) = id.map(|chat| chat.message_id.clone()) {
-            person.texts.insert(id, (text, written));
+            person.texts.insert(id, (text.clone(), written));
         }
-    }
-
-    /// After a partition, half of the users start new sessions and read the whole history. Their connections break repeatedly, so
-    /// that they resume from positions in the middle of a history that has repeated messages.
-    pub(super) fn read_anew(&mut self) {
-        for host in self.machines.len()..self.machines.len() + self.plan.clients {
-            if !self.person(host).rng.bool() {
-                continue;
-            }
-            self.count("history read again");
-            if let Some(conn) = self.person(host).conn() {
-                self.shut(conn, 0);
-                self.send_reset(conn, 1, "reset");
-            }
-            self.record(host, Act::Quit);
-            self.next_session(host);
-            for room in self.plan.rooms.clone() {
-                self.enter(host, &room, u32::MAX);
-            }
-            let person = self.person(host);
-            person.breaks_after = Some(person.rng.u32(1..PAST_PART));
-        }
-    }
-
-    /// The connection breaks after it has delivered enough messages; for a while the next one does, too.
-    fn breaks_in_the_middle(&mut self, host: Host, conn: u64) {
-        let now = self.agenda.now();
-        let still = matches!(self.stage, Stage::Healing(since) if now < since + BREAK_ON);
-        let person = self.person(host);
-        let Some(left) = person.breaks_after.filter(|_| still) else { return };
-        if left > 1 {
-            person.breaks_after = Some(left - 1);
-            return;
-        }
-        person.breaks_after = Some(person.rng.u32(1..PAST_PART));
-        self.count("reset during history");
-        for side in [0, 1] {
-            self.agenda.after(0, Event::Reset { conn, side, why: "reset" });
-        }
+        text
     }
 
     /// The user ends the session, or the client crashes.
