@@ -160,6 +160,7 @@ impl BullyElection {
 
     /// Campaigns in the current round: asks the higher ids, or becomes leader if there are none.
     fn campaign(&mut self, now: Instant, cm: &dyn Transport) {
+        // LAB bully: send ELECTION to the higher ids and wait for answers, or lead if there are none.
         let higher = (Bound::Excluded(&self.node), Bound::Unbounded);
         let question = Question { candidate: self.node.clone(), counter: self.counter };
         let mut asked = false;
@@ -173,6 +174,7 @@ impl BullyElection {
         } else {
             self.become_leader(cm);
         }
+        // END LAB
     }
 
     fn become_leader(&mut self, cm: &dyn Transport) {
@@ -185,10 +187,12 @@ impl BullyElection {
             return; // All rounds are used up: no term may be won twice.
         }
         let term = Term { counter: self.counter, leader: self.incarnation.clone() };
+        // LAB bully: announce `term`, and adopt it.
         for id in &self.others {
             self.announce(id, &term, cm);
         }
         self.conclude(term);
+        // END LAB
     }
 
     /// Adopts a result. It ends this server's campaign in the same or an earlier round, unless the winner has a lower
@@ -216,11 +220,9 @@ impl BullyElection {
         let is_open = !over && question.counter >= self.counter;
         let is_candidate = self.stage.is_some() && question.counter <= self.counter;
         self.counter = self.counter.max(question.counter);
-        let ok = ElectionOk { id: self.node.clone(), counter: self.counter };
-        self.send(&question.candidate, MessageType::ElectionOk, &ok, cm);
+        self.answer(&question.candidate, is_open && !is_candidate, now, cm);
         match &self.term {
-            _ if is_candidate => {}
-            _ if is_open => self.campaign(now, cm),
+            _ if is_candidate || is_open => {}
             // The sender has missed this leader's announcement. One of this very round is already on its way.
             Some(term)
                 if question.counter < term.counter && self.state() == ServerState::Leader =>
@@ -232,7 +234,20 @@ impl BullyElection {
         }
     }
 
+    /// Answers the ELECTION of the lower id `candidate`. `is_new` says that its round has no result, and that this server
+    /// is no candidate in it yet.
+    fn answer(&mut self, candidate: &NodeId, is_new: bool, now: Instant, cm: &dyn Transport) {
+        // LAB bully: send ELECTION_OK, and take over a new round.
+        let ok = ElectionOk { id: self.node.clone(), counter: self.counter };
+        self.send(candidate, MessageType::ElectionOk, &ok, cm);
+        if is_new {
+            self.campaign(now, cm);
+        }
+        // END LAB
+    }
+
     fn handle_ok(&mut self, ok: &ElectionOk, now: Instant) {
+        // LAB bully: a candidate that a higher id answers waits for COORDINATOR.
         if let Some(Stage::Asking(_)) = self.stage
             && ok.id > self.node
             && ok.counter >= self.counter
@@ -242,6 +257,7 @@ impl BullyElection {
             let patience = timing.patience(&self.node, self.given_up);
             self.stage = Some(Stage::Waiting(now + patience));
         }
+        // END LAB
     }
 }
 
@@ -277,6 +293,7 @@ impl Election for BullyElection {
     }
 
     fn tick(&mut self, now: Instant, cm: &dyn Transport) {
+        // LAB bully: act when the time of `self.stage` is over.
         match self.stage {
             Some(Stage::Asking(until)) if now >= until => self.become_leader(cm),
             Some(Stage::Waiting(until)) if now >= until => {
@@ -285,6 +302,7 @@ impl Election for BullyElection {
             }
             _ => {}
         }
+        // END LAB
     }
 
     fn observe_term(&mut self, term: &Term) -> bool {

@@ -15,7 +15,7 @@ use super::{RaftNode, Role, Step};
 use crate::domain::raft_content::RequestVote;
 use crate::domain::{Message, MessageType, NodeId, Term};
 use crate::server::planted;
-use crate::server::replicated_log::first_of_term;
+use crate::server::replicated_log::{Index, first_of_term};
 
 /// When the leader is known to be gone, the first follower campaigns within this fraction of an election timeout.
 const SOON: u32 = 8;
@@ -237,21 +237,13 @@ impl RaftNode {
         if is_heard && !pre_vote {
             self.adopt_higher(term, step);
         }
-        let voted_for = self.voted_for.as_ref().filter(|_| !planted::vote_twice());
-        let is_free = if pre_vote {
-            term > self.current_term
+        let may_win = is_heard && (transfer || !self.knows_longer_log(end, step.now));
+        let vote_granted = if pre_vote {
+            may_win && term > self.current_term && self.is_up_to_date(end)
         } else {
-            term == self.current_term && voted_for.is_none_or(|voted_for| voted_for == from)
+            may_win && self.vote(from, term, end, step)
         };
-        let is_longest = transfer || !self.knows_longer_log(end, step.now);
-        let is_up_to_date =
-            end >= self.log_end() && is_longest || planted::vote_without_log_check();
-        let vote_granted = is_heard && is_free && is_up_to_date;
-        if vote_granted && !pre_vote {
-            self.voted_for = Some(from.clone());
-            self.write_vote(step);
-            self.reset_election_timer(step.now);
-        } else if vote_granted {
+        if vote_granted && pre_vote {
             self.give_way(from, step.now);
         }
         log::debug!("{from} asks for term {term}: {vote_granted} (transfer: {transfer})");
@@ -260,6 +252,29 @@ impl RaftNode {
             RequestVote::Answer { term: self.current_term, asked: term, vote_granted, pre_vote };
         let msg = self.message(MessageType::RequestVote, &content);
         self.journal.send_when_durable(from, msg);
+    }
+
+    /// Votes for `candidate` in `term`, if the rules of 5.2 and 5.4.1 allow it. Its log ends at `end`. A higher term has
+    /// been adopted already. Returns whether the vote is granted.
+    fn vote(&mut self, candidate: &NodeId, term: u64, end: (u64, Index), step: &Step) -> bool {
+        // LAB raft-votes: decide on the vote, and remember one that is granted.
+        let is_free = self.voted_for.as_ref().is_none_or(|voted_for| voted_for == candidate)
+            || planted::vote_twice();
+        if term != self.current_term || !is_free || !self.is_up_to_date(end) {
+            return false;
+        }
+        self.voted_for = Some(candidate.clone());
+        self.write_vote(step);
+        self.reset_election_timer(step.now);
+        true
+        // END LAB
+    }
+
+    /// 5.4.1: whether a log whose last entry has the term and the index `end` is at least as up to date as this one.
+    fn is_up_to_date(&self, end: (u64, Index)) -> bool {
+        // LAB raft-votes: compare `end` with `self.log_end()`.
+        end >= self.log_end() || planted::vote_without_log_check()
+        // END LAB
     }
 
     /// A candidate's vote for itself counts like any other: once it is on disk.

@@ -74,8 +74,10 @@ impl LeaderState {
             progress => progress.map_or(0, &number),
         };
         let mut all: Vec<u64> = configuration.voters.keys().map(reached).collect();
+        // LAB raft-commits: `all` has one number for each voter. Find the highest that a majority has reached.
         all.sort_unstable_by(|a, b| b.cmp(a));
         all.get(all.len() / 2).copied()
+        // END LAB
     }
 }
 
@@ -137,16 +139,20 @@ impl RaftNode {
 
     /// 5.3 and 5.4.2: an entry of the leader's own term is committed once a majority has it, and with it all entries
     /// before it. An entry of an earlier term is never committed by counting replicas (Figure 8).
-    pub(super) fn advance_commit_index(&mut self) {
+    fn committable(&self, leading: &LeaderState) -> Option<Index> {
+        // LAB raft-commits: the highest index that this leader may commit, if there is one.
         let of_own_term = |seq| self.term_number(seq) == Some(self.current_term);
-        let Role::Leader(leading) = &self.role else { return };
         let own = (&self.id, self.journal.durable());
         let configuration = self.configurations.latest();
         let synced = leading.of_majority(own, configuration, |other| other.match_index);
-        let Some(seq) = synced.filter(|seq| of_own_term(*seq) || planted::old_term_committed())
-        else {
-            return;
-        };
+        synced.filter(|seq| of_own_term(*seq) || planted::old_term_committed())
+        // END LAB
+    }
+
+    /// Commits what is [`committable`](Self::committable).
+    pub(super) fn advance_commit_index(&mut self) {
+        let Role::Leader(leading) = &self.role else { return };
+        let Some(seq) = self.committable(leading) else { return };
         let Role::Leader(leading) = &mut self.role else { return };
         for own in (self.commit_index + 1).max(leading.first)..=seq {
             leading.uncommitted_bytes -= self.log.get(own).map_or(0, |entry| size_of_entry(entry));
