@@ -9,10 +9,10 @@ use roundtable::server::Design;
 use roundtable::server::election::ElectionKind;
 use roundtable::server::settings::Retain;
 use roundtable_lab::sim::coverage::Coverage;
-use roundtable_lab::sim::plan::Plan;
+use roundtable_lab::sim::plan::{Class, Fault, FaultKind, Plan};
 use roundtable_lab::sim::trace::Detail;
 use roundtable_lab::sim::year::Year;
-use roundtable_lab::sim::{Faults, Options, Report, run_plan, run_seed};
+use roundtable_lab::sim::{Faults, Options, Report, SECOND, run_plan, run_seed};
 
 /// Runs seeds on all cores, and panics with those that violate a guarantee.
 fn run_seeds(seeds: std::ops::Range<u64>, options: &Options) -> Vec<Report> {
@@ -68,6 +68,22 @@ fn the_sequencer_keeps_its_promises() {
 #[test]
 fn raft_keeps_its_promises() {
     run_some(&raft());
+}
+
+#[test]
+fn every_design_makes_progress_while_one_link_stays_cut() {
+    for design in Design::ALL {
+        let options =
+            Options { design, nodes: Some(3), faults: Faults::NONE, ..Options::default() };
+        let kind =
+            FaultKind::Cut { shape: "lasting cut", pairs: vec![(0, 2), (2, 0)], flaps: None };
+        let faults = vec![Fault { pause: 0, lasts: 60 * SECOND, kind }];
+        let plan =
+            Plan { class: Class::Partitions, lasts: SECOND, faults, ..Plan::draw(1, &options) };
+        let report = run_plan(1, plan, &options);
+        assert_eq!(report.violation, None, "{design}");
+        assert_eq!(report.counters.get("progress with a lasting cut"), Some(&1), "{design}");
+    }
 }
 
 /// Two weeks of a year, with `--retain 2d`.

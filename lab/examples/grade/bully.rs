@@ -58,7 +58,7 @@ impl Bullies {
                 match BullyElection::parse_message(msg) {
                     Some(BullyMessage::Question(it)) if from < host => asked_by = Some((from, it)),
                     Some(BullyMessage::Ok(ok)) if ok.counter >= round => {
-                        self.answered[host] = Some(from)
+                        self.answered[host] = Some(from);
                     }
                     _ => {}
                 }

@@ -27,6 +27,9 @@ const NOTICE: Micros = 5 * SECOND;
 /// Leaders are steady when no server has changed its leader or term for this long.
 const STEADY: Micros = 2 * SECOND;
 
+/// A server's leader and term.
+type Leadership = (Option<NodeId>, Option<Term>);
+
 /// What the run waits for.
 #[derive(Clone, Debug)]
 enum Awaited {
@@ -48,7 +51,7 @@ pub(super) struct LastingCut {
     must_progress: bool,
     awaited: Awaited,
     /// The leader and the term of each server, and since when they are so.
-    leaders: (Vec<(Option<NodeId>, Option<Term>)>, Micros),
+    leaders: (Vec<Leadership>, Micros),
 }
 
 impl World {
