@@ -12,21 +12,7 @@
 //! round: a question and an answer for each pair, then `n - 1` announcements. Needs: unique ids, a link between any two
 //! servers, links that keep order, an answer within a known time.
 //!
-//! Messages counted by `cargo run --release --example election_counts`, and the averages of the other election. Both
-//! include the announcements:
-//!
-//! ```text
-//! servers    best   worst   Hirschberg and Sinclair: one starts   all start
-//!       2       1       3                                    11          12
-//!       3       2       8                                    23          26
-//!       4       3      15                                    28          33
-//!       5       4      24                                    50          57
-//!       8       7      63                                    69          87
-//!      16      15     255                                   154         221
-//!      32      31    1023                                   333         541
-//!     100      99    9999                                  1201        2309
-//!     512     511  262143                                  5766       14950
-//! ```
+//! `cargo run --release --example election_counts` checks both numbers.
 //!
 //! The paper has no terms and trusts its timeouts. This implementation differs:
 //!
@@ -44,8 +30,7 @@
 //! Leaves out: which servers are alive and when to elect, which [`ServerNode`](crate::server) decides, and the paper's
 //! second algorithm (Invitation). A lost announcement is not resent, because heartbeats carry the term.
 //!
-//! Source: Garcia-Molina, Elections in a Distributed Computing System (1982), section 4; total-order-chat.txt,
-//! section 4.
+//! Source: Garcia-Molina, Elections in a Distributed Computing System (1982), section 4.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
