@@ -16,7 +16,7 @@ use serde::Serialize;
 
 use bully::Bullies;
 use moves::Kind::{Ask, Campaign, Crash, Elect, Stall, Wait, Write};
-use raft::Rafts;
+use raft::{OWN_TERM_RULE, Rafts};
 use search::{Stage, grade};
 
 /// Figure 8 of the Raft paper with three servers. A message fills a whole request, so that it travels without the leader's next entry.
@@ -36,7 +36,13 @@ struct Verdict {
 }
 
 fn verdict(lab: &str, stage: &str, replay: Option<&str>) -> Result<Verdict, String> {
-    let of = |servers, moves, kinds| Stage { servers, moves, kinds, first: "" };
+    let of = |servers, moves, kinds| Stage {
+        servers,
+        moves,
+        kinds,
+        first: "",
+        later: Some(OWN_TERM_RULE),
+    };
     match (lab, stage) {
         ("bully", "calm") => grade::<Bullies>(&of(4, 8, &[Campaign, Ask, Ask]), replay),
         ("bully", "crashes") => {
@@ -55,7 +61,7 @@ fn verdict(lab: &str, stage: &str, replay: Option<&str>) -> Result<Verdict, Stri
         }
         ("raft-commits", "old-terms") => {
             let random = of(3, 16, &[Elect, Write, Ask, Ask, Crash]);
-            grade::<Rafts>(&Stage { first: FIGURE_8, ..random }, replay)
+            grade::<Rafts>(&Stage { first: FIGURE_8, later: None, ..random }, replay)
         }
         ("raft-votes" | "raft-commits", "cluster") => cluster::grade(Design::Raft, replay),
         _ => Err(format!("there is no lab {lab:?} with a stage {stage:?}")),

@@ -14,6 +14,7 @@ use roundtable::server::replicated_log::raft::RaftNode;
 
 use crate::moves::{Host, Kind, Move, Wires, id};
 use crate::search::{Record, Simulation};
+pub(crate) use rules::OWN_TERM_RULE;
 use rules::{Ballot, Rules};
 use server::Server;
 

@@ -24,6 +24,8 @@ pub(crate) struct Stage {
     pub(crate) kinds: &'static [Kind],
     /// A run that comes first, because chance would hardly find it; or nothing.
     pub(crate) first: &'static str,
+    /// A rule that is left to a later stage, which can show the harm.
+    pub(crate) later: Option<&'static str>,
 }
 
 /// A few servers that run one algorithm.
@@ -162,7 +164,8 @@ pub(crate) fn grade<S: Simulation>(stage: &Stage, again: Option<&str>) -> Result
             failed = Some(run);
             break;
         }
-        failed = failed.or(run.1.mistake.is_some().then_some(run));
+        let counts = run.1.mistake.as_ref().is_some_and(|it| Some(it.0) != stage.later);
+        failed = failed.or(counts.then_some(run));
     }
     let Some(failed) = failed else {
         return Ok(Verdict { passed: true, runs, ..Verdict::default() });

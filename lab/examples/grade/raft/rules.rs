@@ -9,6 +9,9 @@ use super::server::Server;
 use crate::moves::{Host, id};
 use crate::search::Record;
 
+/// The rule of Figure 8.
+pub(crate) const OWN_TERM_RULE: &str = "only entries of the leader's term are counted";
+
 /// A request for a vote, as it reached a voter.
 pub(super) struct Ballot {
     candidate: Host,
@@ -67,9 +70,11 @@ impl Rules {
                 record.mistake(rule, format!("{name} said yes to {candidate}, although {why}"));
             }
             None if !is_granted && !ballot.has_leader => {
-                let why = format!(
-                    "its vote was free, and the log of {candidate} is as up to date as its own"
-                );
+                let why = if ballot.end.0 > voter.log_end().0 {
+                    "that log ends in a later term than its own: the term counts before the length"
+                } else {
+                    "its vote was free, and that log is as up to date as its own"
+                };
                 let what = format!("{name} refused {candidate}, although {why}");
                 record.mistake("a fit candidate gets the vote", what);
             }
@@ -103,7 +108,7 @@ impl Rules {
             Some(("one vote in a term", why))
         } else if its_term < last_term {
             let why = format!(
-                "that log ends in an earlier term than its own: {its_term}, not {last_term}"
+                "that log ends in an earlier term than its own: the term counts before the length"
             );
             Some((rule, why))
         } else if its_term == last_term && its_last < last {
@@ -156,7 +161,7 @@ impl Rules {
     }
 }
 
-/// Checks that the leader `host` may commit `index`.
+/// Checks that the leader `host` may commit `index`. Entry 1 is in every log from the start.
 fn check_commit(host: Host, index: u64, all: &[Server], record: &mut Record) {
     let (name, leader, at) = (id(host), &all[host], index as usize - 1);
     let of_term = leader.terms().get(at).copied();
@@ -170,10 +175,10 @@ fn check_commit(host: Host, index: u64, all: &[Server], record: &mut Record) {
         };
         let what = format!("{name} committed entry {index} on {disks} of {count} disks: {why}");
         record.mistake("a committed entry is on a majority of disks", what);
-    } else if of_term != Some(leader.node.current_term()) {
+    } else if index > 1 && of_term != Some(leader.node.current_term()) {
         let what = format!(
             "{name} committed entry {index}, which is of an earlier term, by counting its copies"
         );
-        record.mistake("only entries of the leader's term are counted", what);
+        record.mistake(OWN_TERM_RULE, what);
     }
 }
