@@ -6,16 +6,15 @@ import { ALL, keepForTab, keysWith, load, ofTab, remove, store } from "./memory.
 import { randomHex } from "./session_state.js";
 
 const PREFIX = `${ALL}.session.`;
-// After a reload, the former page may hold its lock for a moment longer.
+// How long another tab gets to answer, or to end.
 const WAIT_MS = 300;
 
 // Locks `key`, and resolves to the function that unlocks it, or to undefined if another tab has it.
 function lockOfBrowser(key) {
   return new Promise((resolve) => {
-    const hold = () => new Promise((unlock) => resolve(unlock));
+    const hold = (granted) => (granted ? new Promise((unlock) => resolve(unlock)) : resolve(undefined));
     // Where site data is blocked there are no locks, and no other tab sees the slot.
-    const failed = ({ name }) => resolve(name === "SecurityError" ? () => {} : undefined);
-    navigator.locks.request(key, { signal: AbortSignal.timeout(WAIT_MS) }, hold).catch(failed);
+    navigator.locks.request(key, { ifAvailable: true }, hold).catch(() => resolve(() => {}));
   });
 }
 
@@ -83,10 +82,13 @@ const keysOf = (name) => keysWith(PREFIX).filter((key) => load(key).name === nam
 export const newSlot = (life) => Slot.take(PREFIX + randomHex(8), life);
 
 // The slot that this tab had before a reload. Version 0.2 stored the session itself for the tab.
-export function ownSlot() {
+export async function ownSlot() {
   const { slot, life } = ofTab();
   if (life?.name) return newSlot(life);
-  return slot ? Slot.take(slot) : undefined;
+  if (!slot || !load(slot).name) return undefined;
+  // After a reload, the former page may hold its lock for a moment longer. A duplicate of a tab never gets it.
+  const later = () => new Promise((resolve) => setTimeout(resolve, WAIT_MS)).then(() => Slot.take(slot));
+  return (await Slot.take(slot)) ?? later();
 }
 
 // Takes the slots of `name` that no tab has, those with the most messages first.
