@@ -122,7 +122,7 @@ fn what_cannot_be_is_refused_with_what_to_do() {
     let told = refused(&cluster, follower, 1, &["add", "n9", &nobody]);
     assert!(told.contains(&format!("{nobody} is dialled now")), "{told}");
     for words in
-        [&["add"][..], &["remove"], &["add", "n9", "nowhere"], &["add", ""], &["grow"], &[]]
+        [&["add"][..], &["remove"], &["add", "n9", "n9:port"], &["add", ""], &["grow"], &[]]
     {
         let output = program().arg("member").args(words).output().unwrap();
         assert_eq!(output.status.code(), Some(2), "{words:?}");
