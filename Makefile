@@ -185,7 +185,7 @@ soak: ## kill, pause and cut off servers for a long time; ROUNDS=2 SOAK_SECONDS=
 	cargo test --locked --package roundtable-lab --test processes soak -- --ignored --nocapture --test-threads 1
 	cargo test --locked --release --test processes soak -- --ignored --nocapture
 	cargo test --locked --release --package roundtable-lab --test simulation soak -- --ignored --nocapture
-	cargo test --locked --release --lib planted -- --ignored
+	cargo test --locked --release --lib -- --ignored --skip in_many_seeds
 
 torture: ## break real servers of each design for FOR=60s, by a random seed
 	@for design in ring sequencer raft; do \

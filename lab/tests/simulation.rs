@@ -189,7 +189,8 @@ fn without_faults_nothing_is_sent_twice_and_nobody_moves() {
 
 /// Seeds that once violated a guarantee, each with its cause at that time.
 #[test]
-fn seeds_that_once_broke_a_promise_hold() {
+#[ignore = "takes minutes: make soak"]
+fn soak_seeds_that_once_broke_a_promise_hold() {
     let table: &[(u64, &str)] = &[
         (12, "a silent end of a client held its name"),
         (16, "a connection that was given up replaced a later one"),

@@ -136,6 +136,7 @@ fn with_one_order_a_room_ends_with_its_last_member_unless_something_was_said() {
 }
 
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn who_asks_without_pause_waits_and_is_answered_each_time() {
     for design in ["ring", "raft"] {
         let mut cluster = server(design, ClientLimits::default());

@@ -80,6 +80,7 @@ fn play(design: &str, was_running: bool) -> (bool, Vec<String>) {
 }
 
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn an_old_copy_of_a_disk_neither_votes_nor_counts() {
     for design in ["raft", "sequencer"] {
         for was_running in [false, true] {

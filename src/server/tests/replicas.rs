@@ -13,6 +13,7 @@ use crate::server::test_cluster::{TestCluster, config, got};
 const ROOMS: usize = 30_000;
 
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn what_servers_tell_each_other_when_they_meet_comes_in_small_messages() {
     let mut cluster = TestCluster::of(&["n1", "n2"]);
     let (n1, n2) = ("n1".into(), "n2".into());
@@ -251,6 +252,7 @@ fn a_server_that_asks_again_is_sent_no_more_until_it_has_the_last_batch() {
 }
 
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn with_a_key_a_log_with_many_unknown_incarnations_is_the_true_one() {
     let ids = ["n1", "n2", "n3"];
     let keyed = |id, start| {

@@ -22,6 +22,7 @@ fn hello(cluster: &TestCluster, number: usize) -> Hello {
 }
 
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn names_that_strangers_make_up_are_forgotten_or_have_a_limit() {
     let mut cluster = TestCluster::of(&["n1"]);
     let n1 = NodeId::from("n1");

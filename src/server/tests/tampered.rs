@@ -167,6 +167,7 @@ fn false_members_do_not_spread() {
 }
 
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn a_server_whose_log_has_false_texts_finds_out_and_fetches_the_true_ones() {
     for design in ["raft", "sequencer"] {
         let (mut cluster, mut records) = stopped(design);
