@@ -107,9 +107,9 @@ impl Rules {
             let why = format!("it had already voted for {} in term {}", id(*earlier), ballot.term);
             Some(("one vote in a term", why))
         } else if its_term < last_term {
-            let why = format!(
+            let why =
                 "that log ends in an earlier term than its own: the term counts before the length"
-            );
+                    .to_string();
             Some((rule, why))
         } else if its_term == last_term && its_last < last {
             Some((rule, "that log ends in the same term as its own, and is shorter".into()))
