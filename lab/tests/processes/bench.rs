@@ -108,7 +108,8 @@ fn failover_reads_what_was_acknowledged() {
 }
 
 #[test]
-fn growth_tells_what_a_unit_costs() {
+#[ignore = "slow: make soak"]
+fn soak_growth_tells_what_a_unit_costs() {
     let folder = tempfile::tempdir().unwrap();
     let into = folder.path().to_str().unwrap();
     let axes = "rooms,servers,history";

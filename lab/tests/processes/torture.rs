@@ -23,12 +23,14 @@ fn survives(design: &str) {
 }
 
 #[test]
-fn a_ring_survives() {
+#[ignore = "slow: make soak"]
+fn soak_a_ring_survives() {
     survives("ring");
 }
 
 #[test]
-fn a_sequencer_survives() {
+#[ignore = "slow: make soak"]
+fn soak_a_sequencer_survives() {
     survives("sequencer");
 }
 

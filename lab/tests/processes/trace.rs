@@ -120,7 +120,8 @@ fn check_life_of_a_chat(merged: &Merged) {
 }
 
 #[test]
-fn a_cluster_whose_leader_is_killed_leaves_one_story() {
+#[ignore = "slow: make soak"]
+fn soak_a_cluster_whose_leader_is_killed_leaves_one_story() {
     for design in ["ring", "sequencer", "raft"] {
         let folder = tempfile::tempdir().unwrap();
         let leader = live_through(folder.path(), design);

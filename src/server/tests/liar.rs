@@ -85,6 +85,7 @@ fn an_impossible_term_is_refused() {
 
 /// Every term that a server accepts leaves room for the next election.
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn the_highest_possible_term_is_not_the_last() {
     for design in ["ring", "sequencer", "raft"] {
         let mut cluster = cluster_of(design);

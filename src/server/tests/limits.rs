@@ -376,6 +376,7 @@ fn a_deletion_names_a_message_by_an_id() {
 }
 
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn however_many_are_lost_at_once_their_rooms_are_told_in_short_steps() {
     for design in ["ring", "raft"] {
         let mut cluster = server(design, ClientLimits::default());

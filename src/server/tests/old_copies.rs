@@ -97,6 +97,7 @@ fn an_old_copy_of_a_disk_neither_votes_nor_counts() {
 
 /// Proves that the test above can fail.
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn where_old_copies_are_trusted_an_acknowledged_message_is_lost() {
     plant(Some(Planted::TrustsOldCopies));
     let (found_out, shown) = play("raft", false);

@@ -120,6 +120,7 @@ fn a_paused_request_goes_on_before_a_history_of_the_same_user() {
 }
 
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn guests_who_flood_from_one_address_wait_but_one_who_types_there_does_not() {
     for design in ["ring", "raft"] {
         let mut cluster = server(design, ClientLimits::default());
