@@ -152,7 +152,7 @@ test-browser:
 	$(BROWSER_TEST)
 
 browser-test: build ## the chat page with Firefox, with certificates from pebble, and with a stopped server; needs firefox-esr, geckodriver, certbot, pebble
-	BROWSER=firefox $(BROWSER_TEST) -k Story
+	TEST_BROWSER=firefox $(BROWSER_TEST) -k Story
 	tests/browser/with-pebble.sh $(BROWSER_TEST) -k Story
 	TIMED=1 $(BROWSER_TEST) -k Silence
 

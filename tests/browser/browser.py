@@ -1,4 +1,4 @@
-"""A real browser, driven by WebDriver: Chromium, or Firefox if BROWSER=firefox. It ignores no certificate, and reaches only loopback."""
+"""A real browser, driven by WebDriver: Chromium, or Firefox if TEST_BROWSER=firefox. It ignores no certificate, and reaches only loopback."""
 
 import base64
 import contextlib
@@ -15,7 +15,7 @@ from pathlib import Path
 
 from servers import DEADLINE, ENV, Cluster, free_port, listens, until
 
-IS_FIREFOX = os.environ.get("BROWSER") == "firefox"
+IS_FIREFOX = os.environ.get("TEST_BROWSER") == "firefox"
 DRIVER = "geckodriver" if IS_FIREFOX else "chromedriver"
 # A folder for screenshots of the states that the tests pass, at the size of a desktop and of a phone.
 SCREENSHOTS = os.environ.get("SCREENSHOTS")
@@ -93,7 +93,15 @@ class Browser:
         self.call("/url", {"url": url})
 
     def reload(self):
-        self.call("/refresh", {})
+        """As the user's button does. WebDriver's own command makes Firefox bypass the service worker."""
+        self.js("window.isOld = true; location.reload()")
+
+        def is_new():
+            with contextlib.suppress(AssertionError):
+                return self.js("return !window.isOld && document.readyState === 'complete'")
+            return False
+
+        until("the page is loaded again", is_new)
 
     def js(self, script, *arguments):
         return self.call("/execute/sync", {"script": script, "args": arguments})
