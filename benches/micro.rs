@@ -17,11 +17,11 @@ use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_mai
 use roundtable::domain::content::{Position, Registration};
 use roundtable::domain::stamped_chat::push_delivered;
 use roundtable::domain::{
-    Content, Incarnation, Message, MessageType, StampedChat, Term, VectorClock,
+    Content, Entry, Incarnation, Message, MessageType, StampedChat, Term, VectorClock,
 };
 use roundtable::network::Batch;
 use roundtable::network::framing::{Decoder, FRAME_BYTES_MAX, Framing};
-use roundtable::server::replicated_log::{Entry, ReplicatedStorage};
+use roundtable::server::chat_state::ReplicatedStorage;
 use roundtable::storage::{FileLog, LogEvent, LogOptions, OnDamage, Storage, record};
 
 /// As long as the texts of `roundtable-lab bench`.

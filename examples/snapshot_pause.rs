@@ -9,8 +9,9 @@
 use std::time::{Duration, Instant};
 
 use roundtable::domain::content::Registration;
-use roundtable::domain::{Message, MessageType};
-use roundtable::server::replicated_log::{Entry, EntryLog, ReplicatedStorage};
+use roundtable::domain::{Entry, Message, MessageType};
+use roundtable::server::chat_state::ReplicatedStorage;
+use roundtable::server::consensus::EntryLog;
 
 const SESSIONS: u64 = 200;
 const ROOMS: u64 = 20;

@@ -44,7 +44,6 @@ pub mod config;
 pub mod domain;
 pub mod error;
 pub mod explain;
-mod first_release;
 #[cfg(any(test, fuzzing))]
 pub mod fuzzing;
 pub mod gateway;
@@ -52,6 +51,7 @@ pub mod guide;
 pub mod input;
 pub mod logging;
 pub mod network;
+mod old_paths;
 pub mod open_files;
 
 pub mod server;

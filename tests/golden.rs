@@ -20,8 +20,8 @@ mod wires;
 use std::path::Path;
 use std::time::Instant;
 
+use roundtable::server::consensus::raft::LeaderPolicy;
 use roundtable::server::election::{BullyElection, ElectionModule};
-use roundtable::server::replicated_log::raft::LeaderPolicy;
 
 /// The start of virtual time.
 #[expect(clippy::disallowed_methods, reason = "one fixed start for virtual time")]

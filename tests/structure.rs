@@ -46,8 +46,8 @@ fn imports() -> BTreeMap<String, BTreeSet<String>> {
     let src = root().join("src");
     let is_for_tests = |path: &Path| {
         let path = path.strip_prefix(&src).unwrap().display().to_string();
-        // `first_release` only gives other names to what the others define.
-        ["test", "fuzzing", "simulation", "first_release"].iter().any(|word| path.contains(word))
+        // `old_paths` only gives other names to what the others define.
+        ["test", "fuzzing", "simulation", "old_paths"].iter().any(|word| path.contains(word))
     };
     let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for path in files(&src).into_iter().filter(|path| !is_for_tests(path)) {

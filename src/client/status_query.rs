@@ -18,7 +18,7 @@ use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
 use crate::threads::Threads;
 
 #[doc(hidden)]
-pub use crate::first_release::client::*;
+pub use crate::old_paths::client::*;
 
 /// How often a change is tried while other changes come first.
 const OUTDATED_MAX: usize = 50;

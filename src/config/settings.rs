@@ -8,7 +8,7 @@
 //!
 //! With the defaults, seven heartbeats in a row may be late or lost. Most leaders that die do not need the timeout: a killed process breaks
 //! its connections and refuses new ones, which the others notice at once. The timeout matters when a machine loses its power or its network.
-//! The designs with one order have [timeouts of their own](crate::server::replicated_log::raft::RaftTiming) for their leader.
+//! The designs with one order have [timeouts of their own](crate::server::consensus::raft::RaftTiming) for their leader.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;

@@ -16,6 +16,9 @@ use serde_json::value::{RawValue, to_raw_value};
 
 use super::message::Message;
 
+/// An index in the log, from 1; 0 means "before the first entry".
+pub type Index = u64;
+
 /// A [`Message`] with its index (`seq`) and `term`. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Entry(Arc<WithJson>);

@@ -21,7 +21,7 @@
 //!
 //! Limits: the index is not stored on disk. Each start rebuilds it from the whole log, which is read anyway to verify its checksums. The
 //! index grows with the history. After a start the cache is empty. The designs `sequencer` and `raft` keep all messages in memory, packed:
-//! see [`replicated::messages`](crate::server::replicated_log::replicated::messages).
+//! see [`replicated::messages`](crate::server::chat_state::messages).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;

@@ -23,6 +23,7 @@ pub mod content;
 mod entry;
 pub mod raft_content;
 
+pub(crate) mod request_checks;
 pub mod request_error;
 pub mod secret;
 mod server_state;
@@ -44,7 +45,7 @@ pub use chat::Chat;
 pub use chat_text::{ChatText, TextKind};
 pub use checked::{Address, ClusterName};
 pub use cluster_id::ClusterId;
-pub use entry::Entry;
+pub use entry::{Entry, Index};
 pub use history::{History, MessageSummary};
 pub use hold_back::HoldBackQueue;
 pub use ids::{Incarnation, NodeId, Term};

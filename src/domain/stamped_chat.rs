@@ -219,6 +219,18 @@ fn push_fields(object: &impl Serialize, out: &mut Vec<u8>) {
     out[brace] = b',';
 }
 
+/// An entry as a page of history or a notice has it: like [`shown_entry`], without a position, since it does not change
+/// the client's.
+pub(crate) fn as_shown(entry: &Message) -> Message {
+    let mut shown = Message::new(entry.message_type, entry.sender_id.as_str())
+        .with_id(entry.message_id.as_str())
+        .in_room(entry.room_id.as_str());
+    shown.content = entry.content.clone();
+    shown.timestamp = entry.timestamp;
+    shown.seq = entry.seq;
+    shown
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

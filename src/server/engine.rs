@@ -20,10 +20,11 @@ use crate::domain::ids::{Name, Named};
 use crate::domain::{Address, Chat, ClusterId, Message, MessageType, NodeId, Term};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::consensus::raft::LeaderPolicy;
 use crate::server::core::Core;
 use crate::server::core::connections::Blocked;
 #[cfg(feature = "replicated-log")]
-use crate::server::replicated_log::{LogEngine, raft::LeaderPolicy};
+use crate::server::replicated_log::LogEngine;
 #[cfg(feature = "ring")]
 use crate::server::ring::Ring;
 use crate::server::settings::NodeConfig;

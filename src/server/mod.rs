@@ -25,6 +25,13 @@ pub mod ring;
 #[cfg(feature = "replicated-log")]
 pub mod replicated_log;
 
+#[cfg(feature = "replicated-log")]
+pub mod chat_state;
+#[cfg(feature = "replicated-log")]
+pub mod consensus;
+#[cfg(feature = "replicated-log")]
+mod packed;
+
 pub(crate) mod recovery;
 pub mod settings;
 
@@ -43,7 +50,7 @@ mod tests;
 
 pub use crate::domain::ServerState;
 #[doc(hidden)]
-pub use crate::first_release::server::*;
+pub use crate::old_paths::server::*;
 pub use core::failure_detector::FailureDetector;
 pub use core::health_checks::Failover;
 pub use core::neighbours::RingNeighbor;

@@ -104,7 +104,7 @@ impl Planted {
         Self::CutWithoutConflict,
     ];
 
-    /// Those of [`RaftNode`](crate::server::replicated_log::raft::RaftNode), which its own simulation must catch with both leader policies.
+    /// Those of [`RaftNode`](crate::server::consensus::raft::RaftNode), which its own simulation must catch with both leader policies.
     pub const RAFT: [Self; 11] = [
         Self::VoteBeforeSync,
         Self::VoteTwice,

@@ -35,7 +35,7 @@ use crate::server::step::Step;
 use crate::storage::{LogEvent, LogIndex};
 
 #[doc(hidden)]
-pub use crate::first_release::server_node::*;
+pub use crate::old_paths::server_node::*;
 
 /// A server of the cluster, without its sockets, files and threads. It dereferences to the [`Core`] that all designs
 /// share: `node.managed_rooms`.

@@ -83,7 +83,7 @@ pub struct NodeConfig {
     /// How many servers found the cluster, in the designs with voters. `None`: this server and those in `peers`.
     pub bootstrap_expect: Option<usize>,
     /// The cluster whose other servers are lost for good (designs `sequencer` and `raft`); see
-    /// [`LogReplica::tick`](crate::server::replicated_log::LogReplica).
+    /// [`LogReplica::tick`](crate::server::consensus::LogReplica).
     pub recover: Option<ClusterId>,
     /// Which disks a message must be on before it is acknowledged (designs `sequencer` and `raft`).
     pub ack: AckRule,

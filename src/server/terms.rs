@@ -11,9 +11,9 @@
 use serde::Deserialize;
 
 use crate::domain::content::MetadataVersion;
+use crate::domain::request_checks::parse;
 use crate::domain::{Message, MessageType, Term};
 use crate::error::RequestError;
-use crate::server::core::peers::parse;
 
 /// Terms up to this number are always valid.
 const TERMS_FREE: u64 = 1 << 40;

@@ -17,7 +17,7 @@
 //! Lines from an older copy of the same segment have valid checksums. The replay finds entries among them that were never committed.
 //!
 //! Not detected: lines that are missing at the end, and a folder that was replaced by an older copy of itself. The other
-//! servers notice both: see [`disks`](crate::server::replicated_log::membership::disks).
+//! servers notice both: see [`disks`](crate::server::consensus::founding::disks).
 
 use std::fmt;
 

@@ -13,9 +13,7 @@ use roundtable::domain::raft_content::{
 use roundtable::domain::{Incarnation, Message, MessageType, NodeId, Term};
 use roundtable::network::transport::Outbox;
 use roundtable::server::Step;
-use roundtable::server::replicated_log::raft::{
-    LeaderPolicy, MembershipChange, RaftNode, RaftTiming,
-};
+use roundtable::server::consensus::raft::{LeaderPolicy, MembershipChange, RaftNode, RaftTiming};
 use roundtable::server::settings::AckRule;
 use roundtable::storage::snapshot::Contents;
 use roundtable::storage::{LogEvent, LogIndex, PackedBytes, Storage};

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use fastrand::Rng;
 use roundtable::domain::{Incarnation, Message, NodeId};
 use roundtable::network::transport::Outbox;
+use roundtable::server::consensus::raft::{RaftNode, RaftTiming};
 use roundtable::server::election::{BullyElection, Election, ElectionModule, ElectionTiming};
-use roundtable::server::replicated_log::raft::{RaftNode, RaftTiming};
 use roundtable::server::step::Step;
 use roundtable::storage::MemoryLog;
 

@@ -10,7 +10,7 @@ use roundtable::domain::raft_content::{AppendEntries, RequestVote};
 use roundtable::domain::{Message, MessageType};
 use roundtable::network::transport::Outbox;
 use roundtable::server::Step;
-use roundtable::server::replicated_log::raft::RaftNode;
+use roundtable::server::consensus::raft::RaftNode;
 
 use crate::moves::{Host, Kind, Move, Wires, id};
 use crate::search::{Record, Simulation};

@@ -9,7 +9,7 @@
 //!
 //! It runs only here. It keeps its promise as long as nothing fails: all servers display the same messages in the same
 //! order. Each script in `lab/tests/scripts/by_the_book` breaks it in one way, and names the rule of the
-//! [replicated log](roundtable::server::replicated_log::raft) that prevents this. Together the rules turn the sequencer
+//! [replicated log](roundtable::server::consensus::raft) that prevents this. Together the rules turn the sequencer
 //! into a consensus protocol.
 //!
 //! | script | what goes wrong | what prevents it |

@@ -55,8 +55,8 @@
 //! since links keep their order, and after any change the sender repeats all messages from the first one on. So in two of three seeds a
 //! leader accepts only a few messages before some are committed.
 //!
-//! Faults of the design `raft`, with `--design raft`. Those of [`RaftNode`](roundtable::server::replicated_log::raft::RaftNode) alone have
-//! a table [of their own](roundtable::server::replicated_log::raft):
+//! Faults of the design `raft`, with `--design raft`. Those of [`RaftNode`](roundtable::server::consensus::raft::RaftNode) alone have
+//! a table [of their own](roundtable::server::consensus::raft):
 //!
 //! | fault | promise that it breaks | nodes | kinds | caught by | seed |
 //! |---|---|---|---|---|---|

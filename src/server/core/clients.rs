@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::domain::content::{ClientHeartbeat, ClientJoin, JoinRoom, Leave, Welcome};
-use crate::domain::ids::{Name, partners};
+use crate::domain::ids::partners;
+use crate::domain::request_checks::{check_name, invalid, missing, parse};
 use crate::domain::{Chat, ChatText, Content, Message, MessageType, Secret, TextKind};
 use crate::error::RequestError;
 use crate::network::ConnId;
@@ -16,7 +17,6 @@ use crate::server::core::Core;
 use crate::server::core::connections::{Blocked, LocalClient, Role};
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::{CONTROLS_MAX, REQUEST_WORK, count_controls};
-use crate::server::core::peers::parse;
 use crate::server::engine::{CoreEvent, Reader};
 use crate::server::step::Step;
 
@@ -355,33 +355,4 @@ fn is_topic(chat: &Chat) -> bool {
 /// The error for a request that cannot be handled yet. It is retried.
 pub(crate) fn not_ready(message_id: &str, reason: &str) -> Blocked {
     Blocked::Wait(RequestError::NotReady { message_id: message_id.into(), reason: reason.into() })
-}
-
-pub(crate) fn missing(msg: &Message, field: &'static str) -> RequestError {
-    RequestError::MissingField { message_id: msg.message_id.clone(), field }
-}
-
-/// Refuses a request without an id, which duplicates are recognised by.
-pub(crate) fn check_id(msg: &Message) -> Result<(), RequestError> {
-    if msg.message_id.is_empty() { Err(missing(msg, "message_id")) } else { Ok(()) }
-}
-
-pub(crate) fn invalid(msg: &Message, reason: &str) -> RequestError {
-    RequestError::InvalidField { message_id: msg.message_id.clone(), reason: reason.into() }
-}
-
-/// Refuses an invalid name of a user or room. Capital letters were already converted to lower case.
-pub(crate) fn check_name(
-    msg: &Message,
-    what: &'static str,
-    name: &str,
-) -> Result<(), RequestError> {
-    if Name::is_valid(name) {
-        return Ok(());
-    }
-    if name.is_empty() {
-        return Err(missing(msg, if what == "user name" { "sender_id" } else { "room_id" }));
-    }
-    let fault = name.parse::<Name>().err().map(|fault| fault.to_string()).unwrap_or_default();
-    Err(RequestError::InvalidName { message_id: msg.message_id.clone(), what, fault })
 }

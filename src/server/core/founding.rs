@@ -15,7 +15,7 @@
 //! of that cluster, so a crash leaves both or neither.
 //!
 //! **`sequencer`, `raft`.** The id is drawn together with the [first
-//! members](crate::server::replicated_log::membership), is stored in the log with them, and never changes.
+//! members](crate::server::consensus::founding), is stored in the log with them, and never changes.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

@@ -22,12 +22,12 @@ use std::time::{Duration, Instant};
 
 use crate::domain::content::{Coordinator, ErrorContent, Heartbeat, Hello, Liveness};
 use crate::domain::ids::{Name, partners};
+use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::Core;
-use crate::server::core::clients::invalid;
 use crate::server::core::connections::Role;
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::engine::CoreEvent;
@@ -416,17 +416,4 @@ pub(crate) fn has_valid_names(msg: &Message) -> bool {
     let is_private = msg.seq.is_some() && partners(&msg.room_id).is_some();
     (msg.room_id.is_empty() || Name::is_valid(&msg.room_id) || is_private)
         && (!is_of_user || Name::is_valid(&msg.sender_id))
-}
-
-/// The typed content of `msg`.
-pub(crate) fn parse<T: serde::de::DeserializeOwned>(msg: &Message) -> Result<T, RequestError> {
-    msg.content.parse().map_err(|error| {
-        let mut problem = error.to_string();
-        // The parser quotes a text of the wrong type, and a faulty client may have put its password there.
-        if msg.message_type == MessageType::ClientJoin && problem.contains('"') {
-            problem = format!("invalid content at byte {}", error.column());
-        }
-        let reason = format!("content of {}: {problem}", msg.message_type);
-        RequestError::InvalidField { message_id: msg.message_id.clone(), reason }
-    })
 }

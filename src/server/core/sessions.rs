@@ -16,12 +16,12 @@ use std::time::{Duration, Instant};
 
 use crate::domain::content::{ClientJoin, Leave, Presence, Profile};
 use crate::domain::ids::Name;
+use crate::domain::request_checks::invalid;
 use crate::domain::{Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::Core;
-use crate::server::core::clients::invalid;
 use crate::server::core::connections::{Blocked, Conn};
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::presence::GRACE;

@@ -10,6 +10,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
     HeldBack, Limit, Limits, Liveness, RoomStatus, ServerStatus, Status, StatusRequest,
 };
+use crate::domain::request_checks::parse;
 use crate::domain::{Content, Message, MessageType, Room};
 use crate::error::RequestError;
 use crate::network::ConnId;
@@ -18,7 +19,6 @@ use crate::server::core::Core;
 use crate::server::core::connections::Role;
 use crate::server::core::limits::SHORT_BYTES;
 use crate::server::core::neighbours::SERVERS_MAX;
-use crate::server::core::peers::parse;
 use crate::server::engine::Reader;
 use crate::server::step::Step;
 use crate::trace::Standing;

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::domain::content::{Profile, UserStatus, Users, UsersRequest};
 use crate::domain::ids::Name;
+use crate::domain::request_checks::parse;
 use crate::domain::{Frame, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
-use crate::server::core::peers::parse;
 use crate::server::core::presence::SessionInfo;
 use crate::server::step::Step;
 

@@ -17,18 +17,16 @@
 
 use super::LogEngine;
 use super::password::is_verifier;
-use crate::domain::Entry;
 use crate::domain::content::{AccessChange, AccountContent, AccountStatus, NewLogin, Position};
 use crate::domain::ids::Name;
+use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::timestamp::not_before;
-use crate::domain::{Message, MessageType, Secret};
+use crate::domain::{Entry, Message, MessageType, Secret};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
-use crate::server::core::clients::{check_id, invalid};
 use crate::server::core::connections::Blocked;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
-use crate::server::core::peers::parse;
 use crate::server::step::Step;
 
 /// The most accounts in one answer.

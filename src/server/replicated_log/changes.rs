@@ -23,9 +23,9 @@ use std::collections::BTreeMap;
 use std::mem;
 use std::time::{Duration, Instant};
 
-use super::{Index, LogEngine};
+use super::LogEngine;
 use crate::domain::content::Arrival;
-use crate::domain::{Message, MessageType, NodeId};
+use crate::domain::{Index, Message, MessageType, NodeId};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::step::Step;
 

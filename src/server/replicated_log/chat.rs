@@ -8,35 +8,34 @@
 
 use std::borrow::Cow;
 
+use super::LogEngine;
 use super::accounts::{answer_change, not_allowed};
 use super::compaction::PendingAck;
 use super::copies::Hashes;
-use super::entry_log::size_of_entry;
 use super::forwarding::Outgoing;
 use super::history::deleted;
-use super::replicated::{Applied, Refusal, dropped_by};
-use super::{Entry, Index, LogEngine};
 use crate::domain::checked::message_id_fault;
 use crate::domain::content::{Deletion, OUTDATED, Position};
 use crate::domain::ids::{Name, partners};
+use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::timestamp::not_before;
-use crate::domain::{Chat, Content, Message, MessageType, NodeId};
+use crate::domain::{Chat, Content, Entry, Index, Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::{ConnId, Frames};
+use crate::server::chat_state::{Applied, Refusal, dropped_by};
+use crate::server::consensus::size_of_entry;
 use crate::server::core::Core;
-use crate::server::core::clients::{
-    WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES, check_id, check_name, invalid, not_ready,
-};
+use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES, not_ready};
 use crate::server::core::connections::Blocked;
 use crate::server::core::limits::{DELETE_WORK, REQUEST_WORK};
-use crate::server::core::peers::parse;
 use crate::server::planted;
 use crate::server::step::Step;
 
 /// A session never has more unacknowledged messages than message ids that are remembered.
-const _: () =
-    assert!(WAITING_BYTES_MAX / WAITING_MESSAGE_BYTES < super::replicated::SESSION_IDS_MAX / 2);
+const _: () = assert!(
+    WAITING_BYTES_MAX / WAITING_MESSAGE_BYTES < crate::server::chat_state::SESSION_IDS_MAX / 2
+);
 
 /// What applied entries of one room have left to send.
 #[derive(Debug, Default)]

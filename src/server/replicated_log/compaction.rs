@@ -25,13 +25,13 @@
 
 use std::time::Duration;
 
+use super::LogEngine;
 use super::copies::Hashes;
 use super::erasure::period_of;
 use super::private::replay_of;
-use super::replicated::{Applied, ReplicatedStorage};
-use super::{Entry, Index, LogEngine};
-use crate::domain::{Message, MessageType};
+use crate::domain::{Entry, Index, Message, MessageType};
 use crate::network::ConnId;
+use crate::server::chat_state::{Applied, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::step::Step;
 use crate::storage::LogEvent;

@@ -16,9 +16,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{Index, LogEngine, ReplicatedStorage};
+use super::LogEngine;
 use crate::domain::content::{Release, StorageStatus, TermStart};
-use crate::domain::{Message, MessageType, NodeId};
+use crate::domain::{Index, Message, MessageType, NodeId};
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Core;
 use crate::server::step::Step;
 

@@ -14,13 +14,13 @@ use crate::domain::content::{
     Release, Rule, Status, UserStatus, UsersRequest, Welcome,
 };
 use crate::domain::ids::{Name, Named, partners};
+use crate::domain::request_checks::parse;
 use crate::domain::{Chat, Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::clients::not_ready;
 use crate::server::core::connections::Blocked;
-use crate::server::core::peers::parse;
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::replays::count_of;
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader};

@@ -17,10 +17,10 @@
 //! **Accounts.** The leader reads the rooms in which a removed account has written, a part at each tick, and appends an ERASE for each
 //! of its messages. Members are told as after a DELETE. A new leader starts from the beginning, and finds only what is left.
 
-use super::{Index, LogEngine};
+use super::LogEngine;
 use crate::domain::content::Release;
 use crate::domain::raft_content::Erase;
-use crate::domain::{Message, MessageType};
+use crate::domain::{Index, Message, MessageType};
 use crate::server::core::Core;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Step;

@@ -15,24 +15,25 @@ use std::collections::BTreeSet;
 use std::mem;
 use std::ops::Bound::{Excluded, Unbounded};
 
+use super::LogEngine;
 use super::chat::refused;
 use super::private::PRIVATE;
 use super::replay::{Entries, OrderedReplay};
-use super::replicated::{Applied, Refusal};
-use super::{Index, LogEngine};
 use crate::domain::content::{
     Entrance, HistoryPage, HistoryRequest, JoinRoom, Joined, Position, RULE_BYTES_MAX,
     RoomStatistics, Statistics,
 };
 use crate::domain::ids::{Name, partners};
-use crate::domain::{Frame, Message, MessageType};
+use crate::domain::request_checks::{invalid, parse};
+use crate::domain::stamped_chat::as_shown;
+use crate::domain::{Frame, Index, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::chat_state::{Applied, Refusal};
 use crate::server::core::Core;
-use crate::server::core::clients::{HISTORY_DEFAULT, invalid, not_ready};
+use crate::server::core::clients::{HISTORY_DEFAULT, not_ready};
 use crate::server::core::connections::{Blocked, WAIT_MAX};
 use crate::server::core::limits::{TELL_WORK, Told};
-use crate::server::core::peers::parse;
 use crate::server::core::replays::StepBudget;
 use crate::server::core::status::{ROOMS_TOLD, rooms_after};
 use crate::server::step::Step;
@@ -383,18 +384,6 @@ impl LogEngine {
         core.charge_told(conn, statistics.rooms.len(), step);
         Ok(())
     }
-}
-
-/// An entry as a page of history or a notice has it: like [`shown_entry`](crate::domain::stamped_chat::shown_entry), without a position, since it does not change
-/// the client's.
-pub(super) fn as_shown(entry: &Message) -> Message {
-    let mut shown = Message::new(entry.message_type, entry.sender_id.as_str())
-        .with_id(entry.message_id.as_str())
-        .in_room(entry.room_id.as_str());
-    shown.content = entry.content.clone();
-    shown.timestamp = entry.timestamp;
-    shown.seq = entry.seq;
-    shown
 }
 
 /// The notice that the message `of` was deleted: its id, sender and index, and the position after the deletion at `at`.

@@ -16,14 +16,14 @@ use serde::{Deserialize, Serialize};
 
 use super::LogEngine;
 use super::accounts::{answer_change, not_allowed, operator_session};
-use super::replicated::Account;
 use crate::domain::content::{AccountContent, NewToken, Position, Release, Role};
 use crate::domain::ids::Name;
+use crate::domain::request_checks::check_id;
 use crate::domain::{Message, MessageType, TokenId};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::chat_state::Account;
 use crate::server::core::Core;
-use crate::server::core::clients::check_id;
 use crate::server::core::connections::Blocked;
 use crate::server::core::limits::{REQUEST_WORK, TELL_WORK};
 use crate::server::step::Step;

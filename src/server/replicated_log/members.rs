@@ -15,33 +15,19 @@ use super::retention::refuse_all;
 use crate::domain::content::{
     Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, Position, UNANSWERED,
 };
+use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{Address, Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::consensus::MemberView;
+use crate::server::consensus::raft::{ChangeRefused, MembershipChange};
 use crate::server::core::Core;
-use crate::server::core::clients::{invalid, not_ready};
+use crate::server::core::clients::not_ready;
 use crate::server::core::connections::{Blocked, WAIT_MAX};
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::neighbours::ServerInfo;
-use crate::server::core::peers::parse;
-use crate::server::replicated_log::raft::{ChangeRefused, MembershipChange};
 use crate::server::step::Step;
-
-/// A member as the log knows it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct MemberView {
-    /// Its id.
-    pub id: NodeId,
-    /// The random name of the data folder that the configuration names.
-    pub disk: String,
-    /// The address that it announced.
-    pub address: Option<Address>,
-    /// What it may do.
-    pub role: MemberRole,
-    /// The number of entries that it lacks; known on the leader only.
-    pub behind: Option<u64>,
-}
 
 /// A request that was forwarded to the leader.
 #[derive(Clone, Debug)]

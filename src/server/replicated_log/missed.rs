@@ -13,8 +13,8 @@
 use std::time::Instant;
 
 use super::LogEngine;
-use super::replicated::rooms::ALL_ROOMS;
 use crate::domain::NodeId;
+use crate::server::chat_state::rooms::ALL_ROOMS;
 use crate::server::core::Core;
 use crate::server::core::presence::SessionInfo;
 use crate::server::step::Step;

@@ -11,22 +11,21 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::LogEngine;
 use super::chat::refused;
-use super::history::as_shown;
-use super::replicated::rooms::RoomRules;
-use super::replicated::{Applied, Refusal};
-use super::{Index, LogEngine};
 use crate::domain::content::{
     Away, Kick, Mode, ModeChange, Position, ReadMarker, RoomStatus, Rule, TopicChange,
 };
-use crate::domain::{Content, Frame, Message, MessageType};
+use crate::domain::request_checks::{check_id, check_name, invalid, parse};
+use crate::domain::stamped_chat::as_shown;
+use crate::domain::{Content, Frame, Index, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::chat_state::rooms::RoomRules;
+use crate::server::chat_state::{Applied, Refusal};
 use crate::server::core::Core;
-use crate::server::core::clients::{check_id, check_name, invalid};
 use crate::server::core::connections::Blocked;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK, SHORT_BYTES};
-use crate::server::core::peers::parse;
 use crate::server::engine::CoreEvent;
 use crate::server::step::Step;
 

@@ -8,11 +8,13 @@
 //!
 //! The last entries of a log may not be committed. They count here, as they do after `--recover`.
 
-use super::membership::disks::Disks;
-use super::raft::RaftNode;
-use super::{Entry, Index, ReplicatedStorage};
 use crate::domain::content::MembersContent;
-use crate::domain::{ChainHead, ClusterName, Incarnation, Message, MessageType, NodeId, timestamp};
+use crate::domain::{
+    ChainHead, ClusterName, Entry, Incarnation, Index, Message, MessageType, NodeId, timestamp,
+};
+use crate::server::chat_state::ReplicatedStorage;
+use crate::server::consensus::founding::disks::Disks;
+use crate::server::consensus::raft::RaftNode;
 use crate::server::settings::RaftTiming;
 use crate::storage::snapshot::Snapshot;
 use crate::storage::{Reader, Stored};

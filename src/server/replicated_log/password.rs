@@ -19,9 +19,8 @@ use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
 use argon2::{ARGON2ID_IDENT, Algorithm, Argon2, Block, Params, Version};
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::Index;
-use crate::domain::TokenId;
 use crate::domain::secret::normal_password;
+use crate::domain::{Index, TokenId};
 use crate::network::ConnId;
 
 /// A random salt.

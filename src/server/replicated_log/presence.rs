@@ -40,14 +40,14 @@ use std::collections::BTreeMap;
 use std::mem;
 use std::time::Duration;
 
+use super::LogEngine;
 use super::forwarding::Outgoing;
-use super::replicated::{Applied, Online, Refusal};
 use super::retention::refuse_all;
-use super::{Entry, LogEngine};
 use crate::domain::content::{Connection, Entrance, Presence, Registration, SessionPresence};
-use crate::domain::{Incarnation, Message, MessageType, NodeId};
+use crate::domain::{Entry, Incarnation, Message, MessageType, NodeId};
 use crate::network::ConnId;
 use crate::server::ServerState;
+use crate::server::chat_state::{Applied, Online, Refusal};
 use crate::server::core::Core;
 use crate::server::core::presence::SessionInfo;
 use crate::server::step::Step;

@@ -13,15 +13,15 @@
 //! Price: each step that sends a session earlier private messages looks at all its conversations that have more for it. The
 //! client pays for that.
 
+use super::LogEngine;
 use super::accounts::not_allowed;
 use super::replay::OrderedReplay;
-use super::replicated::Room;
-use super::{Index, LogEngine};
 use crate::domain::content::HistoryStart;
 use crate::domain::ids::{partner, partners};
-use crate::domain::{Chat, Message, MessageType};
+use crate::domain::{Chat, Index, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::chat_state::Room;
 use crate::server::core::Core;
 use crate::server::core::connections::Blocked;
 

@@ -2,14 +2,14 @@
 
 use super::LogEngine;
 use super::forwarding::Outgoing;
-use super::replicated::SESSION_KEPT_MS;
 use crate::domain::content::Registration;
+use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
 use crate::domain::{Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::chat_state::SESSION_KEPT_MS;
 use crate::server::core::Core;
-use crate::server::core::clients::invalid;
 use crate::server::step::Step;
 
 /// A connected session is registered again after this much silence, in milliseconds.

@@ -12,17 +12,17 @@
 //! the right to moderate a room. The name of an account never changes.
 
 use super::LogEngine;
-use super::replicated::Applied;
 use crate::domain::content::{NewName, Rename};
 use crate::domain::ids::Name;
+use crate::domain::request_checks::{check_id, parse};
 use crate::domain::{Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::chat_state::Applied;
 use crate::server::core::Core;
-use crate::server::core::clients::{check_id, not_ready};
+use crate::server::core::clients::not_ready;
 use crate::server::core::connections::Blocked;
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
-use crate::server::core::peers::parse;
 use crate::server::core::presence::SessionInfo;
 use crate::server::step::Step;
 

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::mem;
 
-use super::Index;
 use super::history::deleted;
-use super::packed::Reader;
-use super::replicated::{Room, RoomEntry};
-use crate::domain::Frame;
 use crate::domain::stamped_chat::shown_entry;
+use crate::domain::{Frame, Index};
+use crate::server::chat_state::{Room, RoomEntry};
+use crate::server::packed::Reader;
 
 /// To tell of a deletion, a block is decompressed. That costs as much as sending this many bytes.
 const DELETION_BYTES: usize = 16 * 1024;

@@ -19,15 +19,15 @@
 
 use std::time::Duration;
 
+use super::LogEngine;
 use super::erasure::{period_ms, period_of};
 use super::replay::OrderedReplay;
-use super::replicated::Room;
-use super::{Index, LogEngine};
 use crate::domain::content::HistoryStart;
 use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Message, MessageType};
+use crate::domain::{Index, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::chat_state::Room;
 use crate::server::core::Core;
 use crate::server::core::replays::ReplayKey;
 use crate::server::settings::{NodeConfig, Retain, RoomAge};

@@ -2,11 +2,12 @@
 //! already seen.
 
 use crate::domain::content::{JoinRoom, Joined, Position};
+use crate::domain::request_checks::invalid;
 use crate::domain::{Message, NodeId, VectorClock};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
-use crate::server::core::clients::{HISTORY_DEFAULT, invalid, not_ready};
+use crate::server::core::clients::{HISTORY_DEFAULT, not_ready};
 use crate::server::core::connections::Blocked;
 use crate::server::core::neighbours::ServerInfo;
 use crate::server::ring::Ring;

@@ -17,12 +17,12 @@ use std::time::Instant;
 use crate::domain::content::{ClusterIds, Held, JoinRoom, Presence, Status, SyncContent};
 use crate::domain::history::INDEX_BYTES;
 use crate::domain::ids::partners;
+use crate::domain::request_checks::parse;
 use crate::domain::{Chat, Message, MessageType, NodeId, Room, Term, VectorClock};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::connections::Blocked;
-use crate::server::core::peers::parse;
 use crate::server::core::replays::{ReplayKey, RoundRobin, count_of};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader};
 use crate::server::ring::candidates::{Candidates, RingHeartbeat};
@@ -49,7 +49,7 @@ pub(crate) mod replay;
 pub mod replication;
 
 #[doc(hidden)]
-pub use crate::first_release::ring::*;
+pub use crate::old_paths::ring::*;
 pub(crate) mod rooms;
 pub(crate) mod sync;
 pub(crate) mod tampered;

@@ -7,7 +7,7 @@ use roundtable::domain::raft_content::RequestVote;
 use roundtable::domain::{Incarnation, MessageType, NodeId, ServerState};
 use roundtable::network::transport::Outbox;
 use roundtable::server::Step;
-use roundtable::server::replicated_log::raft::{RaftNode, RaftTiming};
+use roundtable::server::consensus::raft::{RaftNode, RaftTiming};
 use roundtable::storage::{MemoryLog, Storage};
 
 use crate::moves::{Host, id};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::*;
 use crate::domain::content::{HistoryStart, Joined};
-use crate::server::replicated_log::replicated::Room;
+use crate::server::chat_state::Room;
 use crate::server::settings::Retain;
 
 /// Servers of `design` with a leader. They keep what `retain` says, and save a snapshot after `compact_after` entries.

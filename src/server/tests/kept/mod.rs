@@ -17,9 +17,8 @@ mod three;
 use crate::domain::content::{
     ClientJoin, Deletion, HistoryPage, HistoryRequest, JoinRoom, Position, Statistics, Welcome,
 };
-use crate::domain::{Message, MessageType, Secret};
-use crate::server::replicated_log::Entry;
-use crate::server::replicated_log::replicated::SESSION_KEPT_MS;
+use crate::domain::{Entry, Message, MessageType, Secret};
+use crate::server::chat_state::SESSION_KEPT_MS;
 use crate::server::settings::Admission;
 use crate::server::test_cluster::{End, TestCluster, codes, config, got};
 

@@ -1,0 +1,457 @@
+//! Accounts: who may use a name, and with which password or tokens.
+//!
+//! ```text
+//!   ACCOUNT add alice, invitation i │ CLIENT_JOIN alice: i, new password │ ACCOUNT reset alice │ CHAT of that session
+//!     alice has an account            the invitation is used up            its login is over      refused
+//! ```
+//!
+//! One rule decides about every session, `accepts`: it compares what the session logged in with to what the account
+//! accepts now. So a change needs no search for sessions. Each server asks this rule about its clients after a change,
+//! and disconnects those that may not stay.
+//!
+//! A login is checked on one server, and may be committed only after the password was changed. So its entry says up to
+//! which index that server had applied the log. The login counts only if the password has not changed since.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::sessions::Session;
+use super::{Applied, Erasure, Refusal, ReplicatedStorage};
+use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::{
+    AccountContent, AccountStatus, NewLogin, NewToken, Registration, Role, TokenStatus,
+};
+use crate::domain::{Index, Message, TokenId};
+
+/// The most tokens of an account. Those that have expired do not count.
+const TOKENS_MAX: usize = 100;
+
+/// A user name with a password or tokens.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Account {
+    /// The hash that a password is checked against; absent while an invitation waits to be used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verifier: Option<String>,
+    /// The index of the entry that created it. Later messages under this name belong to the account.
+    pub since: Index,
+    /// What it may do. Accounts of version 0.1 are members.
+    #[serde(default)]
+    pub role: Role,
+    /// Whether logins are refused.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_disabled: bool,
+    /// A login with a password counts only if it was checked at this index or later.
+    #[serde(default)]
+    password_since: Index,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    tokens: BTreeMap<TokenId, KnownToken>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct KnownToken {
+    /// In milliseconds of log time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    expires_ms: Option<u64>,
+    /// Whether it is an invitation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    invites: bool,
+}
+
+impl KnownToken {
+    fn new(token: NewToken, invites: bool, now_ms: u64) -> Self {
+        let end = |lasts_ms| now_ms.saturating_add(lasts_ms).min(NUMBER_MAX);
+        Self { expires_ms: token.lasts_ms.map(end), invites }
+    }
+
+    fn is_over(&self, now_ms: u64) -> bool {
+        self.expires_ms.is_some_and(|expires_ms| now_ms >= expires_ms)
+    }
+}
+
+/// What a session logged in with.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Login {
+    /// The index up to which the server that checked it had applied the log.
+    pub(super) checked: Index,
+    /// The token, or `None` for the password.
+    pub(super) token: Option<TokenId>,
+}
+
+impl Login {
+    /// The token that was used in place of the password.
+    pub(crate) fn token(self) -> Option<TokenId> {
+        self.token
+    }
+
+    /// The login of a registration, if it has one.
+    fn of(registration: &Registration) -> Option<Self> {
+        let Registration { authenticated, checked, token, .. } = *registration;
+        authenticated.then_some(Self { checked, token })
+    }
+}
+
+impl Account {
+    fn new(since: Index, role: Role) -> Self {
+        let (verifier, tokens) = (None, BTreeMap::new());
+        Self { verifier, since, role, is_disabled: false, password_since: since, tokens }
+    }
+
+    /// The hash that passwords are checked against. `None` if there is no password, or logins are refused.
+    pub fn password(&self) -> Option<&str> {
+        self.verifier.as_deref().filter(|_| !self.is_disabled)
+    }
+
+    /// Whether a token of this account is valid at the log time `now_ms`, and whether it is an invitation.
+    pub fn token(&self, id: &TokenId, now_ms: u64) -> Option<bool> {
+        let token = self.tokens.get(id).filter(|token| !self.is_disabled && !token.is_over(now_ms));
+        token.map(|token| token.invites)
+    }
+
+    /// How many of its tokens are valid at the log time `now_ms`.
+    pub(crate) fn count_tokens(&self, now_ms: u64) -> usize {
+        self.tokens.values().filter(|token| !token.is_over(now_ms)).count()
+    }
+
+    /// Whether a session with this login may act at the log time `now_ms`.
+    fn accepts(&self, login: &Login, now_ms: u64) -> bool {
+        match &login.token {
+            Some(token) => self.token(token, now_ms) == Some(false),
+            None => !self.is_disabled && login.checked >= self.password_since,
+        }
+    }
+
+    /// Replaces the password by the entry `seq`. Former invitations and the logins of browsers expire.
+    fn set_login(&mut self, login: &NewLogin, seq: Index, now_ms: u64) {
+        self.tokens.retain(|id, token| !token.invites && !id.is_lasting());
+        self.password_since = seq;
+        self.verifier = match login {
+            NewLogin::Verifier(verifier) => Some(verifier.clone()),
+            NewLogin::Invitation(token) => {
+                self.tokens.insert(token.id, KnownToken::new(*token, true, now_ms));
+                None
+            }
+        };
+    }
+
+    /// Whether an `add` with `login` has created this account, and nobody has logged in since.
+    fn was_made_with(&self, login: &NewLogin) -> bool {
+        match login {
+            NewLogin::Verifier(verifier) => self.verifier.as_ref() == Some(verifier),
+            NewLogin::Invitation(token) => self.tokens.contains_key(&token.id),
+        }
+    }
+
+    /// The account as an operator sees it.
+    pub fn status(&self, name: &str) -> AccountStatus {
+        let told = |(id, token): (&TokenId, &KnownToken)| TokenStatus {
+            id: *id,
+            expires_ms: token.expires_ms,
+            invites: token.invites,
+        };
+        AccountStatus {
+            name: name.into(),
+            role: self.role,
+            disabled: self.is_disabled,
+            has_password: self.verifier.is_some(),
+            tokens: self.tokens.iter().map(told).collect(),
+        }
+    }
+}
+
+/// Whether a session with this login may act under the name `user`. A name with an account needs a login that still
+/// counts; a name without one needs none. A login to an account that was removed does not count either.
+pub(super) fn accepts(
+    accounts: &BTreeMap<String, Account>,
+    user: &str,
+    login: Option<&Login>,
+    now_ms: u64,
+) -> bool {
+    match (accounts.get(user), login) {
+        (Some(account), Some(login)) => account.accepts(login, now_ms),
+        (account, login) => account.is_none() && login.is_none(),
+    }
+}
+
+impl ReplicatedStorage {
+    fn is_valid(&self, session: &Session) -> bool {
+        accepts(&self.accounts, &session.user, session.login.as_ref(), self.log_time_ms)
+    }
+
+    /// Whether a login to the account `user` still counts. Its password or `token` was checked at the index `checked`.
+    pub fn accepts_login(&self, user: &str, checked: Index, token: Option<TokenId>) -> bool {
+        accepts(&self.accounts, user, Some(&Login { checked, token }), self.log_time_ms)
+    }
+
+    /// Whether `session` may act as `user`, now that it is connected under this name.
+    pub fn may_stay(&self, session: &str, user: &str) -> bool {
+        match self.sessions.get(session) {
+            Some(known) => known.user == user && self.is_valid(known),
+            None => !self.accounts.contains_key(user),
+        }
+    }
+
+    /// Whether `session` has logged in to the account of `user`, and that login still counts.
+    pub fn is_logged_in(&self, session: &str, user: &str) -> bool {
+        let known = self.sessions.get(session).filter(|known| known.user == user);
+        known.is_some_and(|known| known.login.is_some() && self.is_valid(known))
+    }
+
+    /// Whether the login of `session` counts now, but not at the log time `later_ms`.
+    pub fn is_logged_out_by(&self, session: &str, later_ms: u64) -> bool {
+        let known = self.sessions.get(session).filter(|known| self.is_valid(known));
+        known.is_some_and(|it| !accepts(&self.accounts, &it.user, it.login.as_ref(), later_ms))
+    }
+
+    /// The name and the role of the account of `session`. The role is `None` if it has not logged in.
+    pub(super) fn account_of(&self, session: &str) -> (&str, Option<Role>) {
+        let known = self.sessions.get(session).filter(|known| self.is_valid(known));
+        known.map_or(("", None), |known| {
+            (&known.user, self.accounts.get(&known.user).map(|account| account.role))
+        })
+    }
+
+    /// Whether `session` may request `change`. For an access list, [`access`](super::access) checks more.
+    pub fn may_request(&self, session: &str, change: &AccountContent) -> bool {
+        let least = match change {
+            AccountContent::Access { .. } => Role::Moderator,
+            _ => Role::Admin,
+        };
+        self.account_of(session).1 >= Some(least)
+    }
+
+    /// The login of a new registration of `user`. It may have used an invitation to choose a password. The error says
+    /// that the login does not count.
+    pub(super) fn login_of(
+        &mut self,
+        user: &str,
+        registration: Registration,
+        seq: Index,
+    ) -> Result<Option<Login>, Refusal> {
+        let login = Login::of(&registration);
+        let Some(verifier) = registration.verifier else { return Ok(login) };
+        let now_ms = self.log_time_ms;
+        match (self.accounts.get_mut(user), registration.token) {
+            // With `--registration open`, the first password of a name creates its account.
+            (None, None) => {
+                // Logins to a removed account of this name must not count. Those of data format 0 were all checked at index 0.
+                let password_since = if registration.checked == 0 { 0 } else { seq };
+                let login = login.map(|login| Login { checked: password_since, ..login });
+                let account = Account::new(seq, Role::default());
+                let account = Account { verifier: Some(verifier), password_since, ..account };
+                self.forget_notes(user);
+                self.sessions.free_name(user);
+                self.accounts.insert(user.into(), account);
+                Ok(login)
+            }
+            (Some(account), Some(token)) if account.token(&token, now_ms) == Some(true) => {
+                account.set_login(&NewLogin::Verifier(verifier), seq, now_ms);
+                Ok(Some(Login { checked: seq, token: None }))
+            }
+            _ => Err(Refusal::NotAuthenticated),
+        }
+    }
+
+    /// Applies an ACCOUNT entry. One without a sender is an operator's.
+    pub(super) fn manage(&mut self, entry: &Message) -> Applied {
+        let (Some(seq), Ok(change)) = (entry.seq, entry.content.parse::<AccountContent>()) else {
+            return Applied::Nothing;
+        };
+        let session = entry.session.as_deref().filter(|_| !entry.sender_id.is_empty());
+        if session.is_some_and(|session| !self.may_request(session, &change)) {
+            return Applied::Refused(Refusal::NotAllowed);
+        }
+        let changed = match change {
+            AccountContent::Access { room, change } => self.change_access(session, &room, change),
+            change => self.change_account(change, seq),
+        };
+        changed.map_or_else(Applied::Refused, |()| Applied::Managed)
+    }
+
+    fn change_account(&mut self, change: AccountContent, seq: Index) -> Result<(), Refusal> {
+        let now_ms = self.log_time_ms;
+        match change {
+            AccountContent::Add { name, role, login } => match self.accounts.get(&*name) {
+                Some(account) if !account.was_made_with(&login) => Err(Refusal::AccountExists),
+                Some(_) => Ok(()),
+                None => {
+                    let mut account = Account::new(seq, role);
+                    account.set_login(&login, seq, now_ms);
+                    self.forget_notes(&name);
+                    self.sessions.free_name(&name);
+                    self.accounts.insert(name.into(), account);
+                    Ok(())
+                }
+            },
+            AccountContent::Reset { name, login } => {
+                self.account_mut(&name).map(|account| account.set_login(&login, seq, now_ms))
+            }
+            AccountContent::Role { name, role } => {
+                self.account_mut(&name).map(|account| account.role = role)
+            }
+            AccountContent::Disable { name, disabled } => self.account_mut(&name).map(|account| {
+                account.is_disabled = disabled;
+                account.password_since = seq;
+            }),
+            AccountContent::Remove { name } => self.remove_account(&name).map(drop),
+            AccountContent::Erase { name } => {
+                let Account { since, .. } = self.remove_account(&name)?;
+                self.erasures.push(Erasure { user: name.into(), since, removed: seq });
+                Ok(())
+            }
+            AccountContent::Token { name, token } => {
+                let account = self.account_mut(&name)?;
+                account.tokens.retain(|_, known| !known.is_over(now_ms));
+                if account.tokens.len() >= TOKENS_MAX {
+                    return Err(Refusal::TooManyTokens);
+                }
+                account.tokens.insert(token.id, KnownToken::new(token, false, now_ms));
+                Ok(())
+            }
+            AccountContent::Revoke { name, token } => {
+                let tokens = &mut self.account_mut(&name)?.tokens;
+                let before = tokens.len();
+                let digits = token.unwrap_or_default();
+                tokens.retain(|id, _| !id.to_string().starts_with(&digits));
+                if tokens.len() < before { Ok(()) } else { Err(Refusal::NoToken) }
+            }
+            AccountContent::Access { .. }
+            | AccountContent::List { .. }
+            | AccountContent::Listed { .. }
+            | AccountContent::Done => Ok(()),
+        }
+    }
+
+    fn remove_account(&mut self, name: &str) -> Result<Account, Refusal> {
+        self.exclude(name);
+        self.forget_notes(name);
+        self.accounts.remove(name).ok_or(Refusal::NoAccount)
+    }
+
+    fn account_mut(&mut self, name: &str) -> Result<&mut Account, Refusal> {
+        self.accounts.get_mut(name).ok_or(Refusal::NoAccount)
+    }
+
+    /// The log time at which the next token expires, in milliseconds since 1970.
+    pub fn next_expiry_ms(&self) -> Option<u64> {
+        let tokens = self.accounts.values().flat_map(|account| account.tokens.values());
+        tokens.filter_map(|token| token.expires_ms).filter(|ms| *ms > self.log_time_ms).min()
+    }
+
+    /// The first `most` accounts after the name `after`.
+    pub fn accounts_after(
+        &self,
+        after: &str,
+        most: usize,
+    ) -> impl Iterator<Item = (&String, &Account)> {
+        use std::ops::Bound::{Excluded, Unbounded};
+        self.accounts.range::<str, _>((Excluded(after), Unbounded)).take(most)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::domain::{MessageType, Token};
+    use crate::server::chat_state::SESSION_KEPT_MS;
+
+    const NOW_MS: u64 = 1000;
+
+    /// Applies the next entry: `content` by `session` of `user`.
+    fn apply(
+        storage: &mut ReplicatedStorage,
+        message_type: MessageType,
+        (user, session): (&str, &str),
+        content: &impl Serialize,
+    ) -> Applied {
+        let mut msg = Message::new(message_type, user).with_content(content);
+        msg.session = Some(session.into());
+        (msg.seq, msg.timestamp) = (Some(storage.applied() + 1), Some(NOW_MS));
+        storage.apply(&msg.into())
+    }
+
+    fn by_operator(storage: &mut ReplicatedStorage, change: &AccountContent) -> Applied {
+        apply(storage, MessageType::Account, ("", "operator"), change)
+    }
+
+    fn add(name: &str, role: Role) -> AccountContent {
+        let (name, login) = (name.parse().unwrap(), NewLogin::Verifier("v".into()));
+        AccountContent::Add { name, role, login }
+    }
+
+    /// A login that was checked after `checked` entries.
+    fn login(checked: Index, token: Option<TokenId>) -> Registration {
+        Registration {
+            since: NOW_MS,
+            authenticated: true,
+            checked,
+            token,
+            ..Registration::default()
+        }
+    }
+
+    #[test]
+    fn a_login_counts_only_if_the_password_has_not_changed_since_it_was_checked() {
+        let mut storage = ReplicatedStorage::new();
+        let alice = ("alice", "s");
+        assert_eq!(by_operator(&mut storage, &add("alice", Role::Member)), Applied::Managed);
+        let refused = Applied::Refused(Refusal::NotAuthenticated);
+        let early = apply(&mut storage, MessageType::ClientJoin, alice, &login(0, None));
+        assert_eq!(early, refused, "checked before the account had this password");
+        let applied = apply(&mut storage, MessageType::ClientJoin, alice, &login(1, None));
+        assert_eq!((applied, storage.is_logged_in("s", "alice")), (Applied::Registered, true));
+        let renewal = Registration { since: NOW_MS, ..Registration::default() };
+        let renewed = apply(&mut storage, MessageType::ClientJoin, alice, &renewal);
+        assert_eq!((renewed, storage.is_logged_in("s", "alice")), (Applied::Registered, true));
+        let login = NewLogin::Verifier("w".into());
+        let reset = AccountContent::Reset { name: "alice".parse().unwrap(), login };
+        by_operator(&mut storage, &reset);
+        assert!(!storage.is_logged_in("s", "alice") && !storage.may_stay("s", "alice"));
+        let renewed = apply(&mut storage, MessageType::ClientJoin, alice, &renewal);
+        assert_eq!(renewed, refused);
+    }
+
+    #[test]
+    fn a_token_expires_by_log_time() {
+        let mut storage = ReplicatedStorage::new();
+        by_operator(&mut storage, &add("bot", Role::Member));
+        let id = Token::new([1; 16]).id();
+        let token = NewToken { id, lasts_ms: Some(SESSION_KEPT_MS / 2) };
+        by_operator(&mut storage, &AccountContent::Token { name: "bot".parse().unwrap(), token });
+        apply(&mut storage, MessageType::ClientJoin, ("bot", "s"), &login(2, Some(id)));
+        assert!(storage.is_logged_in("s", "bot"));
+        let mut later = Message::new(MessageType::Noop, "n1");
+        (later.seq, later.timestamp) = (Some(4), Some(NOW_MS + SESSION_KEPT_MS / 2));
+        storage.apply(&later.into());
+        assert!(!storage.is_logged_in("s", "bot") && storage.session("s").is_some());
+    }
+
+    #[test]
+    fn an_account_of_version_0_1_is_a_member_with_its_password() {
+        let old = r#"{"version":1,"applied":3,"log_time_ms":1000,"digest":7,"accounts":{"alice":{"verifier":"v","since":2}},"lines":1}
+{"session":["s",{"user":"alice","authenticated":true,"ids":[],"forgotten":0,"used_ms":1000}]}
+"#;
+        let storage = ReplicatedStorage::from_snapshot(old.as_bytes()).unwrap();
+        let account = storage.account("alice").unwrap();
+        assert_eq!((account.role, account.password()), (Role::Member, Some("v")));
+        assert!(storage.is_logged_in("s", "alice"));
+        let again = ReplicatedStorage::from_snapshot(&*storage.to_snapshot()).unwrap();
+        assert_eq!(again.to_snapshot(), storage.to_snapshot());
+        assert_eq!(again.account("alice"), Some(account));
+    }
+
+    #[test]
+    fn an_admin_who_was_demoted_changes_nothing_more() {
+        let mut storage = ReplicatedStorage::new();
+        by_operator(&mut storage, &add("root", Role::Admin));
+        apply(&mut storage, MessageType::ClientJoin, ("root", "s"), &login(1, None));
+        let adds = |storage: &mut ReplicatedStorage, name| {
+            apply(storage, MessageType::Account, ("root", "s"), &add(name, Role::Admin))
+        };
+        assert_eq!(adds(&mut storage, "eve"), Applied::Managed);
+        let role = Role::Moderator;
+        by_operator(&mut storage, &AccountContent::Role { name: "root".parse().unwrap(), role });
+        assert_eq!(adds(&mut storage, "mallory"), Applied::Refused(Refusal::NotAllowed));
+        assert_eq!(storage.count_accounts(), 2);
+    }
+}

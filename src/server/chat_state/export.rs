@@ -1,0 +1,52 @@
+//! Everything that the state has about one account, for its owner.
+
+use serde_json::{Value, json};
+
+use super::ReplicatedStorage;
+use crate::domain::content::Rule;
+use crate::domain::ids::partner;
+use crate::domain::stamped_chat::as_shown;
+
+impl ReplicatedStorage {
+    /// Passes `write` one JSON object for the account `name`, for its notes, for each of its sessions, for each room in which it has
+    /// rights or restrictions, and for each message that it has sent, or received in private. Leaves out the hash of the password, and
+    /// what earlier owners of the name have written. Returns false if there is no such account.
+    pub fn export(&self, name: &str, mut write: impl FnMut(Value)) -> bool {
+        let Some(account) = self.account(name) else { return false };
+        write(json!({ "account": account.status(name) }));
+        self.user_notes(name).into_iter().for_each(|notes| write(json!({ "notes": notes })));
+        let sessions = self.sessions.iter().filter(|session| session.user == name);
+        for session in sessions.filter(|session| session.login.is_some()) {
+            write(json!({ "session": { "id": session.id(), "used_ms": session.used_ms } }));
+        }
+        for (room_id, _) in self.access.iter().filter(|(_, access)| access.invited.contains(name)) {
+            write(json!({ "invited_to": room_id }));
+        }
+        for (room_id, rules) in &self.notes.rooms {
+            let names_it = |rule: &&Rule| match rule {
+                Rule::Ban(mask) | Rule::BanException(mask) | Rule::InviteException(mask) => {
+                    mask == name
+                }
+                _ => rule.user().is_some_and(|user| **user == *name),
+            };
+            let own: Vec<&Rule> =
+                rules.rules.iter().map(|(rule, _)| rule).filter(names_it).collect();
+            let moderates = self.moderators(room_id).any(|user| user == name);
+            let removed_by = self.removal(name, room_id, 0).map(|removal| &removal.by);
+            if moderates || removed_by.is_some() || !own.is_empty() {
+                write(
+                    json!({ "room": { "room_id": room_id, "moderates": moderates, "removed_by": removed_by, "rules": own } }),
+                );
+            }
+        }
+        for (room_id, room) in self.messages.rooms() {
+            let is_partner = partner(room_id, name).is_some();
+            room.visit_after(account.since, |_, msg| {
+                let own = msg.filter(|msg| is_partner || msg.sender_id == name);
+                own.into_iter().for_each(|msg| write(json!({ "message": as_shown(&msg) })));
+                true
+            });
+        }
+        true
+    }
+}

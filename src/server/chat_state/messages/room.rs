@@ -1,0 +1,430 @@
+//! One room: its entries, by log index.
+//!
+//! ```text
+//!   places      12   15   16   20   21   ‥       log indexes in order, 1 to 2 bytes each
+//!   deletions                  20 ⇒ 16            the few entries that are deletions
+//!   gone                  16 ⇒ 20                 the few messages whose text is gone
+//!   changed                1    1                 a bit for each entry: tombstones and deletions
+//!   messages    [12   15   16 │ 21  ‥            packed, without the deletions
+//! ```
+//!
+//! The kind of an entry, the number of entries, and the start of the last hundred messages can be found without
+//! decompressing any.
+
+#[expect(
+    clippy::disallowed_types,
+    reason = "asked for one sender at a time, and for how many there are"
+)]
+use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::ids::Ids;
+use crate::domain::columns::ascending::Ascending;
+use crate::domain::columns::marks::Marks;
+use crate::domain::content::RoomStatistics;
+use crate::domain::{Content, Index, Message, MessageType};
+use crate::server::packed::{Packed, Reader, Row};
+
+/// The memory of an entry in the columns, in bytes.
+const ENTRY_BYTES: usize = 32;
+/// The memory of a deletion in the two maps, in bytes.
+const DELETION_BYTES: usize = 96;
+/// How often a row may be in memory: in the room, in the copy of the state that is being saved, and in two snapshots.
+const COPIES: usize = 4;
+
+/// An escaped character takes up to six bytes in each of two snapshots. These may not compress, even if the rows do.
+const ESCAPE_BYTES: usize = 12;
+
+/// The number of characters in `text` that JSON escapes.
+fn count_escapes(text: &str) -> usize {
+    text.bytes().filter(|byte| matches!(byte, ..b' ' | b'"' | b'\\')).count()
+}
+
+/// An entry of a room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RoomEntry {
+    /// A message.
+    Message(Index),
+    /// The tombstone of a deleted message, with sender and time. Its type is DELETE, and it has no content.
+    Tombstone {
+        /// The index of this entry.
+        seq: Index,
+        /// The index of the deletion.
+        by: Index,
+    },
+    /// The deletion of an earlier message.
+    Deletion {
+        /// The index of this entry.
+        seq: Index,
+        /// The index of the deleted message.
+        of: Index,
+    },
+}
+
+impl RoomEntry {
+    /// The index of this entry.
+    pub fn seq(self) -> Index {
+        match self {
+            Self::Message(seq) | Self::Tombstone { seq, .. } | Self::Deletion { seq, .. } => seq,
+        }
+    }
+}
+
+/// One room; see the module.
+#[derive(Clone, Debug, Default)]
+#[expect(clippy::disallowed_types, reason = "as above")]
+pub struct Room {
+    places: Ascending,
+    /// The positions of tombstones and deletions. Without them, a client that joins would have to read each deletion in
+    /// the room.
+    changed: Marks,
+    /// The positions of tombstones only.
+    gone: Marks,
+    history: RoomHistory,
+    ids: Ids,
+    messages: u64,
+    /// The total size of their texts.
+    bytes: u64,
+    /// The number of characters in them that JSON escapes.
+    escapes: usize,
+    /// The number of messages of each sender.
+    senders: HashMap<Box<str>, u64>,
+    last_ms: Option<u64>,
+    /// The last index that was discarded; 0 if none was.
+    forgotten: Index,
+}
+
+/// The part of a room that is saved in a snapshot. Copies share it.
+#[derive(Clone, Debug, Default)]
+pub(in crate::server::chat_state) struct RoomHistory {
+    messages: Packed,
+    /// From the index of each tombstone to that of its deletion.
+    gone: Arc<BTreeMap<Index, Index>>,
+    /// From the index of each deletion to that of the deleted message.
+    deletions: Arc<BTreeMap<Index, Index>>,
+}
+
+impl RoomHistory {
+    /// Calls `visit` for each entry, in order, with its message or tombstone.
+    pub(in crate::server::chat_state) fn visit(
+        &self,
+        mut visit: impl FnMut(RoomEntry, Option<Message>),
+    ) {
+        let mut deletions = self.deletions.iter().map(|(seq, of)| (*seq, *of)).peekable();
+        self.messages.visit_from(0, |row| {
+            while let Some((seq, of)) = deletions.next_if(|(seq, _)| *seq < row.seq) {
+                visit(RoomEntry::Deletion { seq, of }, None);
+            }
+            visit(self.place_of_message(row.seq), row.to_message());
+            true
+        });
+        deletions.for_each(|(seq, of)| visit(RoomEntry::Deletion { seq, of }, None));
+    }
+
+    fn place_of_message(&self, seq: Index) -> RoomEntry {
+        match self.gone.get(&seq) {
+            Some(by) => RoomEntry::Tombstone { seq, by: *by },
+            None => RoomEntry::Message(seq),
+        }
+    }
+
+    fn place(&self, seq: Index) -> RoomEntry {
+        match self.deletions.get(&seq) {
+            Some(of) => RoomEntry::Deletion { seq, of: *of },
+            None => self.place_of_message(seq),
+        }
+    }
+}
+
+impl Room {
+    /// The number of entries.
+    pub fn len(&self) -> usize {
+        self.places.len()
+    }
+
+    /// Whether it has no entries.
+    pub fn is_empty(&self) -> bool {
+        self.places.len() == 0
+    }
+
+    /// The number of messages, without deleted ones.
+    pub fn messages(&self) -> u64 {
+        self.messages
+    }
+
+    /// The total size of their texts, in bytes.
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// The most memory that the room needs, in bytes.
+    pub(super) fn memory_bytes(&self) -> u64 {
+        let columns = self.len() * ENTRY_BYTES + self.history.gone.len() * DELETION_BYTES;
+        (columns + COPIES * self.history.messages.bytes() + self.escapes * ESCAPE_BYTES) as u64
+    }
+
+    /// The last index that was discarded; 0 if none was.
+    pub fn forgotten(&self) -> Index {
+        self.forgotten
+    }
+
+    /// The senders of the messages that are not deleted.
+    pub(super) fn senders(&self) -> impl Iterator<Item = &str> {
+        self.senders.keys().map(|name| &**name)
+    }
+
+    /// Whether `user` is one of them.
+    pub(super) fn has_sender(&self, user: &str) -> bool {
+        self.senders.contains_key(user)
+    }
+
+    /// The entry at this position in the room, from 0.
+    pub fn place(&self, index: usize) -> Option<RoomEntry> {
+        self.places.get(index).map(|seq| self.history.place(seq))
+    }
+
+    /// All entries, in order.
+    pub fn places(&self) -> impl Iterator<Item = RoomEntry> {
+        self.places.iter_from(0).map(|seq| self.history.place(seq))
+    }
+
+    /// The position of the first entry after the log index `seq`.
+    pub fn first_after(&self, seq: Index) -> usize {
+        self.places.rank(seq.saturating_add(1))
+    }
+
+    /// The position from which `limit` messages follow; 0 if there are fewer.
+    pub fn first_of_last(&self, limit: usize) -> usize {
+        self.changed.last_free(self.len(), limit)
+    }
+
+    /// The log index of the first of the last `limit` messages before the log index `before`; 0 if there is none.
+    pub fn first_of_last_before(&self, before: Index, limit: usize) -> Index {
+        let first = self.changed.last_free(self.places.rank(before), limit);
+        self.places.get(first).unwrap_or(0)
+    }
+
+    /// The position of the first message from `index` on; that after the last entry if there is none.
+    pub fn next_message(&self, index: usize) -> usize {
+        self.changed.next_free(index)
+    }
+
+    /// The number of messages from the position `index` on.
+    pub fn count_messages_from(&self, index: usize) -> usize {
+        self.len() - index - self.changed.count_from(index)
+    }
+
+    /// The same, plus the deletions there of messages before `index`.
+    pub fn count_news_from(&self, index: usize) -> usize {
+        // Each tombstone is followed by its deletion: neither is news.
+        self.len() - index - 2 * self.gone.count_from(index)
+    }
+
+    /// Whether there is a deletion after the log index `seq`.
+    pub fn has_deletion_after(&self, seq: Index) -> bool {
+        self.history.deletions.last_key_value().is_some_and(|(last, _)| *last > seq)
+    }
+
+    /// Whether discarding the entries up to `up_to`, with the deletions of these messages, discards one after `read`.
+    pub(in crate::server) fn would_lose(&self, read: Index, up_to: Index) -> bool {
+        let mut deletions = self.history.deletions.range(read.saturating_add(1)..);
+        self.first_after(read) < self.first_after(up_to) || deletions.any(|(_, of)| *of <= up_to)
+    }
+
+    /// The message at the log index `seq`, or its tombstone.
+    pub fn at(&self, seq: Index) -> Option<Message> {
+        self.read(seq, &mut Reader::default())
+    }
+
+    /// Like [`at`](Self::at), but reuses the last decompressed block.
+    pub(in crate::server) fn read(&self, seq: Index, reader: &mut Reader) -> Option<Message> {
+        self.history.messages.get(seq, reader)?.to_message()
+    }
+
+    /// Like [`at`](Self::at), but with an empty text. Anybody may ask for the same long message again and again.
+    pub fn without_text(&self, seq: Index) -> Option<Message> {
+        self.history.messages.get(seq, &mut Reader::default())?.without_text()
+    }
+
+    /// The last messages of `user` with this id, and tombstones of such, with empty texts.
+    pub fn with_id(&self, user: &str, message_id: &str) -> Vec<Message> {
+        let mut reader = Reader::default();
+        let candidates = self.ids.candidates(user, message_id).into_iter();
+        let read = candidates
+            .filter_map(|seq| self.history.messages.get(seq, &mut reader)?.without_text());
+        read.filter(|msg| msg.message_id == message_id && msg.sender_id == user).collect()
+    }
+
+    /// Calls `visit` for the messages after `after`, in order, until it returns false. A deleted message is passed as
+    /// `None`.
+    pub fn visit_after(&self, after: Index, mut visit: impl FnMut(Index, Option<Message>) -> bool) {
+        self.history.messages.visit_from(after.saturating_add(1), |row| {
+            let is_gone = self.history.gone.contains_key(&row.seq);
+            visit(row.seq, if is_gone { None } else { row.to_message() })
+        });
+    }
+
+    /// Appends `msg`, a CHAT, with the timestamp `ms` instead of its own.
+    pub(super) fn store(&mut self, seq: Index, msg: &Message, ms: Option<u64>) {
+        self.messages += 1;
+        self.bytes += msg.content.text().len() as u64;
+        self.escapes += count_escapes(msg.content.text());
+        match self.senders.get_mut(msg.sender_id.as_str()) {
+            Some(count) => *count += 1,
+            None => {
+                self.senders.insert(msg.sender_id.as_str().into(), 1);
+            }
+        }
+        self.append(seq, msg, ms);
+    }
+
+    fn append(&mut self, seq: Index, msg: &Message, ms: Option<u64>) {
+        self.last_ms = ms;
+        self.places.push(seq);
+        self.ids.push(&msg.sender_id, &msg.message_id, seq);
+        self.history.messages.push(seq, msg, ms);
+    }
+
+    /// Appends a tombstone from a snapshot.
+    pub(super) fn restore_gone(&mut self, seq: Index, by: Index, tombstone: &Message) {
+        self.append(seq, tombstone, tombstone.timestamp);
+        self.mark_gone(seq, by);
+    }
+
+    /// Marks the message at `place` as deleted by the deletion at `by`.
+    fn mark_gone(&mut self, place: Index, by: Index) {
+        Arc::make_mut(&mut self.history.gone).insert(place, by);
+        let index = self.places.rank(place);
+        self.gone.set(index);
+        self.changed.set(index);
+    }
+
+    /// Appends the deletion of `of` at `seq`.
+    pub(super) fn restore_deletion(&mut self, seq: Index, of: Index) {
+        Arc::make_mut(&mut self.history.deletions).insert(seq, of);
+        self.changed.set(self.places.len());
+        self.places.push(seq);
+    }
+
+    /// Whether the message at `place` was deleted by the deletion at `by`.
+    pub(super) fn is_deleted_by(&self, place: Index, by: Index) -> bool {
+        self.history.gone.get(&place) == Some(&by)
+    }
+
+    /// Whether each tombstone has its deletion.
+    pub(super) fn has_all_deletions(&self) -> bool {
+        self.history.gone.len() == self.history.deletions.len()
+    }
+
+    /// Deletes the message at `place`, by the deletion at `seq`. Returns false if there is none, or if it is already
+    /// deleted.
+    ///
+    /// The block with the text is rewritten without it at once, so that no later code has to hide it.
+    pub(super) fn delete(&mut self, place: Index, seq: Index) -> bool {
+        let Some(mut msg) = self.at(place).filter(|msg| msg.message_type == MessageType::Chat)
+        else {
+            return false;
+        };
+        self.uncount(&msg.sender_id, msg.content.text());
+        (msg.message_type, msg.content) = (MessageType::Delete, Content::Empty);
+        self.history.messages.replace(place, &msg);
+        self.mark_gone(place, seq);
+        self.restore_deletion(seq, place);
+        true
+    }
+
+    /// Subtracts a message of this sender, with this `text`, from the counts.
+    fn uncount(&mut self, sender_id: &str, text: &str) {
+        self.messages -= 1;
+        self.bytes -= text.len() as u64;
+        self.escapes -= count_escapes(text);
+        if let Some(count) = self.senders.get_mut(sender_id) {
+            *count -= 1;
+            if *count == 0 {
+                self.senders.remove(sender_id);
+            }
+        }
+    }
+
+    /// Discards the entries up to `seq`, and later deletions of those messages. Returns how many messages and
+    /// tombstones were discarded.
+    pub(super) fn forget_up_to(&mut self, seq: Index) -> (u64, u64) {
+        let Some(last) = self.first_after(seq).checked_sub(1) else { return (0, 0) };
+        let forgotten = self.uncount_up_to(seq);
+        self.forgotten = self.places.get(last).unwrap_or(self.forgotten);
+        let history = &mut self.history;
+        history.messages.forget_up_to(self.forgotten);
+        self.ids.forget_up_to(seq);
+        if history.gone.range(..=seq).next().is_some() {
+            let gone = Arc::make_mut(&mut history.gone);
+            *gone = gone.split_off(&(seq + 1));
+        }
+        // A deletion is discarded with the message that it deleted.
+        let undone: BTreeSet<Index> =
+            history.deletions.iter().filter(|(_, of)| **of <= seq).map(|(at, _)| *at).collect();
+        self.places.retain(|at| at > seq && !undone.contains(&at));
+        if !undone.is_empty() {
+            Arc::make_mut(&mut history.deletions).retain(|at, _| !undone.contains(at));
+        }
+        let index_of = |seq: &Index| self.places.rank(*seq);
+        self.gone = self.history.gone.keys().map(index_of).collect();
+        let changed = self.history.gone.keys().chain(self.history.deletions.keys());
+        self.changed = changed.map(index_of).collect();
+        forgotten
+    }
+
+    /// Subtracts the messages up to `seq` from the counts. Returns how many messages and tombstones there are up to
+    /// `seq`.
+    fn uncount_up_to(&mut self, seq: Index) -> (u64, u64) {
+        let (mut messages, mut tombstones) = (0, 0);
+        let (history, gone) = (self.history.messages.clone(), self.history.gone.clone());
+        history.visit_from(0, |row| {
+            let is_due = row.seq <= seq;
+            if is_due && gone.contains_key(&row.seq) {
+                tombstones += 1;
+            } else if is_due {
+                messages += 1;
+                self.uncount_row(row);
+            }
+            is_due
+        });
+        (messages, tombstones)
+    }
+
+    fn uncount_row(&mut self, row: Row) {
+        if let Some(said) = row.said() {
+            self.uncount(said.sender_id, said.text);
+        } else if let Some(msg) = row.to_message() {
+            self.uncount(&msg.sender_id, msg.content.text());
+        }
+    }
+
+    /// Loads from a snapshot that the entries up to `seq` were discarded.
+    pub(super) fn restore_forgotten(&mut self, seq: Index) {
+        self.forgotten = seq;
+    }
+
+    /// The index of the last entry, or of the last discarded one if there are no others; 0 if there never was one.
+    pub(super) fn last(&self) -> Index {
+        self.places.last().unwrap_or(self.forgotten)
+    }
+
+    /// The part of the room that is saved in a snapshot.
+    pub(in crate::server::chat_state) fn history(&self) -> &RoomHistory {
+        &self.history
+    }
+
+    /// The statistics of the room `room_id`.
+    pub(super) fn statistics(&self, room_id: &str) -> RoomStatistics {
+        RoomStatistics {
+            room_id: room_id.into(),
+            messages: self.messages,
+            bytes: self.bytes,
+            senders: self.senders.len() as u64,
+            members: 0,
+            last_ms: self.last_ms,
+            ..RoomStatistics::default()
+        }
+    }
+}

@@ -1,0 +1,400 @@
+//! The replicated state machine: messages and rooms, sessions with the ids of their messages, and accounts.
+//!
+//! ```text
+//!   entries in order ─▶ apply ─┬─ CHAT ────────▶ MessageStorage: rooms, their messages by index and by id
+//!                              ├─ DELETE ──────▶ the message becomes a tombstone without text
+//!                              ├─ FORGET ──────▶ the messages up to an index are dropped
+//!                              ├─ ERASE ───────▶ like FORGET for one room, or like DELETE for a removed account
+//!                              ├─ CLIENT_JOIN ─▶ Sessions: the last 1,024 ids of each, for a day of log time
+//!                              ├─ ACCOUNT ─────▶ Accounts: roles, passwords and tokens
+//!                              └─ TOPIC, MODE, KICK, AWAY, READ ─▶ [`rooms`]: topics, moderators, absence, read markers
+//! ```
+//!
+//! The state depends on the entries alone: not on a clock, randomness, or the server. So servers that applied the same
+//! entries have the same state, which [`ReplicatedStorage::head`] verifies. A
+//! [snapshot](ReplicatedStorage::to_snapshot) contains the whole state and replaces the entries up to
+//! [`applied`](ReplicatedStorage::applied).
+//!
+//! [`MessageStorage`] has the messages, room by room. Entries are applied one at a time, each as a whole.
+//!
+//! **Exactly once.** A client repeats a message that was not acknowledged, so the log may contain it twice. The second
+//! entry changes nothing. Message ids expire by *log time*, the timestamps that leaders gave, never by a local clock:
+//! otherwise servers would forget them at different entries. A message whose id may have been forgotten is refused, see
+//! [`sessions`].
+//!
+//! Source: Ongaro (2014), section 6.3.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+
+use crate::domain::content::{Deletion, Registration, Statistics};
+use crate::domain::ids::partners;
+use crate::domain::{ChainHead, Entry, Index, Message, MessageType, timestamp};
+use crate::server::planted;
+
+mod access;
+pub mod accounts;
+mod chain;
+mod dropped;
+mod export;
+pub mod messages;
+mod names;
+mod removals;
+pub mod rooms;
+mod rules;
+pub mod sessions;
+mod snapshot;
+
+pub use access::Access;
+use access::AccessLists;
+use accounts::accepts;
+pub use accounts::{Account, Login};
+use chain::Chain;
+pub use dropped::{Erasure, dropped_by};
+pub use messages::{MessageStorage, Room, RoomEntry};
+pub(super) use names::KEEPS_APART;
+use names::OldNames;
+use rooms::{ALL_ROOMS, Notes};
+pub use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS, Session, Sessions};
+pub use snapshot::{FrozenStorage, Online, SnapshotError};
+
+/// The effect of an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Applied {
+    /// A new message was stored, as the room's last one.
+    Stored,
+    /// The entry repeats an earlier one.
+    Duplicate,
+    /// The message at this index was deleted.
+    Deleted(Index),
+    /// The session was registered, or renewed.
+    Registered,
+    /// An account was changed.
+    Managed,
+    /// The rules of a room, or what a user tells others, changed.
+    Noted,
+    /// Users and rooms were renamed, because their old names do not follow the grammar of names.
+    Renamed,
+    /// The entry was refused, and did nothing.
+    Refused(Refusal),
+    /// The entry does not concern the chat.
+    Nothing,
+}
+
+impl Applied {
+    /// Why the entry was refused, if it was.
+    pub fn refusal(self) -> Option<Refusal> {
+        if let Self::Refused(refusal) = self { Some(refusal) } else { None }
+    }
+}
+
+/// Why an entry was refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    /// The session or the message id has expired: the message may have been applied before.
+    Expired,
+    /// The user name has an account, and the session has not logged in to it, or its login is over.
+    NotAuthenticated,
+    /// The message to delete is not in the room.
+    NotFound,
+    /// The message to delete is another user's.
+    NotYours,
+    /// The role of the account, the access list or the rules of the room do not allow this.
+    NotAllowed,
+    /// There is no account with this name.
+    NoAccount,
+    /// There is no user with this name.
+    NoUser,
+    /// There is an account with this name already.
+    AccountExists,
+    /// The account has no such token.
+    NoToken,
+    /// The account has as many tokens as it may have.
+    TooManyTokens,
+    /// The room has as many rules as it may have.
+    TooManyRules,
+    /// Another guest has the name.
+    NameInUse,
+    /// The session has connected to another server since.
+    Moved,
+    /// The account has as many sessions as it may have.
+    TooManySessions,
+    /// The user is banned from the room.
+    Banned,
+    /// The room admits only invited users.
+    InviteNeeded,
+    /// The room has another key.
+    KeyNeeded,
+    /// The room has as many members as it may have.
+    RoomFull,
+}
+
+/// The messages, sessions and accounts after the applied entries.
+#[derive(Clone, Debug, Default)]
+pub struct ReplicatedStorage {
+    messages: MessageStorage,
+    sessions: Sessions,
+    /// By user name.
+    accounts: BTreeMap<String, Account>,
+    access: AccessLists,
+    notes: Notes,
+    applied: Index,
+    /// The log time: the [timestamp] of the last entry that was applied, in milliseconds since 1970.
+    log_time_ms: u64,
+    /// The time of the last message that was dropped, in milliseconds since 1970.
+    forgotten_ms: u64,
+    /// The removed accounts whose messages are not all deleted yet, oldest first.
+    erasures: Vec<Erasure>,
+    chain: Chain,
+    old_names: OldNames,
+    /// The online sessions in the snapshot from which this state was loaded. The server takes them.
+    pub(super) online: BTreeMap<String, Online>,
+}
+
+/// The memory of a session with its copies in snapshots, in bytes.
+const SESSION_BYTES: u64 = 1536;
+
+impl ReplicatedStorage {
+    /// The most memory that the messages and sessions need, in bytes.
+    pub fn memory_bytes(&self) -> u64 {
+        self.messages.memory_bytes() + self.sessions.len() as u64 * SESSION_BYTES
+    }
+
+    /// The state before the first entry.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Applies the next entry. An entry that was applied before changes nothing.
+    pub fn apply(&mut self, entry: &Entry) -> Applied {
+        let Some(seq) = entry.seq.filter(|seq| *seq > self.applied) else {
+            return Applied::Nothing;
+        };
+        self.applied = seq;
+        let before_ms = self.log_time_ms;
+        self.log_time_ms = timestamp::after(self.log_time_ms, entry.timestamp);
+        self.chain.add(seq, entry);
+        let applied = match (entry.message_type, entry.duplicate_key()) {
+            (MessageType::Noop, _) => self.begin_term(entry),
+            (MessageType::Forget | MessageType::Erase, _) => self.drop_messages(entry, seq),
+            (MessageType::Account, _) => self.manage(entry),
+            (MessageType::Chat, Some((id, message_id))) => self.say(entry, seq, id, message_id),
+            (MessageType::Delete, Some((id, _))) => self.delete(entry, seq, id),
+            (MessageType::ClientJoin, Some((id, _))) => self.register(entry, seq, id, before_ms),
+            (MessageType::JoinRoom, Some((id, _))) => self.make_room(entry, seq, id),
+            (MessageType::Rename, Some((id, _))) => self.rename(entry, seq, id),
+            (kind, Some((id, _))) if kind.is_note() => self.note(entry, seq, id),
+            _ => Applied::Nothing,
+        };
+        // Expire sessions only now: a session that is still known when it sends again is safe, however long it was
+        // silent.
+        for user in self.sessions.forget(self.log_time_ms) {
+            self.forget_notes(&user);
+        }
+        applied
+    }
+
+    fn say(&mut self, entry: &Entry, seq: Index, id: &str, message_id: &str) -> Applied {
+        let known = self.sessions.get(id).filter(|known| known.user == entry.sender_id);
+        let Some(session) = known else { return Applied::Refused(Refusal::Expired) };
+        let login = session.login.as_ref();
+        if !accepts(&self.accounts, &session.user, login, self.log_time_ms) {
+            return Applied::Refused(Refusal::NotAuthenticated);
+        }
+        if session.contains(message_id) && !planted::no_duplicate_check() {
+            return Applied::Duplicate;
+        }
+        if session.has_forgotten(message_id) {
+            return Applied::Refused(Refusal::Expired);
+        }
+        if Self::is_of_others(&entry.room_id, &session.user) && !self.old_names.are_in_use()
+            || !self.may_speak(id, &session.user, &entry.room_id)
+        {
+            return Applied::Refused(Refusal::NotAllowed);
+        }
+        if let Some(session) = self.sessions.get_mut(id) {
+            Arc::make_mut(session).remember(message_id, self.log_time_ms);
+        }
+        // Not the entry's own time: a new leader does not know the timestamps of entries that its predecessor has not
+        // committed.
+        self.messages.store(seq, entry, self.log_time_ms);
+        Applied::Stored
+    }
+
+    fn delete(&mut self, entry: &Entry, seq: Index, id: &str) -> Applied {
+        let Ok(Deletion { target, session, index }) = entry.content.parse() else {
+            return Applied::Nothing;
+        };
+        if !self.may_speak(id, &entry.sender_id, &entry.room_id) {
+            return Applied::Refused(Refusal::NotAllowed);
+        }
+        let account = self.accounts.get(&entry.sender_id);
+        let may_act = self.may_stay(id, &entry.sender_id);
+        let is_own = |said: &Message| {
+            let same_session = said.session.as_deref() == Some(id);
+            let of_user = account.is_some_and(|account| said.seq > Some(account.since));
+            may_act && (same_session || of_user)
+        };
+        let room = self.messages.room(&entry.room_id);
+        let mut found =
+            room.map(|room| room.with_id(&entry.sender_id, &target)).unwrap_or_default();
+        found.retain(|said| {
+            session.as_ref().is_none_or(|of| said.session.as_ref() == Some(of))
+                && index.is_none_or(|at| said.seq == Some(at))
+        });
+        // A moderator names the message by its index. In a conversation, everyone deletes only what they have said.
+        let is_room = partners(&entry.room_id).is_none();
+        let of_room = index.filter(|_| is_room && self.moderates(id, &entry.room_id));
+        let of_room = room.zip(of_room).and_then(|(room, at)| room.without_text(at));
+        let moderated = of_room.filter(|said| said.message_id == target);
+        let Some(own) = found.iter().find(|said| is_own(said)).or(moderated.as_ref()) else {
+            let alive = found.iter().any(|said| said.message_type == MessageType::Chat);
+            let refusal = if alive { Refusal::NotYours } else { Refusal::NotFound };
+            return Applied::Refused(refusal);
+        };
+        let place = own.seq.unwrap_or_default();
+        let deleted = self.messages.delete(&entry.room_id, place, seq);
+        if deleted { Applied::Deleted(place) } else { Applied::Duplicate }
+    }
+
+    /// `before_ms` is the log time before this entry. Sessions have expired by that time only. With the entry's own
+    /// time, the first registration after a quiet week would expire itself.
+    fn register(&mut self, entry: &Entry, seq: Index, id: &str, before_ms: u64) -> Applied {
+        let Ok(registration) = entry.content.parse::<Registration>() else {
+            return Applied::Nothing;
+        };
+        let user = &entry.sender_id;
+        let known = self.sessions.get(id);
+        let may_be_forgotten = before_ms > registration.since.saturating_add(SESSION_KEPT_MS);
+        if known.map_or(may_be_forgotten, |known| known.user != *user) {
+            return Applied::Refused(Refusal::Expired);
+        }
+        let former = known.and_then(|known| known.login);
+        let (free_at, connects) = (registration.free_at, registration.connection.is_some());
+        let login = match self.login_of(user, registration, seq) {
+            Ok(login) => login.or(former),
+            Err(refusal) => return Applied::Refused(refusal),
+        };
+        if !accepts(&self.accounts, user, login.as_ref(), self.log_time_ms) {
+            return Applied::Refused(Refusal::NotAuthenticated);
+        }
+        let is_owner = self.sessions.guest(user).is_some_and(|owner| owner.id() == id);
+        let needs_name = login.is_none() && free_at > 0 && !is_owner;
+        let takes_name = needs_name && self.is_free(user, free_at);
+        if connects && needs_name && !takes_name {
+            return Applied::Refused(Refusal::NameInUse);
+        }
+        self.sessions.register(id, user, login, self.log_time_ms);
+        if takes_name {
+            let received = self.read_until(user, ALL_ROOMS);
+            self.sessions.take_name(id, seq);
+            self.forget_notes(user);
+            // Guests who return have a new session, and want to know what they missed.
+            self.set_received(user, received);
+        }
+        Applied::Registered
+    }
+
+    /// Drops the messages up to `seq`. Sessions, accounts and the hash chain stay.
+    pub fn forget_up_to(&mut self, seq: Index) {
+        self.messages.forget_up_to(None, seq);
+    }
+
+    /// Whether the message `message_id` of `session` was applied, as far as that is remembered.
+    pub fn contains(&self, session: &str, message_id: &str) -> bool {
+        self.sessions.get(session).is_some_and(|known| known.contains(message_id))
+    }
+
+    /// The state of `session`, if it is known.
+    pub fn session(&self, session: &str) -> Option<&Session> {
+        self.sessions.get(session)
+    }
+
+    /// The account of the user `name`.
+    pub fn account(&self, name: &str) -> Option<&Account> {
+        self.accounts.get(name)
+    }
+
+    /// How many accounts there are.
+    pub fn count_accounts(&self) -> usize {
+        self.accounts.len()
+    }
+
+    /// The index of the last applied entry.
+    pub fn applied(&self) -> Index {
+        self.applied
+    }
+
+    /// The log time, in milliseconds since 1970.
+    pub fn log_time_ms(&self) -> u64 {
+        self.log_time_ms
+    }
+
+    /// The time of the last message that was dropped, in milliseconds since 1970.
+    pub fn forgotten_ms(&self) -> u64 {
+        self.forgotten_ms
+    }
+
+    /// All messages.
+    pub fn message_storage(&self) -> &MessageStorage {
+        &self.messages
+    }
+
+    /// The room `room_id`, if it has messages.
+    pub fn room(&self, room_id: &str) -> Option<&Room> {
+        self.messages.room(room_id)
+    }
+
+    /// The messages of `room_id`, in order, without deleted ones. Returns all at once, so use it only for small
+    /// histories.
+    pub fn messages(&self, room_id: &str) -> Vec<Entry> {
+        let mut messages = Vec::new();
+        self.messages.visit_since(room_id, 0, 0, |_, msg| {
+            messages.extend(msg.map(Entry::from));
+            true
+        });
+        messages
+    }
+
+    /// The rooms with messages, by name.
+    pub fn rooms(&self) -> impl Iterator<Item = &String> {
+        self.messages.rooms().map(|(room_id, _)| room_id)
+    }
+
+    /// The rooms with messages whose names are in `names`, without conversations.
+    pub fn rooms_in(&self, names: (Bound<&str>, Bound<&str>)) -> impl Iterator<Item = &String> {
+        self.messages.rooms_in(names)
+    }
+
+    /// Counts of what is stored. The server adds the rooms.
+    pub fn statistics(&self) -> Statistics {
+        Statistics {
+            messages: self.messages.len() - self.messages.deleted(),
+            bytes: self.messages.bytes(),
+            deleted: self.messages.deleted(),
+            sessions: self.sessions.len() as u64,
+            accounts: self.accounts.len() as u64,
+            ..Statistics::default()
+        }
+    }
+
+    /// The head of the [hash chain](chain): equal on servers that applied the same entries in the same order. `None` after a snapshot
+    /// of version 0.1, until the chain starts again.
+    pub fn head(&self) -> Option<ChainHead> {
+        self.chain.head(self.applied)
+    }
+
+    /// The index at which the hash chain has started; 0 if it covers the whole log.
+    pub fn chain_start(&self) -> Option<Index> {
+        self.chain.link.map(|link| link.since)
+    }
+
+    /// A CRC of all applied entries, which version 0.1 has instead of a [head](Self::head).
+    pub fn digest(&self) -> u32 {
+        self.chain.digest
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,60 @@
+//! KICK: a moderator removes a user from a room. If the room is only for invited users, the invitation ends, too: otherwise
+//! the user could return at once.
+//!
+//! Each server removes the user's sessions when it applies the entry. A snapshot may replace the entry, so the state
+//! contains the last removals of each room.
+
+use serde::{Deserialize, Serialize};
+
+use super::ReplicatedStorage;
+use crate::domain::content::{Kick, Role, Rule};
+use crate::domain::{Index, Message};
+
+/// The most removed users that are known of a room. The earliest one makes room for another.
+const REMOVED_MAX: usize = 100;
+
+/// The last KICK of a user in a room.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Removal {
+    /// The index of its entry.
+    seq: Index,
+    /// The moderator.
+    pub by: String,
+}
+
+impl ReplicatedStorage {
+    /// Applies a KICK of a moderator. False if it has no valid content.
+    pub(super) fn remove_user(&mut self, entry: &Message, seq: Index) -> bool {
+        let Ok(Kick { user, .. }) = entry.content.parse() else { return false };
+        if let Some(access) = self.access.get_mut(&entry.room_id) {
+            access.shut_out(&user);
+        }
+        self.change_rules(&entry.room_id, |rules| {
+            rules.remove(&Rule::Invited(user.clone()));
+            let removed = &mut rules.removed;
+            removed.insert(user.into(), Removal { seq, by: entry.sender_id.clone() });
+            if removed.len() > REMOVED_MAX
+                && let Some((user, _)) = removed.iter().min_by_key(|(_, removal)| removal.seq)
+            {
+                let user = user.clone();
+                removed.remove(&user);
+            }
+        });
+        true
+    }
+
+    /// Whether `session` may end the invitation of `user` to `room_id` with a KICK. A member who moderates a private room must not shut
+    /// out those who manage its access list.
+    pub fn may_shut_out(&self, session: &str, user: &str, room_id: &str) -> bool {
+        let manages = |role: Option<Role>| role >= Some(Role::Moderator);
+        self.may_read("", room_id)
+            || manages(self.account_of(session).1)
+            || !manages(self.account(user).map(|account| account.role))
+    }
+
+    /// The removal of `user` from `room_id` after the index `after`. That of an earlier owner of the name does not count.
+    pub fn removal(&self, user: &str, room_id: &str, after: Index) -> Option<&Removal> {
+        let after = after.max(self.owner_since(user).unwrap_or(0));
+        self.rules(room_id)?.removed.get(user).filter(|removal| removal.seq > after)
+    }
+}

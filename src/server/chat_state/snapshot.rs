@@ -1,0 +1,398 @@
+//! The snapshot format: writes a [`ReplicatedStorage`] as bytes, and reads it back.
+//!
+//! ```text
+//!   {"version":4,"applied":42,"log_time_ms":…,"digest":…,"chain":{…},"accounts":{…}}       the first line
+//!   {"session":["5f1c0a9e",{…}]}                                                 one line per session,
+//!   {"user":["alice",{…}]}                                                       per user who is away or has read something,
+//!   {"rules":["lobby",{…}]}                                                      per room with a topic, moderators or rules,
+//!   {"online":["5f1c0a9e",{…}]}                                                  per session that is online,
+//!   {"forgotten":["lobby",12]}                                                   per room with discarded entries,
+//!   {"place":["lobby",{"said":{…}}]}                                             and per entry of a room, in order
+//! ```
+//!
+//! The format is JSON lines, so that standard tools can read a snapshot. Indexes and counts are not saved, but rebuilt.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::io::{BufRead, Read, Write};
+use std::sync::Arc;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::chain::{Chain, Link};
+use super::messages::{RoomEntry, RoomHistory, time_and_size};
+use super::rooms::{Notes, RoomRules, UserNotes};
+use super::sessions::{SavedSession, Session};
+use super::{Access, Account, Erasure, OldNames, ReplicatedStorage};
+use crate::domain::checked::from_json;
+use crate::domain::content::SessionPresence;
+use crate::domain::{Entry, Incarnation, Index, Message};
+use crate::storage::PackedBytes;
+
+/// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
+/// second one has no topics, moderators and notes of users, the third one does not say who is online.
+const VERSION: u32 = 4;
+
+/// The longest line, in bytes. The first one has all accounts, which take some 250 bytes each.
+const LINE_BYTES_MAX: u64 = 512 << 20;
+
+/// Why a snapshot cannot be read: it was truncated, changed, or has another version.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SnapshotError {
+    /// The line with the error, from 1.
+    pub line: usize,
+    /// What is wrong in that line.
+    pub reason: String,
+}
+
+impl fmt::Display for SnapshotError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "line {} of the snapshot: {}; fetch it again", self.line, self.reason)
+    }
+}
+
+impl std::error::Error for SnapshotError {}
+
+/// The first line.
+#[derive(Debug, Serialize, Deserialize)]
+struct Head {
+    version: u32,
+    applied: Index,
+    log_time_ms: u64,
+    digest: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    chain: Option<Link>,
+    accounts: BTreeMap<String, Account>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    access: BTreeMap<String, Access>,
+    /// The time of the last message that was dropped.
+    #[serde(default)]
+    forgotten_ms: u64,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    erasures: Vec<Erasure>,
+    /// Absent if there never were any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    old_names: Option<OldNames>,
+    /// The number of lines that follow, to detect a snapshot that was truncated between two lines.
+    lines: usize,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Line {
+    Session(String, SavedSession),
+    User(String, UserNotes),
+    Rules(String, RoomRules),
+    Online(String, Online),
+    Place(String, SavedPlace),
+    Forgotten(String, Index),
+}
+
+/// A session that is online, or away for a while: see [`presence`](super::super::presence).
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Online {
+    /// The server that it connected to.
+    pub server: Incarnation,
+    /// The number of the last change that this server has requested.
+    pub change: u64,
+    /// Whether it has lost its connection.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub away: bool,
+    /// The user and the rooms.
+    pub presence: SessionPresence,
+}
+
+/// A [`Line`] to be written.
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum LineRef<'a> {
+    Session(&'a str, SavedSession),
+    User(&'a str, &'a UserNotes),
+    Rules(&'a str, &'a RoomRules),
+    Online(&'a str, &'a Online),
+    Place(&'a str, SavedPlace),
+    Forgotten(&'a str, Index),
+}
+
+/// A [`RoomEntry`] with its message.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum SavedPlace {
+    Said(Message),
+    Gone { entry: Message, by: Index },
+    Deletion { seq: Index, of: Index },
+}
+
+impl SavedPlace {
+    /// Returns `None` if the entry needs a message and there is none.
+    fn new(place: RoomEntry, msg: Option<Message>) -> Option<Self> {
+        Some(match place {
+            RoomEntry::Message(_) => Self::Said(msg?),
+            RoomEntry::Tombstone { by, .. } => Self::Gone { entry: msg?, by },
+            RoomEntry::Deletion { seq, of } => Self::Deletion { seq, of },
+        })
+    }
+
+    fn into_parts(self) -> (RoomEntry, Option<Message>) {
+        match self {
+            Self::Said(msg) => (RoomEntry::Message(msg.seq.unwrap_or_default()), Some(msg)),
+            Self::Gone { entry, by } => {
+                (RoomEntry::Tombstone { seq: entry.seq.unwrap_or_default(), by }, Some(entry))
+            }
+            Self::Deletion { seq, of } => (RoomEntry::Deletion { seq, of }, None),
+        }
+    }
+}
+
+/// An immutable copy of the state, to be saved while the original changes. It shares messages and sessions with the
+/// original, so it is created quickly.
+#[derive(Debug)]
+pub struct FrozenStorage {
+    head: Head,
+    /// In no order.
+    sessions: Vec<Arc<Session>>,
+    notes: Notes,
+    online: BTreeMap<String, Online>,
+    forgotten: Vec<(String, Index)>,
+    rooms: Vec<(String, RoomHistory)>,
+}
+
+impl FrozenStorage {
+    /// Adds the sessions that are online.
+    #[must_use]
+    pub fn with_online(mut self, online: BTreeMap<String, Online>) -> Self {
+        self.head.lines += online.len();
+        Self { online, ..self }
+    }
+
+    /// Serializes the state as JSON lines. Equal states give equal bytes.
+    pub fn to_bytes(&self) -> PackedBytes {
+        let mut bytes = PackedBytes::default();
+        self.write_to(&mut bytes);
+        bytes
+    }
+
+    fn write_to(&self, to: &mut impl Write) {
+        let mut lines = LineWriter { to, line: Vec::new() };
+        lines.write(&self.head);
+        let mut sessions: Vec<&Session> = self.sessions.iter().map(AsRef::as_ref).collect();
+        sessions.sort_unstable_by_key(|session| session.id());
+        for session in sessions {
+            lines.write(&LineRef::Session(session.id(), session.to_saved()));
+        }
+        for (user, notes) in &self.notes.users {
+            lines.write(&LineRef::User(user, notes));
+        }
+        for (room_id, rules) in &self.notes.rooms {
+            lines.write(&LineRef::Rules(room_id, rules));
+        }
+        for (session, online) in &self.online {
+            lines.write(&LineRef::Online(session, online));
+        }
+        for (room_id, seq) in &self.forgotten {
+            lines.write(&LineRef::Forgotten(room_id, *seq));
+        }
+        for (room_id, history) in &self.rooms {
+            history.visit(|place, msg| {
+                if let Some(place) = SavedPlace::new(place, msg) {
+                    lines.write(&LineRef::Place(room_id, place));
+                }
+            });
+        }
+    }
+}
+
+impl ReplicatedStorage {
+    /// Returns an immutable copy of the current state.
+    pub fn freeze(&self) -> FrozenStorage {
+        let rooms = self.messages.rooms();
+        let forgotten = rooms.filter(|(_, room)| room.forgotten() > 0);
+        let forgotten: Vec<_> =
+            forgotten.map(|(id, room)| (id.clone(), room.forgotten())).collect();
+        let places: usize = self.messages.rooms().map(|(_, room)| room.len()).sum();
+        let notes = self.notes.users.len() + self.notes.rooms.len();
+        let rooms = self.messages.rooms();
+        let head = Head {
+            version: VERSION,
+            applied: self.applied,
+            log_time_ms: self.log_time_ms,
+            digest: self.chain.digest,
+            chain: self.chain.link,
+            accounts: self.accounts.clone(),
+            access: self.access.clone(),
+            forgotten_ms: self.forgotten_ms,
+            erasures: self.erasures.clone(),
+            old_names: self.old_names.to_saved(),
+            lines: self.sessions.len() + notes + forgotten.len() + places,
+        };
+        FrozenStorage {
+            head,
+            sessions: self.sessions.iter().cloned().collect(),
+            notes: self.notes.clone(),
+            online: BTreeMap::new(),
+            forgotten,
+            rooms: rooms.map(|(id, room)| (id.clone(), room.history().clone())).collect(),
+        }
+    }
+
+    /// Serializes the state as JSON lines. Equal states give equal bytes.
+    pub fn to_snapshot(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        self.freeze().write_to(&mut bytes);
+        bytes
+    }
+
+    /// Whether `other` has the same messages, accounts and access lists, and the same head if both have one.
+    pub fn has_same_chat(&self, other: &Self) -> bool {
+        let messages = |state: &Self| {
+            let said = |it: &Entry| {
+                (it.seq, it.timestamp, it.sender_id.clone(), it.room_id.clone(), it.content.clone())
+            };
+            state.messages.all().iter().map(said).collect::<Vec<_>>()
+        };
+        self.head().zip(other.head()).is_none_or(|(own, other)| own == other)
+            && (&self.accounts, &self.access) == (&other.accounts, &other.access)
+            && messages(self) == messages(other)
+    }
+
+    /// Checks that `state` is a valid snapshot that ends at `seq`.
+    pub fn check_snapshot(state: &PackedBytes, seq: Index) -> Result<(), String> {
+        let storage = Self::from_snapshot(state.reader()).map_err(|error| error.to_string())?;
+        match storage.applied() {
+            applied if applied == seq => Ok(()),
+            applied => Err(format!("it is the state after entry {applied}")),
+        }
+    }
+
+    /// Reads a state that [`to_snapshot`](Self::to_snapshot) has written.
+    pub fn from_snapshot(bytes: impl BufRead) -> Result<Self, SnapshotError> {
+        let mut lines =
+            LineReader { bytes, line: Vec::new(), number: 0, bytes_max: LINE_BYTES_MAX };
+        let head: Head = match lines.read()? {
+            Some(head) => head,
+            None => return Err(lines.fault("it is empty")),
+        };
+        if !(1..=VERSION).contains(&head.version) {
+            let reason = format!("version {}; this program reads up to {VERSION}", head.version);
+            return Err(lines.fault(reason));
+        }
+        let mut storage = Self {
+            applied: head.applied,
+            log_time_ms: head.log_time_ms,
+            forgotten_ms: head.forgotten_ms,
+            erasures: head.erasures,
+            old_names: head.old_names.unwrap_or_else(|| OldNames::of_version(head.version)),
+            chain: Chain::new(head.chain, head.digest),
+            accounts: head.accounts,
+            access: head.access,
+            ..Self::default()
+        };
+        let (mut count, mut times) = (0, Vec::new());
+        while let Some(line) = lines.read()? {
+            let seq = match line {
+                Line::Session(id, session) => {
+                    storage.sessions.restore(id, session);
+                    0
+                }
+                Line::User(user, notes) => {
+                    storage.notes.users.insert(user, notes.into());
+                    0
+                }
+                Line::Rules(room_id, rules) => {
+                    storage.notes.rooms.insert(room_id, rules.into());
+                    0
+                }
+                Line::Online(session, online) => {
+                    storage.online.insert(session, online);
+                    0
+                }
+                Line::Forgotten(room_id, seq) => {
+                    storage.messages.restore_forgotten(&room_id, seq);
+                    seq
+                }
+                Line::Place(room_id, place) => {
+                    let (place, msg) = place.into_parts();
+                    times.push((place.seq(), msg.as_ref().and_then(time_and_size)));
+                    let restored = storage.messages.restore(&room_id, place, msg.as_ref());
+                    restored.map_err(|reason| lines.fault(reason))?;
+                    place.seq()
+                }
+            };
+            if seq > head.applied {
+                let applied = head.applied;
+                return Err(lines.fault(format!("the place {seq} stands behind {applied}")));
+            }
+            count += 1;
+        }
+        if count != head.lines {
+            let reason = format!("{count} lines follow, {} should", head.lines);
+            return Err(SnapshotError { line: 1, reason });
+        }
+        let restored = storage.messages.restore_times(times);
+        restored.map_err(|reason| SnapshotError { line: 1, reason }).map(|()| storage)
+    }
+}
+
+/// Writes values as lines into memory.
+struct LineWriter<'a, W> {
+    to: &'a mut W,
+    line: Vec<u8>,
+}
+
+impl<W: Write> LineWriter<'_, W> {
+    fn write(&mut self, value: &impl Serialize) {
+        self.line.clear();
+        // Cannot fail: all keys are strings, and no serializer returns errors.
+        serde_json::to_writer(&mut self.line, value).expect("a snapshot serialises");
+        self.line.push(b'\n');
+        self.to.write_all(&self.line).expect("memory takes all");
+    }
+}
+
+/// Reads lines as values.
+struct LineReader<R> {
+    bytes: R,
+    line: Vec<u8>,
+    /// The number of `line`; 0 before the first.
+    number: usize,
+    /// See [`LINE_BYTES_MAX`].
+    bytes_max: u64,
+}
+
+impl<R: BufRead> LineReader<R> {
+    /// Reads the next line; `None` after the last one.
+    fn read<T: DeserializeOwned>(&mut self) -> Result<Option<T>, SnapshotError> {
+        self.line.clear();
+        self.number += 1;
+        let read = self.bytes.by_ref().take(self.bytes_max).read_until(b'\n', &mut self.line);
+        let read = read.map_err(|error| self.fault(error))?;
+        if read == 0 {
+            return Ok(None);
+        }
+        if read as u64 == self.bytes_max {
+            return Err(self.fault(format!("it is longer than {} bytes", self.bytes_max)));
+        }
+        let text = self.line.strip_suffix(b"\n").ok_or_else(|| self.fault("it has no end"))?;
+        from_json(text).map(Some).map_err(|error| self.fault(error))
+    }
+
+    fn fault(&self, reason: impl ToString) -> SnapshotError {
+        SnapshotError { line: self.number, reason: reason.to_string() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_line_is_not_read_to_its_end() {
+        let mut bytes = &b"[1234]\n[12345678]\n"[..];
+        let mut lines = LineReader { bytes: &mut bytes, line: Vec::new(), number: 0, bytes_max: 8 };
+        assert_eq!(lines.read::<Vec<u64>>(), Ok(Some(vec![1234])));
+        let error = lines.read::<Vec<u64>>().unwrap_err();
+        assert_eq!((error.line, &*error.reason), (2, "it is longer than 8 bytes"));
+        assert_eq!(bytes, b"8]\n");
+    }
+}

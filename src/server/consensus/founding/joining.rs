@@ -1,0 +1,119 @@
+//! How a server joins the cluster, and learns its members.
+
+use std::collections::BTreeMap;
+
+use super::MembershipManager;
+use crate::domain::content::{Join, JoinAck, Members, MembersContent, ServerAddress};
+use crate::domain::request_checks::parse;
+use crate::domain::{ClusterId, Message, MessageType, NodeId};
+use crate::error::RequestError;
+use crate::server::step::Step;
+use crate::server::terms::check_term;
+
+impl MembershipManager {
+    /// Handles JOIN: stores the address of `from`, and answers with the members, the leader, and whether `from` was
+    /// `removed`. Refuses servers of another cluster.
+    pub fn handle_join(
+        &mut self,
+        from: &NodeId,
+        msg: &Message,
+        leader: Option<ServerAddress>,
+        removed: bool,
+        step: &Step,
+    ) -> Result<(), RequestError> {
+        let join: Join = parse(msg)?;
+        if let Some(cluster_id) = join.cluster_id {
+            self.check_cluster(from, cluster_id)?;
+        }
+        self.add_peer(from, join.member);
+        let members = self.members().cloned();
+        let joined = JoinAck::Joined { members, leader, removed };
+        let answer = Message::new(MessageType::Ack, self.node_id.as_str()).with_id(&msg.message_id);
+        step.cm.send_to_node(from, &answer.with_content(&joined));
+        self.propose(step);
+        Ok(())
+    }
+
+    /// Handles MEMBERS.
+    pub fn handle_members(
+        &mut self,
+        from: &NodeId,
+        msg: &Message,
+        step: &Step,
+    ) -> Result<(), RequestError> {
+        match parse(msg)? {
+            MembersContent::Proposed { proposer, members } if proposer == *from => {
+                check_term(members.version, msg, step.wall_ms)?;
+                self.consider(proposer, members, step);
+            }
+            // The second is only a record of the journal, never sent.
+            MembersContent::Proposed { .. } | MembersContent::Disks { .. } => {}
+            MembersContent::Taken { cluster_id } => self.count_taken(from, cluster_id, step),
+            MembersContent::Valid { members } => self.take_valid(from, msg, members, step)?,
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_cluster(
+        &self,
+        from: &NodeId,
+        cluster_id: ClusterId,
+    ) -> Result<(), RequestError> {
+        match self.members() {
+            Some(members) if members.cluster_id != cluster_id => Err(RequestError::WrongCluster {
+                reason: format!(
+                    "{from} belongs to the cluster with id {cluster_id}, this one has {}; give it \
+                     another data folder, or the addresses of its own cluster",
+                    members.cluster_id
+                ),
+            }),
+            _ => Ok(()),
+        }
+    }
+
+    /// Takes the first members from `msg`, another server's message.
+    pub fn take_valid(
+        &mut self,
+        from: &NodeId,
+        msg: &Message,
+        members: Members,
+        step: &Step,
+    ) -> Result<(), RequestError> {
+        self.check_cluster(from, members.cluster_id)?;
+        check_term(members.version, msg, step.wall_ms)?;
+        // Later changes are entries of the log: a single server must not override them.
+        if self.members().is_none() {
+            self.found(members, step);
+        }
+        Ok(())
+    }
+
+    /// Replaces first members that are lost by this server alone, until [`found_anew`](Self::found_anew) journals them. Returns the id
+    /// that the cluster has until then.
+    pub fn assume_alone(&mut self, version: u64) -> ClusterId {
+        let cluster_id = ClusterId::draw(&mut self.rng);
+        let voters = BTreeMap::from([(self.node_id.clone(), self.me.clone())]);
+        let members = Members { cluster_id, version, voters, learners: BTreeMap::new() };
+        self.founding = Some(MembersContent::Valid { members });
+        cluster_id
+    }
+
+    /// Gives the cluster a new id, so that servers with the old one are refused. The first members stay, since they are the
+    /// first entry of the log, on each server that joins.
+    pub fn found_anew(&mut self, step: &Step) {
+        if let Some(mut members) = self.members().cloned() {
+            members.cluster_id = ClusterId::draw(&mut self.rng);
+            members.version += 1;
+            self.disks.trust_all();
+            self.found(members, step);
+        }
+    }
+
+    /// Journals the first members. Returns the message that tells others.
+    pub(super) fn found(&mut self, members: Members, step: &Step) -> Message {
+        self.founding = Some(MembersContent::Valid { members });
+        let msg = self.founding_message();
+        step.log.append(&msg);
+        msg
+    }
+}

@@ -1,0 +1,57 @@
+//! The members according to the log: each MEMBERS entry takes effect when it is appended (thesis 4.1).
+
+use crate::domain::content::MembersContent;
+use crate::domain::raft_content::Configuration;
+use crate::domain::{Index, Message, MessageType};
+
+/// The configurations in the log, each with the index of its entry.
+#[derive(Debug, Default)]
+pub(super) struct Configurations {
+    pub(super) history: Vec<(Index, Configuration)>,
+    none: Configuration,
+}
+
+impl Configurations {
+    /// The latest one, committed or not; empty before the first.
+    pub(super) fn latest(&self) -> &Configuration {
+        self.history.last().map_or(&self.none, |(_, configuration)| configuration)
+    }
+
+    /// The index of the latest one; 0 before the first.
+    pub(super) fn latest_seq(&self) -> Index {
+        self.history.last().map_or(0, |(seq, _)| *seq)
+    }
+
+    /// The configuration in force at `seq`.
+    pub(super) fn at(&self, seq: Index) -> &Configuration {
+        let before = self.history.iter().rev().find(|(place, _)| *place <= seq);
+        before.map_or(&self.none, |(_, configuration)| configuration)
+    }
+
+    /// Takes the configuration from an entry that is now the last one. An unreadable one changes nothing, on any
+    /// server.
+    pub(super) fn appended(&mut self, entry: &Message) {
+        let Some(seq) = entry.seq else { return };
+        self.cut_after(seq - 1);
+        if entry.message_type != MessageType::Members {
+            return;
+        }
+        if let Ok(configuration) = entry.content.parse() {
+            self.history.push((seq, configuration));
+        } else if let Ok(MembersContent::Valid { members }) = entry.content.parse() {
+            // The `sequencer` of data format 0 wrote this.
+            self.history.push((seq, members.configuration()));
+        }
+    }
+
+    /// Entries after `seq` were removed.
+    pub(super) fn cut_after(&mut self, seq: Index) {
+        self.history.retain(|(place, _)| *place <= seq);
+    }
+
+    /// Entries up to `seq` were discarded; `configuration` was in force at `seq`.
+    pub(super) fn starts_at(&mut self, seq: Index, configuration: Configuration) {
+        self.history.retain(|(place, _)| *place > seq);
+        self.history.insert(0, (seq, configuration));
+    }
+}

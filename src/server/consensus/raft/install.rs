@@ -1,0 +1,171 @@
+//! The transfer of a snapshot from the leader to a follower (Figure 13).
+//!
+//! ```text
+//!   leader ── chunk 0 ▶ ◀ 4096 here ── chunk 1 ▶ … ◀ all here, checksum correct ── saved ── marker synced ▶ accepted
+//!                                               └ checksum wrong: 0 here, from the start once more
+//! ```
+//!
+//! The follower keeps its state until the snapshot is durable. Then it journals a marker, which says that its log
+//! begins after the snapshot, and loads the state. A new leader with the same snapshot continues the transfer; one with
+//! another snapshot starts a new transfer. A follower that has the snapshot's last entry, with the same term, has all
+//! entries before it (log matching). It needs no snapshot, only the commit index.
+
+use std::sync::Arc;
+
+use super::progress::Flow;
+use super::{RaftNode, Snapshot, Step};
+use crate::domain::raft_content::{HexBytes, InstallSnapshot, SnapshotHead};
+use crate::domain::{MessageType, NodeId};
+use crate::server::consensus::SNAPSHOT_INDEX_MAX;
+use crate::storage::snapshot::BYTES_MAX;
+
+/// Size of a chunk, in bytes: half a megabyte in hex digits, below the limit of a frame.
+pub(super) const CHUNK_BYTES: usize = 256 * 1024;
+
+impl RaftNode {
+    /// Leader: sends `node_id` the next chunk.
+    pub(super) fn send_chunk(&self, node_id: &NodeId, flow: &Flow, step: &Step) {
+        let Flow::Snapshot { snapshot, offset, .. } = flow else { return };
+        let content = InstallSnapshot::Request {
+            term: self.current_term,
+            leader: self.incarnation.clone(),
+            head: snapshot.head.clone(),
+            offset: *offset as u64,
+            data: HexBytes(snapshot.state.get(*offset, self.chunk_bytes)),
+        };
+        step.cm.send_to_node(node_id, &self.message(MessageType::InstallSnapshot, &content));
+    }
+
+    pub(super) fn handle_install_snapshot(
+        &mut self,
+        from: &NodeId,
+        content: InstallSnapshot,
+        step: &Step,
+    ) {
+        match content {
+            InstallSnapshot::Request { term, leader, head, offset, data } => {
+                if self.is_contradicted_by_snapshot(from, &head) {
+                    return;
+                }
+                let last_included_index = head.last_included_index;
+                let here = if self.hear_leader(from, term, &leader, step) {
+                    self.take_chunk(from, head, offset, &data.0)
+                } else {
+                    0
+                };
+                let content = InstallSnapshot::Answer {
+                    term: self.current_term,
+                    last_included_index,
+                    offset: here,
+                    disk: self.disk.clone(),
+                };
+                let msg = self.message(MessageType::InstallSnapshot, &content);
+                self.journal.send_when_durable(from, msg);
+            }
+            InstallSnapshot::Answer { term, last_included_index, offset, disk } => {
+                if !self.is_current(term, step) {
+                    return;
+                }
+                let round = self.round();
+                let Some(progress) = self.answered(from, &disk, 0, step.now) else { return };
+                if let Flow::Snapshot { snapshot, offset: next, asked } = &mut progress.flow
+                    && snapshot.seq() == last_included_index
+                {
+                    let here = usize::try_from(offset).unwrap_or(0);
+                    // An answer without progress is one to a repeated request. Sending the next chunk for each of them
+                    // would double the traffic with every repetition.
+                    if here != *next {
+                        *next = here;
+                        // Once the follower has everything, its acknowledgement follows when the snapshot is on its
+                        // disk.
+                        *asked = (here == snapshot.state.len()).then_some(round);
+                    }
+                }
+            }
+            // Only a record of the journal, never sent.
+            InstallSnapshot::Installed { .. } => {}
+        }
+    }
+
+    /// Takes a chunk. Returns how many bytes of the snapshot this server has now.
+    fn take_chunk(&mut self, from: &NodeId, head: SnapshotHead, offset: u64, data: &[u8]) -> u64 {
+        let (seq, total) = (head.last_included_index, head.total);
+        if seq <= self.commit_index || self.has_last_of(&head) {
+            self.commit_index = self.commit_index.max(seq);
+            self.following.matched = self.following.matched.max(seq);
+            self.following.answer_due = true;
+            return total;
+        }
+        let is_refused = self.refused.as_ref().is_some_and(|(by, of)| by == from && *of == head);
+        if is_refused || seq > SNAPSHOT_INDEX_MAX {
+            return 0;
+        }
+        if total > BYTES_MAX {
+            log::error!(
+                "{from} sends a snapshot of {total} bytes that is refused: {BYTES_MAX} are the most"
+            );
+            self.refused = Some((from.clone(), head));
+            return 0;
+        }
+        if self.incoming.as_ref().is_none_or(|incoming| incoming.head != head) {
+            self.incoming = Some(Snapshot { head, state: Arc::default() });
+        }
+        let Some(incoming) = &mut self.incoming else { return 0 };
+        let here = incoming.state.len() as u64;
+        if here >= total && total > 0 {
+            return total;
+        }
+        if offset == here {
+            Arc::make_mut(&mut incoming.state).push(data);
+        }
+        let here = incoming.state.len() as u64;
+        if here < total {
+            return here;
+        }
+        if !incoming.is_whole() {
+            log::warn!("the leader's snapshot of entry {seq} arrived damaged: asking for it again");
+            self.incoming = None;
+            return 0;
+        }
+        if let Err(fault) = (self.check_state)(&incoming.state, seq) {
+            log::error!("{from} sent a snapshot of entry {seq} that is refused: {fault}");
+            self.refused = self.incoming.take().map(|incoming| (from.clone(), incoming.head));
+            return 0;
+        }
+        total
+    }
+
+    /// Whether the log has the last entry that the snapshot replaces, and so all of them.
+    pub(super) fn has_last_of(&self, head: &SnapshotHead) -> bool {
+        self.log.term_at(head.last_included_index) == Some(head.last_included_term.as_ref())
+    }
+
+    /// Installs the leader's `snapshot`, which is durable now and ends after this server's commit index. It replaces
+    /// the log. Entries after it stay only if the log has the snapshot's last entry.
+    pub(super) fn install(&mut self, snapshot: &Snapshot) {
+        let seq = snapshot.seq();
+        if !self.has_last_of(&snapshot.head) {
+            // On disk, entries after the commit index belong to the discarded log.
+            self.journal.records.cut_after(self.commit_index);
+            self.configurations.cut_after(self.commit_index);
+            self.log.reset_to(seq, snapshot.term().cloned());
+            self.last_applied = seq;
+            (self.snapshot_due, self.marker_due) = (true, true);
+        }
+        self.commit_index = seq;
+        // The snapshot is committed, so every later leader's log has its entries.
+        self.following.matched = self.following.matched.max(seq);
+    }
+
+    /// Journals that the log begins after the snapshot: the earlier records do not connect to the entries that follow.
+    /// Once this record is synced, the log is on disk up to the snapshot.
+    pub(super) fn write_due_marker(&mut self, step: &Step) {
+        if std::mem::take(&mut self.marker_due)
+            && let Some(Snapshot { head, .. }) = &self.snapshot
+        {
+            let record = InstallSnapshot::Installed { head: head.clone() };
+            let record = self.message(MessageType::InstallSnapshot, &record);
+            self.journal.records.wrote(head.last_included_index, step.log.append(&record));
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! Tracks which part of this server's state is on disk, and holds back the messages that depend on the rest.
+//!
+//! ```text
+//!   append ─▶ 17 Voted  18 entry 5  19 entry 6 │ on_synced(18) ─▶ the vote may be sent, entry 5 acknowledged
+//! ```
+//!
+//! "Updated on stable storage before responding to RPCs" (Figure 2): here the step does not wait for the disk, but its
+//! messages do.
+
+use std::collections::VecDeque;
+
+use crate::domain::{Index, Message, NodeId};
+use crate::server::consensus::record_index::RecordIndex;
+use crate::server::planted;
+use crate::storage::LogIndex;
+
+/// The state of the journal.
+#[derive(Debug, Default)]
+pub(super) struct Journal {
+    /// Records up to this one are on disk.
+    pub(super) synced: LogIndex,
+    /// The index of the last record of term and vote.
+    pub(super) vote: LogIndex,
+    /// The record of each entry, for the entries that are kept.
+    pub(super) records: RecordIndex,
+    /// Messages that must not be sent before a record of term and vote is synced, in the order of records.
+    waiting: VecDeque<(LogIndex, NodeId, Message)>,
+}
+
+impl Journal {
+    /// The last index up to which the log is on disk.
+    pub(super) fn durable(&self) -> Index {
+        self.records.last_in(self.synced)
+    }
+
+    /// Whether the current term and vote are on disk.
+    pub(super) fn vote_is_durable(&self) -> bool {
+        self.vote <= self.synced || planted::vote_before_sync()
+    }
+
+    /// Queues `msg` until the current term and vote are on disk.
+    pub(super) fn send_when_durable(&mut self, to: &NodeId, msg: Message) {
+        self.waiting.push_back((self.vote, to.clone(), msg));
+    }
+
+    /// The next message that may be sent.
+    pub(super) fn pop_ready(&mut self) -> Option<(NodeId, Message)> {
+        let (record, ..) = self.waiting.front()?;
+        if *record > self.synced && !planted::vote_before_sync() {
+            return None;
+        }
+        self.waiting.pop_front().map(|(_, to, msg)| (to, msg))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_entry_that_was_cut_does_not_count_when_its_record_is_synced() {
+        let mut journal = Journal::default();
+        journal.records.wrote(1, 1);
+        journal.records.wrote(2, 2);
+        journal.records.cut_after(1);
+        journal.records.wrote(2, 3);
+        journal.synced = 2;
+        assert_eq!(journal.durable(), 1, "record 2 held another entry");
+        journal.synced = 3;
+        assert_eq!(journal.durable(), 2);
+    }
+
+    #[test]
+    fn a_promise_waits_for_its_record() {
+        let mut journal = Journal::default();
+        let msg = Message::new(crate::domain::MessageType::RequestVote, "n1");
+        journal.send_when_durable(&"n2".into(), msg.clone());
+        assert_eq!(journal.pop_ready(), Some(("n2".into(), msg.clone())), "nothing was promised");
+        journal.vote = 1;
+        journal.send_when_durable(&"n2".into(), msg.clone());
+        assert_eq!(journal.pop_ready(), None);
+        assert!(!journal.vote_is_durable());
+        journal.synced = 1;
+        assert_eq!(journal.pop_ready(), Some(("n2".into(), msg)));
+    }
+}

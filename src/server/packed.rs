@@ -1,0 +1,245 @@
+//! Compact storage for log entries, which are kept for ever and seldom read.
+//!
+//! ```text
+//!   Rows    ▸12 lobby alice 5f1c-1 hello│13 bob 77aa-9 hi│ … │▸44 lobby …│ …      ▸ every 32nd row is complete,
+//!           └───────────────────────── 64 KiB ─────────────────────────┘        the others only store differences
+//!   seal()    ▼
+//!   Block   the same bytes         ── pack() ──▶     Block   compressed (LZ4), decompressed for reading
+//! ```
+//!
+//! As an `Arc<Message>`, a message takes seven allocations, and many times the memory of a short text. As a row it
+//! takes little more than its text, and less once it is compressed.
+//!
+//! To find a row by its index, at most 31 rows are skipped after the last ▸ before it. A CHAT has a compact form, also
+//! after its deletion; any other entry is stored as JSON.
+//!
+//! Blocks are immutable and shared: to copy a history means to copy a pointer per block. A compressed block is
+//! decompressed as a whole to read from it. A [`Reader`] caches the last one, for sequential reads.
+//!
+//! A text that is longer than a block gets its own one, which is not compressed above 80 KiB. So it costs nothing to read or replace other rows, or
+//! to read who sent it.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+pub(super) use rows::Row;
+use rows::Rows;
+
+use crate::domain::{Index, Message};
+
+mod rows;
+
+/// Rows are sealed into a block at this size, in bytes: as far back as LZ4 looks for repeats.
+const BLOCK_BYTES: usize = 64 * 1024;
+
+/// An immutable block of rows; see the module.
+#[derive(Debug)]
+struct Block {
+    /// The index of the last row.
+    last: Index,
+    /// The offsets of the complete rows.
+    restarts: Box<[u32]>,
+    text: Text,
+}
+
+#[derive(Debug)]
+enum Text {
+    Plain(Box<[u8]>),
+    Packed { bytes: Box<[u8]>, unpacked: usize },
+}
+
+impl Block {
+    fn is_packed(&self) -> bool {
+        matches!(self.text, Text::Packed { .. })
+    }
+
+    /// Its size in memory, in bytes.
+    fn bytes(&self) -> usize {
+        let (Text::Plain(bytes) | Text::Packed { bytes, .. }) = &self.text;
+        bytes.len()
+    }
+
+    /// Returns the block compressed; `None` if it is already, or has a long text.
+    fn pack(&self) -> Option<Self> {
+        let Text::Plain(text) = &self.text else { return None };
+        if self.restarts.len() == 1 && text.len() > BLOCK_BYTES + BLOCK_BYTES / 4 {
+            return None;
+        }
+        let bytes = lz4_flex::block::compress(text).into_boxed_slice();
+        Some(Self {
+            last: self.last,
+            restarts: self.restarts.clone(),
+            text: Text::Packed { bytes, unpacked: text.len() },
+        })
+    }
+}
+
+/// Caches the last decompressed block.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Reader(Option<(Arc<Block>, Arc<[u8]>)>);
+
+impl Reader {
+    /// The rows of `block`, from the index `first` on.
+    fn rows_from<'a>(
+        &'a mut self,
+        block: &'a Arc<Block>,
+        first: Index,
+    ) -> impl Iterator<Item = Row<'a>> {
+        rows::from(self.text_of(block), &block.restarts, first)
+    }
+
+    /// The row at `seq` of `block`.
+    fn get<'a>(&'a mut self, block: &'a Arc<Block>, seq: Index) -> Option<Row<'a>> {
+        self.rows_from(block, seq).next().filter(|row| row.seq == seq)
+    }
+
+    fn text_of<'a>(&'a mut self, block: &'a Arc<Block>) -> &'a [u8] {
+        let (packed, length) = match &block.text {
+            Text::Plain(text) => return text,
+            Text::Packed { bytes, unpacked } => (bytes, *unpacked),
+        };
+        if self.0.as_ref().is_none_or(|(here, _)| !Arc::ptr_eq(here, block)) {
+            // The data has not left memory since it was compressed.
+            let text = lz4_flex::block::decompress(packed, length).expect("a block unpacks");
+            self.0 = Some((block.clone(), text.into()));
+        }
+        self.0.as_ref().map_or(&[], |(_, text)| text)
+    }
+}
+
+/// Entries in index order. New ones are appended at the end, old ones are removed from the front. A copy shares them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Packed {
+    blocks: VecDeque<Arc<Block>>,
+    /// The total size of the blocks, in bytes.
+    block_bytes: usize,
+    /// The rows that are not sealed yet. Copied on write while a copy of this value exists.
+    tail: Arc<Rows>,
+    /// Rows up to this index are removed. The first block may still contain some of them.
+    forgotten: Index,
+}
+
+impl Packed {
+    /// The size of all rows in memory, in bytes.
+    pub(super) fn bytes(&self) -> usize {
+        self.block_bytes + self.tail.bytes()
+    }
+
+    /// Appends `msg` at `seq`, after all other rows, with the timestamp `ms` instead of its own.
+    ///
+    /// The newest block stays uncompressed, because the latest messages are read most. The one before it is compressed.
+    pub(super) fn push(&mut self, seq: Index, msg: &Message, ms: Option<u64>) {
+        if msg.content.text().len() > BLOCK_BYTES && !self.tail.is_empty() {
+            self.seal_tail();
+        }
+        let tail = Arc::make_mut(&mut self.tail);
+        tail.push(seq, msg, ms);
+        if tail.bytes() >= BLOCK_BYTES {
+            self.seal_tail();
+        }
+    }
+
+    fn seal_tail(&mut self) {
+        let tail = Arc::make_mut(&mut self.tail);
+        // Reserve memory for a full block: the next one will need as much.
+        let full = std::mem::replace(tail, Rows::with_room_for(BLOCK_BYTES));
+        if let Some(before) = self.blocks.back_mut()
+            && let Some(packed) = before.pack()
+        {
+            self.block_bytes = self.block_bytes + packed.bytes() - before.bytes();
+            *before = Arc::new(packed);
+        }
+        let block = full.seal();
+        self.block_bytes += block.bytes();
+        self.blocks.push_back(Arc::new(block));
+    }
+
+    /// The row at `seq`.
+    pub(super) fn get<'a>(&'a self, seq: Index, reader: &'a mut Reader) -> Option<Row<'a>> {
+        if seq <= self.forgotten {
+            return None;
+        }
+        if self.tail.is_from(seq) {
+            return self.tail.iter_from(seq).next().filter(|row| row.seq == seq);
+        }
+        reader.get(self.blocks.get(self.block_of(seq))?, seq)
+    }
+
+    /// The position of the block with the index `seq`, or of the next one.
+    fn block_of(&self, seq: Index) -> usize {
+        self.blocks.partition_point(|block| block.last < seq)
+    }
+
+    /// Calls `visit` for the rows from the index `first` on, in order, until it returns false.
+    pub(super) fn visit_from(&self, first: Index, mut visit: impl FnMut(Row) -> bool) {
+        let first = first.max(self.forgotten + 1);
+        let mut reader = Reader::default();
+        for block in self.blocks.range(self.block_of(first)..) {
+            if !reader.rows_from(block, first).all(&mut visit) {
+                return;
+            }
+        }
+        self.tail.iter_from(first).all(visit);
+    }
+
+    /// Replaces the row at `seq` by `msg`. The old text then survives only in earlier copies of this value.
+    pub(super) fn replace(&mut self, seq: Index, msg: &Message) {
+        if self.tail.is_from(seq) {
+            Arc::make_mut(&mut self.tail).replace(seq, msg);
+        } else if let at = self.block_of(seq)
+            && let Some(block) = self.blocks.get_mut(at)
+        {
+            let mut rows = Rows::of_block(Reader::default().text_of(block), block);
+            rows.replace(seq, msg);
+            let copy = rows.seal();
+            let packed = if block.is_packed() { copy.pack() } else { None };
+            let new = packed.unwrap_or(copy);
+            self.block_bytes = self.block_bytes + new.bytes() - block.bytes();
+            *block = Arc::new(new);
+        }
+    }
+
+    /// Removes the rows after `seq`.
+    pub(super) fn cut_after(&mut self, seq: Index) {
+        let kept = |row: Row| if row.seq <= seq { row.to_message() } else { None };
+        if self.tail.is_from(seq + 1) {
+            self.tail = Arc::new(copy_of(self.tail.iter_from(0), kept));
+            return;
+        }
+        self.blocks.truncate(self.block_of(seq + 1) + 1);
+        if self.blocks.back().is_some_and(|block| block.last > seq)
+            && let Some(cut) = self.blocks.pop_back()
+        {
+            self.tail = Arc::new(copy_of(Reader::default().rows_from(&cut, 0), kept));
+        }
+        self.block_bytes = self.blocks.iter().map(|block| block.bytes()).sum();
+    }
+
+    /// Removes the rows up to `seq`.
+    pub(super) fn forget_up_to(&mut self, seq: Index) {
+        self.forgotten = self.forgotten.max(seq);
+        while self.blocks.front().is_some_and(|block| block.last <= seq) {
+            self.block_bytes -= self.blocks.pop_front().map_or(0, |block| block.bytes());
+        }
+        if self.tail.last() <= seq && !self.tail.is_empty() {
+            self.tail = Arc::default();
+        }
+    }
+}
+
+/// A copy of `rows` with these messages; rows without one are left out.
+fn copy_of<'a>(
+    rows: impl Iterator<Item = Row<'a>>,
+    message: impl Fn(Row<'a>) -> Option<Message>,
+) -> Rows {
+    let mut copy = Rows::default();
+    for row in rows {
+        if let Some(msg) = message(row) {
+            copy.push(row.seq, &msg, msg.timestamp);
+        }
+    }
+    copy
+}
+
+#[cfg(test)]
+mod tests;
