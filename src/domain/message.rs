@@ -26,6 +26,7 @@ use super::request_error::RequestError;
 use super::vector_clock::VectorClock;
 
 mod message_type;
+pub(crate) mod rules;
 
 pub use message_type::MessageType;
 

@@ -149,9 +149,8 @@ pub(super) trait Engine: Debug + Recovery + Send {
         step: &Step,
     ) -> Result<usize, Blocked>;
 
-    /// Handles DELETE, HISTORY, STATS, USERS, ACCOUNT, TOPIC, MODE, KICK, AWAY, READ or RENAME of a client, or waits
-    /// for the latest entries for its HEARTBEAT. Handles MEMBER or ACCOUNT of an operator, who has no session and may
-    /// only list the members unless `trusted`.
+    /// Handles a client's question or command, or waits for the latest entries for its HEARTBEAT. Handles MEMBER or ACCOUNT of an
+    /// operator, who has no session and may only list the members unless `trusted`.
     fn request(
         &mut self,
         core: &mut Core,
@@ -161,20 +160,11 @@ pub(super) trait Engine: Debug + Recovery + Send {
         _trusted: bool,
         step: &Step,
     ) -> Result<(), Blocked> {
-        let what = match msg.message_type {
-            MessageType::Heartbeat => return Ok(()),
-            MessageType::Users => {
-                return Ok(core.answer_users(conn, session, msg, step, |_, _| {})?);
-            }
-            MessageType::Delete => "deletion of messages",
-            MessageType::History => "history since a time",
-            MessageType::Member => "voters",
-            MessageType::Account => "accounts; start all servers with --design raft",
-            MessageType::Stats => "statistics",
-            MessageType::Rename => "renaming of guests",
-            _ => "topics, moderators, absence and read markers",
-        };
-        Err(core.unsupported(msg, what).into())
+        match msg.message_type {
+            MessageType::Heartbeat => Ok(()),
+            MessageType::Users => Ok(core.answer_users(conn, session, msg, step, |_, _| {})?),
+            other => Err(core.unsupported(msg, other.rules().feature).into()),
+        }
     }
 
     /// Handles a message of another server. False if the core has to handle it too.

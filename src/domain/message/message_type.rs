@@ -117,6 +117,6 @@ impl MessageType {
 
     /// Whether a user changes a room with it, or what others know of the user.
     pub fn is_note(self) -> bool {
-        matches!(self, Self::Topic | Self::Mode | Self::Kick | Self::Away | Self::Read)
+        self.rules().is_note
     }
 }

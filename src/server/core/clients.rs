@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use crate::domain::content::{ClientHeartbeat, ClientJoin, JoinRoom, Leave, Welcome};
 use crate::domain::ids::partners;
+use crate::domain::message::rules::Request;
 use crate::domain::request_checks::{check_name, invalid, missing, parse};
 use crate::domain::{Chat, ChatText, Content, Message, MessageType, Secret, TextKind};
 use crate::error::RequestError;
@@ -114,7 +115,6 @@ impl ServerNode {
         msg: &Message,
         step: &Step,
     ) -> Result<(), Blocked> {
-        use MessageType::{Account, Delete, History, Rename, Stats, Users};
         let has_session = self.core.is_connection_of(conn, session);
         match msg.message_type {
             MessageType::ClientLeave => {
@@ -155,19 +155,15 @@ impl ServerNode {
                 }
                 self.core.charge(conn, REQUEST_WORK, step);
             }
-            message_type
-                if message_type.is_note()
-                    || matches!(
-                        message_type,
-                        Users | Delete | History | Stats | Account | Rename
-                    ) =>
-            {
-                self.engine.request(&mut self.core, conn, session, msg, false, step)?;
-            }
-            message_type => {
-                let message_id = msg.message_id.clone();
-                return Err(RequestError::UnexpectedType { message_id, message_type }.into());
-            }
+            message_type => match message_type.rules().request {
+                Request::Question | Request::Command => {
+                    self.engine.request(&mut self.core, conn, session, msg, false, step)?;
+                }
+                Request::Never | Request::Basic => {
+                    let message_id = msg.message_id.clone();
+                    return Err(RequestError::UnexpectedType { message_id, message_type }.into());
+                }
+            },
         }
         Ok(())
     }

@@ -61,7 +61,7 @@ const LINE_BYTES: usize = 512;
 /// More line breaks in one text cost no more, and a step takes no further text after as many.
 pub(crate) const CONTROLS_MAX: usize = 100;
 /// The cost of a deletion, on all servers together. Each one rewrites a part of the history.
-pub(crate) const DELETE_WORK: u64 = 2_000;
+pub(crate) const REWRITE_WORK: u64 = 2_000;
 /// The cost of notifying one member of a room that a user joined or left. Most of it arises at the members, who have to
 /// read it.
 pub(crate) const NOTICE_WORK: u64 = 50;

@@ -22,6 +22,7 @@ use std::time::{Duration, Instant};
 
 use crate::domain::content::{Coordinator, ErrorContent, Heartbeat, Hello, Liveness};
 use crate::domain::ids::{Name, partners};
+use crate::domain::message::rules::Forwarded;
 use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{Message, MessageType, NodeId};
 use crate::error::RequestError;
@@ -409,9 +410,7 @@ impl Core {
 /// Whether the names of the user and the room in a message of another server are valid. Log records inside a message
 /// may have older names, and are not checked here.
 pub(crate) fn has_valid_names(msg: &Message) -> bool {
-    use MessageType::{Chat, ClientJoin, ClientLeave, Delete, JoinRoom, LeaveRoom};
-    let is_of_user =
-        matches!(msg.message_type, Chat | ClientJoin | ClientLeave | Delete | JoinRoom | LeaveRoom);
+    let is_of_user = msg.message_type.rules().forwarded == Forwarded::ForUser;
     // Only messages for the replicated log have an index.
     let is_private = msg.seq.is_some() && partners(&msg.room_id).is_some();
     (msg.room_id.is_empty() || Name::is_valid(&msg.room_id) || is_private)

@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 
 use super::LogEngine;
 use crate::domain::content::Arrival;
-use crate::domain::{Index, Message, MessageType, NodeId};
+use crate::domain::{Index, Message, NodeId};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::step::Step;
 
@@ -46,7 +46,7 @@ pub(super) struct RecentChanges {
 impl RecentChanges {
     /// Remembers the applied `entry`, if it is a change.
     pub(super) fn note(&mut self, entry: &Message, now: Instant) {
-        if is_change(entry) {
+        if entry.message_type.rules().is_timely {
             self.insert(entry, &entry.message_id, now);
         }
     }
@@ -76,7 +76,10 @@ impl RecentChanges {
 impl LogEngine {
     /// The arrival of `msg`, if it is a change that arrives now. Its time is set when it is forwarded.
     pub(super) fn arrival_of(&self, msg: &Message) -> Option<Box<Arrival>> {
-        is_change(msg).then(|| Arrival { applied: self.storage.applied(), clock_ms: 0 }.into())
+        msg.message_type
+            .rules()
+            .is_timely
+            .then(|| Arrival { applied: self.storage.applied(), clock_ms: 0 }.into())
     }
 
     /// Sets the time of arrival in `msg`, a waiting change that is about to be sent to `leader`.
@@ -103,11 +106,6 @@ impl LogEngine {
 pub(super) fn is_late(msg: &Message, clock_ms: u64) -> bool {
     let age = |arrival: &Arrival| Duration::from_millis(clock_ms.saturating_sub(arrival.clock_ms));
     msg.arrival.as_deref().is_some_and(|arrival| age(arrival) > WAIT_MAX)
-}
-
-fn is_change(msg: &Message) -> bool {
-    use MessageType::{Account, Away, Kick, Mode, Topic};
-    matches!(msg.message_type, Account | Topic | Mode | Kick | Away)
 }
 
 fn key_of(msg: &Message, id: &str) -> (String, String) {

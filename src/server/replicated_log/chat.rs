@@ -17,6 +17,7 @@ use super::history::deleted;
 use crate::domain::checked::message_id_fault;
 use crate::domain::content::{Deletion, OUTDATED, Position};
 use crate::domain::ids::{Name, partners};
+use crate::domain::message::rules::Forwarded;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::timestamp::not_before;
@@ -28,7 +29,7 @@ use crate::server::consensus::size_of_entry;
 use crate::server::core::Core;
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES, not_ready};
 use crate::server::core::connections::Blocked;
-use crate::server::core::limits::{DELETE_WORK, REQUEST_WORK};
+use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
 use crate::server::step::Step;
 
@@ -229,7 +230,7 @@ impl LogEngine {
     /// Applies a committed entry. Messages for members and their acknowledgements are left in `unsent`: with a hundred members, each
     /// write to all of them costs more than all the rest.
     fn apply_entry(&mut self, core: &mut Core, entry: &Entry, unsent: &mut Unsent, step: &Step) {
-        let is_shown = matches!(entry.message_type, MessageType::Chat | MessageType::Delete);
+        let is_shown = entry.message_type.rules().in_history;
         if !is_shown || unsent.room_id != entry.room_id {
             self.send_applied(core, unsent, step);
             unsent.room_id.clone_from(&entry.room_id);
@@ -389,7 +390,7 @@ impl LogEngine {
             .with_content(&deletion);
         placed.session = Some(session.into());
         self.forwards.push(session, Outgoing { conn, since: step.now, msg: placed });
-        core.charge(conn, DELETE_WORK, step);
+        core.charge(conn, REWRITE_WORK, step);
         core.note_written(session, 1, ids_bytes, step);
         Ok(())
     }
@@ -397,15 +398,9 @@ impl LogEngine {
 
 /// Whether a message between servers is a client's message that was forwarded to the leader.
 pub(super) fn is_passed_on(msg: &Message) -> bool {
-    use MessageType::{
-        Account, Chat, ClientJoin, ClientLeave, Delete, JoinRoom, LeaveRoom, Rename,
-    };
-    let is_change = matches!(
-        msg.message_type,
-        Chat | Delete | ClientJoin | ClientLeave | JoinRoom | LeaveRoom | Rename | Account
-    );
+    let is_entry = msg.message_type.rules().forwarded != Forwarded::Never;
     // Questions about sessions between servers have no number.
-    msg.session.is_some() && msg.seq.is_some() && (is_change || msg.message_type.is_note())
+    msg.session.is_some() && msg.seq.is_some() && is_entry
 }
 
 /// The error for a client whose `entry` was refused.

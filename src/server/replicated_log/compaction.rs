@@ -136,7 +136,7 @@ impl LogEngine {
     pub(super) fn answer_when_sent(&mut self, core: &mut Core, pending: PendingAck, step: &Step) {
         let entry = &pending.entry;
         let session = entry.session.as_deref().unwrap_or_default();
-        let is_shown = matches!(entry.message_type, MessageType::Chat | MessageType::Delete);
+        let is_shown = entry.message_type.rules().in_history;
         if is_shown && self.is_replaying(session, &entry.room_id) {
             let key = (session.to_string(), replay_of(&entry.room_id).to_string());
             self.pending_acks.entry(key).or_default().push(pending);

@@ -14,6 +14,7 @@ use crate::domain::content::{
     Release, Rule, Status, UserStatus, UsersRequest, Welcome,
 };
 use crate::domain::ids::{Name, Named, partners};
+use crate::domain::message::rules::Request;
 use crate::domain::request_checks::parse;
 use crate::domain::{Chat, Message, MessageType, NodeId};
 use crate::error::RequestError;
@@ -111,7 +112,7 @@ impl Engine for LogEngine {
         step: &Step,
     ) -> Result<(), Blocked> {
         use MessageType::{History, Member, Stats, Users};
-        let only_asks = matches!(msg.message_type, History | Member | Stats | Users);
+        let only_asks = msg.message_type.rules().request == Request::Question;
         if !only_asks && self.count_replays(session, None) > 0 {
             let reason = "the history of a room is still being sent";
             return Err(core.must_read_first(session, &msg.message_id, reason));

@@ -6,6 +6,7 @@
 use std::time::{Duration, Instant};
 
 use super::{RaftNode, Role};
+use crate::domain::message::rules::EFFORT_MAX;
 use crate::domain::request_checks::parse;
 use crate::domain::{Entry, Index, Message, MessageType, NodeId, Term};
 use crate::error::RequestError;
@@ -17,38 +18,11 @@ use crate::storage::LogIndex;
 /// Maximum bytes of entries applied in one step; the last entry may exceed it.
 const APPLIED_BYTES: usize = 1024 * 1024;
 
-/// Maximum [effort] of the entries applied in one step: about three milliseconds.
-///
-/// [effort]: effort_of
-const EFFORT_MAX: usize = 64;
-
-/// How much an entry of this type can take to apply, in parts of [`EFFORT_MAX`]. Messages are limited by their bytes.
-fn effort_of(message_type: MessageType) -> usize {
-    match message_type {
-        // A deletion rewrites a block of 64 KiB, which is slow. The others notify everybody who shares a
-        // room with the user.
-        MessageType::Delete | MessageType::Erase | MessageType::Away | MessageType::Rename => {
-            EFFORT_MAX / 8
-        }
-        // The rights of all clients are checked.
-        MessageType::Account => EFFORT_MAX / 4,
-        // They notify the members of one room. A CLIENT_JOIN seldom notifies more, with another real name.
-        MessageType::JoinRoom
-        | MessageType::LeaveRoom
-        | MessageType::Kick
-        | MessageType::Topic
-        | MessageType::Mode
-        | MessageType::ClientJoin => 1,
-        // Others are told of CLIENT_LEAVE in later steps.
-        _ => 0,
-    }
-}
-
 /// How many of the next entries, which have these types, fit into one step.
 fn count_for_step(types: impl Iterator<Item = MessageType>) -> usize {
     let mut effort = 0;
     let fits = |message_type: &MessageType| {
-        effort += effort_of(*message_type);
+        effort += message_type.rules().effort;
         effort <= EFFORT_MAX
     };
     types.take_while(fits).count()
