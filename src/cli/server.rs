@@ -21,7 +21,6 @@ use crate::network::tcp_connection::{ConnectionSettings, TlsSettings};
 use crate::network::tls::{ClientTls, PublicCertificate, ServerTls};
 #[cfg(feature = "tls")]
 use crate::network::tls::{PrivateCertificates, Site};
-use crate::open_files;
 use crate::server::core::health_checks::HealthTiming;
 use crate::server::core::limits::ClientLimits;
 use crate::server::recovery::LogOpening;
@@ -30,9 +29,9 @@ use crate::server::threads::ServerIo;
 use crate::server::{Failover, ServerNode};
 use crate::storage::refusers::Refusers;
 use crate::storage::{DataFolder, LogOptions, Seal};
-use crate::system_limits;
 use crate::threads::Threads;
 use crate::trace::TraceFile;
+use crate::{open_files, system_limits};
 
 /// Runs a server until ctrl-c, SIGTERM or SIGHUP. Returns why it could not start, or why it had to stop.
 pub(super) fn run(config: Settings, more: &MoreSettings) -> Result<(), StartError> {
@@ -57,7 +56,7 @@ pub(super) fn run(config: Settings, more: &MoreSettings) -> Result<(), StartErro
     loop {
         let PreparedServer { mut node, outside, mut folder } =
             PreparedServer::new(&config, more, room, label.clone())?;
-        node.core.is_registration_open = more.registration_open;
+        node.core.limits.is_registration_open = more.registration_open;
         match node.run_behind(outside, proxies.clone(), &stop) {
             Err(StartError::OldCopy(reason)) => {
                 log::error!(

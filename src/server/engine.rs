@@ -90,6 +90,17 @@ pub(super) struct Leadership<'a> {
     pub(super) state: ServerState,
 }
 
+/// What an engine has left to do at the end of a step.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Settled {
+    /// Whether another step could do more at once.
+    pub(super) has_more_to_do: bool,
+    /// Whether passwords are waiting to be checked.
+    pub(super) has_passwords: bool,
+    /// Whether this server resigned as leader and its successor does not lead yet.
+    pub(super) hands_over: bool,
+}
+
 /// The replication protocol of a design.
 pub(super) trait Engine: Debug + Recovery + Send {
     /// The leader, term and role.
@@ -188,9 +199,8 @@ pub(super) trait Engine: Debug + Recovery + Send {
     /// Does periodic work: holds an election if one is due, and accepts clients once it can serve them.
     fn tick(&mut self, core: &mut Core, step: &Step);
 
-    /// Completes a batch of messages: shows, acknowledges and replicates what is due. Returns whether another step
-    /// could do more at once.
-    fn settle(&mut self, core: &mut Core, step: &Step) -> bool;
+    /// Completes a batch of messages: shows, acknowledges and replicates what is due.
+    fn settle(&mut self, core: &mut Core, step: &Step) -> Settled;
 
     /// The number of rooms on all servers.
     fn count_rooms(&self, core: &Core) -> usize;

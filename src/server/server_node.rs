@@ -91,7 +91,7 @@ impl ServerNode {
 
     /// Delivers the core's events to the engine.
     pub(super) fn handle_events(&mut self, step: &Step) {
-        while let Some(event) = self.core.events.pop_front() {
+        while let Some(event) = self.core.agenda.next_event() {
             self.engine.on_event(&mut self.core, event, step);
         }
     }
@@ -138,7 +138,7 @@ impl ServerNode {
         self.core.dial_servers(step);
         self.core.check_connections(step);
         self.expire_presence(step);
-        self.core.written.expire(step.now);
+        self.core.limits.written.expire(step.now);
         self.forget_makers(step.now);
         self.handle_events(step);
     }
@@ -155,7 +155,7 @@ impl ServerNode {
         self.core.tell_departures(step);
         self.core.tell_watchers(step);
         self.handle_events(step);
-        self.core.has_more_to_do = self.engine.settle(&mut self.core, step);
+        self.core.lifecycle.settled = self.engine.settle(&mut self.core, step);
         self.handle_events(step);
         self.core.retry_after_news(step);
     }
@@ -163,7 +163,7 @@ impl ServerNode {
     /// Whether another step could do more at once: send more history, notify members of sessions that left, or apply
     /// more committed entries.
     pub fn has_more_to_do(&self) -> bool {
-        !self.core.departures.is_empty() || self.core.has_more_to_do
+        self.core.agenda.count_departures() > 0 || self.core.lifecycle.settled.has_more_to_do
     }
 }
 

@@ -42,7 +42,7 @@ impl ServerNode {
     ) -> Result<(), Blocked> {
         let join: ClientJoin = parse(msg)?;
         check_name(msg, "user name", &msg.sender_id)?;
-        if !self.core.ready {
+        if !self.core.is_ready() {
             return Err(not_ready(&msg.message_id, "the server is starting"));
         }
         // Without a secret, the session cannot be resumed. Its id is unique, because incarnations and connection ids
@@ -61,9 +61,9 @@ impl ServerNode {
         let logged_in = self.engine.admit(&mut self.core, conn, msg, &join, session, step)?;
         // The session stays in its former rooms only if it rejoins them soon.
         if self.core.presence.get(session).is_some_and(|info| !info.rooms.is_empty()) {
-            self.core.resumed.insert(session.into(), step.now);
+            self.core.agenda.resumed.insert(session.into(), step.now);
         } else {
-            self.core.resumed.remove(session);
+            self.core.agenda.resumed.remove(session);
         }
         if let Some(old) = self.core.clients.get(session).map(|client| client.conn) {
             self.core.move_session(session, old, &self.core.server_id.to_string(), step);
@@ -82,7 +82,7 @@ impl ServerNode {
         if let Some(conn) = self.core.conns.get_mut(&conn) {
             conn.role = Role::Client(session.into());
             conn.login = logged_in.then(|| user.into());
-            conn.account = self.core.accounts.of_newcomer(conn.addr.ip());
+            conn.account = self.core.limits.accounts.of_newcomer(conn.addr.ip());
         }
         if !logged_in && !self.core.takes_guests() {
             // Guests were allowed when its login began.

@@ -187,7 +187,7 @@ impl Core {
         };
         let waiting = Waiting { since, beat_at, retry_at, has_news, limit, is_answered, error };
         conn.waiting = Some(waiting.into());
-        self.unsettled.insert(id);
+        self.agenda.unsettled.insert(id);
         Flow::Wait
     }
 
@@ -197,7 +197,7 @@ impl Core {
         let Some(known) = self.conns.get_mut(&conn) else { return Flow::Close };
         let (addr, is_stranger) = (known.addr, known.role == Role::New);
         if *error == RequestError::KeyNeeded {
-            self.key_faults.tell(error, &addr, step.now);
+            self.limits.key_faults.tell(error, &addr, step.now);
         } else {
             // Do not log errors of strangers, who could fill the disk. But operators must see those of servers.
             let is_of_server = matches!(
@@ -229,10 +229,10 @@ impl Core {
 
     /// After a change, resumes the requests that may have waited for it.
     pub(crate) fn retry_after_news(&mut self, step: &Step) {
-        if !std::mem::take(&mut self.progress) {
+        if !self.agenda.take_progress() {
             return;
         }
-        for id in &self.unsettled {
+        for id in &self.agenda.unsettled {
             let Some(conn) = self.conns.get_mut(id).filter(|conn| !conn.account.is_over) else {
                 continue;
             };
@@ -247,11 +247,11 @@ impl Core {
     pub(crate) fn check_connections(&mut self, step: &Step) {
         let mut silent = Vec::new();
         let share = self.config.limits.request_share;
-        self.accounts.expire(step.now, share);
+        self.limits.accounts.expire(step.now, share);
         let conns = &mut self.conns;
         let is_unsettled = |conn: &Conn| conn.role == Role::New || conn.waiting.is_some();
-        self.unsettled.retain(|id| conns.get(id).is_some_and(is_unsettled));
-        for id in &self.unsettled {
+        self.agenda.unsettled.retain(|id| conns.get(id).is_some_and(is_unsettled));
+        for id in &self.agenda.unsettled {
             let Some(conn) = conns.get_mut(id) else { continue };
             if conn.role == Role::New
                 && conn.waiting.is_none()
@@ -259,7 +259,8 @@ impl Core {
             {
                 silent.push((*id, conn.dialled.clone()));
             }
-            let is_paid_off = conn.account.is_over && !self.accounts.hold_up(conn, step.now, share);
+            let is_paid_off =
+                conn.account.is_over && !self.limits.accounts.hold_up(conn, step.now, share);
             let Some(waiting) = &mut conn.waiting else { continue };
             let is_free = |name: &str| self.presence.holder_of_name(name, "", step.now).is_none();
             if step.now >= waiting.since + waiting.limit

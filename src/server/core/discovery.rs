@@ -79,13 +79,13 @@ impl ServerNode {
             "other servers now reach this one at {address}, no longer at {}",
             core.config.address
         );
-        core.dials.moved(&core.config.address, address);
+        core.cluster.dials.moved(&core.config.address, address);
         core.config.address = address.clone();
         (core.ip_address, core.port) = split_address(address);
         core.election_module.moved(address);
         self.engine.on_event(core, CoreEvent::Moved(address.clone()), step);
         step.cm.broadcast_to_all(&self.core.news_of_itself());
-        self.core.discovery.said_at = None;
+        self.core.cluster.discovery.said_at = None;
     }
 
     /// Answers a client's DISCOVERY over TCP, with the rooms that the `reader` may know of.
@@ -112,13 +112,14 @@ impl Core {
     /// Broadcasts over UDP that this server exists, if it is time. The diagram's `_broadcast_server_discovery`.
     pub(crate) fn broadcast_server_discovery(&mut self, step: &Step) {
         let alone = self.servers.values().all(|info| info.conn.is_none());
-        let is_eager = alone || !self.ready || self.discovery.is_awaited;
+        let is_eager = alone || !self.is_ready() || self.cluster.discovery.is_awaited;
         let pause = if is_eager { EAGER } else { CALM };
-        let due = self.discovery.said_at.is_none_or(|at| step.now >= at + pause);
+        let due = self.cluster.discovery.said_at.is_none_or(|at| step.now >= at + pause);
         if !self.config.discovery || !due || self.waits_for_peers() {
             return;
         }
-        (self.discovery.said_at, self.discovery.is_awaited) = (Some(step.now), false);
+        (self.cluster.discovery.said_at, self.cluster.discovery.is_awaited) =
+            (Some(step.now), false);
         let news = sealed(self.config.key.as_ref(), self.news_of_itself());
         step.cm.send_udp(&news, None);
     }
@@ -149,7 +150,7 @@ impl Core {
 
     /// How many servers are expected to found the cluster.
     pub(crate) fn founders(&self) -> usize {
-        self.config.bootstrap_expect.unwrap_or_else(|| self.dials.founders())
+        self.config.bootstrap_expect.unwrap_or_else(|| self.cluster.dials.founders())
     }
 
     /// Handles a datagram. The diagram's `_handle_udp_message`.
@@ -194,10 +195,10 @@ impl Core {
             }
             return;
         }
-        self.discovery.is_awaited |= cluster_id.is_none();
+        self.cluster.discovery.is_awaited |= cluster_id.is_none();
         let is_connected = self.servers.get(&id).is_some_and(|info| info.conn.is_some());
         if !is_connected && self.may_meet(*cluster_id) {
-            self.dials.meet(address, Dials::stagger(&self.server_id, &id), step.now);
+            self.cluster.dials.meet(address, Dials::stagger(&self.server_id, &id), step.now);
         }
     }
 
@@ -207,7 +208,7 @@ impl Core {
             // A server without a cluster decides itself which one it joins.
             cluster_id.is_some_and(|id| self.is_own_cluster(id))
         } else {
-            !self.dials.has_peers() && !self.discovery.keeps_apart
+            !self.cluster.dials.has_peers() && !self.cluster.discovery.keeps_apart
         }
     }
 
@@ -221,7 +222,10 @@ impl Core {
         to: SocketAddr,
         step: &Step,
     ) {
-        if *cluster == *self.config.cluster && self.ready && self.discovery.may_answer(step.now) {
+        if *cluster == *self.config.cluster
+            && self.is_ready()
+            && self.cluster.discovery.may_answer(step.now)
+        {
             self.send_rooms_to_client(msg, bytes_max, to, step);
         }
     }

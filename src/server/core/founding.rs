@@ -19,16 +19,65 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::time::Instant;
 
 use crate::domain::content::{ClusterIds, Hello};
 use crate::domain::{ClusterId, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
+use crate::server::core::dials::Dials;
+use crate::server::core::discovery::Discovery;
+use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 
 /// The most ids that are kept. The largest are dropped. Each further id comes from a merger by an operator.
 const IDS_MAX: usize = 64;
+
+/// The cluster of a server, and how the server finds and reaches the other members.
+#[derive(Debug)]
+pub(crate) struct Cluster {
+    /// The ids of the cluster, or of the one that the server is joining.
+    ids: BTreeSet<ClusterId>,
+    /// The id in designs where it never changes, once it is in the log.
+    fixed_id: Option<ClusterId>,
+    /// Addresses to dial, and when.
+    pub(crate) dials: Dials,
+    /// How the server finds others and is found by them.
+    pub(super) discovery: Discovery,
+}
+
+impl Cluster {
+    pub(super) fn new(config: &NodeConfig, now: Instant) -> Self {
+        let dials = Dials::new(&config.peers, &config.address, now);
+        Self { ids: BTreeSet::new(), fixed_id: None, dials, discovery: Discovery::default() }
+    }
+
+    /// The current and former ids.
+    pub(crate) fn ids(&self) -> &BTreeSet<ClusterId> {
+        &self.ids
+    }
+
+    /// The id that was [fixed](Self::fix_id).
+    pub(crate) fn fixed_id(&self) -> Option<ClusterId> {
+        self.fixed_id
+    }
+
+    /// Joins the cluster with these `ids`, unless one is known. Otherwise the server could join two clusters before it
+    /// learns the members of one.
+    pub(crate) fn join(&mut self, ids: BTreeSet<ClusterId>) {
+        if self.ids.is_empty() {
+            self.ids = ids;
+        }
+    }
+
+    /// From now on `id` is the only id.
+    pub(crate) fn fix_id(&mut self, id: ClusterId) {
+        if self.fixed_id.replace(id) != Some(id) {
+            self.ids = BTreeSet::from([id]);
+        }
+    }
+}
 
 impl Core {
     /// Whether the dialled connection `conn` leads directly to the sender of `hello`: both ends see the same two addresses. A proxy, or a
@@ -45,24 +94,24 @@ impl Core {
 
     /// The id of the cluster that this server belongs to or is joining, once it is known.
     pub fn cluster_id(&self) -> Option<ClusterId> {
-        self.founded.first().copied()
+        self.cluster.ids.first().copied()
     }
 
     /// Whether `id` is a current or former id of this server's cluster.
     pub(crate) fn is_own_cluster(&self, id: ClusterId) -> bool {
-        self.founded.contains(&id)
+        self.cluster.ids.contains(&id)
     }
 
     /// Whether this server has yet to learn its cluster from its `--peers`.
     pub(crate) fn waits_for_peers(&self) -> bool {
-        self.cluster_id().is_none() && self.dials.has_peers()
+        self.cluster_id().is_none() && self.cluster.dials.has_peers()
     }
 
     /// Fills in the fields of a HELLO about the cluster. `dialled` is the receiver's address, if this server dialled.
     pub(crate) fn introduce_cluster(&self, hello: &mut Hello, dialled: Option<&str>) {
         hello.cluster_id = self.cluster_id();
-        hello.merged = self.founded.iter().skip(1).copied().collect();
-        hello.named = dialled.is_some_and(|address| self.dials.is_named(address));
+        hello.merged = self.cluster.ids.iter().skip(1).copied().collect();
+        hello.named = dialled.is_some_and(|address| self.cluster.dials.is_named(address));
     }
 
     /// Whether the sender of `hello` has to retry later, because this server has yet to learn its cluster from its
@@ -86,8 +135,8 @@ impl Core {
             return self.answer_hello(conn, step);
         };
         if self.is_direct(conn, hello, step) {
-            self.dials.is_own(&address);
-        } else if self.dials.leads_back(&address) {
+            self.cluster.dials.is_own(&address);
+        } else if self.cluster.dials.leads_back(&address) {
             log::warn!(
                 "{address} leads back to this server, but not directly. If it is this server's address, set it with \
                  --advertise; otherwise another program listens there"
@@ -98,7 +147,7 @@ impl Core {
 
     /// Whether an operator named one of the two servers to the other.
     fn is_named(&self, hello: &Hello, dialled: Option<&str>) -> bool {
-        hello.named || dialled.is_some_and(|address| self.dials.is_named(address))
+        hello.named || dialled.is_some_and(|address| self.cluster.dials.is_named(address))
     }
 
     /// Refuses the sender of `hello` if it belongs to another cluster, unless the two clusters merge.
@@ -107,7 +156,7 @@ impl Core {
         hello: &Hello,
         dialled: Option<&str>,
     ) -> Result<(), RequestError> {
-        let (mine, theirs) = (&self.founded, hello.cluster_ids());
+        let (mine, theirs) = (&self.cluster.ids, hello.cluster_ids());
         let (Some(my_id), Some(their_id)) = (mine.first(), theirs.first()) else { return Ok(()) };
         let merges = !self.config.design.has_one_order() && self.is_named(hello, dialled);
         if merges || !mine.is_disjoint(&theirs) {
@@ -123,24 +172,24 @@ impl Core {
 
     /// Adds ids recovered from the log.
     pub(crate) fn recover_cluster(&mut self, ids: &BTreeSet<ClusterId>) {
-        self.founded.extend(ids);
-        while self.founded.len() > IDS_MAX {
-            self.founded.pop_last();
+        self.cluster.ids.extend(ids);
+        while self.cluster.ids.len() > IDS_MAX {
+            self.cluster.ids.pop_last();
         }
     }
 
     /// The message MEMBERS of the design `ring`, which is also a log record.
     pub(crate) fn news_of_cluster(&self) -> Message {
-        let ids = ClusterIds { cluster_ids: self.founded.clone() };
+        let ids = ClusterIds { cluster_ids: self.cluster.ids.clone() };
         Message::new(MessageType::Members, self.server_id.as_str()).with_content(&ids)
     }
 
     /// Datagrams of other servers may be lost in a flood. A new server must not take that for silence and found a cluster of its own.
     /// Returns whether it waits because of the flood.
     pub(crate) fn note_udp_flood(&mut self, step: &Step) -> bool {
-        let waits = self.cluster_id().is_none() && !self.dials.has_peers();
+        let waits = self.cluster_id().is_none() && !self.cluster.dials.has_peers();
         if waits {
-            self.started_at = step.now;
+            self.lifecycle.wait_again(step.now);
         }
         waits
     }
@@ -155,19 +204,19 @@ impl Core {
 
     /// A connected server of the same cluster knows these `ids`. If any are new, they are logged and broadcast.
     pub(crate) fn merge_clusters(&mut self, ids: &BTreeSet<ClusterId>, step: &Step) {
-        let before = self.founded.clone();
+        let before = self.cluster.ids.clone();
         self.recover_cluster(ids);
-        if self.founded == before {
+        if self.cluster.ids == before {
             return;
         }
         let news = self.news_of_cluster();
         step.log.append(&news);
         step.cm.broadcast_to_all(&news);
-        if let Some(id) = self.founded.first() {
+        if let Some(id) = self.cluster.ids.first() {
             let how =
                 if before.is_empty() { "belongs to the" } else { "found another part of its" };
             log::info!("{how} cluster {:?}, id {id}", self.config.cluster);
         }
-        self.progress = true;
+        self.agenda.note_progress();
     }
 }

@@ -24,18 +24,44 @@
 //! The server's own machine is exempt, because a proxy or a benchmark may run there. Its guests pay only for CHATs that are repeated,
 //! refused, long or have line breaks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::{Chat, Content, Message, MessageType};
+use crate::domain::{Chat, Content, Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::{ConnId, source_of};
 use crate::server::core::Core;
 use crate::server::core::connections::{Blocked, Conn, Role};
 use crate::server::step::Step;
+
+mod guests;
+mod key_faults;
+mod rooms_made;
+mod written;
+
+pub(crate) use written::Writer;
+
+/// What clients and strangers have used of their limits.
+#[derive(Debug, Default)]
+pub(crate) struct Limits {
+    /// The work that clients requested, per user and address.
+    pub(crate) accounts: Accounts,
+    /// How much each user has written.
+    pub(crate) written: written::Written,
+    /// Who created each room.
+    pub(crate) rooms_made: rooms_made::RoomsMade,
+    /// Connections without the right cluster key, for the log.
+    pub(crate) key_faults: key_faults::KeyFaults,
+    /// The other servers that refused guests when they were last connected.
+    pub(crate) refusers: BTreeSet<NodeId>,
+    /// How many servers were rejected because of [`SERVERS_MAX`](crate::server::core::neighbours::SERVERS_MAX).
+    pub(crate) servers_refused: u64,
+    /// Whether the first password for a free name creates its account (`--registration open`).
+    pub(crate) is_registration_open: bool,
+}
 
 /// The longest content of a request other than CHAT, in bytes. It is parsed while others wait. A room position with
 /// 2,000 server incarnations fits.
@@ -293,7 +319,7 @@ impl Core {
     ) -> Result<(), Blocked> {
         let share = self.config.limits.request_share;
         let Some(conn) = self.conns.get_mut(&id) else { return Ok(()) };
-        if self.accounts.hold_up(conn, step.now, share) {
+        if self.limits.accounts.hold_up(conn, step.now, share) {
             let message_id = message_id.into();
             let reason = "this connection exceeds its share of the server's time".into();
             return Err(Blocked::Wait(RequestError::NotReady { message_id, reason }));
@@ -305,7 +331,7 @@ impl Core {
     /// does not know yet. The first question of a connection never waits for other strangers.
     pub(crate) fn may_stranger_ask(&mut self, ip: IpAddr, is_first: bool, step: &Step) -> bool {
         let share = self.config.limits.request_share;
-        let shared = self.accounts.0.entry(Payer::Strangers(source_of(ip))).or_default();
+        let shared = self.limits.accounts.0.entry(Payer::Strangers(source_of(ip))).or_default();
         let may_ask = is_first || !shared.is_still_over(step.now, share);
         if may_ask {
             shared.charge(REQUEST_WORK, step.now, share);
@@ -339,13 +365,14 @@ impl Core {
             Payer::Strangers(_) | Payer::Senders(_) | Payer::Former(_) => 1,
         };
         let (work, share) = (work.saturating_mul(servers as u64), self.config.limits.request_share);
-        self.accounts.0.entry(payer).or_default().charge(work, step.now, share);
+        self.limits.accounts.0.entry(payer).or_default().charge(work, step.now, share);
     }
 
     /// Whether `user`, whose password is proven, may log in now. Charges for it, and for the notices to `told` sessions.
     pub(crate) fn may_pay_login(&mut self, user: &str, told: usize, step: &Step) -> bool {
         let (payer, share) = (Payer::User(user.into()), self.config.limits.request_share);
-        let debt = self.accounts.0.get(&payer).map_or(0, |account| account.debt(step.now, share));
+        let debt =
+            self.limits.accounts.0.get(&payer).map_or(0, |account| account.debt(step.now, share));
         // The user's other sessions pause at `AT_ONCE`. One that is sent a long history must not lock out the next one.
         let may_log_in = debt <= AT_ONCE + work_in(PAUSE_MAX, share) / 2;
         if may_log_in {
@@ -410,13 +437,15 @@ impl Core {
     pub(crate) fn is_crowded(&self, session: &str) -> bool {
         let conn = self.clients.get(session).and_then(|client| self.conns.get(&client.conn));
         let payer = conn.and_then(|conn| source_of(conn.addr.ip())).map(Payer::Senders);
-        payer.and_then(|payer| self.accounts.0.get(&payer)).is_some_and(|shared| shared.is_over)
+        payer
+            .and_then(|payer| self.limits.accounts.0.get(&payer))
+            .is_some_and(|shared| shared.is_over)
     }
 
     /// Charges `address` for messages of its client `conn`, and the client too if the address is over the limit.
     fn charge_senders(&mut self, conn: ConnId, address: IpAddr, work: u64, step: &Step) {
         let share = self.config.limits.request_share;
-        let shared = self.accounts.0.entry(Payer::Senders(address)).or_default();
+        let shared = self.limits.accounts.0.entry(Payer::Senders(address)).or_default();
         shared.charge(work, step.now, share);
         if shared.is_still_over(step.now, share)
             && let Some(conn) = self.conns.get_mut(&conn)
@@ -432,7 +461,7 @@ impl Core {
     pub(crate) fn may_be_told(&self, conn: ConnId, is_long: bool, step: &Step) -> bool {
         let share = self.config.limits.request_share;
         let Some(conn) = self.conns.get(&conn) else { return true };
-        let shared = conn.payer().and_then(|payer| self.accounts.0.get(&payer));
+        let shared = conn.payer().and_then(|payer| self.limits.accounts.0.get(&payer));
         // A history stops below the debt at which paused requests go on. Otherwise they would wait until it has ended.
         let most = AT_ONCE.saturating_sub(2 * work_in(PAUSE_LEAST, share));
         shared.is_none_or(|account| account.debt(step.now, share) <= most)

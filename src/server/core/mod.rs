@@ -6,65 +6,59 @@
 //! ```
 //!
 //! [`Core`] never calls the engine, so that both can be borrowed mutably at the same time. Instead it queues events for
-//! the engine in `events`. [`ServerNode`](crate::server::ServerNode) delivers them after each message or tick.
+//! the engine in its `agenda`. [`ServerNode`](crate::server::ServerNode) delivers them after each message or tick.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Instant;
 
 use indexmap::IndexMap;
 
-use crate::domain::{ClusterId, NodeId, Room};
+use crate::domain::{NodeId, Room};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::core::agenda::Agenda;
 use crate::server::core::connections::{Conn, LocalClient, Role};
-use crate::server::core::dials::Dials;
-use crate::server::core::discovery::Discovery;
 use crate::server::core::failure_detector::FailureDetector;
+use crate::server::core::founding::Cluster;
 use crate::server::core::health_checks::Failover;
 use crate::server::core::heartbeat_stats::HeartbeatStats;
-use crate::server::core::key_faults::KeyFaults;
-use crate::server::core::limits::{Account, Accounts};
+use crate::server::core::lifecycle::Lifecycle;
+use crate::server::core::limits::{Account, Limits};
 use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
 use crate::server::core::presence::Presence;
-use crate::server::core::rooms_made::RoomsMade;
-use crate::server::core::sessions::Departure;
 use crate::server::core::time_sync::TimeSync;
-use crate::server::core::written::Written;
 use crate::server::election::Election;
 use crate::server::engine::CoreEvent;
 use crate::server::server_node::split_address;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 
+mod agenda;
 pub(crate) mod clients;
 pub(crate) mod connections;
 pub mod dials;
 pub(crate) mod discovery;
 pub mod failure_detector;
 pub(crate) mod founding;
-mod guests;
 pub mod health_checks;
 pub(crate) mod heartbeat_stats;
 pub(crate) mod inbound;
-mod key_faults;
+pub(crate) mod lifecycle;
 pub mod limits;
 pub(crate) mod members;
 pub mod neighbours;
 pub mod peers;
 pub mod presence;
 pub(crate) mod replays;
-mod rooms_made;
 pub(crate) mod sessions;
 pub(crate) mod status;
 pub mod time_sync;
 pub(crate) mod users;
 pub mod watchers;
-pub(crate) mod written;
 
 /// The state that all designs share. It has the attributes of the class diagram's `ServerNode`.
 #[derive(Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "they change one by one")]
 pub struct Core {
     /// This server's id.
     pub server_id: NodeId,
@@ -93,65 +87,20 @@ pub struct Core {
     pub time_sync: TimeSync,
     /// The TCP health checks. `None` where they do not run.
     pub failover: Option<Failover>,
-    /// How many servers were rejected because of [`SERVERS_MAX`](crate::server::core::neighbours::SERVERS_MAX).
-    pub(crate) servers_refused: u64,
-    /// The other servers that refused guests when they were last connected.
-    pub(crate) refusers: BTreeSet<NodeId>,
     /// The open connections.
     pub(crate) conns: BTreeMap<ConnId, Conn>,
-    /// The connections that are new or whose request waits. May contain others for a while. Each tick checks only
-    /// these.
-    pub(crate) unsettled: BTreeSet<ConnId>,
     /// The clients that are connected here, by session.
     pub(crate) clients: IndexMap<String, LocalClient>,
-    /// Sessions that reconnected here, and when. They may not have rejoined all their rooms yet.
-    pub(crate) resumed: BTreeMap<String, Instant>,
-    /// The work that clients requested, per address.
-    pub(crate) accounts: Accounts,
-    /// Who created each room.
-    pub(crate) rooms_made: RoomsMade,
-    /// Sessions that left rooms, where the members still have to be notified.
-    pub(crate) departures: VecDeque<Departure>,
-    /// How much each user has written.
-    pub(crate) written: Written,
+    /// The cluster that this server belongs to, and how it reaches the other servers.
+    pub(crate) cluster: Cluster,
+    /// What clients have used of their limits.
+    pub(crate) limits: Limits,
+    /// The work that is left for a later moment.
+    pub(crate) agenda: Agenda,
+    /// Whether this server is starting, serves clients, or must stop.
+    pub(crate) lifecycle: Lifecycle,
     /// The lateness of this server's heartbeats, and the number of leader changes.
     pub(crate) heartbeat_stats: HeartbeatStats,
-    /// Addresses to dial, and when.
-    pub(crate) dials: Dials,
-    /// Connections without the right cluster key, for the log.
-    pub(crate) key_faults: KeyFaults,
-    /// When this server was started. A [flood of datagrams](Self::note_udp_flood) can make it later.
-    pub(crate) started_at: Instant,
-    /// Whether clients are accepted: the other servers had time to answer, and there is a leader.
-    pub(crate) ready: bool,
-    /// How this server finds others and is found by them.
-    pub(crate) discovery: Discovery,
-    /// The ids of this server's cluster, or of the one that it is joining. See [`founding`].
-    pub(crate) founded: BTreeSet<ClusterId>,
-    /// Whether something changed that waiting requests may have waited for.
-    pub(crate) progress: bool,
-    /// Why this server must stop, for example because its id is taken. The shell then stops it.
-    pub(crate) fatal: Option<String>,
-    /// Whether the data folder is an old copy. The server must not continue with this disk id.
-    pub(crate) has_old_copy: bool,
-    /// Whether this server must stop because its log differs from the cluster's.
-    pub(crate) has_diverged: bool,
-    /// Whether this server resigned as leader and its successor does not lead yet.
-    pub(crate) hands_over: bool,
-    /// Whether passwords are waiting to be checked.
-    pub(crate) has_passwords: bool,
-    /// Whether the first password for a free name creates its account (`--registration open`).
-    pub(crate) is_registration_open: bool,
-    /// The random id of this server's cluster, in designs where it never changes.
-    pub(crate) cluster_id: Option<ClusterId>,
-    /// Whether the engine had more work to do after the last step.
-    pub(crate) has_more_to_do: bool,
-    /// Events for the engine that were not delivered yet.
-    pub(in crate::server) events: VecDeque<CoreEvent>,
-    /// How many records were on this server's disk at the start. Sent in HELLO, in designs that count majorities.
-    pub(crate) synced_at_start: Option<u64>,
-    /// The term and the index of the last entry at the start. Sent in HELLO, too.
-    pub(crate) log_end_at_start: Option<(u64, u64)>,
 }
 
 impl Core {
@@ -174,69 +123,21 @@ impl Core {
             presence: Presence::default(),
             time_sync: TimeSync::default(),
             failover: None,
-            servers_refused: 0,
-            refusers: BTreeSet::new(),
             conns: BTreeMap::new(),
-            unsettled: BTreeSet::new(),
             clients: IndexMap::new(),
-            resumed: BTreeMap::new(),
-            accounts: Accounts::default(),
-            rooms_made: RoomsMade::default(),
-            departures: VecDeque::new(),
-            written: Written::default(),
+            cluster: Cluster::new(&config, now),
+            limits: Limits::default(),
+            agenda: Agenda::default(),
+            lifecycle: Lifecycle::new(now),
             heartbeat_stats: HeartbeatStats::default(),
-            dials: Dials::new(&config.peers, &config.address, now),
-            key_faults: KeyFaults::default(),
-            started_at: now,
-            ready: false,
-            discovery: Discovery::default(),
-            founded: BTreeSet::new(),
-            progress: false,
-            fatal: None,
-            has_old_copy: false,
-            has_diverged: false,
-            hands_over: false,
-            has_passwords: false,
-            is_registration_open: false,
-            cluster_id: None,
-            has_more_to_do: false,
-            events: VecDeque::new(),
-            synced_at_start: None,
-            log_end_at_start: None,
             server_id: node,
             config,
         }
     }
 
-    /// Whether clients are accepted.
-    pub fn is_ready(&self) -> bool {
-        self.ready
-    }
-
     /// Whether `conn` is the connection of another server.
     pub fn is_peer(&self, conn: ConnId) -> bool {
         self.conns.get(&conn).is_some_and(|conn| matches!(conn.role, Role::Peer(_)))
-    }
-
-    /// Why this server must stop, if it must. The shell checks this after every step.
-    pub fn fatal(&self) -> Option<&str> {
-        self.fatal.as_deref()
-    }
-
-    /// Whether it must stop because its disk has lost records that other servers rely on. It may be started again with
-    /// a new disk id.
-    pub fn has_old_copy(&self) -> bool {
-        self.has_old_copy
-    }
-
-    /// Whether it must stop because its log differs from the cluster's. It may be started again without that log.
-    pub fn has_diverged(&self) -> bool {
-        self.has_diverged
-    }
-
-    /// Whether this server resigned as leader and its successor does not lead yet.
-    pub fn hands_over(&self) -> bool {
-        self.hands_over
     }
 
     /// Records for `status` how long a step took, from `from` to `to`. Other threads wait during a step.
@@ -268,7 +169,7 @@ impl Core {
             first: None,
         };
         self.conns.insert(conn, opened);
-        self.unsettled.insert(conn);
+        self.agenda.unsettled.insert(conn);
         if dials_out {
             step.cm.send_to_conn(conn, &self.hello(conn).to_frame());
         }
@@ -281,11 +182,11 @@ impl Core {
         }
         let Some(ended) = self.conns.remove(&conn) else { return };
         log::debug!("connection {conn} from {} ended: {reason}", ended.addr);
-        self.accounts.leave(&ended, step.now, self.config.limits.request_share);
+        self.limits.accounts.leave(&ended, step.now, self.config.limits.request_share);
         if let Some(address) = ended.dialled {
-            self.dials.failed(&address, step.now);
+            self.cluster.dials.failed(&address, step.now);
         }
-        self.events.push_back(CoreEvent::ConnectionEnded(conn));
+        self.agenda.push(CoreEvent::ConnectionEnded(conn));
         match ended.role {
             Role::New => {}
             Role::Peer(node_id) => self.link_down(&node_id, (conn, ended.opened_at), reason, step),
@@ -313,32 +214,6 @@ impl Core {
     pub(crate) fn live_others(&self) -> BTreeSet<NodeId> {
         let live = self.servers.iter().filter(|(_, info)| info.is_live());
         live.map(|(node_id, _)| node_id.clone()).collect()
-    }
-
-    /// Whether this server may hold elections. After a start it waits for one detection period, or until all of its
-    /// `--peers` have answered.
-    pub(crate) fn may_elect(&self, step: &Step) -> bool {
-        let waited = step.now >= self.started_at + self.config.timing.detector.server_timeout;
-        waited
-            || (self.dials.all_reached()
-                && self.servers.values().all(|info| info.incarnation.is_some()))
-    }
-
-    /// Accepts clients once there is a `leader`, if it `can_serve` them. Unless this server `is_alone`, others have time to
-    /// tell who is connected to them.
-    pub(crate) fn note_ready(
-        &mut self,
-        leader: Option<&NodeId>,
-        can_serve: bool,
-        is_alone: bool,
-        step: &Step,
-    ) {
-        let has_waited = is_alone || self.may_elect(step);
-        if !self.ready && can_serve && leader.is_some() && has_waited {
-            self.ready = true;
-            self.progress = true;
-            log::info!("ready, accepts clients at {}", self.config.address);
-        }
     }
 
     /// Tells the failure detector which servers are near.

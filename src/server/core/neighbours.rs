@@ -99,7 +99,7 @@ impl ServerNode {
         let leader = self.leader_id();
         self.core.watch_near_servers(leader.as_ref(), step);
         self.engine.on_event(&mut self.core, CoreEvent::RingChanged, step);
-        self.core.progress = true;
+        self.core.agenda.note_progress();
     }
 
     /// Handles the events of the failure detector.
@@ -133,7 +133,7 @@ impl ServerNode {
         if let Some(conn) = info.conn.take() {
             // End its dial as well; otherwise this server would never dial that address again.
             if let Some(address) = self.core.conns.remove(&conn).and_then(|ended| ended.dialled) {
-                self.core.dials.failed(&address, step.now);
+                self.core.cluster.dials.failed(&address, step.now);
             }
             step.cm.close(conn);
         }
@@ -149,7 +149,7 @@ impl ServerNode {
 
     /// Handles a failed dial of `address`. With `refused`, no process listens there.
     pub fn dial_failed(&mut self, address: &str, refused: bool, step: &Step) {
-        self.core.dials.failed(address, step.now);
+        self.core.cluster.dials.failed(address, step.now);
         let gone =
             self.core.servers.iter().find(|(_, info)| {
                 *info.address == *address && info.conn.is_none() && info.is_live()
@@ -268,16 +268,16 @@ impl Core {
             .map(|info| info.address.clone())
             .collect();
         for address in &missing {
-            self.dials.want(address, step.now);
+            self.cluster.dials.want(address, step.now);
         }
         let connected_ids: Vec<&NodeId> =
             self.servers.iter().filter(|(_, info)| connected(info)).map(|(id, _)| id).collect();
         if self.cluster_id().is_some() {
             let advertised = self.servers.values().filter(|info| connected(info));
             let advertised = advertised.map(|info| &*info.address).chain([&*self.config.address]);
-            self.dials.doubt(&missing, advertised, &connected_ids, step.now);
+            self.cluster.dials.doubt(&missing, advertised, &connected_ids, step.now);
         }
-        for address in self.dials.due(step.now, &connected_ids) {
+        for address in self.cluster.dials.due(step.now, &connected_ids) {
             step.cm.dial(&address);
         }
     }
@@ -288,13 +288,13 @@ impl Core {
         if self.servers.len() < SERVERS_MAX {
             return true;
         }
-        self.servers_refused += 1;
+        self.limits.servers_refused += 1;
         let away = self.servers.iter().filter(|(_, info)| !info.is_live() && info.conn.is_none());
         let least = away.min_by_key(|(_, info)| info.incarnation.is_some());
         let Some((id, info)) = least else { return false };
         let (id, address) = (id.clone(), info.address.clone());
         self.servers.remove(&id);
-        self.dials.forget(&address);
+        self.cluster.dials.forget(&address);
         true
     }
 
@@ -311,7 +311,7 @@ impl Core {
         if info.conn.is_none() {
             // The server may have returned at another address.
             info.address = address.clone();
-            self.dials.want_after(address, Dials::stagger(&self.server_id, id), now);
+            self.cluster.dials.want_after(address, Dials::stagger(&self.server_id, id), now);
         }
         new
     }

@@ -30,6 +30,7 @@ use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::Core;
 use crate::server::core::connections::Role;
+use crate::server::core::lifecycle::Stop;
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::engine::CoreEvent;
 use crate::server::settings::Admission;
@@ -74,11 +75,11 @@ impl ServerNode {
             return Err(RequestError::TooManyConnections { message_id, reason });
         }
         // Also if the other side dialled: an address from `--peers` then does not have to be dialled.
-        self.core.dials.reached(&hello.address, &hello.id, true);
+        self.core.cluster.dials.reached(&hello.address, &hello.id, true);
         let alias = dialled.as_deref().filter(|address| **address != *hello.address);
         if let Some(address) = alias {
             let is_direct = self.core.is_direct(conn, &hello, step);
-            self.core.dials.reached(address, &hello.id, is_direct);
+            self.core.cluster.dials.reached(address, &hello.id, is_direct);
         }
         let own = &*self.core.config.address;
         let is_by_alias = alias.is_some() || hello.dialled.as_ref().is_some_and(|it| it != own);
@@ -152,7 +153,7 @@ impl ServerNode {
         }
         self.engine.on_event(&mut self.core, CoreEvent::ServerReady(hello.clone().into()), step);
         self.core.note_admission(hello, step);
-        self.core.progress = true;
+        self.core.agenda.note_progress();
     }
 
     /// Handles a message from another server on its current connection.
@@ -252,8 +253,8 @@ impl Core {
             address: self.config.address.clone(),
             version: env!("CARGO_PKG_VERSION").into(),
             term: self.election_module.term().cloned(),
-            synced: self.synced_at_start,
-            log_end: self.log_end_at_start,
+            synced: self.lifecycle.log_at_start.map(|(synced, _)| synced),
+            log_end: self.lifecycle.log_at_start.map(|(_, end)| end),
             cluster_id: None,
             merged: BTreeSet::new(),
             named: false,
@@ -358,9 +359,9 @@ impl Core {
         // Dial soon, whichever side dialled before. If the server refuses, it is known to be gone. But a server whose connections never
         // last is dialled with growing pauses.
         if step.now >= opened_at + LASTING {
-            self.dials.want_again(&address, step.now);
+            self.cluster.dials.want_again(&address, step.now);
         } else {
-            self.dials.want(&address, step.now);
+            self.cluster.dials.want(&address, step.now);
         }
         self.dial_servers(step);
     }
@@ -395,14 +396,14 @@ impl Core {
     /// Acts on a refusal. Of two servers with the same id the one that is still starting stops, unless only discovery
     /// led it there. A server with an old copy of its disk must stop too.
     fn heed_refusal(&mut self, error: &ErrorContent, dialled: Option<&str>) {
-        let has_old_copy = error.code == "OLD_COPY";
-        self.has_old_copy |= has_old_copy;
-        let is_taken = error.code == "NODE_ID_IN_USE" && !self.ready;
-        let is_named = dialled.is_some_and(|address| self.dials.is_named(address));
-        if has_old_copy || is_taken && is_named {
-            self.fatal = Some(error.reason.clone());
+        let is_taken = error.code == "NODE_ID_IN_USE" && !self.is_ready();
+        let is_named = dialled.is_some_and(|address| self.cluster.dials.is_named(address));
+        if error.code == "OLD_COPY" {
+            self.fail(Stop::OldCopy, error.reason.clone());
+        } else if is_taken && is_named {
+            self.fail(Stop::Other, error.reason.clone());
         } else if is_taken {
-            self.discovery.keeps_apart = true;
+            self.cluster.discovery.keeps_apart = true;
         }
     }
 }

@@ -60,14 +60,14 @@ impl ServerNode {
                 self.core.remove_session(&session);
             }
         }
-        let over = self.core.resumed.iter().filter(|(_, since)| step.now >= **since + GRACE);
+        let over = self.core.agenda.resumed.iter().filter(|(_, since)| step.now >= **since + GRACE);
         let over: Vec<String> = over.map(|(session, _)| session.clone()).collect();
         let mut count = 0;
         for session in over {
             if count >= LEFT_AT_ONCE {
                 break;
             }
-            self.core.resumed.remove(&session);
+            self.core.agenda.resumed.remove(&session);
             if !self.core.clients.contains_key(&session) {
                 continue;
             }
@@ -195,7 +195,7 @@ impl Core {
         if self.presence.leave(session, room_id) {
             self.notify_members(&notice, session, step);
             self.presence.set_reason(session, String::new());
-            self.events.push_back(CoreEvent::RoomChanged(room_id.into()));
+            self.agenda.push(CoreEvent::RoomChanged(room_id.into()));
         }
     }
 
@@ -226,14 +226,14 @@ impl Core {
 
     fn departs(&mut self, session: &str, user: String, leave: Leave, rooms: Vec<String>) {
         let (session, rooms) = (session.into(), rooms.into_iter());
-        self.departures.push_back(Departure { session, user, leave, rooms });
+        self.agenda.departures.push_back(Departure { session, user, leave, rooms });
     }
 
     /// Notifies members here of sessions that left, up to the limit for one step.
     pub(crate) fn tell_departures(&mut self, step: &Step) {
         let mut told = 0;
         while told < DEPARTURES_TOLD
-            && let Some(mut departure) = self.departures.pop_front()
+            && let Some(mut departure) = self.agenda.departures.pop_front()
         {
             let Some(room_id) = departure.rooms.next() else { continue };
             let Departure { session, user, leave, .. } = &departure;
@@ -242,12 +242,14 @@ impl Core {
                 told +=
                     1 + self.managed_rooms.get(&room_id).map_or(0, |room| room.client_ids.len());
                 self.notify_members(&left(user, &room_id, leave), session, step);
-                self.events.push_back(CoreEvent::RoomChanged(room_id));
+                self.agenda.push(CoreEvent::RoomChanged(room_id));
             }
-            self.departures.push_front(departure);
+            self.agenda.departures.push_front(departure);
         }
         // Clients may wait until they know of everything.
-        self.progress |= told > 0 && self.departures.is_empty();
+        if told > 0 && self.agenda.departures.is_empty() {
+            self.agenda.note_progress();
+        }
     }
 
     /// Handles the end of a client's connection, which was last heard at `heard_at`. The session may resume on any server
@@ -265,7 +267,7 @@ impl Core {
         let Some(client) = self.clients.swap_remove(session) else { return };
         log::info!("{} disconnected", client.user);
         self.failure_detector.forget(session, TimerType::Client);
-        self.events.push_back(CoreEvent::ClientGone(session.into()));
+        self.agenda.push(CoreEvent::ClientGone(session.into()));
         if !client.may_return {
             self.presence.set_away(session, heard_at);
             return self.session_left(session, step);
@@ -278,7 +280,7 @@ impl Core {
 
     /// Ends the memberships of `session` in the rooms here. It can join them again.
     pub(crate) fn end_memberships(&mut self, session: &str) {
-        self.events.push_back(CoreEvent::Left { session: session.into(), room_id: None });
+        self.agenda.push(CoreEvent::Left { session: session.into(), room_id: None });
         if let Some(info) = self.presence.get(session) {
             for room_id in &info.rooms {
                 if let Some(room) = self.managed_rooms.get_mut(room_id) {
@@ -292,7 +294,7 @@ impl Core {
         for (room_id, room) in &mut self.managed_rooms {
             if room.has_client(session) {
                 room.remove_client(session);
-                self.events.push_back(CoreEvent::RoomChanged(room_id.clone()));
+                self.agenda.push(CoreEvent::RoomChanged(room_id.clone()));
             }
         }
     }
@@ -434,7 +436,7 @@ impl Core {
         {
             self.tell_entered(&info.user, session, room_id, step);
         }
-        self.events.push_back(CoreEvent::RoomChanged(room_id.into()));
+        self.agenda.push(CoreEvent::RoomChanged(room_id.into()));
     }
 
     /// The rooms of `session` were `before`, and are `now`.

@@ -52,7 +52,7 @@ impl ServerNode {
             term: self.term().cloned(),
             ready: self.core.is_ready(),
             live: self.core.live_others(),
-            cluster_id: self.core.cluster_id.map(|id| id.to_string()),
+            cluster_id: self.core.cluster.fixed_id().map(|id| id.to_string()),
         }
     }
 
@@ -192,16 +192,16 @@ impl ServerNode {
         let servers = Limit {
             now: self.core.servers.len() as u64,
             most: SERVERS_MAX as u64,
-            refused: self.core.servers_refused,
+            refused: self.core.limits.servers_refused,
         };
         limits.push(("servers", servers));
         let rooms = Limit {
             now: self.count_rooms() as u64,
             most: self.core.config.limits.rooms_max as u64,
-            refused: self.core.rooms_made.refused,
+            refused: self.core.limits.rooms_made.refused,
         };
         limits.push(("rooms", rooms));
-        limits.extend(self.core.written.limits(&self.core.config.limits, step.now));
+        limits.extend(self.core.limits.written.limits(&self.core.config.limits, step.now));
         // No client reads a greater number.
         let told = |limit: Limit| Limit { most: limit.most.min(NUMBER_MAX), ..limit };
         limits.into_iter().map(|(name, limit)| (name.into(), told(limit))).collect()
@@ -213,7 +213,7 @@ impl ServerNode {
             return Some(format!("its log cannot be written: {fault}"));
         }
         match self.leader_id() {
-            Some(_) if self.core.ready => None,
+            Some(_) if self.core.is_ready() => None,
             Some(_) => Some("it is starting".into()),
             None => Some(self.engine.waits_for().unwrap_or_else(|| "no leader is elected".into())),
         }

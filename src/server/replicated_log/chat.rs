@@ -192,7 +192,9 @@ impl LogEngine {
         self.take_over_snapshot(core, step);
         self.ack_early(core, step);
         let committed = self.log.take_committed();
-        core.progress |= !committed.is_empty() | self.take_reads();
+        if self.take_reads() || !committed.is_empty() {
+            core.agenda.note_progress();
+        }
         let mut unsent = Unsent::default();
         for entry in committed {
             let _applying = Applying(entry.seq.unwrap_or_default());

@@ -33,6 +33,7 @@ use crate::domain::{Entry, Index, Message, MessageType};
 use crate::network::ConnId;
 use crate::server::chat_state::{Applied, ReplicatedStorage};
 use crate::server::core::Core;
+use crate::server::core::lifecycle::Stop;
 use crate::server::step::Step;
 use crate::storage::LogEvent;
 
@@ -83,7 +84,7 @@ impl LogEngine {
                 self.storage = storage;
             }
             Err(error) => {
-                core.fatal = Some(snapshot_unreadable(seq, &error.to_string()));
+                core.fail(Stop::Other, snapshot_unreadable(seq, &error.to_string()));
                 return;
             }
         }
@@ -102,7 +103,7 @@ impl LogEngine {
         self.replay_to_users(core, shown);
         self.skip_to_snapshot(core, shown, step);
         self.ack_replaced();
-        core.progress = true;
+        core.agenda.note_progress();
     }
 
     /// Acknowledges messages of clients here that the snapshot contains, like any others. The remaining ones are

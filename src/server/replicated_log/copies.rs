@@ -53,8 +53,6 @@ pub(in crate::server) struct Copies {
     said: BTreeMap<NodeId, StorageStatus>,
     /// The servers that have applied other entries.
     differing: BTreeSet<NodeId>,
-    /// Whether they are a majority of the voters.
-    pub(in crate::server) is_outvoted: bool,
     /// Leader: the index of the last entry that it appended to start the chain again.
     restarted: Index,
 }
@@ -116,8 +114,8 @@ impl Copies {
         let voters = voters();
         let differs = |voter: &&NodeId| self.differing.contains(*voter) && is_checked(voter);
         // One server is never enough: its own log may have made it the only voter.
-        self.is_outvoted = voters.iter().filter(differs).count() > (voters.len() / 2).max(1);
-        self.is_outvoted.then(|| format!("most servers have applied other entries up to {seq}"))
+        let is_outvoted = voters.iter().filter(differs).count() > (voters.len() / 2).max(1);
+        is_outvoted.then(|| format!("most servers have applied other entries up to {seq}"))
     }
 }
 
@@ -176,7 +174,7 @@ mod tests {
         assert!(!say(&mut copies, "n3", 9, 63));
         assert!(!say(&mut copies, "n2", 5, 35), "it was fetched again");
         assert!(!say(&mut copies, "n3", 9, 1));
-        assert!(say(&mut copies, "n2", 9, 1) && copies.is_outvoted);
+        assert!(say(&mut copies, "n2", 9, 1));
     }
 
     #[test]

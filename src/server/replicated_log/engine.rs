@@ -22,9 +22,10 @@ use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::clients::not_ready;
 use crate::server::core::connections::Blocked;
+use crate::server::core::lifecycle::Stop;
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::replays::count_of;
-use crate::server::engine::{CoreEvent, Engine, Leadership, Reader};
+use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
 use crate::server::step::Step;
 use crate::storage::LogEvent;
 use crate::trace::view::DesignView;
@@ -120,7 +121,7 @@ impl Engine for LogEngine {
         match msg.message_type {
             MessageType::Heartbeat => {
                 // Its requests may have changed what others see of it. Others may have left in the entries that were applied last.
-                if self.forwards.waiting_of(session).0 > 0 || !core.departures.is_empty() {
+                if self.forwards.waiting_of(session).0 > 0 || core.agenda.count_departures() > 0 {
                     return Err(not_ready(
                         &msg.message_id,
                         "earlier requests are not committed yet",
@@ -185,8 +186,9 @@ impl Engine for LogEngine {
                 if let Some(storage) = beat.storage {
                     let voters = || self.log.voters();
                     let is_checked = |id: &NodeId| self.log.has_checked(id);
-                    let outvoted = self.copies.compare(from, storage, voters, is_checked);
-                    core.fatal = core.fatal.take().or(outvoted);
+                    if let Some(reason) = self.copies.compare(from, storage, voters, is_checked) {
+                        core.fail(Stop::Diverged, reason);
+                    }
                 }
                 Ok(false)
             }
@@ -237,12 +239,7 @@ impl Engine for LogEngine {
             }
             CoreEvent::Left { session, room_id } => self.end_replays(&session, room_id.as_deref()),
             CoreEvent::RoomChanged(room_id) => self.keep_while_used(core, &room_id),
-            CoreEvent::ClusterKnown(ids) => {
-                // Otherwise it could join two clusters before it learns the members of one.
-                if core.founded.is_empty() {
-                    core.founded = ids;
-                }
-            }
+            CoreEvent::ClusterKnown(ids) => core.cluster.join(ids),
             CoreEvent::ServerReady(hello) => {
                 let voting = self.log.voting_disk(&hello.id).cloned();
                 self.log.membership.disks.note(&hello.id, mark_of(&hello), voting.as_deref(), step);
@@ -290,15 +287,16 @@ impl Engine for LogEngine {
         core.note_history_memory(self.storage.memory_bytes());
     }
 
-    fn settle(&mut self, core: &mut Core, step: &Step) -> bool {
+    fn settle(&mut self, core: &mut Core, step: &Step) -> Settled {
         self.settle_log(core, &self.clocks.corrected(step));
         if let Some(reason) = self.log.lost() {
-            core.fatal = Some(reason.into());
+            core.fail(Stop::Diverged, reason.into());
         }
-        core.has_diverged = self.copies.is_outvoted || self.log.lost().is_some();
-        core.hands_over = self.log.hands_over();
-        core.has_passwords = self.has_hash_job();
-        self.replay_turns.is_due() || self.log.has_committed()
+        Settled {
+            has_more_to_do: self.replay_turns.is_due() || self.log.has_committed(),
+            has_passwords: self.has_hash_job(),
+            hands_over: self.log.hands_over(),
+        }
     }
 
     fn count_rooms(&self, core: &Core) -> usize {

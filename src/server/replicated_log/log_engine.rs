@@ -3,7 +3,7 @@
 //! Every server has all rooms. Members receive committed messages in log order. A member's position is the index of the
 //! last message that it received.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::changes::RecentChanges;
@@ -279,11 +279,8 @@ impl LogEngine {
 
     /// Once the cluster id is known, this server belongs to that cluster.
     pub(super) fn note_cluster(&self, core: &mut Core) {
-        if let Some(id) = self.log.cluster_id()
-            && core.cluster_id.as_ref() != Some(&id)
-        {
-            core.founded = BTreeSet::from([id]);
-            core.cluster_id = Some(id);
+        if let Some(id) = self.log.cluster_id() {
+            core.cluster.fix_id(id);
         }
     }
 
@@ -303,7 +300,7 @@ impl LogEngine {
         self.erased = Erased::default();
         core.watch_near_servers(self.acted_term.1.as_ref(), step);
         self.check_ready(core, step);
-        core.progress = true;
+        core.agenda.note_progress();
         // Operators' requests to the former leader.
         self.passed_on.keys().for_each(|conn| step.cm.resume(*conn));
         // Clients' messages that waited for a leader.
@@ -329,9 +326,9 @@ impl LogEngine {
         }
         let (founders, config) = (core.founders(), &core.config);
         // A server that knows no others waits to be discovered first. One that joins a cluster founds none.
-        let waited = step.now >= core.started_at + config.timing.detector.server_timeout;
+        let waited = core.has_waited(step);
         let may_join = config.bootstrap_expect.is_none() && config.discovery;
-        let looks = founders == 1 && may_join && !waited || !core.founded.is_empty();
+        let looks = founders == 1 && may_join && !waited || core.cluster_id().is_some();
         self.log.membership.expect_founders((!looks).then_some(founders));
     }
 

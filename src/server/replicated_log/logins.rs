@@ -44,8 +44,8 @@ use crate::server::chat_state::{Account, Applied, Refusal};
 use crate::server::core::Core;
 use crate::server::core::clients::not_ready;
 use crate::server::core::connections::{Blocked, HASH_WAIT_MAX, WAIT_MAX};
+use crate::server::core::limits::Writer;
 use crate::server::core::presence::SESSIONS_MAX;
-use crate::server::core::written::Writer;
 use crate::server::step::Step;
 
 /// The longest password, in bytes. Longer ones would only fill the queue.

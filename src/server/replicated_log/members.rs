@@ -59,7 +59,7 @@ impl Core {
                 _ => Ok(disk),
             },
             (None, Some(address)) => {
-                self.dials.try_out(address, step.now);
+                self.cluster.dials.try_out(address, step.now);
                 self.dial_servers(step);
                 Err(MemberContent::Refused {
                     reason: format!(
@@ -148,7 +148,7 @@ impl LogEngine {
 
     /// A removed server receives no more entries, so its clients are sent to other servers.
     pub(super) fn part_when_removed(&mut self, core: &mut Core, step: &Step) {
-        if !self.log.is_removed() || !std::mem::take(&mut core.ready) {
+        if !self.log.is_removed() || !core.lifecycle.end_readiness() {
             return;
         }
         log::warn!("this server was removed from the cluster; its clients are sent to others");
@@ -171,7 +171,7 @@ impl LogEngine {
             log::info!("{id} was removed and is gone: it is forgotten");
             core.servers.remove(&id);
             core.failure_detector.forget(id.as_str(), TimerType::Server);
-            core.dials.forget(&address);
+            core.cluster.dials.forget(&address);
         }
     }
 

@@ -192,7 +192,7 @@ impl LogEngine {
             room.remove_client(session);
         }
         core.presence.leave(session, room_id);
-        core.events.push_back(CoreEvent::RoomChanged(room_id.into()));
+        core.agenda.push(CoreEvent::RoomChanged(room_id.into()));
     }
 
     /// After a snapshot was loaded: removes the clients here that were removed from rooms by entries after the index

@@ -6,6 +6,7 @@ use super::LogEngine;
 use super::compaction::snapshot_unreadable;
 use crate::domain::Message;
 use crate::server::core::Core;
+use crate::server::core::lifecycle::Stop;
 use crate::server::engine::Recovery;
 use crate::storage::snapshot::Contents;
 
@@ -15,7 +16,7 @@ const SERVER_GRACE: Duration = Duration::from_secs(600);
 impl Recovery for LogEngine {
     fn recover_snapshot(&mut self, core: &mut Core, index: u64, saved: &Contents) {
         if let Err(reason) = self.log.recover_snapshot(saved) {
-            core.fatal = Some(snapshot_unreadable(index, &reason));
+            core.fail(Stop::Other, snapshot_unreadable(index, &reason));
         }
     }
 
@@ -25,8 +26,8 @@ impl Recovery for LogEngine {
 
     fn recovered(&mut self, core: &mut Core) -> Result<(), String> {
         self.log.recovered()?;
-        core.synced_at_start = Some(self.log.membership.disks.at_start);
-        core.log_end_at_start = Some(self.log.log_end());
+        core.lifecycle.log_at_start =
+            Some((self.log.membership.disks.at_start, self.log.log_end()));
         self.note_cluster(core);
         core.presence.server_grace = Some(SERVER_GRACE);
         core.presence.entries = Some(Vec::new());

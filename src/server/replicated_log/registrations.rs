@@ -57,7 +57,7 @@ impl LogEngine {
         msg: &Message,
         password: &str,
     ) -> Result<bool, RequestError> {
-        let registers = core.is_registration_open
+        let registers = core.limits.is_registration_open
             && self.storage.account(&msg.sender_id).is_none()
             && !self.storage.is_erasing(&msg.sender_id)
             && self.storage.count_accounts() < core.config.limits.accounts_max;

@@ -118,7 +118,7 @@ impl Ring {
     /// Shows and acknowledges what is due in the rooms that changed.
     pub(crate) fn settle_rooms(&mut self, core: &mut Core, step: &Step) {
         let touched = self.causal_multicast_handler.take_dirty();
-        if touched.is_empty() || !core.ready {
+        if touched.is_empty() || !core.is_ready() {
             // Not ready: other servers may hold more messages, and no client is connected yet.
             for room_id in touched {
                 self.causal_multicast_handler.mark_dirty(&room_id);
@@ -141,7 +141,9 @@ impl Ring {
         let Some(room) = core.managed_rooms.get(room_id) else { return };
         let Settled { shown, before, acked } = self.causal_multicast_handler.settle(room, live);
         // Pending joins wait for shown messages, and for this copy to catch up.
-        core.progress |= !shown.is_empty() || self.wanted_rooms.contains_key(room_id);
+        if !shown.is_empty() || self.wanted_rooms.contains_key(room_id) {
+            core.agenda.note_progress();
+        }
         if !shown.is_empty() {
             self.show_settled(core, room_id, shown, before, step);
         }

@@ -48,7 +48,7 @@ impl Ring {
         // After a partition each link has its own pause between dials. One that comes back late would count as cut.
         for id in self.candidates.doubted() {
             if let Some(info) = core.servers.get(id).filter(|info| info.incarnation.is_some()) {
-                core.dials.want_again(&info.address, step.now);
+                core.cluster.dials.want_again(&info.address, step.now);
             }
         }
         if !self.candidates.update(core, step.now) {
@@ -102,7 +102,7 @@ impl Ring {
         }
         let leader = core.election_module.leader();
         core.note_ready(leader.as_ref(), core.cluster_id().is_some(), false, step);
-        if core.ready {
+        if core.is_ready() {
             for room_id in core.config.rooms.clone() {
                 if !self.metadata_store.room_locations().contains_key(&room_id) {
                     self.request_room(core, &room_id, step);
@@ -145,7 +145,7 @@ impl Ring {
             self.rehome_at = None;
         }
         self.check_ready(core, step);
-        core.progress = true;
+        core.agenda.note_progress();
     }
 
     /// Handles a METADATA_UPDATE from another server.
@@ -202,7 +202,9 @@ impl Ring {
             log::debug!("room {room_id} is hosted by {}", host.as_deref().unwrap_or("nobody"));
             self.reconcile_room(core, room_id, step);
         }
-        core.progress |= !changed.is_empty();
+        if !changed.is_empty() {
+            core.agenda.note_progress();
+        }
     }
 }
 

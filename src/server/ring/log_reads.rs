@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use crate::domain::ids::{Name, renewed};
 use crate::domain::{History, Message, NodeId};
 use crate::server::core::Core;
+use crate::server::core::lifecycle::Stop;
 use crate::server::ring::Ring;
 use crate::server::step::Step;
 use crate::storage::LogIndex;
@@ -100,7 +101,7 @@ impl Ring {
             let (Reader::Session { room_id, .. } | Reader::Server { room_id, .. }) = &reader;
             if records.is_empty() {
                 // This design never deletes messages. The next start reports the damage in the log.
-                core.fatal = Some(format!("messages of {room_id} are no longer in the log"));
+                core.fail(Stop::Other, format!("messages of {room_id} are no longer in the log"));
                 return;
             }
             let Some(room) = core.managed_rooms.get(room_id) else { continue };
@@ -119,7 +120,7 @@ impl Ring {
                     || msg.stamp() != Some(room.message_history.stamp_at(*place))
             };
             if messages.iter().any(is_other) {
-                core.fatal = Some(format!(
+                core.fail(Stop::Other, format!(
                     "the log has other messages in place of those of {room_id}: it was changed while this server ran; start again with an empty data folder"
                 ));
                 return;

@@ -24,7 +24,7 @@ use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::connections::Blocked;
 use crate::server::core::replays::{ReplayKey, RoundRobin, count_of};
-use crate::server::engine::{CoreEvent, Engine, Leadership, Reader};
+use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
 use crate::server::ring::candidates::{Candidates, RingHeartbeat};
 use crate::server::ring::log_reads::LogReads;
 use crate::server::ring::metadata::MetadataStore;
@@ -230,7 +230,7 @@ impl Engine for Ring {
                 self.mark_replicas_stale(core, &node_id);
             }
             CoreEvent::ServerReady(hello) => {
-                if hello.cluster_ids() != core.founded {
+                if hello.cluster_ids() != *core.cluster.ids() {
                     step.cm.send_to_node(&hello.id, &core.news_of_cluster());
                 }
                 self.send_clocks(core, &hello.id, step);
@@ -273,7 +273,7 @@ impl Engine for Ring {
         core.note_history_memory(messages * INDEX_BYTES);
     }
 
-    fn settle(&mut self, core: &mut Core, step: &Step) -> bool {
+    fn settle(&mut self, core: &mut Core, step: &Step) -> Settled {
         self.act_on_leader(core, step);
         self.confirm_batches(core, step);
         self.take_read_back(core, step);
@@ -281,7 +281,7 @@ impl Engine for Ring {
         self.pump_replays(core, step);
         let handler = &mut self.causal_multicast_handler;
         handler.send_confirmations(&core.managed_rooms, &core.server_id, step);
-        self.replay_turns.is_due()
+        Settled { has_more_to_do: self.replay_turns.is_due(), ..Settled::default() }
     }
 
     fn count_rooms(&self, _core: &Core) -> usize {

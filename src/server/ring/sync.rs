@@ -367,11 +367,11 @@ impl Ring {
 
     /// A copy without other replicas counts as caught up, because no server can add to it.
     pub(crate) fn check_caught_up(&mut self, core: &mut Core, room_id: &str, step: &Step) {
-        let started = step.now >= core.started_at + core.config.timing.detector.server_timeout;
+        let started = core.has_waited(step);
         let replication = self.causal_multicast_handler.replication(room_id);
         if replication.replicas.is_empty() && started && !replication.caught_up {
             replication.caught_up = true;
-            core.progress = true;
+            core.agenda.note_progress();
         }
     }
 

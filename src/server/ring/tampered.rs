@@ -3,6 +3,7 @@
 use crate::domain::content::RoomClock;
 use crate::domain::{Incarnation, NodeId};
 use crate::server::core::Core;
+use crate::server::core::lifecycle::Stop;
 use crate::server::ring::Ring;
 use crate::server::ring::replication::Texts;
 
@@ -33,7 +34,7 @@ impl Ring {
         let is_unknown = |one: &&Incarnation| clocks.values().all(|clock| clock.get(one) == 0);
         let unknown = incarnations.keys().filter(is_unknown).count();
         if unknown > ALONE_MAX {
-            core.fatal = Some(format!(
+            core.fail(Stop::Other, format!(
                 "the log has messages in {room_id} from {unknown} server incarnations that {from}, which has a \
                  complete copy, does not know: this data folder was changed, or that of {from} was cut. Set the wrong \
                  one aside, but keep it, and start its server with an empty one"
@@ -70,7 +71,7 @@ impl Ring {
             return false;
         }
         if !theirs.unconfirmed {
-            core.fatal = Some(format!(
+            core.fail(Stop::Other, format!(
                 "{from} has different texts in {room_id}: this data folder was changed; {remedy}"
             ));
         } else if *texts == Texts::Read {

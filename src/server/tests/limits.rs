@@ -396,7 +396,7 @@ fn however_many_are_lost_at_once_their_rooms_are_told_in_short_steps() {
                 }
             }
             node.settle(step);
-            node.departures.len()
+            node.agenda.count_departures()
         });
         // In the other designs others are told when the entries are committed.
         assert!(untold > 0 || design == "raft", "{design}: not all in one step");

@@ -60,9 +60,8 @@ fn names_that_strangers_make_up_are_forgotten_or_have_a_limit() {
     let ring = node.ring_engine().unwrap();
     let left = [
         ("conns", node.conns.len()),
-        ("unsettled", node.unsettled.len()),
+        ("agenda", node.agenda.count_checked()),
         ("clients", node.clients.len()),
-        ("resumed", node.resumed.len()),
         ("wanted_rooms", ring.wanted_rooms.len()),
         ("room_requests", ring.room_requests.len()),
         ("sync_requests", ring.sync_requests.len()),

@@ -180,7 +180,7 @@ impl ServerNode {
         outside: ServerIo,
         proxies: Vec<IpNet>,
     ) -> Result<RunningServer, StartError> {
-        self.core.refusers = outside.refusers.read().map_err(|error| {
+        self.core.limits.refusers = outside.refusers.read().map_err(|error| {
             StartError::Other(format!("cannot read which servers refuse guests: {error}"))
         })?;
         self.core.warn_of_refusers();

@@ -164,7 +164,7 @@ impl Shell {
             trace.end(&node, now);
         }
         let fatal = node.fatal().map(str::to_string);
-        let hashes = node.has_passwords;
+        let hashes = node.lifecycle.settled.has_passwords;
         let has_more = node.has_more_to_do();
         node.note_step(now, Instant::now());
         drop(node);

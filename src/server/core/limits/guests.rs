@@ -14,16 +14,16 @@ use crate::storage::refusers::FOLDER;
 impl Core {
     /// Whether users without an account may chat.
     pub fn takes_guests(&self) -> bool {
-        self.config.admission == Admission::Everyone && self.refusers.is_empty()
+        self.config.admission == Admission::Everyone && self.limits.refusers.is_empty()
     }
 
     /// Notes whether the sender of `hello` refuses guests. If it is the first to do so, the guests here must leave.
     pub(crate) fn note_admission(&mut self, hello: &Hello, step: &Step) {
         let took_guests = self.takes_guests();
         if !hello.refuses_guests {
-            self.refusers.remove(&hello.id);
-        } else if self.refusers.len() < SERVERS_MAX {
-            self.refusers.insert(hello.id.clone());
+            self.limits.refusers.remove(&hello.id);
+        } else if self.limits.refusers.len() < SERVERS_MAX {
+            self.limits.refusers.insert(hello.id.clone());
         }
         if took_guests && !self.takes_guests() {
             self.warn_of_refusers();
@@ -34,7 +34,7 @@ impl Core {
     /// Logs why this server refuses guests, if its own setting allows them.
     pub(crate) fn warn_of_refusers(&self) {
         if self.config.admission == Admission::Everyone
-            && let Some(id) = self.refusers.first()
+            && let Some(id) = self.limits.refusers.first()
         {
             log::warn!(
                 "this server refuses guests because {id} does; give all servers the same --guests. If {id} is gone for \

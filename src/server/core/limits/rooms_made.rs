@@ -7,8 +7,7 @@ use crate::domain::Message;
 use crate::error::RequestError;
 use crate::server::ServerNode;
 use crate::server::core::Core;
-use crate::server::core::limits::ClientLimits;
-use crate::server::core::written::Writer;
+use crate::server::core::limits::{ClientLimits, Writer};
 
 /// How many rooms each user may always create while `rooms_max` is not reached. Users with more rooms leave the last
 /// free ones to others.
@@ -53,9 +52,9 @@ impl ServerNode {
 
     /// Forgets who made the rooms and conversations that no longer exist.
     pub(crate) fn forget_makers(&mut self, now: Instant) {
-        let mut made = std::mem::take(&mut self.core.rooms_made);
+        let mut made = std::mem::take(&mut self.core.limits.rooms_made);
         made.forget_unused(now, |room_id| self.has_room(room_id));
-        self.core.rooms_made = made;
+        self.core.limits.rooms_made = made;
     }
 }
 
@@ -68,20 +67,20 @@ impl Core {
         msg: &Message,
         few: usize,
     ) -> Result<(), RequestError> {
-        if self.rooms_made.makers.contains_key(&msg.room_id) {
+        if self.limits.rooms_made.makers.contains_key(&msg.room_id) {
             // It waits for its host, or for its first message.
             return Ok(());
         }
         let most = self.config.limits.rooms_per_user;
         let makers: Vec<Writer> = self.writers(session).collect();
-        let made = makers.iter().filter_map(|maker| self.rooms_made.counts.get(maker)).max();
+        let made = makers.iter().filter_map(|maker| self.limits.rooms_made.counts.get(maker)).max();
         if made.is_some_and(|made| *made >= most) {
             return Err(self.too_many_rooms(msg, "--rooms-per-user", most));
         }
         if made.is_some_and(|made| *made >= few) {
             return Err(self.too_many_rooms(msg, "--rooms-max", few));
         }
-        self.rooms_made.note(&msg.room_id, makers);
+        self.limits.rooms_made.note(&msg.room_id, makers);
         Ok(())
     }
 
@@ -91,7 +90,7 @@ impl Core {
         setting: &'static str,
         rooms: usize,
     ) -> RequestError {
-        self.rooms_made.refused += 1;
+        self.limits.rooms_made.refused += 1;
         RequestError::TooManyRooms { message_id: msg.message_id.clone(), setting, rooms }
     }
 }

@@ -142,8 +142,8 @@ impl Core {
         // In steps, because STATUS shows it: its growth is the length of a message, also of a private one.
         let bytes = bytes - bytes % MEMORY_STEP;
         let most = self.config.limits.history_memory_max;
-        self.written.other_servers = self.servers.len() as u64;
-        let before = std::mem::replace(&mut self.written.memory, bytes);
+        self.limits.written.other_servers = self.servers.len() as u64;
+        let before = std::mem::replace(&mut self.limits.written.memory, bytes);
         if (before + 1..=bytes).contains(&(most / 4 * 3)) {
             log::warn!(
                 "the stored messages need {bytes} of {most} bytes of memory; {MEMORY_REMEDY}"
@@ -157,15 +157,15 @@ impl Core {
         session: &str,
         message_id: &str,
     ) -> Result<(), RequestError> {
-        let (memory, most) = (self.written.memory, self.config.limits.history_memory_max);
+        let (memory, most) = (self.limits.written.memory, self.config.limits.history_memory_max);
         if memory < most / 2 || memory < most && self.has_logged_in(session) {
             return Ok(());
         }
         let reason = format!(
             "the stored messages need {memory} bytes of memory; the limit is {most}, and half of that for guests"
         );
-        self.written.refused_for_memory += 1;
-        if self.written.refused_for_memory.is_power_of_two() {
+        self.limits.written.refused_for_memory += 1;
+        if self.limits.written.refused_for_memory.is_power_of_two() {
             log::warn!("{reason}; {MEMORY_REMEDY}");
         }
         let reason = format!("{reason} (--history-memory-max)");
@@ -180,14 +180,15 @@ impl Core {
         step: &Step,
     ) -> Result<(), RequestError> {
         let mut writers = self.writers(session);
-        let Some(writer) = writers.find(|writer| self.written.is_over(writer, step.now)) else {
+        let Some(writer) = writers.find(|writer| self.limits.written.is_over(writer, step.now))
+        else {
             // Nobody could see this writer, or remove it from a room.
             let reason = "this session can only read, because a limit was reached when it logged in; connect again";
             let unseen =
                 || RequestError::NotReady { message_id: message_id.into(), reason: reason.into() };
             return self.presence.get(session).map(drop).ok_or_else(unseen);
         };
-        let bytes = self.written.allowance(&writer, &self.config.limits);
+        let bytes = self.limits.written.allowance(&writer, &self.config.limits);
         let setting = if bytes < self.config.limits.bytes_per_day {
             "a part of what is left of --history-memory-max"
         } else {
@@ -199,8 +200,8 @@ impl Core {
             Writer::Address(address) => format!("the address {address}"),
         };
         let reason = format!("{writer} has reached the limit of {bytes} bytes a day ({setting})");
-        self.written.refused += 1;
-        if self.written.refused.is_power_of_two() {
+        self.limits.written.refused += 1;
+        if self.limits.written.refused.is_power_of_two() {
             log::warn!("{reason}");
         }
         Err(RequestError::LimitReached { message_id: message_id.into(), reason })
@@ -216,23 +217,23 @@ impl Core {
     ) {
         let bytes = bytes as u64 + messages as u64 * MESSAGE_BYTES;
         for writer in self.writers(session) {
-            self.written.note(writer, bytes, &self.config.limits, step.now);
+            self.limits.written.note(writer, bytes, &self.config.limits, step.now);
         }
     }
 
     /// Whether `writer` may leave a record over `conn`, which has no session yet.
     pub(crate) fn may_log_in(&self, conn: ConnId, writer: Writer, step: &Step) -> bool {
-        let is_half_full = self.written.memory >= self.config.limits.history_memory_max / 2;
+        let is_half_full = self.limits.written.memory >= self.config.limits.history_memory_max / 2;
         if is_half_full && matches!(writer, Writer::Guest(_)) {
             return false;
         }
-        !self.writers_at(conn, writer).any(|writer| self.written.is_over(&writer, step.now))
+        !self.writers_at(conn, writer).any(|writer| self.limits.written.is_over(&writer, step.now))
     }
 
     /// Counts a login of `writer` over `conn`. It creates a record like a message.
     pub(crate) fn note_login(&mut self, conn: ConnId, writer: Writer, step: &Step) {
         for writer in self.writers_at(conn, writer) {
-            self.written.note(writer, MESSAGE_BYTES, &self.config.limits, step.now);
+            self.limits.written.note(writer, MESSAGE_BYTES, &self.config.limits, step.now);
         }
     }
 }
