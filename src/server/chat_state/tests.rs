@@ -3,7 +3,7 @@
 use super::*;
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Content, Message};
-use crate::server::consensus::first_of_term;
+use crate::server::replicated_log::state_machine::first_of_term;
 
 mod guests;
 mod random;

@@ -1,6 +1,6 @@
 //! Consensus: a log of entries that all servers agree on, whatever the entries mean.
 //!
-//! Must not know: the chat, its state, or the connections of clients.
+//! Must not know: the state that the entries build, or the connections of clients.
 //!
 //! An entry is a [`Message`] with its index (`seq`, from 1) and the `term` of the leader that appended it.
 //!
@@ -9,6 +9,7 @@
 //! | [`raft`] | the log: append, replicate, commit, snapshot, change members |
 //! | [`founding`] | how the first members agree that they are a cluster, and the disks of other servers |
 //! | [`LogReplica`] | the two together, as an engine uses them |
+//! | [`StateMachine`] | the four functions through which the log asks what an entry means |
 //!
 //! **Journal.** A server appends each entry that it accepts to its log on disk ([`Storage`](crate::storage::Storage)).
 //! Other records (promises, votes, members) stand between the entries. Records are never rewritten: a record with the
@@ -18,8 +19,7 @@
 //! Source: Ongaro and Ousterhout (2014), section 5.3.
 
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::TermStart;
-use crate::domain::{Index, Message, MessageType, NodeId};
+use crate::domain::{Entry, Index, Message, NodeId};
 use crate::storage::PackedBytes;
 
 mod entry_log;
@@ -46,11 +46,14 @@ pub type CheckState = fn(&PackedBytes, Index) -> Result<(), String>;
 /// entries.
 pub const SNAPSHOT_INDEX_MAX: Index = NUMBER_MAX / 2;
 
-/// The first entry of the term of `leader`: a no-op for the chat, which also converts old names.
-pub(in crate::server) fn first_of_term(leader: &NodeId, wall_ms: u64) -> Message {
-    let noop = Message::new(MessageType::Noop, leader.as_str())
-        .with_id(crate::server::chat_state::KEEPS_APART);
-    // The first log time of a cluster is its first leader's.
-    Message { timestamp: Some(wall_ms), ..noop }
-        .with_content(&TermStart { converts_names: true, ..TermStart::default() })
+/// All that the log knows about the meaning of its entries. The layer above provides it.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::server) struct StateMachine {
+    /// The NOOP with which a leader begins its term, at this time of its wall clock.
+    pub(in crate::server) first_of_term: fn(&NodeId, u64) -> Message,
+    /// How many of these committed entries are applied in one step: at least the first.
+    pub(in crate::server) count_for_step: fn(&[Entry]) -> usize,
+    pub(in crate::server) check_snapshot: CheckState,
+    /// The author of an entry, if the cluster page may show it.
+    pub(in crate::server) public_author: fn(&Message) -> Option<String>,
 }

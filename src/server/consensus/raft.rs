@@ -121,7 +121,7 @@ use std::time::Instant;
 
 use crate::domain::raft_content::{Configuration, SnapshotHead};
 use crate::domain::{Entry, Incarnation, Index, Message, MessageType, NodeId, Term};
-use crate::server::consensus::{CheckState, EntryLog};
+use crate::server::consensus::{EntryLog, StateMachine};
 use crate::server::settings::{AckRule, COMPACT_AFTER, UNCOMMITTED_BYTES_MAX};
 use crate::server::step::Step;
 use crate::server::terms::term_limit;
@@ -244,8 +244,7 @@ pub struct RaftNode {
     last_tick: Option<Instant>,
     /// The leader's snapshot, as far as it was received, until it is installed.
     incoming: Option<Snapshot>,
-    /// Checks whether a received snapshot can be installed.
-    pub(in crate::server) check_state: CheckState,
+    machine: StateMachine,
     /// The last snapshot that failed this check, and its sender.
     refused: Option<(NodeId, SnapshotHead)>,
     /// A snapshot on its way to the disk.
@@ -269,7 +268,8 @@ impl RaftNode {
     /// [`set_first_members`](Self::set_first_members).
     ///
     /// `disk` is the random name of its data folder, `rng` draws the election timeouts.
-    pub fn new(
+    pub(in crate::server) fn for_machine(
+        machine: StateMachine,
         id: NodeId,
         incarnation: Incarnation,
         disk: impl Into<String>,
@@ -311,7 +311,7 @@ impl RaftNode {
             successor: None,
             last_tick: None,
             incoming: None,
-            check_state: |_, _| Ok(()),
+            machine,
             refused: None,
             saving: None,
             no_saving_before: None,

@@ -19,7 +19,7 @@ use crate::domain::request_checks::parse;
 use crate::domain::{Address, ClusterId, Index, Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::server::ServerState;
-use crate::server::chat_state::ReplicatedStorage;
+use crate::server::consensus::StateMachine;
 use crate::server::consensus::founding::{MembershipManager, names};
 use crate::server::consensus::raft::{ChangeRefused, LeaderPolicy, MembershipChange, RaftNode};
 use crate::server::settings::{NodeConfig, RaftTiming};
@@ -56,17 +56,21 @@ pub struct MemberView {
 
 impl LogReplica {
     /// A server whose log has this leader policy.
-    pub(in crate::server) fn new(policy: LeaderPolicy, config: &NodeConfig) -> Self {
+    pub(in crate::server) fn new(
+        policy: LeaderPolicy,
+        config: &NodeConfig,
+        machine: StateMachine,
+    ) -> Self {
         let mut rng = fastrand::Rng::with_seed(config.seed);
         let me = Member { address: config.address.clone(), disk_id: config.disk_id.clone() };
         let (id, incarnation) = (config.server_id.clone(), config.incarnation.clone());
         let membership =
             MembershipManager::new(id.clone(), me, config.bootstrap_expect, rng.fork());
         let timing = RaftTiming { election_timeout: config.timing.leader_timeout(config.design) };
-        let mut node = RaftNode::new(id, incarnation, config.disk_id.as_str(), rng, timing)
-            .with_rules(policy, config.ack, config.compact_after);
+        let mut node =
+            RaftNode::for_machine(machine, id, incarnation, config.disk_id.as_str(), rng, timing)
+                .with_rules(policy, config.ack, config.compact_after);
         node.uncommitted_bytes_max = config.uncommitted_bytes_max;
-        node.check_state = ReplicatedStorage::check_snapshot;
         Self { node, membership, told_removed: false, recover: config.recover, may_repair: false }
     }
 

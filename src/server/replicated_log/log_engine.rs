@@ -118,7 +118,7 @@ impl LogEngine {
     /// A server whose log has this leader policy, with nothing applied.
     pub(in crate::server) fn new(policy: LeaderPolicy, config: &NodeConfig) -> Self {
         Self {
-            log: LogReplica::new(policy, config),
+            log: LogReplica::new(policy, config, super::state_machine::CHAT),
             storage: ReplicatedStorage::new(),
             copies: Copies::default(),
             clocks: Clocks::default(),

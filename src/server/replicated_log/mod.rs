@@ -50,6 +50,7 @@ mod registrations;
 mod rename;
 mod replay;
 mod retention;
+pub(super) mod state_machine;
 
 #[doc(hidden)]
 pub use crate::old_paths::replicated_log::*;

@@ -214,7 +214,7 @@ impl RaftNode {
             && self.transfer_leadership(&node_id, step)
             && let Role::Leader(leading) = &mut self.role
         {
-            // Each attempt interrupts the chat for a moment, and may fail. So the next one has to wait.
+            // Each attempt stops proposals for a moment, and may fail. So the next one has to wait.
             leading.no_handover_before = Some(step.now + timeout * 10);
             self.bully.handed_over = true;
         }

@@ -202,7 +202,7 @@ impl RaftNode {
         self.forget_entries();
         // With a single snapshot, only the whole log could replace it if it were damaged.
         if let Some(older) = older {
-            // However few entries followed it: those before it may have texts that were deleted long ago.
+            // However few entries followed it: those before it may hold data that the state dropped long ago.
             self.log.forget_up_to(older.seq().min(self.last_applied));
             let first = older.seq().min(self.log.base());
             self.forgettable = self.journal.records.record_of(first);

@@ -14,7 +14,6 @@ use super::leader::LeaderState;
 use super::{RaftNode, Role, Step};
 use crate::domain::raft_content::RequestVote;
 use crate::domain::{Index, Message, MessageType, NodeId, Term};
-use crate::server::consensus::first_of_term;
 use crate::server::planted;
 
 /// When the leader is known to be gone, the first follower campaigns within this fraction of an election timeout.
@@ -316,7 +315,7 @@ impl RaftNode {
             Some(Term { counter: self.current_term, leader: self.incarnation.clone() });
         // `nextIndex` starts at the no-op, so that the first request carries it.
         self.follow_configuration(step.now);
-        self.append_own(first_of_term(&self.id, step.wall_ms), step);
+        self.append_own((self.machine.first_of_term)(&self.id, step.wall_ms), step);
         self.reads.is_due = true;
         self.heartbeat(step);
     }

@@ -127,7 +127,7 @@ impl RaftNode {
             self.incoming = None;
             return 0;
         }
-        if let Err(fault) = (self.check_state)(&incoming.state, seq) {
+        if let Err(fault) = (self.machine.check_snapshot)(&incoming.state, seq) {
             log::error!("{from} sent a snapshot of entry {seq} that is refused: {fault}");
             self.refused = self.incoming.take().map(|incoming| (from.clone(), incoming.head));
             return 0;

@@ -6,7 +6,6 @@
 use std::time::{Duration, Instant};
 
 use super::{RaftNode, Role};
-use crate::domain::message::rules::EFFORT_MAX;
 use crate::domain::request_checks::parse;
 use crate::domain::{Entry, Index, Message, MessageType, NodeId, Term};
 use crate::error::RequestError;
@@ -17,16 +16,6 @@ use crate::storage::LogIndex;
 
 /// Maximum bytes of entries applied in one step; the last entry may exceed it.
 const APPLIED_BYTES: usize = 1024 * 1024;
-
-/// How many of the next entries, which have these types, fit into one step.
-fn count_for_step(types: impl Iterator<Item = MessageType>) -> usize {
-    let mut effort = 0;
-    let fits = |message_type: &MessageType| {
-        effort += message_type.rules().effort;
-        effort <= EFFORT_MAX
-    };
-    types.take_while(fits).count()
-}
 
 impl RaftNode {
     /// Handles another server's message about elections, votes or entries.
@@ -160,7 +149,7 @@ impl RaftNode {
         let first = self.last_applied + 1;
         let last = self.commit_index.min(self.last_applied + APPLIED_MAX);
         let mut committed = self.log.between(first, last, APPLIED_BYTES);
-        committed.truncate(count_for_step(committed.iter().map(|entry| entry.message_type)));
+        committed.truncate((self.machine.count_for_step)(&committed));
         self.last_applied += committed.len() as Index;
         self.log.pack(self.last_applied, self.unpacked_bytes);
         committed
@@ -222,21 +211,5 @@ impl RaftNode {
     /// The last index in this server's log, committed or not.
     pub fn last(&self) -> Index {
         self.log.last()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn few_entries_that_notify_many_are_applied_in_one_step() {
-        use MessageType::{Away, Chat, Delete, JoinRoom, Rename};
-        let count = |types: &[MessageType]| count_for_step(types.repeat(500).into_iter());
-        for heavy in [Away, Delete, Rename] {
-            assert_eq!(count(&[heavy]), 8, "{heavy}");
-            assert_eq!(count(&[heavy, Chat]), 16, "messages go along");
-        }
-        assert_eq!((count(&[JoinRoom]), count(&[Chat])), (EFFORT_MAX, 500));
     }
 }

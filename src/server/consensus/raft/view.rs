@@ -3,8 +3,7 @@
 use std::time::Instant;
 
 use super::RaftNode;
-use crate::domain::ids::partners;
-use crate::domain::{Index, MessageType};
+use crate::domain::Index;
 use crate::trace::view::{EntryView, ITEMS_MAX, LogView};
 
 impl RaftNode {
@@ -29,14 +28,11 @@ impl RaftNode {
     /// A packed entry is not unpacked for this: it shows only its term.
     fn entry_view(&self, index: Index) -> EntryView {
         let entry = self.log.get(index);
-        let in_room = entry.filter(|entry| {
-            entry.message_type == MessageType::Chat && partners(&entry.room_id).is_none()
-        });
         EntryView {
             index,
             term: self.term_number(index).unwrap_or_default(),
             message_type: entry.map(|entry| entry.message_type.as_str()),
-            author: in_room.map(|entry| entry.sender_id.clone()),
+            author: entry.and_then(|entry| (self.machine.public_author)(entry)),
         }
     }
 }
