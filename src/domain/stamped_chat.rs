@@ -231,6 +231,16 @@ pub(crate) fn as_shown(entry: &Message) -> Message {
     shown
 }
 
+/// The notice that the message `of` was deleted: its id, sender and index, and the position after the deletion at `at`.
+#[cfg(feature = "replicated-log")]
+pub(crate) fn deleted(of: &Message, at: Option<u64>) -> Frame {
+    let mut msg = Message::new(MessageType::Delete, of.sender_id.as_str())
+        .with_id(of.message_id.as_str())
+        .in_room(of.room_id.as_str());
+    (msg.seq, msg.position) = (of.seq, at.map(Position::Sequence));
+    msg.to_frame()
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -8,8 +8,8 @@
 //!             the other fields of 41         the other fields of 42
 //! ```
 //!
-//! A changed, added or removed entry changes all later links. Servers [compare](super::super::copies) their heads, and
-//! [sign](super::super::membership::disks) them in their logs. `roundtable verify` [computes them again](super::super::offline).
+//! A changed, added or removed entry changes all later links. Servers compare their heads, and
+//! sign them in their logs. `roundtable verify` computes them again.
 //!
 //! The previous link is the salt of a text's hash, and the second half of a link is never shown. So heads do not let anybody guess a
 //! deleted text. A snapshot has the last link, so the chain continues when the entries and their texts are gone.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::store::MessageStore;
 use super::{Applied, ReplicatedStorage};
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Message, MessageType};
@@ -35,7 +36,7 @@ impl ReplicatedStorage {
     /// Applies the FORGET or ERASE at `seq`.
     pub(super) fn drop_messages(&mut self, entry: &Message, seq: Index) -> Applied {
         if let Some((room_id, Forget { up_to, until_ms })) = dropped_by(entry) {
-            self.messages.forget_up_to(room_id, up_to.min(seq));
+            self.messages.forget(room_id, up_to.min(seq));
             self.forgotten_ms = self.forgotten_ms.max(until_ms);
             return Applied::Nothing;
         }

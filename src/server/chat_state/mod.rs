@@ -1,7 +1,7 @@
 //! The replicated state machine: messages and rooms, sessions with the ids of their messages, and accounts.
 //!
 //! ```text
-//!   entries in order ─▶ apply ─┬─ CHAT ────────▶ MessageStorage: rooms, their messages by index and by id
+//!   entries in order ─▶ apply ─┬─ CHAT ────────▶ MessageStore: rooms, their messages by index and by id
 //!                              ├─ DELETE ──────▶ the message becomes a tombstone without text
 //!                              ├─ FORGET ──────▶ the messages up to an index are dropped
 //!                              ├─ ERASE ───────▶ like FORGET for one room, or like DELETE for a removed account
@@ -15,7 +15,7 @@
 //! [snapshot](ReplicatedStorage::to_snapshot) contains the whole state and replaces the entries up to
 //! [`applied`](ReplicatedStorage::applied).
 //!
-//! [`MessageStorage`] has the messages, room by room. Entries are applied one at a time, each as a whole.
+//! Messages are reached through one interface, [`store`]. Entries are applied one at a time, each as a whole.
 //!
 //! **Exactly once.** A client repeats a message that was not acknowledged, so the log may contain it twice. The second
 //! entry changes nothing. Message ids expire by *log time*, the timestamps that leaders gave, never by a local clock:
@@ -45,6 +45,7 @@ pub mod rooms;
 mod rules;
 pub mod sessions;
 mod snapshot;
+pub(crate) mod store;
 
 pub use access::Access;
 use access::AccessLists;
@@ -52,12 +53,16 @@ use accounts::accepts;
 pub use accounts::{Account, Login};
 use chain::Chain;
 pub use dropped::{Erasure, dropped_by};
-pub use messages::{MessageStorage, Room, RoomEntry};
+use messages::Cursor;
+#[doc(hidden)]
+pub use messages::Room;
+pub use messages::{MessageStorage, RoomEntry};
 pub(super) use names::KEEPS_APART;
 use names::OldNames;
 use rooms::{ALL_ROOMS, Notes};
 pub use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS, Session, Sessions};
 pub use snapshot::{FrozenStorage, Online, SnapshotError};
+use store::{Count, Key, MessageStore, Rooms};
 
 /// The effect of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -158,7 +163,7 @@ const SESSION_BYTES: u64 = 1536;
 impl ReplicatedStorage {
     /// The most memory that the messages and sessions need, in bytes.
     pub fn memory_bytes(&self) -> u64 {
-        self.messages.memory_bytes() + self.sessions.len() as u64 * SESSION_BYTES
+        self.history().count(Count::MemoryBytes) + self.sessions.len() as u64 * SESSION_BYTES
     }
 
     /// The state before the first entry.
@@ -175,18 +180,7 @@ impl ReplicatedStorage {
         let before_ms = self.log_time_ms;
         self.log_time_ms = timestamp::after(self.log_time_ms, entry.timestamp);
         self.chain.add(seq, entry);
-        let applied = match (entry.message_type, entry.duplicate_key()) {
-            (MessageType::Noop, _) => self.begin_term(entry),
-            (MessageType::Forget | MessageType::Erase, _) => self.drop_messages(entry, seq),
-            (MessageType::Account, _) => self.manage(entry),
-            (MessageType::Chat, Some((id, message_id))) => self.say(entry, seq, id, message_id),
-            (MessageType::Delete, Some((id, _))) => self.delete(entry, seq, id),
-            (MessageType::ClientJoin, Some((id, _))) => self.register(entry, seq, id, before_ms),
-            (MessageType::JoinRoom, Some((id, _))) => self.make_room(entry, seq, id),
-            (MessageType::Rename, Some((id, _))) => self.rename(entry, seq, id),
-            (kind, Some((id, _))) if kind.is_note() => self.note(entry, seq, id),
-            _ => Applied::Nothing,
-        };
+        let applied = self.dispatch(entry, seq, before_ms).unwrap_or(Applied::Nothing);
         // Expire sessions only now: a session that is still known when it sends again is safe, however long it was
         // silent.
         for user in self.sessions.forget(self.log_time_ms) {
@@ -195,7 +189,40 @@ impl ReplicatedStorage {
         applied
     }
 
-    fn say(&mut self, entry: &Entry, seq: Index, id: &str, message_id: &str) -> Applied {
+    /// Returns `None` for an entry that does not concern the chat, or lacks its session. The `match` has no default, so a new type does
+    /// not compile until it stands here.
+    #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
+    fn dispatch(&mut self, entry: &Entry, seq: Index, before_ms: u64) -> Option<Applied> {
+        use MessageType as T;
+        let id = entry.session.as_deref();
+        Some(match entry.message_type {
+            T::Noop => self.begin_term(entry),
+            T::Forget | T::Erase => self.drop_messages(entry, seq),
+            T::Account => self.manage(entry),
+            T::Chat => self.say(entry, seq, id?),
+            T::Delete => self.delete(entry, seq, id?),
+            T::ClientJoin => self.register(entry, seq, id?, before_ms),
+            T::JoinRoom => self.make_room(entry, seq, id?),
+            T::Rename => self.rename(entry, seq, id?),
+            T::Topic => self.note_in_room(entry, seq, id?, Self::set_topic),
+            T::Mode => self.note_in_room(entry, seq, id?, Self::set_mode),
+            T::Kick => self.note_in_room(entry, seq, id?, Self::remove_user),
+            T::Away => self.note(entry, id?, |state| Ok(state.set_away(entry))),
+            T::Read => self.note(entry, id?, |state| Ok(state.set_read(entry))),
+            // Entries about who is online, and about the members of the cluster.
+            T::ClientLeave | T::LeaveRoom | T::Members => return None,
+            // Requests that are never appended.
+            T::Heartbeat | T::Status | T::Discovery | T::Member => return None,
+            T::Users | T::History | T::Stats => return None,
+            // Links, elections and replication.
+            T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => return None,
+            T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => return None,
+            T::AppendEntries | T::InstallSnapshot | T::TimeoutNow | T::ReadIndex => return None,
+        })
+    }
+
+    fn say(&mut self, entry: &Entry, seq: Index, id: &str) -> Applied {
+        let message_id = &entry.message_id;
         let known = self.sessions.get(id).filter(|known| known.user == entry.sender_id);
         let Some(session) = known else { return Applied::Refused(Refusal::Expired) };
         let login = session.login.as_ref();
@@ -236,9 +263,8 @@ impl ReplicatedStorage {
             let of_user = account.is_some_and(|account| said.seq > Some(account.since));
             may_act && (same_session || of_user)
         };
-        let room = self.messages.room(&entry.room_id);
-        let mut found =
-            room.map(|room| room.with_id(&entry.sender_id, &target)).unwrap_or_default();
+        let find = |key| self.history().find(&entry.room_id, key, &mut Cursor::default());
+        let mut found = find(Key::Id { user: &entry.sender_id, message_id: &target });
         found.retain(|said| {
             session.as_ref().is_none_or(|of| said.session.as_ref() == Some(of))
                 && index.is_none_or(|at| said.seq == Some(at))
@@ -246,7 +272,7 @@ impl ReplicatedStorage {
         // A moderator names the message by its index. In a conversation, everyone deletes only what they have said.
         let is_room = partners(&entry.room_id).is_none();
         let of_room = index.filter(|_| is_room && self.moderates(id, &entry.room_id));
-        let of_room = room.zip(of_room).and_then(|(room, at)| room.without_text(at));
+        let of_room = of_room.and_then(|at| find(Key::WithoutText(at)).pop());
         let moderated = of_room.filter(|said| said.message_id == target);
         let Some(own) = found.iter().find(|said| is_own(said)).or(moderated.as_ref()) else {
             let alive = found.iter().any(|said| said.message_type == MessageType::Chat);
@@ -298,7 +324,7 @@ impl ReplicatedStorage {
 
     /// Drops the messages up to `seq`. Sessions, accounts and the hash chain stay.
     pub fn forget_up_to(&mut self, seq: Index) {
-        self.messages.forget_up_to(None, seq);
+        self.messages.forget(None, seq);
     }
 
     /// Whether the message `message_id` of `session` was applied, as far as that is remembered.
@@ -336,21 +362,26 @@ impl ReplicatedStorage {
         self.forgotten_ms
     }
 
-    /// All messages.
-    pub fn message_storage(&self) -> &MessageStorage {
+    /// The stored messages.
+    pub(crate) fn history(&self) -> &impl MessageStore {
         &self.messages
     }
 
-    /// The room `room_id`, if it has messages.
-    pub fn room(&self, room_id: &str) -> Option<&Room> {
-        self.messages.room(room_id)
+    /// The message at the index `seq` of `room_id`, or its tombstone.
+    pub(crate) fn message(&self, room_id: &str, seq: Index) -> Option<Message> {
+        self.history().find(room_id, Key::Index(seq), &mut Cursor::default()).pop()
+    }
+
+    /// Whether `room_id` has or had messages.
+    pub(crate) fn has_room(&self, room_id: &str) -> bool {
+        self.history().summary(room_id).is_some()
     }
 
     /// The messages of `room_id`, in order, without deleted ones. Returns all at once, so use it only for small
     /// histories.
     pub fn messages(&self, room_id: &str) -> Vec<Entry> {
         let mut messages = Vec::new();
-        self.messages.visit_since(room_id, 0, 0, |_, msg| {
+        self.history().page(room_id, 0, |_, msg| {
             messages.extend(msg.map(Entry::from));
             true
         });
@@ -359,20 +390,21 @@ impl ReplicatedStorage {
 
     /// The rooms with messages, by name.
     pub fn rooms(&self) -> impl Iterator<Item = &String> {
-        self.messages.rooms().map(|(room_id, _)| room_id)
+        self.history().rooms(Rooms::All)
     }
 
     /// The rooms with messages whose names are in `names`, without conversations.
     pub fn rooms_in(&self, names: (Bound<&str>, Bound<&str>)) -> impl Iterator<Item = &String> {
-        self.messages.rooms_in(names)
+        self.history().rooms(Rooms::Public(names))
     }
 
     /// Counts of what is stored. The server adds the rooms.
     pub fn statistics(&self) -> Statistics {
+        let count = |count| self.history().count(count);
         Statistics {
-            messages: self.messages.len() - self.messages.deleted(),
-            bytes: self.messages.bytes(),
-            deleted: self.messages.deleted(),
+            messages: count(Count::Kept) - count(Count::Tombstones),
+            bytes: count(Count::TextBytes),
+            deleted: count(Count::Tombstones),
             sessions: self.sessions.len() as u64,
             accounts: self.accounts.len() as u64,
             ..Statistics::default()

@@ -118,7 +118,7 @@ impl ReplicatedStorage {
             return Applied::Nothing;
         }
         if keeps_apart {
-            let rooms = self.messages.rooms().map(|(room_id, _)| room_id.as_str());
+            let rooms = self.rooms().map(String::as_str);
             self.old_names.rooms = to_keep_apart(rooms, |_| false);
             self.old_names.users = to_keep_apart(self.users(), |it| self.accounts.contains_key(it));
         }
@@ -148,10 +148,7 @@ impl ReplicatedStorage {
         let has_conversations = !self.old_names.are_in_use();
         let is_valid =
             |name: &str| Name::is_valid(name) || has_conversations && partners(name).is_some();
-        !self
-            .users()
-            .chain(self.messages.rooms().map(|(room_id, _)| room_id.as_str()))
-            .all(is_valid)
+        !self.users().chain(self.rooms().map(String::as_str)).all(is_valid)
     }
 
     /// The names of all users; a name may appear several times.

@@ -6,7 +6,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::ReplicatedStorage;
+use super::rooms::Noted;
+use super::{Refusal, ReplicatedStorage};
 use crate::domain::content::{Kick, Role, Rule};
 use crate::domain::{Index, Message};
 
@@ -23,9 +24,12 @@ pub struct Removal {
 }
 
 impl ReplicatedStorage {
-    /// Applies a KICK of a moderator. False if it has no valid content.
-    pub(super) fn remove_user(&mut self, entry: &Message, seq: Index) -> bool {
-        let Ok(Kick { user, .. }) = entry.content.parse() else { return false };
+    /// Applies a KICK. False if it has no valid content.
+    pub(super) fn remove_user(&mut self, entry: &Message, moderates: bool, seq: Index) -> Noted {
+        if !moderates {
+            return Err(Refusal::NotAllowed);
+        }
+        let Ok(Kick { user, .. }) = entry.content.parse() else { return Ok(false) };
         if let Some(access) = self.access.get_mut(&entry.room_id) {
             access.shut_out(&user);
         }
@@ -40,7 +44,7 @@ impl ReplicatedStorage {
                 removed.remove(&user);
             }
         });
-        true
+        Ok(true)
     }
 
     /// Whether `session` may end the invitation of `user` to `room_id` with a KICK. A member who moderates a private room must not shut

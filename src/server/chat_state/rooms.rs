@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::removals::Removal;
 use super::rules::Verdicts;
+use super::store::{Count, End, MessageStore, Rooms};
 use super::{Applied, Refusal, ReplicatedStorage};
 use crate::domain::content::{
     Away, Entrance, Mode, ModeChange, NewName, ReadMarker, Role, Rule, Topic, TopicChange,
@@ -33,6 +34,9 @@ const RULES_KEPT: Index = 100_000;
 pub const ALL_ROOMS: &str = "";
 /// The most read markers of a user. The oldest one makes room for another.
 const MARKERS_MAX: usize = 1000;
+
+/// Whether a note has changed something, or why it is refused.
+pub(super) type Noted = Result<bool, Refusal>;
 
 /// The topic, the moderators and the rules of a room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -102,13 +106,13 @@ impl ReplicatedStorage {
         let Some(unused_at) = unused_at else { return Applied::Duplicate };
         let room_id = &entry.room_id;
         let is_new = self.rules(room_id).is_none_or(|rules| rules.made <= unused_at);
-        if self.room(room_id).is_some() || !is_new {
+        if self.has_room(room_id) || !is_new {
             return Applied::Duplicate;
         }
         if self.notes.rooms.len() >= RULES_MAX {
             let messages = &self.messages;
             let is_recent = |rules: &RoomRules| rules.made + RULES_KEPT > seq;
-            self.notes.rooms.retain(|id, rules| messages.room(id).is_some() || is_recent(rules));
+            self.notes.rooms.retain(|id, rules| messages.summary(id).is_some() || is_recent(rules));
         }
         let moderators = BTreeMap::from([(entry.sender_id.clone(), seq)]);
         let removed = self.rules(room_id).map(|rules| rules.removed.clone()).unwrap_or_default();
@@ -117,29 +121,34 @@ impl ReplicatedStorage {
         Applied::Duplicate
     }
 
-    /// Applies a TOPIC, MODE, KICK, AWAY or READ.
-    pub(super) fn note(&mut self, entry: &Message, seq: Index, id: &str) -> Applied {
-        if let Some(refusal) = self.fault_of_sender(id, entry) {
-            return Applied::Refused(refusal);
-        }
-        let is_of_room = !matches!(entry.message_type, MessageType::Away | MessageType::Read);
-        if is_of_room && !self.may_speak(id, &entry.sender_id, &entry.room_id) {
-            return Applied::Refused(Refusal::NotAllowed);
-        }
-        let moderates = self.moderates(id, &entry.room_id);
-        let noted = match entry.message_type {
-            MessageType::Topic => self.set_topic(entry, moderates, seq),
-            MessageType::Mode => self.set_mode(entry, moderates, seq),
-            MessageType::Kick if !moderates => Err(Refusal::NotAllowed),
-            MessageType::Kick => Ok(self.remove_user(entry, seq)),
-            MessageType::Away => Ok(self.set_away(entry)),
-            _ => Ok(self.set_read(entry)),
-        };
-        match noted {
+    /// Applies a note of the session `id`, if it may act under its name. `change` returns whether it has changed something.
+    pub(super) fn note(
+        &mut self,
+        entry: &Message,
+        id: &str,
+        change: impl FnOnce(&mut Self) -> Noted,
+    ) -> Applied {
+        match self.fault_of_sender(id, entry).map_or_else(|| change(self), Err) {
             Ok(true) => Applied::Noted,
             Ok(false) => Applied::Duplicate,
             Err(refusal) => Applied::Refused(refusal),
         }
+    }
+
+    /// Applies a note about a room in which the sender may speak. `change` is told whether the sender moderates it.
+    pub(super) fn note_in_room(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        id: &str,
+        change: fn(&mut Self, &Message, bool, Index) -> Noted,
+    ) -> Applied {
+        self.note(entry, id, |state| {
+            if !state.may_speak(id, &entry.sender_id, &entry.room_id) {
+                return Err(Refusal::NotAllowed);
+            }
+            change(state, entry, state.moderates(id, &entry.room_id), seq)
+        })
     }
 
     /// Applies a RENAME of a guest.
@@ -165,7 +174,7 @@ impl ReplicatedStorage {
     }
 
     /// Returns whether that changed the topic. The history of the room then tells of it.
-    fn set_topic(&mut self, entry: &Message, moderates: bool, seq: Index) -> Result<bool, Refusal> {
+    pub(super) fn set_topic(&mut self, entry: &Message, moderates: bool, seq: Index) -> Noted {
         let Ok(change) = entry.content.parse::<TopicChange>() else { return Ok(false) };
         let rules = self.notes.rooms.get(&entry.room_id);
         if rules.is_some_and(|rules| rules.has_fixed_topic) && !moderates {
@@ -187,7 +196,7 @@ impl ReplicatedStorage {
         Ok(true)
     }
 
-    fn set_mode(&mut self, entry: &Message, moderates: bool, seq: Index) -> Result<bool, Refusal> {
+    pub(super) fn set_mode(&mut self, entry: &Message, moderates: bool, seq: Index) -> Noted {
         let Ok(Mode { change }) = entry.content.parse() else { return Ok(false) };
         if !moderates {
             return Err(Refusal::NotAllowed);
@@ -218,7 +227,7 @@ impl ReplicatedStorage {
         Ok(is_news)
     }
 
-    fn set_away(&mut self, entry: &Message) -> bool {
+    pub(super) fn set_away(&mut self, entry: &Message) -> bool {
         let Ok(Away { text }) = entry.content.parse() else { return false };
         let known = self.user_notes(&entry.sender_id).map_or("", |notes| &notes.away);
         let is_news = known != text;
@@ -228,7 +237,7 @@ impl ReplicatedStorage {
         is_news
     }
 
-    fn set_read(&mut self, entry: &Message) -> bool {
+    pub(super) fn set_read(&mut self, entry: &Message) -> bool {
         let Ok(ReadMarker { until }) = entry.content.parse() else { return false };
         // Otherwise later messages would never count as unread.
         let until = until.min(self.log_time_ms);
@@ -322,14 +331,14 @@ impl ReplicatedStorage {
 
     /// The conversations with an entry after the index `after` that `session` may read, and the index after which it may
     /// read them: `after`, or a later one.
-    pub fn conversations(
+    pub(crate) fn readable_conversations(
         &self,
         session: &str,
         after: Index,
-    ) -> (Index, impl Iterator<Item = (&String, &super::Room)>) {
+    ) -> (Index, impl Iterator<Item = &String> + use<'_>) {
         let user = self.sessions.get(session).map_or("", |known| &known.user);
         let after = after.max(self.reads_since(session).unwrap_or(Index::MAX));
-        (after, self.messages.conversations_of(user, after))
+        (after, self.history().rooms(Rooms::Conversations { user, after }))
     }
 
     /// Whether `session` may change the rules of `room_id`.
@@ -363,8 +372,8 @@ impl ReplicatedStorage {
 
     /// How many messages of `room_id` are later than `ms`, in milliseconds since 1970.
     pub fn count_after(&self, room_id: &str, ms: u64) -> u64 {
-        let last = self.messages.last_before(ms.saturating_add(1));
-        self.room(room_id).map_or(0, |room| room.count_messages_from(room.first_after(last)) as u64)
+        let read = self.history().oldest(End::BeforeMs(ms.saturating_add(1)));
+        self.history().count(Count::Messages(room_id, read.up_to))
     }
 
     /// Whether `room_id` is a conversation in which `user` has no part.

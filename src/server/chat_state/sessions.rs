@@ -30,7 +30,7 @@
 //! quiet week expires no new session.
 //!
 //! Why the registration always comes first: it is in the same queue as the messages, before them
-//! ([`forwarding`](super::super::forwarding)). It leaves the queue only when it is committed, and the leader takes a
+//! (`forwarding`). It leaves the queue only when it is committed, and the leader takes a
 //! server's queue in order. A new leader gets the queue from its first message; what is missing from it is committed,
 //! and so in the new leader's log.
 //!

@@ -89,7 +89,7 @@ enum Line {
     Forgotten(String, Index),
 }
 
-/// A session that is online, or away for a while: see [`presence`](super::super::presence).
+/// A session that is online, or away for a while.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Online {
     /// The server that it connected to.
@@ -290,35 +290,24 @@ impl ReplicatedStorage {
         };
         let (mut count, mut times) = (0, Vec::new());
         while let Some(line) = lines.read()? {
-            let seq = match line {
-                Line::Session(id, session) => {
-                    storage.sessions.restore(id, session);
-                    0
-                }
-                Line::User(user, notes) => {
-                    storage.notes.users.insert(user, notes.into());
-                    0
-                }
-                Line::Rules(room_id, rules) => {
-                    storage.notes.rooms.insert(room_id, rules.into());
-                    0
-                }
-                Line::Online(session, online) => {
-                    storage.online.insert(session, online);
-                    0
-                }
-                Line::Forgotten(room_id, seq) => {
-                    storage.messages.restore_forgotten(&room_id, seq);
-                    seq
+            let mut seq = 0;
+            match line {
+                Line::Session(id, session) => storage.sessions.restore(id, session),
+                Line::User(user, notes) => _ = storage.notes.users.insert(user, notes.into()),
+                Line::Rules(room_id, it) => _ = storage.notes.rooms.insert(room_id, it.into()),
+                Line::Online(session, online) => _ = storage.online.insert(session, online),
+                Line::Forgotten(room_id, up_to) => {
+                    storage.messages.restore_forgotten(&room_id, up_to);
+                    seq = up_to;
                 }
                 Line::Place(room_id, place) => {
                     let (place, msg) = place.into_parts();
                     times.push((place.seq(), msg.as_ref().and_then(time_and_size)));
                     let restored = storage.messages.restore(&room_id, place, msg.as_ref());
                     restored.map_err(|reason| lines.fault(reason))?;
-                    place.seq()
+                    seq = place.seq();
                 }
-            };
+            }
             if seq > head.applied {
                 let applied = head.applied;
                 return Err(lines.fault(format!("the place {seq} stands behind {applied}")));

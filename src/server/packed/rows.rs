@@ -210,29 +210,12 @@ pub(in crate::server) struct Row<'a> {
     body: &'a [u8],
 }
 
-/// The fields of a message that are needed to count it and to find it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::server) struct Said<'a> {
-    session: &'a str,
-    number: Option<&'a str>,
-    message_id: &'a str,
-    /// The user who sent it.
-    pub(in crate::server) sender_id: &'a str,
-    /// The text; empty once the message is deleted.
-    pub(in crate::server) text: &'a str,
-}
-
 impl<'a> Row<'a> {
-    /// The fields of a row in the compact form; `None` for one that is JSON.
-    pub(in crate::server) fn said(&self) -> Option<Said<'a>> {
-        if self.form & JSON != 0 {
-            return None;
-        }
-        let mut body = self.body;
+    /// The session, the message id as it is stored, the sender and the text; `None` for a row that is JSON.
+    pub(in crate::server) fn texts(&self) -> Option<[&'a str; 4]> {
+        let mut body = (self.form & JSON == 0).then_some(self.body)?;
         let mut next = || text(take_text(&mut body)?);
-        let (session, message_id, sender_id) = (next()?, next()?, next()?);
-        let number = (self.form & NUMBERED != 0).then_some(message_id);
-        Some(Said { session, number, message_id, sender_id, text: text(body)? })
+        Some([next()?, next()?, next()?, text(body)?])
     }
 
     /// The message with an empty text. Takes the same time for a text of any length.
@@ -247,18 +230,16 @@ impl<'a> Row<'a> {
 
     /// The message.
     pub(in crate::server) fn to_message(self) -> Option<Message> {
-        let Some(said) = self.said() else { return Message::decode(self.body).ok() };
-        let is_gone = self.form & GONE != 0;
-        let message_type = if is_gone { MessageType::Delete } else { MessageType::Chat };
-        let mut msg = Message::new(message_type, said.sender_id).in_room(self.room_id);
-        msg.message_id = match said.number {
-            Some(number) => [said.session, "-", number].concat(),
-            None => said.message_id.into(),
+        let Some([session, id, sender_id, text]) = self.texts() else {
+            return Message::decode(self.body).ok();
         };
-        if !is_gone {
-            msg.content = said.text.into();
+        let mut msg = Message::new(MessageType::Delete, sender_id).in_room(self.room_id);
+        let is_numbered = self.form & NUMBERED != 0;
+        msg.message_id = if is_numbered { [session, "-", id].concat() } else { id.into() };
+        if self.form & GONE == 0 {
+            (msg.message_type, msg.content) = (MessageType::Chat, text.into());
         }
-        msg.session = Some(said.session.into());
+        msg.session = Some(session.into());
         msg.seq = Some(self.seq);
         // Terms that were written by this module can be parsed.
         let term =

@@ -6,7 +6,7 @@
 //!
 //! ```text
 //!   period     1             2            3            4
-//!   log        … text DELETE x │ …        y │ …        z │ …        │ a new file begins
+//!   log        … text delete x │ …        y │ …        z │ …        │ a new file begins
 //!   snapshots                of x         of y         of z         the disk keeps the last two, and the log from y on
 //! ```
 //!
@@ -15,12 +15,13 @@
 //! Leaves out: backups, and damaged files that a server has set aside.
 //!
 //! **Accounts.** The leader reads the rooms in which a removed account has written, a part at each tick, and appends an ERASE for each
-//! of its messages. Members are told as after a DELETE. A new leader starts from the beginning, and finds only what is left.
+//! of its messages. Members are told as after any deletion. A new leader starts from the beginning, and finds only what is left.
 
 use super::LogEngine;
 use crate::domain::content::Release;
 use crate::domain::raft_content::Erase;
 use crate::domain::{Index, Message, MessageType};
+use crate::server::chat_state::store::{MessageStore, Rooms};
 use crate::server::core::Core;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
@@ -89,18 +90,17 @@ impl LogEngine {
     pub(super) fn erase_next(&mut self, core: &Core, step: &Step) {
         let is_due = self.storage.applied() >= self.erased.proposed;
         let Some(erasure) = self.storage.next_erasure().filter(|_| is_due) else { return };
-        let messages = self.storage.message_storage();
-        let Some((room_id, room)) = messages.first_room_of(&erasure.user, &self.erased.room_id)
-        else {
+        let first = Rooms::FirstOf { user: &erasure.user, from: &self.erased.room_id };
+        let Some(room_id) = self.storage.history().rooms(first).next().cloned() else {
             let finished = Erase::Finished(erasure.removed);
             if let Some(proposed) = self.propose_erase(core, "", &finished, step) {
                 self.erased = Erased { proposed, ..Erased::default() };
             }
             return;
         };
-        let after = if *room_id == self.erased.room_id { self.erased.up_to } else { 0 };
+        let after = if room_id == self.erased.room_id { self.erased.up_to } else { 0 };
         let (mut own, mut read, mut bytes, mut last) = (Vec::new(), 0, 0, None);
-        room.visit_after(after.max(erasure.since), |seq, msg| {
+        self.storage.history().page(&room_id, after.max(erasure.since), |seq, msg| {
             if seq > erasure.removed {
                 return false;
             }
@@ -109,7 +109,6 @@ impl LogEngine {
             (read, last) = (read + 1, Some(seq));
             read < READ_MAX && bytes < READ_BYTES_MAX && own.len() < ERASED_MAX
         });
-        let room_id = room_id.clone();
         for seq in own {
             let erased = self.propose_erase(core, &room_id, &Erase::Message(seq), step);
             let Some(proposed) = erased else { return };

@@ -26,9 +26,11 @@ use crate::domain::content::{
 use crate::domain::ids::{Name, partners};
 use crate::domain::request_checks::{invalid, parse};
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Frame, Index, Message, MessageType};
+pub(super) use crate::domain::stamped_chat::deleted;
+use crate::domain::{Index, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::chat_state::store::{End, MessageStore, Seek};
 use crate::server::chat_state::{Applied, Refusal};
 use crate::server::core::Core;
 use crate::server::core::clients::{HISTORY_DEFAULT, not_ready};
@@ -83,18 +85,15 @@ impl LogEngine {
         self.own_entries.remove(&(session.to_string(), room_id.clone()));
         let limit = join.history.unwrap_or(HISTORY_DEFAULT) as usize;
         core.create_room(room_id).remove_client(session);
-        let room = self.storage.room(room_id);
-        let next = room.map_or(0, |room| match after {
-            Some(after) => room.first_after(after),
-            None => room.first_of_last(limit),
-        });
-        let first = room.and_then(|room| room.place(next));
+        let last = Seek::Last { count: limit, before: Index::MAX };
+        let first =
+            self.storage.history().seek(room_id, after.map_or(last, |after| Seek::Entry { after }));
         let before = first.map_or(applied, |first| first.seq() - 1);
         let replay = OrderedReplay::new(before, after.unwrap_or(0), applied);
-        let (past, looked_at) = room.map_or((0, 0), |room| replay.count(room));
+        let (past, looked_at) = replay.count(self.storage.history(), room_id);
         self.replays.insert((session.into(), room_id.into()), replay);
         // Said if the request reaches further back than what is kept.
-        let starts = self.history_start(self.storage.room(room_id), after.unwrap_or(0));
+        let starts = self.history_start([room_id], after.unwrap_or(0));
         let user = core.clients.get(session).map_or("", |client| &client.user);
         let joined = Joined {
             topic: self.storage.rules(room_id).and_then(|rules| rules.topic.clone()),
@@ -191,8 +190,7 @@ impl LogEngine {
     pub(super) fn replay_to_members(&mut self, core: &mut Core, after: Index) {
         let known = self.storage.applied();
         for (room_id, room) in &mut core.managed_rooms {
-            let Some(places) = self.storage.room(room_id) else { continue };
-            if places.first_after(after) == places.len() {
+            if self.storage.history().seek(room_id, Seek::Entry { after }).is_none() {
                 continue;
             }
             for session in mem::take(&mut room.client_ids) {
@@ -230,9 +228,9 @@ impl LogEngine {
                 continue;
             }
             let rooms = self.rooms_to_replay(&session, &room_id, replay.read);
-            let mut rest = Entries::new(rooms, &mut replay);
+            let mut rest = Entries::new(&self.storage, rooms, &mut replay);
             // Each step looks at all conversations again, even if the client reads a single message at a time.
-            let looked_at = rest.next.len().saturating_sub(FEW_ROOMS) as u64;
+            let looked_at = rest.rooms().saturating_sub(FEW_ROOMS) as u64;
             let mut told = Told::default();
             while spare > 0
                 && !portion.is_used()
@@ -247,8 +245,7 @@ impl LogEngine {
                 step.cm.send_to_conn(conn, &frame);
             }
             replay.is_long |= told.long_bytes > 0 || looked_at > 0;
-            if let Some((_, (.., reader))) = rest.next.pop_first() {
-                replay.reader = reader;
+            if rest.pause(&mut replay) {
                 self.replays.insert((session, room_id), replay);
             } else {
                 // Acknowledgements of the session's own messages may have waited for this.
@@ -293,7 +290,7 @@ impl LogEngine {
         }
         let asked: HistoryRequest = parse(msg)?;
         self.must_be_current(session, msg)?;
-        let storage = self.storage.message_storage();
+        let history = self.storage.history();
         let (mut page, mut bytes, mut places, mut last) = (HistoryPage::default(), 0, 0, 0);
         let (before, mut read) = (asked.before.unwrap_or(Index::MAX), 0);
         // Not what an earlier owner of the name has said.
@@ -302,7 +299,7 @@ impl LogEngine {
             None => 0,
         };
         let after = self.history_after(&msg.room_id, &asked).max(since);
-        storage.visit_since(&msg.room_id, asked.since, after, |seq, said| {
+        history.page(&msg.room_id, after, |seq, said| {
             read += said.as_ref().map_or(0, |said| said.content.text().len());
             if seq >= before {
                 return false;
@@ -318,7 +315,7 @@ impl LogEngine {
             page.messages.push(as_shown(&said));
             true
         });
-        let start = self.history_start(self.storage.room(&msg.room_id), since);
+        let start = self.history_start([&msg.room_id], since);
         page.starts = start.filter(|start| asked.after.is_none() && start.until >= asked.since);
         let answer = Message::new(MessageType::History, core.server_id.as_str())
             .with_id(&msg.message_id)
@@ -334,12 +331,11 @@ impl LogEngine {
 
     /// The index after which the answer to `asked` begins.
     fn history_after(&self, room_id: &str, asked: &HistoryRequest) -> Index {
-        let first_of_last = asked.last.and_then(|last| {
-            let before = asked.before.unwrap_or(Index::MAX);
-            Some(self.storage.room(room_id)?.first_of_last_before(before, last as usize))
-        });
-        let after_others = first_of_last.map_or(0, |first| first.saturating_sub(1));
-        asked.after.unwrap_or(0).max(after_others)
+        let (history, before) = (self.storage.history(), asked.before.unwrap_or(Index::MAX));
+        let last = asked.last.map(|count| Seek::Last { count: count as usize, before });
+        let first = last.and_then(|last| history.seek(room_id, last));
+        let earlier = history.oldest(End::BeforeMs(asked.since)).up_to;
+        asked.after.unwrap_or(0).max(first.map_or(0, |first| first.seq() - 1)).max(earlier)
     }
 
     /// STATS: how much is stored here, in total and for the next rooms and conversations of `session`.
@@ -355,21 +351,21 @@ impl LogEngine {
         let entered =
             core.presence.get(session).map_or(&[] as &[String], |info| info.rooms.as_slice());
         let user = core.clients.get(session).map_or("", |client| &client.user);
+        let history = self.storage.history();
         let in_numbers = |room_id: &String| {
             let read_until = self.storage.read_until(user, room_id);
             RoomStatistics {
                 members: core.presence.count_in(room_id) as u64,
                 read_until,
                 unread: read_until.map_or(0, |until| self.storage.count_after(room_id, until)),
-                ..self.storage.message_storage().room_statistics(room_id)
+                ..history.summary(room_id).unwrap_or_default().statistics(room_id)
             }
         };
         let entered = entered.iter().filter(|room_id| self.storage.may_read(session, room_id));
-        let (_, conversations) = self.storage.conversations(session, 0);
-        let since = self.storage.reads_since(session).unwrap_or(Index::MAX);
-        let conversations = conversations.filter(|(_, room)| room.first_after(since) < room.len());
-        let names: BTreeSet<&String> =
-            entered.chain(conversations.map(|(room_id, _)| room_id)).collect();
+        let (since, conversations) = self.storage.readable_conversations(session, 0);
+        let is_kept =
+            |room_id: &&String| history.seek(room_id, Seek::Entry { after: since }).is_some();
+        let names: BTreeSet<&String> = entered.chain(conversations.filter(is_kept)).collect();
         let behind = names.range::<String, _>((Excluded(&after), Unbounded));
         let mut rooms: Vec<RoomStatistics> =
             behind.take(ROOMS_TOLD + 1).map(|room_id| in_numbers(room_id)).collect();
@@ -384,13 +380,4 @@ impl LogEngine {
         core.charge_told(conn, statistics.rooms.len(), step);
         Ok(())
     }
-}
-
-/// The notice that the message `of` was deleted: its id, sender and index, and the position after the deletion at `at`.
-pub(super) fn deleted(of: &Message, at: Option<Index>) -> Frame {
-    let mut msg = Message::new(MessageType::Delete, of.sender_id.as_str())
-        .with_id(of.message_id.as_str())
-        .in_room(of.room_id.as_str());
-    (msg.seq, msg.position) = (of.seq, at.map(Position::Sequence));
-    msg.to_frame()
 }

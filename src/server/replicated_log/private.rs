@@ -13,6 +13,8 @@
 //! Price: each step that sends a session earlier private messages looks at all its conversations that have more for it. The
 //! client pays for that.
 
+use std::iter;
+
 use super::LogEngine;
 use super::accounts::not_allowed;
 use super::replay::OrderedReplay;
@@ -21,7 +23,6 @@ use crate::domain::ids::{partner, partners};
 use crate::domain::{Chat, Index, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
-use crate::server::chat_state::Room;
 use crate::server::core::Core;
 use crate::server::core::connections::Blocked;
 
@@ -57,7 +58,7 @@ impl LogEngine {
                 return Err(RequestError::UnknownUser { message_id: msg.message_id, reason }.into());
             }
         }
-        if self.storage.room(chat.room_id).is_none() {
+        if !self.storage.has_room(chat.room_id) {
             core.may_make(session, &msg, usize::MAX)?;
         }
         Ok(())
@@ -82,8 +83,8 @@ impl LogEngine {
     /// Sends `session` the private messages after the index `after`, as far as it may read them. Returns where they begin,
     /// if some of them were dropped.
     pub(super) fn replay_private(&mut self, session: &str, after: Index) -> Option<HistoryStart> {
-        let (read, rooms) = self.storage.conversations(session, after);
-        let rooms: Vec<&Room> = rooms.map(|(_, room)| room).collect();
+        let (read, rooms) = self.storage.readable_conversations(session, after);
+        let rooms: Vec<&String> = rooms.collect();
         let is_due = !rooms.is_empty();
         let starts = self.history_start(rooms, read);
         if is_due {
@@ -94,15 +95,15 @@ impl LogEngine {
     }
 
     /// The rooms with entries after the index `read` that a replay sends to `session`: `room_id`, or all its conversations.
-    pub(super) fn rooms_to_replay(
-        &self,
+    pub(super) fn rooms_to_replay<'a>(
+        &'a self,
         session: &str,
-        room_id: &str,
+        room_id: &'a String,
         read: Index,
-    ) -> impl Iterator<Item = &Room> {
-        let private = (room_id == PRIVATE).then(|| self.storage.conversations(session, read).1);
-        let private = private.into_iter().flatten().map(|(_, room)| room);
-        self.storage.room(room_id).into_iter().chain(private)
+    ) -> impl Iterator<Item = &'a String> + use<'a> {
+        let private =
+            (room_id == PRIVATE).then(|| self.storage.readable_conversations(session, read).1);
+        iter::once(room_id).chain(private.into_iter().flatten())
     }
 
     /// Refuses `msg` unless the client `session` is in the room and may read it, or has a part in the conversation.

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::mem;
 
-use super::history::deleted;
-use crate::domain::stamped_chat::shown_entry;
+use crate::domain::stamped_chat::{deleted, shown_entry};
 use crate::domain::{Frame, Index};
-use crate::server::chat_state::{Room, RoomEntry};
-use crate::server::packed::Reader;
+use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::messages::Cursor;
+use crate::server::chat_state::store::{Count, Key, MessageStore, RoomEntry, Seek};
 
 /// To tell of a deletion, a block is decompressed. That costs as much as sending this many bytes.
 const DELETION_BYTES: usize = 16 * 1024;
@@ -21,64 +21,87 @@ pub(in crate::server) struct OrderedReplay {
     after: Index,
     /// The last applied index when the session was told how many messages follow.
     known: Index,
-    /// Caches the decompressed block of the next entry.
-    pub(super) reader: Reader,
+    /// The cursor of the room with the next entry.
+    cursor: Cursor,
     /// Whether long messages were sent, or many conversations looked at: the rest then waits for the connection's rate
     /// limit.
     pub(super) is_long: bool,
 }
 
 /// The entries that a replay still has to read: of a room, or of all conversations of a user.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Entries<'a> {
-    /// The next entry of each room by its index, with its position in the room and the last decompressed block.
-    pub(super) next: BTreeMap<Index, (&'a Room, usize, Reader)>,
+    storage: &'a ReplicatedStorage,
+    /// The next entry of each room by its index, with the room's name and cursor.
+    next: BTreeMap<Index, (RoomEntry, &'a str, Cursor)>,
     /// What the last entry cost besides its frame, in bytes.
     pub(super) unpacked_bytes: usize,
 }
 
 impl<'a> Entries<'a> {
-    pub(super) fn new(rooms: impl Iterator<Item = &'a Room>, replay: &mut OrderedReplay) -> Self {
-        let mut entries = Self::default();
-        for room in rooms {
-            entries.push(room, room.first_after(replay.read), Reader::default(), replay);
-        }
+    pub(super) fn new(
+        storage: &'a ReplicatedStorage,
+        rooms: impl Iterator<Item = &'a String>,
+        replay: &mut OrderedReplay,
+    ) -> Self {
+        let mut entries = Self { storage, next: BTreeMap::new(), unpacked_bytes: 0 };
+        rooms.for_each(|room_id| entries.push(room_id, Cursor::default(), replay));
         if let Some(mut first) = entries.next.first_entry() {
-            first.get_mut().2 = mem::take(&mut replay.reader);
+            first.get_mut().2 = mem::take(&mut replay.cursor);
         }
         entries
     }
 
-    /// Adds the next entry of `room`, from the position `at` on.
-    fn push(&mut self, room: &'a Room, mut at: usize, reader: Reader, replay: &OrderedReplay) {
-        if replay.after == 0 && !room.has_deletion_after(replay.known) {
+    /// The number of rooms that have an entry left.
+    pub(super) fn rooms(&self) -> usize {
+        self.next.len()
+    }
+
+    /// Adds the first entry of `room_id` that `replay` has not read.
+    fn push(&mut self, room_id: &'a str, cursor: Cursor, replay: &OrderedReplay) {
+        let (store, after) = (self.storage.history(), replay.read);
+        let mut next = store.seek(room_id, Seek::Entry { after });
+        if !matches!(next, None | Some(RoomEntry::Message(_)))
+            && replay.after == 0
+            && store.summary(room_id).is_some_and(|room| room.last_deletion <= replay.known)
+        {
             // A new client is told of no earlier deletion. They are skipped at once, however many there are.
-            at = room.next_message(at);
+            next = store.seek(room_id, Seek::Message { after });
         }
-        if let Some(place) = room.place(at) {
-            self.next.insert(place.seq(), (room, at, reader));
-        }
+        self.next.extend(next.map(|entry| (entry.seq(), (entry, room_id, cursor))));
     }
 
     /// Reads the next entry. Returns `Some(None)` if the session is not sent this one.
     #[expect(clippy::option_option, reason = "the end differs from an entry that is not sent")]
     pub(super) fn read(&mut self, replay: &mut OrderedReplay) -> Option<Option<Frame>> {
-        let (seq, (room, at, mut reader)) = self.next.pop_first()?;
+        let (seq, (entry, room_id, mut cursor)) = self.next.pop_first()?;
         replay.read = seq;
-        let place = room.place(at).filter(|place| replay.tells(*place));
-        if let Some(RoomEntry::Deletion { .. }) = place {
-            self.unpacked_bytes = DELETION_BYTES;
-        }
-        let frame = place.and_then(|place| frame_of(place, room, &mut reader));
-        self.push(room, at + 1, reader, replay);
+        let mut find = || self.storage.history().find(room_id, Key::Index(seq), &mut cursor).pop();
+        let notice = |gone| deleted(&gone, Some(seq));
+        let frame = match entry {
+            _ if !replay.tells(entry) => None,
+            RoomEntry::Message(_) => find().map(|it| shown_entry(&it, it.timestamp)),
+            RoomEntry::Tombstone { .. } => find().map(notice),
+            RoomEntry::Deletion { of, .. } => {
+                // The deleted message is far from the ones around this entry.
+                self.unpacked_bytes = DELETION_BYTES;
+                self.storage.message(room_id, of).map(notice)
+            }
+        };
+        self.push(room_id, cursor, replay);
         Some(frame)
+    }
+
+    /// Ends this step's part of `replay`. Returns whether entries are left.
+    pub(super) fn pause(mut self, replay: &mut OrderedReplay) -> bool {
+        self.next.pop_first().map(|(_, (.., cursor))| replay.cursor = cursor).is_some()
     }
 }
 
 impl OrderedReplay {
     /// A replay of the entries after the index `read`, for a session that has everything up to `after`.
     pub(super) fn new(read: Index, after: Index, known: Index) -> Self {
-        Self { read, after, known, reader: Reader::default(), is_long: false }
+        Self { read, after, known, cursor: Cursor::default(), is_long: false }
     }
 
     /// Whether a session is sent `place`: each message, and the deletion of each message that it may have.
@@ -91,26 +114,13 @@ impl OrderedReplay {
         }
     }
 
-    /// How many entries of `room` will be sent as far as is known, and how many are read for that.
-    pub(super) fn count(&self, room: &Room) -> (usize, usize) {
-        let next = room.first_after(self.read);
+    /// How many entries of `room_id` will be sent as far as is known, and how many are read for that.
+    pub(super) fn count(&self, store: &impl MessageStore, room_id: &str) -> (usize, usize) {
+        let count = |count| store.count(count) as usize;
         if self.after == 0 {
-            let messages = room.count_messages_from(next);
+            let messages = count(Count::Messages(room_id, self.read));
             return (messages, messages);
         }
-        (room.count_news_from(next), room.len() - next)
-    }
-}
-
-fn frame_of(place: RoomEntry, room: &Room, reader: &mut Reader) -> Option<Frame> {
-    match place {
-        RoomEntry::Message(seq) => {
-            room.read(seq, reader).map(|said| shown_entry(&said, said.timestamp))
-        }
-        RoomEntry::Tombstone { seq, .. } => {
-            room.read(seq, reader).map(|gone| deleted(&gone, Some(seq)))
-        }
-        // The deleted message is far from the ones around this entry.
-        RoomEntry::Deletion { seq, of } => room.at(of).map(|gone| deleted(&gone, Some(seq))),
+        (count(Count::News(room_id, self.read)), count(Count::Entries(room_id, self.read)))
     }
 }

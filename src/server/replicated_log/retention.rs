@@ -27,7 +27,7 @@ use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
-use crate::server::chat_state::Room;
+use crate::server::chat_state::store::{Count, End, MessageStore, Oldest, Seek};
 use crate::server::core::Core;
 use crate::server::core::replays::ReplayKey;
 use crate::server::settings::{NodeConfig, Retain, RoomAge};
@@ -43,10 +43,11 @@ impl LogEngine {
     /// Where the history of `rooms` begins, if entries after the index `read` were dropped.
     pub(super) fn history_start<'a>(
         &self,
-        rooms: impl IntoIterator<Item = &'a Room>,
+        rooms: impl IntoIterator<Item = &'a String>,
         read: Index,
     ) -> Option<HistoryStart> {
-        let after = rooms.into_iter().map(Room::forgotten).max().filter(|after| *after > read)?;
+        let rooms = rooms.into_iter().filter_map(|room_id| self.storage.history().summary(room_id));
+        let after = rooms.map(|room| room.forgotten).max().filter(|after| *after > read)?;
         Some(HistoryStart { after, until: self.storage.forgotten_ms() })
     }
 
@@ -77,15 +78,14 @@ impl LogEngine {
 
     /// What `--retain` allows to drop, if that is worth it.
     fn to_forget(&self, config: &NodeConfig, step: &Step) -> Option<Forget> {
-        let messages = self.storage.message_storage();
-        let (up_to, overdue) = match config.retain {
+        let history = self.storage.history();
+        let (Oldest { up_to, until_ms, bytes }, overdue) = match config.retain {
             Retain::Everything => return None,
-            Retain::Bytes(bytes) => (messages.last_before_newest(bytes), 0),
-            Retain::Age(age) => self.last_older_than(age, config, step),
+            Retain::Bytes(bytes) => (history.oldest(End::BeforeBytes(bytes)), 0),
+            Retain::Age(age) => self.older_than(age, config, step),
         };
-        let (gone, all) = (messages.bytes_up_to(up_to), messages.bytes_up_to(u64::MAX));
-        let is_due = gone > 0 && (gone >= all / 8 || overdue > 0);
-        is_due.then(|| Forget { up_to, until_ms: messages.time_of(up_to) })
+        let is_due = bytes > 0 && (bytes >= history.count(Count::DiskBytes) / 8 || overdue > 0);
+        is_due.then_some(Forget { up_to, until_ms })
     }
 
     /// The messages of `room_id` that are older than `age`, if it is worth it to drop them.
@@ -96,20 +96,21 @@ impl LogEngine {
         config: &NodeConfig,
         step: &Step,
     ) -> Option<Forget> {
-        let room = self.storage.room(room_id)?;
-        let (up_to, overdue) = self.last_older_than(age, config, step);
-        let is_due = room.first_after(up_to) > room.len() / 8 || room.first_after(overdue) > 0;
-        is_due.then(|| Forget { up_to, until_ms: self.storage.message_storage().time_of(up_to) })
+        let (Oldest { up_to, until_ms, .. }, overdue) = self.older_than(age, config, step);
+        let after = |seq| self.storage.history().count(Count::Entries(room_id, seq));
+        let all = after(0);
+        let is_due = all - after(up_to) > all / 8 || after(overdue) < all;
+        is_due.then_some(Forget { up_to, until_ms })
     }
 
-    /// The index of the last message that is older than `age`, and of the last one that is a period older still; 0 if there is none.
-    fn last_older_than(&self, age: Duration, config: &NodeConfig, step: &Step) -> (Index, Index) {
+    /// The messages that are older than `age`, and the index of the last one that is a period older still; 0 if there is none.
+    fn older_than(&self, age: Duration, config: &NodeConfig, step: &Step) -> (Oldest, Index) {
         let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
         // A clock that is ahead must not make the servers drop too much.
         let limit_ms =
             self.storage.log_time_ms().min(self.clocks.earliest_ms(step)).saturating_sub(age_ms);
-        let last_before = |ms| self.storage.message_storage().last_before(ms);
-        (last_before(limit_ms), last_before(limit_ms.saturating_sub(period_ms(config))))
+        let before = |ms| self.storage.history().oldest(End::BeforeMs(ms));
+        (before(limit_ms), before(limit_ms.saturating_sub(period_ms(config))).up_to)
     }
 
     /// The messages up to `up_to` are about to be dropped, in the room `only` or in all rooms. Sessions that are still being sent
@@ -123,8 +124,9 @@ impl LogEngine {
     ) {
         let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
             let mut rooms = self.rooms_to_replay(session, room_id, replay.read);
+            let lost = Seek::Discarded { after: replay.read, up_to };
             only.is_none_or(|only| only == room_id)
-                && rooms.any(|room| room.would_lose(replay.read, up_to))
+                && rooms.any(|room_id| self.storage.history().seek(room_id, lost).is_some())
         };
         let behind = self.replays.iter().filter(loses);
         let behind = behind.filter_map(|((session, _), _)| Some(core.clients.get(session)?.conn));
@@ -136,8 +138,7 @@ impl LogEngine {
     /// A snapshot replaced the entries after `shown`. If messages among them were dropped, the members here miss them,
     /// and are disconnected.
     pub(super) fn skip_to_snapshot(&self, core: &mut Core, shown: Index, step: &Step) {
-        let messages = self.storage.message_storage();
-        if messages.rooms().any(|(_, room)| room.forgotten() > shown) {
+        if self.history_start(self.storage.rooms(), shown).is_some() {
             let conns: Vec<ConnId> = core.clients.values().map(|client| client.conn).collect();
             refuse_all(core, conns, DROPPED, step);
         }

@@ -20,9 +20,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::ids::Ids;
+use super::{Key, RoomEntry, RoomSummary, Seek};
 use crate::domain::columns::ascending::Ascending;
 use crate::domain::columns::marks::Marks;
-use crate::domain::content::RoomStatistics;
 use crate::domain::{Content, Index, Message, MessageType};
 use crate::server::packed::{Packed, Reader, Row};
 
@@ -39,36 +39,6 @@ const ESCAPE_BYTES: usize = 12;
 /// The number of characters in `text` that JSON escapes.
 fn count_escapes(text: &str) -> usize {
     text.bytes().filter(|byte| matches!(byte, ..b' ' | b'"' | b'\\')).count()
-}
-
-/// An entry of a room.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RoomEntry {
-    /// A message.
-    Message(Index),
-    /// The tombstone of a deleted message, with sender and time. Its type is DELETE, and it has no content.
-    Tombstone {
-        /// The index of this entry.
-        seq: Index,
-        /// The index of the deletion.
-        by: Index,
-    },
-    /// The deletion of an earlier message.
-    Deletion {
-        /// The index of this entry.
-        seq: Index,
-        /// The index of the deleted message.
-        of: Index,
-    },
-}
-
-impl RoomEntry {
-    /// The index of this entry.
-    pub fn seq(self) -> Index {
-        match self {
-            Self::Message(seq) | Self::Tombstone { seq, .. } | Self::Deletion { seq, .. } => seq,
-        }
-    }
 }
 
 /// One room; see the module.
@@ -143,16 +113,6 @@ impl Room {
         self.places.len()
     }
 
-    /// Whether it has no entries.
-    pub fn is_empty(&self) -> bool {
-        self.places.len() == 0
-    }
-
-    /// The number of messages, without deleted ones.
-    pub fn messages(&self) -> u64 {
-        self.messages
-    }
-
     /// The total size of their texts, in bytes.
     pub(super) fn bytes(&self) -> u64 {
         self.bytes
@@ -194,17 +154,6 @@ impl Room {
         self.places.rank(seq.saturating_add(1))
     }
 
-    /// The position from which `limit` messages follow; 0 if there are fewer.
-    pub fn first_of_last(&self, limit: usize) -> usize {
-        self.changed.last_free(self.len(), limit)
-    }
-
-    /// The log index of the first of the last `limit` messages before the log index `before`; 0 if there is none.
-    pub fn first_of_last_before(&self, before: Index, limit: usize) -> Index {
-        let first = self.changed.last_free(self.places.rank(before), limit);
-        self.places.get(first).unwrap_or(0)
-    }
-
     /// The position of the first message from `index` on; that after the last entry if there is none.
     pub fn next_message(&self, index: usize) -> usize {
         self.changed.next_free(index)
@@ -221,39 +170,39 @@ impl Room {
         self.len() - index - 2 * self.gone.count_from(index)
     }
 
-    /// Whether there is a deletion after the log index `seq`.
-    pub fn has_deletion_after(&self, seq: Index) -> bool {
-        self.history.deletions.last_key_value().is_some_and(|(last, _)| *last > seq)
-    }
-
-    /// Whether discarding the entries up to `up_to`, with the deletions of these messages, discards one after `read`.
-    pub(in crate::server) fn would_lose(&self, read: Index, up_to: Index) -> bool {
-        let mut deletions = self.history.deletions.range(read.saturating_add(1)..);
-        self.first_after(read) < self.first_after(up_to) || deletions.any(|(_, of)| *of <= up_to)
+    /// See [`MessageStore::seek`](super::MessageStore::seek).
+    pub(super) fn seek(&self, seek: Seek) -> Option<RoomEntry> {
+        self.place(match seek {
+            Seek::Entry { after } => self.first_after(after),
+            Seek::Message { after } => self.next_message(self.first_after(after)),
+            Seek::Last { count, before } => self.changed.last_free(self.places.rank(before), count),
+            Seek::Discarded { after, up_to } => {
+                let mut deletions = self.history.deletions.range(after.saturating_add(1)..);
+                let next = Some(self.first_after(after)).filter(|at| *at < self.first_after(up_to));
+                next.or_else(|| {
+                    Some(self.places.rank(*deletions.find(|(_, of)| **of <= up_to)?.0))
+                })?
+            }
+        })
     }
 
     /// The message at the log index `seq`, or its tombstone.
-    pub fn at(&self, seq: Index) -> Option<Message> {
-        self.read(seq, &mut Reader::default())
-    }
-
-    /// Like [`at`](Self::at), but reuses the last decompressed block.
-    pub(in crate::server) fn read(&self, seq: Index, reader: &mut Reader) -> Option<Message> {
+    pub(super) fn read(&self, seq: Index, reader: &mut Reader) -> Option<Message> {
         self.history.messages.get(seq, reader)?.to_message()
     }
 
-    /// Like [`at`](Self::at), but with an empty text. Anybody may ask for the same long message again and again.
-    pub fn without_text(&self, seq: Index) -> Option<Message> {
-        self.history.messages.get(seq, &mut Reader::default())?.without_text()
-    }
-
-    /// The last messages of `user` with this id, and tombstones of such, with empty texts.
-    pub fn with_id(&self, user: &str, message_id: &str) -> Vec<Message> {
-        let mut reader = Reader::default();
-        let candidates = self.ids.candidates(user, message_id).into_iter();
-        let read = candidates
-            .filter_map(|seq| self.history.messages.get(seq, &mut reader)?.without_text());
-        read.filter(|msg| msg.message_id == message_id && msg.sender_id == user).collect()
+    /// See [`MessageStore::find`](super::MessageStore::find).
+    pub(super) fn find(&self, key: Key, reader: &mut Reader) -> Vec<Message> {
+        let mut without_text = |seq| self.history.messages.get(seq, reader)?.without_text();
+        match key {
+            Key::Index(seq) => Vec::from_iter(self.read(seq, reader)),
+            Key::WithoutText(seq) => Vec::from_iter(without_text(seq)),
+            Key::Id { user, message_id } => {
+                let read =
+                    self.ids.candidates(user, message_id).into_iter().filter_map(without_text);
+                read.filter(|msg| msg.message_id == message_id && msg.sender_id == user).collect()
+            }
+        }
     }
 
     /// Calls `visit` for the messages after `after`, in order, until it returns false. A deleted message is passed as
@@ -286,10 +235,39 @@ impl Room {
         self.history.messages.push(seq, msg, ms);
     }
 
-    /// Appends a tombstone from a snapshot.
-    pub(super) fn restore_gone(&mut self, seq: Index, by: Index, tombstone: &Message) {
-        self.append(seq, tombstone, tombstone.timestamp);
-        self.mark_gone(seq, by);
+    /// Appends an entry of a snapshot to this room, `room_id`. The error says why the entry is invalid.
+    pub(super) fn restore(
+        &mut self,
+        room_id: &str,
+        place: RoomEntry,
+        msg: Option<&Message>,
+    ) -> Result<(), String> {
+        let is_one = |msg: &Message, kind| msg.message_type == kind && msg.room_id == room_id;
+        let (seq, last) = (place.seq(), self.last());
+        match (place, msg) {
+            _ if seq <= last => {
+                return Err(format!("the place {seq} of {room_id} stands behind {last}"));
+            }
+            (RoomEntry::Deletion { of, .. }, _) if self.history.gone.get(&of) == Some(&seq) => {
+                self.append_deletion(seq, of);
+            }
+            (RoomEntry::Message(_), Some(msg)) if is_one(msg, MessageType::Chat) => {
+                self.store(seq, msg, msg.timestamp);
+            }
+            (RoomEntry::Tombstone { by, .. }, Some(msg)) if is_one(msg, MessageType::Delete) => {
+                self.append(seq, msg, msg.timestamp);
+                self.mark_gone(seq, by);
+            }
+            _ => return Err(format!("the place {seq} of {room_id} has not what belongs there")),
+        }
+        Ok(())
+    }
+
+    /// Appends the deletion of `of` at `seq`.
+    fn append_deletion(&mut self, seq: Index, of: Index) {
+        Arc::make_mut(&mut self.history.deletions).insert(seq, of);
+        self.changed.set(self.places.len());
+        self.places.push(seq);
     }
 
     /// Marks the message at `place` as deleted by the deletion at `by`.
@@ -298,18 +276,6 @@ impl Room {
         let index = self.places.rank(place);
         self.gone.set(index);
         self.changed.set(index);
-    }
-
-    /// Appends the deletion of `of` at `seq`.
-    pub(super) fn restore_deletion(&mut self, seq: Index, of: Index) {
-        Arc::make_mut(&mut self.history.deletions).insert(seq, of);
-        self.changed.set(self.places.len());
-        self.places.push(seq);
-    }
-
-    /// Whether the message at `place` was deleted by the deletion at `by`.
-    pub(super) fn is_deleted_by(&self, place: Index, by: Index) -> bool {
-        self.history.gone.get(&place) == Some(&by)
     }
 
     /// Whether each tombstone has its deletion.
@@ -322,15 +288,15 @@ impl Room {
     ///
     /// The block with the text is rewritten without it at once, so that no later code has to hide it.
     pub(super) fn delete(&mut self, place: Index, seq: Index) -> bool {
-        let Some(mut msg) = self.at(place).filter(|msg| msg.message_type == MessageType::Chat)
-        else {
+        let found = self.read(place, &mut Reader::default());
+        let Some(mut msg) = found.filter(|it| it.message_type == MessageType::Chat) else {
             return false;
         };
         self.uncount(&msg.sender_id, msg.content.text());
         (msg.message_type, msg.content) = (MessageType::Delete, Content::Empty);
         self.history.messages.replace(place, &msg);
         self.mark_gone(place, seq);
-        self.restore_deletion(seq, place);
+        self.append_deletion(seq, place);
         true
     }
 
@@ -393,8 +359,8 @@ impl Room {
     }
 
     fn uncount_row(&mut self, row: Row) {
-        if let Some(said) = row.said() {
-            self.uncount(said.sender_id, said.text);
+        if let Some([.., sender_id, text]) = row.texts() {
+            self.uncount(sender_id, text);
         } else if let Some(msg) = row.to_message() {
             self.uncount(&msg.sender_id, msg.content.text());
         }
@@ -415,16 +381,11 @@ impl Room {
         &self.history
     }
 
-    /// The statistics of the room `room_id`.
-    pub(super) fn statistics(&self, room_id: &str) -> RoomStatistics {
-        RoomStatistics {
-            room_id: room_id.into(),
-            messages: self.messages,
-            bytes: self.bytes,
-            senders: self.senders.len() as u64,
-            members: 0,
-            last_ms: self.last_ms,
-            ..RoomStatistics::default()
-        }
+    /// The numbers of the room.
+    pub(super) fn summary(&self) -> RoomSummary {
+        let Self { messages, bytes, last_ms, forgotten, .. } = *self;
+        let senders = self.senders.len() as u64;
+        let last_deletion = self.history.deletions.last_key_value().map_or(0, |(seq, _)| *seq);
+        RoomSummary { messages, bytes, senders, last_ms, last_deletion, forgotten }
     }
 }

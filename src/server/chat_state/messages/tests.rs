@@ -1,4 +1,4 @@
-//! Compares the packed history of rooms with a plain implementation.
+//! Compares the answers of the store with those of a plain list.
 
 use std::time::Duration;
 
@@ -36,63 +36,86 @@ impl Plain {
     }
 
     fn forget_up_to(&mut self, seq: Index) {
-        let about = |place: &RoomEntry| match place {
-            RoomEntry::Deletion { of, .. } => *of,
-            _ => place.seq(),
-        };
-        self.places.retain(|place| place.seq() > seq && about(place) > seq);
+        self.places.retain(|place| about(place) > seq);
         self.texts.retain(|at, _| *at > seq);
     }
 
-    fn said(&self) -> impl DoubleEndedIterator<Item = usize> {
-        let places = self.places.iter().enumerate();
-        places.filter(|(_, place)| matches!(place, RoomEntry::Message(_))).map(|(at, _)| at)
+    fn after(&self, after: Index) -> impl Iterator<Item = RoomEntry> {
+        self.places.iter().copied().filter(move |place| place.seq() > after)
     }
 
-    fn first_of_last(&self, limit: usize) -> usize {
-        let others = limit.checked_sub(1);
-        others.map_or(self.places.len(), |others| self.said().rev().nth(others).unwrap_or(0))
+    fn seek(&self, seek: Seek) -> Option<RoomEntry> {
+        match seek {
+            Seek::Entry { after } => self.after(after).next(),
+            Seek::Message { after } => self.after(after).find(is_message),
+            Seek::Last { count: 0, before } => self.after(0).find(|place| place.seq() >= before),
+            Seek::Last { count, before } => {
+                let said = self.places.iter().copied().filter(is_message).rev();
+                said.filter(|place| place.seq() < before).nth(count - 1).or(self.after(0).next())
+            }
+            Seek::Discarded { after, up_to } => self.after(after).find(|it| about(it) <= up_to),
+        }
     }
 }
 
-fn check(storage: &MessageStorage, room: &Room, plain: &Plain) {
-    assert_eq!(room.places().collect::<Vec<_>>(), plain.places);
-    assert_eq!(room.len(), plain.places.len());
-    for at in 0..=plain.places.len() {
-        assert_eq!(room.place(at), plain.places.get(at).copied());
-        let next = plain.said().find(|said| *said >= at).unwrap_or(room.len());
-        assert_eq!(room.next_message(at), next);
-        let rest = &plain.places[at..];
-        let said = rest.iter().filter(|place| matches!(place, RoomEntry::Message(_))).count();
-        assert_eq!(room.count_messages_from(at), said);
-        let first = rest.first().map_or(0, |place| place.seq());
-        let is_news =
-            |place: &&RoomEntry| matches!(place, RoomEntry::Deletion { of, .. } if *of < first);
-        assert_eq!(room.count_news_from(at), said + rest.iter().filter(is_news).count());
+fn is_message(place: &RoomEntry) -> bool {
+    matches!(place, RoomEntry::Message(_))
+}
+
+/// The index of the message that `place` is, was, or has deleted.
+fn about(place: &RoomEntry) -> Index {
+    if let RoomEntry::Deletion { of, .. } = place { *of } else { place.seq() }
+}
+
+fn with_id(store: &impl MessageStore, message_id: &str) -> Vec<Index> {
+    let found = store.find("lobby", Key::Id { user: "alice", message_id }, &mut Cursor::default());
+    found.iter().filter_map(|msg| msg.seq).collect()
+}
+
+/// Compares the answers about the index `after`.
+fn check(store: &impl MessageStore, plain: &Plain, after: Index) {
+    let mut seeks = vec![Seek::Entry { after }, Seek::Message { after }];
+    seeks.extend([0, 1, 2, 7, 60].map(|count| Seek::Last { count, before: after }));
+    seeks.extend([0, 9, 30, after, after + 2].map(|up_to| Seek::Discarded { after, up_to }));
+    for seek in seeks {
+        assert_eq!(store.seek("lobby", seek), plain.seek(seek), "{seek:?}");
     }
-    for limit in 0..plain.places.len() + 2 {
-        assert_eq!(room.first_of_last(limit), plain.first_of_last(limit), "the last {limit}");
-    }
-    let last = plain.places.last().map_or(0, |place| place.seq());
-    for seq in 0..=last + 1 {
-        let first = plain.places.partition_point(|place| place.seq() <= seq);
-        assert_eq!(room.first_after(seq), first);
-        let text = plain.texts.get(&seq).map(String::as_str);
-        assert_eq!(room.at(seq).as_ref().map(|msg| msg.content.text()), text);
-        let found = room.with_id("alice", &format!("s-{seq}"));
-        assert_eq!(found.len(), usize::from(text.is_some()));
-        let mut behind = 0;
-        room.visit_after(seq, |_, msg| {
-            behind += usize::from(msg.is_some());
-            true
-        });
-        assert_eq!(behind, plain.said().filter(|at| plain.places[*at].seq() > seq).count());
-    }
-    let left = plain.said().map(|at| plain.texts[&plain.places[at].seq()].len() as u64);
-    let (messages, bytes) = left.fold((0, 0), |(count, bytes), text| (count + 1, bytes + text));
-    let found = room.statistics("lobby");
-    assert_eq!((found.messages, found.bytes, found.senders), (messages, bytes, messages.min(1)));
-    assert_eq!(storage.len(), plain.texts.len() as u64);
+    let count = |count| store.count(count) as usize;
+    let said = plain.after(after).filter(is_message).count();
+    let undone = plain.after(after).filter(|place| about(place) <= after).count();
+    assert_eq!(count(Count::Entries("lobby", after)), plain.after(after).count());
+    assert_eq!(count(Count::Messages("lobby", after)), said);
+    assert_eq!(count(Count::News("lobby", after)), said + undone);
+
+    let text_of = |msg: Message| msg.content.text().to_string();
+    let find = |key| store.find("lobby", key, &mut Cursor::default()).pop().map(text_of);
+    let text = plain.texts.get(&after);
+    assert_eq!(find(Key::Index(after)).as_ref(), text);
+    assert_eq!(find(Key::WithoutText(after)), text.map(|_| String::new()));
+    assert_eq!(with_id(store, &format!("s-{after}")), Vec::from_iter(text.map(|_| after)));
+    let mut page = Vec::new();
+    store.page("lobby", after, |seq, msg| {
+        page.push((seq, msg.map(text_of)));
+        page.len() < 5
+    });
+    let rows = plain.after(after).filter(|place| about(place) == place.seq()).take(5);
+    let rows = rows.map(|it| (it.seq(), is_message(&it).then(|| plain.texts[&it.seq()].clone())));
+    assert_eq!(page, rows.collect::<Vec<_>>());
+    // The time of each message is its index.
+    let earlier = plain.texts.range(..after).next_back().map_or(0, |(seq, _)| *seq);
+    assert_eq!(store.oldest(End::BeforeMs(after)).up_to, earlier);
+}
+
+fn check_totals(store: &impl MessageStore, plain: &Plain) {
+    let messages = plain.after(0).filter(is_message).count() as u64;
+    let (kept, bytes) =
+        (plain.texts.len() as u64, plain.texts.values().map(|it| it.len() as u64).sum());
+    let room = store.summary("lobby").unwrap();
+    assert_eq!((room.messages, room.bytes, room.senders), (messages, bytes, messages.min(1)));
+    let deletions = plain.after(0).filter(|place| about(place) < place.seq());
+    assert_eq!(room.last_deletion, deletions.last().map_or(0, RoomEntry::seq));
+    let totals = [Count::Kept, Count::Tombstones, Count::TextBytes].map(|it| store.count(it));
+    assert_eq!(totals, [kept, kept - messages, bytes]);
 }
 
 proptest! {
@@ -108,7 +131,7 @@ proptest! {
             seq = seq.max(1) + gap;
             match what {
                 0 => {
-                    storage.forget_up_to(None, about);
+                    storage.forget(None, about);
                     plain.forget_up_to(about);
                 }
                 1..8 => prop_assert_eq!(storage.delete("lobby", about, seq), plain.delete(about, seq)),
@@ -120,7 +143,8 @@ proptest! {
                 }
             }
         }
-        check(&storage, storage.room("lobby").unwrap(), &plain);
+        (0..=seq + 1).for_each(|after| check(&storage, &plain, after));
+        check_totals(&storage, &plain);
     }
 }
 
@@ -141,15 +165,14 @@ fn a_long_room_is_read_deleted_in_and_forgotten_block_by_block() {
     };
     assert!(texts(&storage).iter().eq(plain.texts.values()));
     assert_eq!(storage.last_before(2000), 1999);
-    storage.forget_up_to(None, 4500);
+    storage.forget(None, 4500);
     plain.forget_up_to(4500);
     assert!(texts(&storage).iter().eq(plain.texts.values()));
-    let room = storage.room("lobby").unwrap();
-    assert_eq!(room.places().collect::<Vec<_>>(), plain.places);
-    assert_eq!((room.messages(), storage.deleted(), room.forgotten()), (1499, 1, 4500));
-    assert!(
-        room.with_id("alice", "s-4500").is_empty() && room.with_id("alice", "s-4501").len() == 1
-    );
+    for after in [0, 4500, 4501, 5998, 6001] {
+        check(&storage, &plain, after);
+    }
+    check_totals(&storage, &plain);
+    assert_eq!(storage.summary("lobby").unwrap().forgotten, 4500);
 }
 
 #[test]
@@ -190,7 +213,7 @@ fn conversations_without_news_cost_nothing() {
     }
     let took = processor_time().saturating_sub(began);
     assert!(took < Duration::from_secs(1), "{took:?}");
-    storage.forget_up_to(None, count + 1);
+    storage.forget(None, count + 1);
     assert_eq!(news(&storage), ["alice+b7"], "this message was missed");
     assert_eq!(storage.conversations_of("alice", 0).count(), 5_000);
 }
@@ -204,9 +227,7 @@ fn an_id_of_two_sessions_is_found_twice_and_one_that_only_looks_alike_is_not() {
         msg.session = Some(session.into());
         storage.store(seq, &msg, seq);
     }
-    let room = storage.room("lobby").unwrap();
-    let places =
-        |id: &str| room.with_id("alice", id).iter().filter_map(|msg| msg.seq).collect::<Vec<_>>();
+    let places = |id| with_id(&storage, id);
     assert_eq!(places("x"), [1, 2]);
     assert_eq!(places("s-1-2"), [3, 4]);
     assert_eq!((places("s-1"), places("2")), (vec![], vec![]));
@@ -233,7 +254,7 @@ fn a_list_of_rooms_does_not_look_at_conversations() {
     for (seq, room_id) in (1..).zip(["alice+bob", "lobby", "alice+eve", "lobby", "zoe+zoe"]) {
         storage.store(seq, &chat(seq, room_id, "text"), seq);
     }
-    let all = (Bound::Unbounded, Bound::Unbounded);
+    let all = (Unbounded, Unbounded);
     assert_eq!(storage.rooms_in(all).collect::<Vec<_>>(), ["lobby"]);
     assert_eq!(storage.rooms().count(), 4);
 }

@@ -1,0 +1,188 @@
+//! The interface to the stored messages.
+//!
+//! ```text
+//!   lobby:  12 message   15 message   16 tombstone   20 deletion of 16   21 message
+//!                                     └─ index and sender stay, the text is gone
+//! ```
+//!
+//! An entry of a room is discarded only together with all earlier ones, so positions that clients have stay valid. A
+//! deletion is an entry of its own: a returning client is sent the deletions that it missed, like the messages.
+//!
+//! The interface speaks of room names, log indexes and times, and returns copies of messages. So a database can
+//! implement it. [`messages`](super::messages) implements it in memory.
+//!
+//! Leaves out: saving, loading and renaming all messages at once, which depend on how they are stored.
+
+use std::ops::Bound;
+
+use super::messages::Cursor;
+use crate::domain::content::RoomStatistics;
+use crate::domain::{Index, Message};
+
+/// The messages of all rooms. A room that is unknown has no entries.
+pub(crate) trait MessageStore {
+    /// Appends `msg`, a CHAT, to its room, with the timestamp `ms`.
+    fn store(&mut self, seq: Index, msg: &Message, ms: u64);
+
+    /// Replaces the message at `of` by a tombstone, and appends the deletion at `seq`. Returns false if there is no such message.
+    fn delete(&mut self, room_id: &str, of: Index, seq: Index) -> bool;
+
+    /// Discards the entries up to `seq`, and later deletions of those messages: in the room `only`, or in all rooms.
+    fn forget(&mut self, only: Option<&str>, seq: Index);
+
+    /// The messages and tombstones with this `key`, in order. With the same `cursor`, neighbouring messages are cheap.
+    fn find(&self, room_id: &str, key: Key, cursor: &mut Cursor) -> Vec<Message>;
+
+    /// Passes `take` the messages after the index `after`, in order, and `None` for each tombstone. The page ends when `take` returns
+    /// false. A caller that holds the node's lock bounds it by entries and by bytes.
+    fn page(&self, room_id: &str, after: Index, take: impl FnMut(Index, Option<Message>) -> bool);
+
+    /// Finds an entry without reading a message.
+    fn seek(&self, room_id: &str, seek: Seek) -> Option<RoomEntry>;
+
+    /// The oldest messages of all rooms, up to `end`.
+    fn oldest(&self, end: End) -> Oldest;
+
+    /// Counts without reading a message.
+    fn count(&self, count: Count) -> u64;
+
+    /// The names of rooms that have or had messages.
+    fn rooms(&self, rooms: Rooms) -> Box<dyn Iterator<Item = &String> + '_>;
+
+    /// The numbers of a room; `None` if it never had a message.
+    fn summary(&self, room_id: &str) -> Option<RoomSummary>;
+}
+
+/// An entry of a room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RoomEntry {
+    /// A message.
+    Message(Index),
+    /// The tombstone of a deleted message, with sender and time. It has the type of a deletion, and no content.
+    Tombstone {
+        /// The index of this entry.
+        seq: Index,
+        /// The index of the deletion.
+        by: Index,
+    },
+    /// The deletion of an earlier message.
+    Deletion {
+        /// The index of this entry.
+        seq: Index,
+        /// The index of the deleted message.
+        of: Index,
+    },
+}
+
+impl RoomEntry {
+    /// The index of this entry.
+    pub fn seq(self) -> Index {
+        match self {
+            Self::Message(seq) | Self::Tombstone { seq, .. } | Self::Deletion { seq, .. } => seq,
+        }
+    }
+}
+
+/// What to [find](MessageStore::find).
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Key<'a> {
+    /// The message at this index.
+    Index(Index),
+    /// The same with an empty text. Anybody may ask for the same long message again and again.
+    WithoutText(Index),
+    /// The last few messages of a user with this id, with empty texts.
+    Id { user: &'a str, message_id: &'a str },
+}
+
+/// What to [seek](MessageStore::seek).
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Seek {
+    /// The first entry after an index.
+    Entry { after: Index },
+    /// The first message after an index. Tombstones and deletions are skipped.
+    Message { after: Index },
+    /// The first of the last `count` messages before an index; the room's first entry if there are fewer.
+    Last { count: usize, before: Index },
+    /// The first entry after an index that [forgetting](MessageStore::forget) up to `up_to` would discard.
+    Discarded { after: Index, up_to: Index },
+}
+
+/// Where the [oldest](MessageStore::oldest) messages end.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum End {
+    /// Before this time, in milliseconds since 1970.
+    BeforeMs(u64),
+    /// Where at least this many [bytes on disk](Count::DiskBytes) follow.
+    BeforeBytes(u64),
+}
+
+/// The oldest messages of all rooms.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Oldest {
+    /// The index of the last one; 0 if there is none.
+    pub(crate) up_to: Index,
+    /// Its time, in milliseconds since 1970.
+    pub(crate) until_ms: u64,
+    /// Their [bytes on disk](Count::DiskBytes).
+    pub(crate) bytes: u64,
+}
+
+/// What to [count](MessageStore::count).
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Count<'a> {
+    /// The entries of a room after an index.
+    Entries(&'a str, Index),
+    /// The messages among them.
+    Messages(&'a str, Index),
+    /// These messages, and the deletions of messages up to the index.
+    News(&'a str, Index),
+    /// The messages and tombstones of all rooms.
+    Kept,
+    /// The tombstones of all rooms.
+    Tombstones,
+    /// The bytes of all texts.
+    TextBytes,
+    /// The approximate size of all messages on disk. What only one room has discarded counts until a snapshot is loaded.
+    DiskBytes,
+    /// The most memory that the messages need, with their copies in snapshots.
+    MemoryBytes,
+}
+
+/// Which [rooms](MessageStore::rooms) to list.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Rooms<'a> {
+    /// All rooms and conversations, by name.
+    All,
+    /// The rooms in a range of names, by name, without conversations.
+    Public((Bound<&'a str>, Bound<&'a str>)),
+    /// The conversations of a user with an entry after an index, which may be discarded. Others cost nothing.
+    Conversations { user: &'a str, after: Index },
+    /// The first room or conversation with a message of a user, among those whose names are not before `from`.
+    FirstOf { user: &'a str, from: &'a str },
+}
+
+/// The numbers of a room.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RoomSummary {
+    /// The number of messages, without deleted ones.
+    pub(crate) messages: u64,
+    /// The bytes of their texts.
+    pub(crate) bytes: u64,
+    /// The number of their senders.
+    pub(crate) senders: u64,
+    /// The time of the last message or tombstone, in milliseconds since 1970.
+    pub(crate) last_ms: Option<u64>,
+    /// The index of the last deletion; 0 if there is none.
+    pub(crate) last_deletion: Index,
+    /// The last index that was discarded; 0 if none was.
+    pub(crate) forgotten: Index,
+}
+
+impl RoomSummary {
+    /// The part of the statistics of `room_id` that depends on its messages.
+    pub(crate) fn statistics(self, room_id: &str) -> RoomStatistics {
+        let Self { messages, bytes, senders, last_ms, .. } = self;
+        let room_id = room_id.into();
+        RoomStatistics { room_id, messages, bytes, senders, last_ms, ..RoomStatistics::default() }
+    }
+}
