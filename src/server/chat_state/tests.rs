@@ -1,9 +1,9 @@
 //! Tests the effect of each entry on the state, and that a snapshot contains the whole state.
 
 use super::*;
+use crate::domain::content::TermStart;
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Content, Message};
-use crate::server::replicated_log::state_machine::first_of_term;
 
 mod guests;
 mod random;
@@ -13,6 +13,13 @@ fn entry(seq: Index, message_type: MessageType, session: &str, id: &str, at_ms: 
     let mut msg = Message::new(message_type, user).with_id(id).in_room("lobby");
     (msg.seq, msg.session, msg.timestamp) = (Some(seq), Some(session.into()), Some(at_ms));
     msg
+}
+
+/// The first entry of a term.
+fn first_of_term(at_ms: u64) -> Message {
+    let start = TermStart { converts_names: true, ..TermStart::default() };
+    let noop = Message::new(MessageType::Noop, "n1").with_id(KEEPS_APART).with_content(&start);
+    Message { timestamp: Some(at_ms), ..noop }
 }
 
 fn chat(seq: Index, session: &str, id: &str, at_ms: u64) -> Entry {
@@ -266,7 +273,7 @@ fn with_old_names() -> ReplicatedStorage {
         let said = by(user, room, chat(seq, session, &format!("m{seq}"), 5));
         assert_eq!(storage.apply(&said), Applied::Stored);
     }
-    let term_of_old = Message { content: Content::Empty, ..first_of_term(&"n1".into(), 5) };
+    let term_of_old = Message { content: Content::Empty, ..first_of_term(5) };
     assert_eq!(storage.apply(&Message { seq: Some(7), ..term_of_old }.into()), Applied::Nothing);
     storage
 }
@@ -276,7 +283,7 @@ fn old_names_stay_apart_also_across_snapshots() {
     let reloaded = |it: &ReplicatedStorage| ReplicatedStorage::from_snapshot(&*it.to_snapshot());
     let mut storage = reloaded(&with_old_names()).unwrap();
     assert_eq!(storage.apply(&by("bob", "a+b", chat(8, "other", "m8", 5))), Applied::Stored);
-    let term = Message { seq: Some(9), ..first_of_term(&"n1".into(), 5) };
+    let term = Message { seq: Some(9), ..first_of_term(5) };
     assert_eq!(storage.apply(&term.into()), Applied::Renamed);
     let storage = reloaded(&storage).unwrap();
     let owner = storage.kept_apart(Named::User, "Bob").unwrap();
@@ -291,8 +298,7 @@ fn old_names_stay_apart_also_across_snapshots() {
 #[test]
 fn an_entry_of_version_0_2_merges_old_names_where_its_term_begins_and_not_before() {
     let mut storage = with_old_names();
-    let term =
-        |seq| Message { seq: Some(seq), ..first_of_term(&"n1".into(), 5).with_id("") }.into();
+    let term = |seq| Message { seq: Some(seq), ..first_of_term(5).with_id("") }.into();
     assert_eq!(storage.apply(&term(8)), Applied::Renamed);
     assert_eq!(storage.apply(&term(9)), Applied::Nothing, "there is none left");
 
