@@ -13,7 +13,7 @@
 //! Every message is serialised and parsed.
 //!
 //! A run has three parts. First the faults of the plan happen. Then everything is healed, and the cluster must recover within 30 s of
-//! virtual time. Finally a new reader at each server reads everything, and the [`checker`] judges what users saw.
+//! virtual time. Only the handover of `sequencer` to the highest id may take longer. Finally a new reader at each server reads everything, and the [`checker`] judges what users saw.
 //! In a run with partitions one more fault comes before the readers: some links stay cut until the cluster has steady leaders, and all
 //! users have talked in a new room. If that takes more than 60 s, the guarantee *progress* is violated.
 //!

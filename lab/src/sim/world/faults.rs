@@ -22,6 +22,8 @@ const HAND_OVER: Micros = SECOND;
 const TALK_ON: Micros = 2 * SECOND;
 /// How long a cluster without faults may take to recover.
 pub(super) const REST_LIMIT: Micros = 30 * SECOND;
+/// How much longer a leader of `sequencer` may wait before it hands over to a higher id that it has often lost.
+const HANDOVER_LIMIT: Micros = 64 * SECOND;
 /// How long the final readers may take.
 const READ_LIMIT: Micros = 120 * SECOND;
 /// The final readers are done if none has received anything for this long. Live messages that arrive during the history come after it.
@@ -284,9 +286,13 @@ impl World {
         if now <= since + TALK_ON + SECOND {
             return;
         }
-        if let Some(unrest) = self.unrest() {
-            if now > since + REST_LIMIT {
-                self.violate("rest", format!("30 s after the last fault {unrest}"), &[]);
+        if let Some(unrest) = self.unrest(self.rightful_leader()) {
+            let awaits_handover =
+                self.design == Design::Sequencer && self.unrest(self.leader_of_first()).is_none();
+            let limit = REST_LIMIT + if awaits_handover { HANDOVER_LIMIT } else { 0 };
+            if now > since + limit {
+                let seconds = limit / SECOND;
+                self.violate("rest", format!("{seconds} s after the last fault {unrest}"), &[]);
             }
             return;
         }
@@ -308,12 +314,16 @@ impl World {
     fn rightful_leader(&self) -> Option<NodeId> {
         match self.design {
             Design::Ring | Design::Sequencer => self.machines.last().map(|last| last.id.clone()),
-            Design::Raft => self.machines.first()?.running.as_ref()?.node.leader_id(),
+            Design::Raft => self.leader_of_first(),
         }
     }
 
-    /// Why the cluster has not recovered yet, if so.
-    fn unrest(&self) -> Option<String> {
+    fn leader_of_first(&self) -> Option<NodeId> {
+        self.machines.first()?.running.as_ref()?.node.leader_id()
+    }
+
+    /// Why the cluster has not recovered under `leader` yet, if so.
+    fn unrest(&self, leader: Option<NodeId>) -> Option<String> {
         let all: Vec<NodeId> = self.machines.iter().map(|machine| machine.id.clone()).collect();
         for machine in &self.machines {
             let Some(running) = &machine.running else {
@@ -324,7 +334,7 @@ impl World {
                 let ring: Vec<String> = node.ring().iter().map(NodeId::to_string).collect();
                 return Some(format!("{} sees the ring {}", machine.id, ring.join(" ")));
             }
-            if node.leader_id().is_none() || node.leader_id() != self.rightful_leader() {
+            if node.leader_id().is_none() || node.leader_id() != leader {
                 return Some(format!("{} follows {:?}", machine.id, node.leader_id()));
             }
             if !node.is_ready() {
