@@ -3,6 +3,7 @@
 mod access;
 mod accounts;
 mod erased;
+mod follower;
 mod forgotten;
 mod lasting;
 mod late;

@@ -1,0 +1,80 @@
+//! Every request of a client works through a server that does not lead.
+
+use super::*;
+use crate::domain::content::Role;
+use crate::domain::message::rules::{Forwarded, Request};
+use crate::server::test_cluster::add_account;
+
+const IDS: [&str; 3] = ["n1", "n2", "n3"];
+
+/// The room and the content of a request of this type that succeeds, and the type of its answer.
+fn example(kind: MessageType) -> (&'static str, serde_json::Value, MessageType) {
+    use MessageType::*;
+    use serde_json::json;
+    match kind {
+        JoinRoom => ("den", json!({}), Ack),
+        LeaveRoom | ClientLeave | Heartbeat => ("lobby", json!({}), Ack),
+        Chat => ("lobby", json!("hello"), Ack),
+        Delete => ("lobby", json!({"target": "first"}), Ack),
+        Topic | Away => ("lobby", json!({"text": "tea"}), Ack),
+        Mode => ("lobby", json!({"change": {"moderator": "bob"}}), Ack),
+        Kick => ("lobby", json!({"user": "bob"}), Ack),
+        Read => ("lobby", json!({"until": 1}), Ack),
+        Rename => ("", json!({"name": "alicia"}), Ack),
+        Account => ("", json!({"kind": "role", "name": "carol", "role": "admin"}), Account),
+        History | Stats | Users | Status | Discovery => ("lobby", json!({}), kind),
+        _ => panic!("add an example of {kind}"),
+    }
+}
+
+/// A cluster of `design`, its leader, and a client at a follower that may send `kind`. It made the room `lobby`, and wrote there.
+fn client_of_follower(design: &str, kind: MessageType) -> (TestCluster, String, End) {
+    let mut cluster = TestCluster::default();
+    for id in IDS {
+        let mut config = config(id, &IDS, 1);
+        config.design = design.into();
+        cluster.start(config);
+    }
+    cluster.advance(4000);
+    let leader = cluster.node("n1").leader_id().unwrap().to_string();
+    let follower = IDS.into_iter().find(|id| *id != leader).unwrap();
+    let mut join = joining("alice");
+    if kind == MessageType::Account {
+        cluster.manage(&leader, &add_account("alice", "sesame", Role::Admin));
+        cluster.account(&leader, "carol", "sesame");
+        join.password = Some("sesame".into());
+    }
+    let alice = cluster.connect(follower);
+    let hello = Message::new(MessageType::ClientJoin, "alice").with_id("hello");
+    cluster.say(&alice, hello.with_content(&join));
+    cluster.advance(300);
+    cluster.join(&alice, "lobby", JoinRoom::default());
+    cluster.advance(300);
+    cluster.member(&leader, "bob", "lobby");
+    cluster.chat(&alice, "lobby", "first");
+    cluster.advance(300);
+    assert_eq!(got(&mut cluster, &alice).last().unwrap(), "ACK first");
+    (cluster, leader, alice)
+}
+
+#[test]
+fn every_type_of_request_is_answered_and_its_entry_reaches_the_leader() {
+    let requests = MessageType::ALL.iter().filter(|kind| kind.rules().request != Request::Never);
+    for (design, &kind) in requests.flat_map(|kind| [("sequencer", kind), ("raft", kind)]) {
+        let (mut cluster, leader, alice) = client_of_follower(design, kind);
+        let before = entries(&cluster, &leader).len();
+        let (room_id, content, answer) = example(kind);
+        let request = serde_json::json!({
+            "type": kind, "message_id": "x", "room_id": room_id, "content": content,
+        });
+        cluster.say(&alice, Message::deserialize(&request.to_string()).unwrap());
+        cluster.advance(300);
+        let told = cluster.take(&alice);
+        let last = told.iter().rfind(|msg| msg.message_id == "x");
+        assert_eq!(last.map(|msg| msg.message_type), Some(answer), "{design} {kind}: {told:?}");
+        let appended: Vec<_> =
+            entries(&cluster, &leader)[before..].iter().map(|it| it.message_type).collect();
+        let is_entry = kind.rules().forwarded != Forwarded::Never;
+        assert_eq!(appended, Vec::from_iter(is_entry.then_some(kind)), "{design} {kind}");
+    }
+}
