@@ -55,7 +55,8 @@ pub(crate) mod server {
         pub use crate::domain::{Entry, Index as Seq};
         pub use crate::server::chat_state::ReplicatedStorage;
         pub use crate::server::consensus::{EntryLog, MakeState, MemberView, size_of_entry};
-        pub use crate::server::replicated_log::{SnapshotCounts, forwarding, password};
+        pub use crate::server::replicated_log::login::password;
+        pub use crate::server::replicated_log::{SnapshotCounts, forwarding};
         pub use crate::server::settings::COMPACT_AFTER;
 
         pub mod replicated {
@@ -81,6 +82,7 @@ pub(crate) mod replicated_log {
         APPLIED_MAX, CheckState, EntryLog, LogReplica, MakeState, MemberView, SNAPSHOT_INDEX_MAX,
         founding as membership, raft, size_of_entry,
     };
+    pub use crate::server::replicated_log::login::{self as logins, password};
 }
 
 pub(crate) mod server_node {

@@ -177,7 +177,7 @@ fn order(
 /// Asks for the new password of `name`, and hashes it.
 #[cfg(feature = "replicated-log")]
 fn new_verifier(name: &Name, file: Option<&Path>) -> Result<String, StartError> {
-    use crate::server::replicated_log::password::{HashMemory, Random, verifier_of};
+    use crate::server::replicated_log::login::password::{HashMemory, Random, verifier_of};
     let password = super::password::chosen(name, file)?;
     let mut salt = Random::default();
     getrandom::fill(&mut salt)?;

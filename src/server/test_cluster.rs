@@ -10,7 +10,7 @@ use crate::domain::{Content, Incarnation, Message, MessageType, NodeId, Secret};
 use crate::network::ConnId;
 use crate::network::transport::{OWN_ADDR, Outbox, Sent};
 use crate::server::election::ElectionKind;
-use crate::server::replicated_log::password::HashMemory;
+use crate::server::replicated_log::login::password::HashMemory;
 use crate::server::settings::{
     AckRule, Admission, NodeConfig, Retain, TAIL_BYTES, Timing, UNCOMMITTED_BYTES_MAX,
 };

@@ -11,7 +11,7 @@ use roundtable::domain::content::{AccountContent, NewLogin, Role};
 use roundtable::error::StartError;
 use roundtable::network::tls::{Authority, ClientTls, Trust};
 use roundtable::server::Design;
-use roundtable::server::replicated_log::password::{HashMemory, Random, verifier_of};
+use roundtable::server::replicated_log::login::password::{HashMemory, Random, verifier_of};
 
 /// The password of all accounts.
 const PASSWORD: &str = "not a secret";

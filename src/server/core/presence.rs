@@ -1,7 +1,7 @@
 //! Which users are online, where, and in which rooms. Every server knows this for all servers.
 //!
 //! Each server announces changes of its own sessions (CLIENT_JOIN, JOIN_ROOM and their opposites) to all others, and sends the whole list when a link
-//! comes up. In designs with a log each change is an entry instead (`src/server/replicated_log/presence.rs`). A session gets a higher *epoch* with each
+//! comes up. In designs with a log each change is an entry instead (`src/server/replicated_log/commands/presence.rs`). A session gets a higher *epoch* with each
 //! connection, so the latest one wins on every server. A session whose connection or server was lost is *away* for a grace time before others are
 //! notified that it left. If it reconnects in time, they notice nothing. Some designs allow more time if a server was lost, because its clients may
 //! notice that late. The names of its guests are free after the usual time.

@@ -6,21 +6,21 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::LogEngine;
-use super::changes::is_late;
-use super::chat::is_passed_on;
-use super::private::replay_of;
+use super::commands::account::operator_session;
+use super::commands::{Request, handler_of};
+use super::pipeline::{is_forwarded, is_late};
 use crate::domain::content::{
     ClientJoin, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit, Position, Presence,
-    Release, Rule, Status, UserStatus, UsersRequest, Welcome,
+    Release, Rule, Status, Welcome,
 };
 use crate::domain::ids::{Name, Named, partners};
-use crate::domain::message::rules::Request;
+use crate::domain::message::rules;
 use crate::domain::request_checks::parse;
 use crate::domain::{Chat, Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::ConnId;
+use crate::server::chat_state::store::MessageStore;
 use crate::server::core::Core;
-use crate::server::core::clients::not_ready;
 use crate::server::core::connections::Blocked;
 use crate::server::core::lifecycle::Stop;
 use crate::server::core::presence::SessionInfo;
@@ -80,12 +80,13 @@ impl Engine for LogEngine {
         join: &JoinRoom,
         step: &Step,
     ) -> Result<(), Blocked> {
-        self.join_room_of_log(core, conn, session, msg, join, step)
+        let user = &core.user_of(session);
+        self.enter(core, Request { conn, session, user, msg, trusted: false, step }, join)
     }
 
     fn count_replays(&self, session: &str, room_id: Option<&str>) -> usize {
         let joining = room_id.map_or(0, |id| count_of(&self.own_entries, session, Some(id)));
-        joining + count_of(&self.replays, session, room_id.map(replay_of))
+        joining + self.feeds.count(session, room_id)
     }
 
     fn publish(
@@ -96,7 +97,7 @@ impl Engine for LogEngine {
         step: &Step,
     ) -> Result<usize, Blocked> {
         for (at, chat) in chats.iter().enumerate() {
-            if let Err(hindrance) = self.pass_on_chat(core, session, chat, step) {
+            if let Err(hindrance) = self.submit_chat(core, session, chat, step) {
                 return if at == 0 { Err(hindrance) } else { Ok(at) };
             }
         }
@@ -112,46 +113,14 @@ impl Engine for LogEngine {
         trusted: bool,
         step: &Step,
     ) -> Result<(), Blocked> {
-        use MessageType::{History, Member, Stats, Users};
-        let only_asks = msg.message_type.rules().request == Request::Question;
+        let only_asks = msg.message_type.rules().request == rules::Request::Question;
         if !only_asks && self.count_replays(session, None) > 0 {
             let reason = "the history of a room is still being sent";
             return Err(core.must_read_first(session, &msg.message_id, reason));
         }
-        match msg.message_type {
-            MessageType::Heartbeat => {
-                // Its requests may have changed what others see of it. Others may have left in the entries that were applied last.
-                if self.forwards.waiting_of(session).0 > 0 || core.agenda.count_departures() > 0 {
-                    return Err(not_ready(
-                        &msg.message_id,
-                        "earlier requests are not committed yet",
-                    ));
-                }
-                self.must_be_current(session, msg)
-            }
-            Users => {
-                if parse::<UsersRequest>(msg)?.profile.is_some() {
-                    // It becomes an entry.
-                    self.may_queue(session, &msg.message_id)?;
-                }
-                let complete = |core: &Core, user: &mut UserStatus| {
-                    let reader = Reader::Session(session);
-                    user.rooms.retain(|room_id| self.may_know(core, reader, room_id));
-                    let away = self.storage.user_notes(&user.name).map(|notes| notes.away.clone());
-                    user.away = away.filter(|text| !text.is_empty());
-                };
-                Ok(core.answer_users(conn, session, msg, step, complete)?)
-            }
-            MessageType::Delete => self.delete(core, session, msg, step),
-            History => self.answer_history(core, conn, session, msg, step),
-            Member => self.handle_member_request(core, conn, msg, trusted, step),
-            MessageType::Account => {
-                self.handle_account_request(core, conn, session, msg, trusted, step)
-            }
-            MessageType::Rename => self.rename(core, conn, session, msg, step),
-            Stats => Ok(self.answer_stats(core, conn, session, msg, step)?),
-            _ => self.request_note(core, session, msg, step),
-        }
+        let user = &core.user_of(session);
+        let request = Request { conn, session, user, msg, trusted, step };
+        (handler_of(msg.message_type).request)(self, core, request)
     }
 
     fn peer_message(
@@ -170,7 +139,7 @@ impl Engine for LogEngine {
             // Its server has given up, or will soon.
             MessageType::Member if is_late => Ok(true),
             MessageType::Member => self.handle_member(core, from, msg, step).map(|()| true),
-            _ if is_passed_on(msg) => {
+            _ if is_forwarded(msg) => {
                 self.handle_forwarded(core, from, msg, is_late, step);
                 Ok(true)
             }
@@ -230,8 +199,9 @@ impl Engine for LogEngine {
         match event {
             CoreEvent::ConnectionEnded(conn) => {
                 self.forget_login(core, conn, step);
-                self.forget_operator(conn);
-                self.forget_changes(core, conn);
+                self.passed_on.remove(&conn);
+                // Changes that its operator requested are not forwarded again.
+                self.forwards.drop_session(&operator_session(core, conn));
             }
             CoreEvent::ClientGone(session) => {
                 // The client repeats its unacknowledged messages, here or on another server.
@@ -293,7 +263,7 @@ impl Engine for LogEngine {
             core.fail(Stop::Diverged, reason.into());
         }
         Settled {
-            has_more_to_do: self.replay_turns.is_due() || self.log.has_committed(),
+            has_more_to_do: self.feeds.is_due() || self.log.has_committed(),
             has_passwords: self.has_hash_job(),
             hands_over: self.log.hands_over(),
         }
@@ -357,7 +327,8 @@ impl Engine for LogEngine {
         let is_alone = status.rooms.len() == 1;
         for room in &mut status.rooms {
             room.replicas = core.ring();
-            room.messages = self.storage.message_storage().count(&room.room_id);
+            room.messages =
+                self.storage.history().summary(&room.room_id).map_or(0, |it| it.messages);
             self.describe_room(core, room, is_alone);
         }
         for msg in self.forwards.messages().take(OWED_COUNTED) {
@@ -379,5 +350,12 @@ fn mark_of(hello: &Hello) -> DiskMark {
         log_end: hello.log_end,
         release: Release::of(&hello.version),
         voting: None,
+    }
+}
+
+impl Core {
+    /// The user of `session` if it is connected here, or else no name.
+    fn user_of(&self, session: &str) -> Arc<str> {
+        self.clients.get(session).map(|client| client.user.clone()).unwrap_or_default()
     }
 }

@@ -1,4 +1,4 @@
-//! The replicated log of the designs `sequencer` and `raft`.
+//! The engine of the designs `sequencer` and `raft`: a chat on top of a replicated log.
 //!
 //! ```text
 //!   CHAT ─▶ any server ─▶ leader: propose ─▶ entry 42 ─▶ journals of a majority ─▶ committed
@@ -6,53 +6,131 @@
 //!            every server: take_committed ─▶ 40 41 42 in order ┘─▶ shown to members, acknowledged
 //! ```
 //!
-//! Both designs keep a log of *entries* that all servers agree on. An entry is a [`Message`] with its index (`seq`,
-//! from 1) and the `term` of the leader that appended it. The designs differ only in who campaigns first when there is
-//! no leader: see [`LeaderPolicy`](raft::LeaderPolicy).
+//! [`consensus`](crate::server::consensus) orders the entries, and [`chat_state`](crate::server::chat_state) is their result. The designs
+//! differ only in who campaigns first when there is no leader: see [`LeaderPolicy`]. Every server has all rooms. Members receive committed
+//! messages in log order. A member's position is the index of the last message that it received.
 //!
 //! | part | what it does |
 //! |---|---|
-//! | [`raft`] | the log: append, replicate, commit, snapshot, change members |
-//! | `replica`, [`membership`] | the log with its founding, and the disks of other servers |
-//! | `log_engine`, `chat` | the [engine](crate::server::engine): passes messages from clients to the log and back |
-//! | [`replicated`] | the state machine: rooms, messages, sessions, accounts |
-//! | [`logins`], `accounts`, `rename` | who may use a name |
-//! | `presence` | who is online, and in which rooms |
-//! | `notes`, `private`, `missed` | topics, rules of rooms, absence, read markers; private messages; what users have missed |
-//! | `compaction`, `retention`, `erasure` | snapshots; which messages are dropped; when they leave the disks |
-//! | `clocks`, `copies` | what the heartbeats of others reveal: a wrong clock, a changed log |
+//! | `engine` | takes the calls of the core |
+//! | `pipeline`, [`forwarding`] | the path of every command: to the leader, into the log, and back to the clients |
+//! | `commands` | one file for each command |
+//! | `queries` | history, statistics, and what else only reads |
+//! | [`login`] | who may use a name |
+//! | `upkeep` | snapshots, retention, and the regular checks |
 //! | [`offline`] | reads a log without a server, to restore a cluster or to export an account |
 
-mod accounts;
-mod changes;
-mod chat;
-mod clocks;
-mod compaction;
-mod copies;
+use std::collections::BTreeMap;
+
+use crate::domain::ids::partners;
+use crate::error::RequestError;
+use crate::network::ConnId;
+use crate::server::chat_state::Applied;
+use crate::server::consensus::raft::LeaderPolicy;
+use crate::server::core::Core;
+use crate::server::core::replays::ReplayKey;
+use crate::server::settings::NodeConfig;
+use crate::server::step::Step;
+
+mod commands;
 mod engine;
-mod erasure;
 pub mod forwarding;
-mod history;
-mod lasting;
-mod log_engine;
-mod login_queue;
-pub mod logins;
-mod members;
-mod missed;
+pub mod login;
 mod node;
-mod notes;
 pub mod offline;
-pub mod password;
-mod presence;
-mod private;
-mod recovery;
-mod registrations;
-mod rename;
-mod replay;
-mod retention;
+mod pipeline;
+mod queries;
 pub(super) mod state_machine;
+mod upkeep;
 
 #[doc(hidden)]
 pub use crate::old_paths::replicated_log::*;
-pub use compaction::SnapshotCounts;
-pub use log_engine::LogEngine;
+pub use upkeep::compaction::SnapshotCounts;
+
+/// The state of a server with a replicated log, besides the parts that every server has.
+#[derive(Debug)]
+pub struct LogEngine {
+    /// This server's replica of the log.
+    pub log: LogReplica,
+    /// The replicated state machine.
+    pub storage: ReplicatedStorage,
+    /// How often snapshots were used.
+    pub snapshots: SnapshotCounts,
+    /// The uncommitted entries of this server's clients.
+    forwards: forwarding::ForwardQueue,
+    pipeline: pipeline::Pipeline,
+    /// Requests that wait for their own entry, by session and room: the effect of the entry, once it is applied.
+    own_entries: BTreeMap<ReplayKey, Option<Applied>>,
+    /// Operators' requests that the leader has to answer, by connection.
+    passed_on: BTreeMap<ConnId, commands::member::PassedOn>,
+    /// No applied entry after this index has changed an account.
+    managed_at: Index,
+    presence: commands::presence::PresenceNotes,
+    logins: login::Logins,
+    reads: queries::Reads,
+    feeds: queries::feeds::Feeds,
+    upkeep: upkeep::Upkeep,
+    clocks: upkeep::clocks::Clocks,
+    copies: upkeep::copies::Copies,
+}
+
+impl LogEngine {
+    /// A server whose log has this leader policy, with nothing applied.
+    #[expect(clippy::default_trait_access, reason = "the types stand just above")]
+    pub(in crate::server) fn new(policy: LeaderPolicy, config: &NodeConfig) -> Self {
+        Self {
+            log: LogReplica::new(policy, config, state_machine::CHAT),
+            storage: ReplicatedStorage::new(),
+            snapshots: Default::default(),
+            forwards: Default::default(),
+            pipeline: Default::default(),
+            own_entries: Default::default(),
+            passed_on: Default::default(),
+            managed_at: Default::default(),
+            presence: Default::default(),
+            logins: Default::default(),
+            reads: Default::default(),
+            feeds: Default::default(),
+            upkeep: Default::default(),
+            clocks: Default::default(),
+            copies: Default::default(),
+        }
+    }
+
+    /// Creates the rooms that have messages.
+    fn create_rooms(&self, core: &mut Core) {
+        for room_id in self.storage.rooms().filter(|room_id| partners(room_id).is_none()) {
+            core.create_room(room_id);
+        }
+    }
+
+    /// In these designs a room exists while it has members or messages.
+    fn keep_while_used(&mut self, core: &mut Core, room_id: &str) {
+        if self.is_used(core, room_id) {
+            core.create_room(room_id);
+        } else {
+            core.managed_rooms.swap_remove(room_id);
+        }
+    }
+
+    /// Whether a room has messages or members, or is in the configuration. A conversation exists if it has messages.
+    fn is_used(&self, core: &Core, room_id: &str) -> bool {
+        core.presence.count_in(room_id) > 0
+            || self.storage.has_room(room_id)
+            || core.config.rooms.iter().any(|name| name == room_id)
+    }
+
+    /// How many entries of `session` wait for the leader, and how many for their answer.
+    #[cfg(test)]
+    pub(in crate::server) fn count_waiting(&self, session: &str) -> (usize, usize) {
+        (self.forwards.waiting_of(session).0, self.feeds.count_answers(session))
+    }
+}
+
+/// Tells the clients on `conns` that this server cannot serve them now, for this `reason`.
+fn refuse_all(core: &mut Core, conns: impl IntoIterator<Item = ConnId>, reason: &str, step: &Step) {
+    let error = RequestError::NotReady { message_id: String::new(), reason: reason.into() };
+    for conn in conns {
+        core.refuse(conn, &error, step);
+    }
+}

@@ -1,11 +1,11 @@
 //! The methods of [`ServerNode`] that only the designs with a replicated log need.
 
 use super::LogEngine;
-use super::password::{HashJob, Hashed};
 use crate::domain::content::{AccountContent, MemberContent};
 use crate::server::ServerNode;
 use crate::server::core::Core;
 use crate::server::engine::AnyEngine;
+use crate::server::replicated_log::login::password::{HashJob, Hashed};
 use crate::server::step::Step;
 
 impl ServerNode {

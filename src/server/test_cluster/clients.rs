@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::domain::content::{AccountContent, NewLogin, Role};
-use crate::server::replicated_log::password::verifier_of;
+use crate::server::replicated_log::login::password::verifier_of;
 
 /// A short form of each message, such as its type, `CHAT m1`, `ERROR NOT_A_MEMBER` or `JOIN_ROOM bob`.
 pub(in crate::server) fn codes(messages: &[Message]) -> Vec<String> {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::{HASHERS_MAX, Shell};
 use crate::server::ServerNode;
-use crate::server::replicated_log::password::{HashMemory, Random};
+use crate::server::replicated_log::login::password::{HashMemory, Random};
 
 /// How many hashers a server has. A flood of logins keeps all of them busy, and must leave cores for the chat.
 pub(super) fn count() -> usize {

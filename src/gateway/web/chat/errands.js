@@ -1,7 +1,7 @@
 // Short sessions beside the one of the chat: to log in, to log out, and to deliver what a closed tab has left.
 //
 // The browser never stores a password. The session that has proven it lets a random token log in for 30 days after its last use, and
-// ends. The chat then uses that token, so that a reset or a revocation ends it: src/server/replicated_log/lasting.rs.
+// ends. The chat then uses that token, so that a reset or a revocation ends it: src/server/replicated_log/commands/own_login.rs.
 
 import { Connection } from "./connection.js";
 import { HOME } from "./dial.js";

@@ -232,8 +232,10 @@ fn a_crowd_that_logs_in_delays_the_owner_of_an_account_by_one_check() {
     let id = "n1".into();
     for _ in 0..2 {
         let job = cluster.step(&id, |node, _| node.next_hash_job()).unwrap();
-        let hashed =
-            job.run(&[1; 16], &mut crate::server::replicated_log::password::HashMemory::default());
+        let hashed = job.run(
+            &[1; 16],
+            &mut crate::server::replicated_log::login::password::HashMemory::default(),
+        );
         cluster.step(&id, |node, step| node.hashed(hashed, step));
     }
     cluster.advance(100);
@@ -328,8 +330,8 @@ fn a_login_that_was_checked_before_a_reset_does_not_count_after_it() {
         unreachable!("an account is added")
     };
     assert_eq!(cluster.manage("n1", &AccountContent::Reset { name, login }), ["ACCOUNT"]);
-    let hashed =
-        job.run(&[1; 16], &mut crate::server::replicated_log::password::HashMemory::default());
+    let hashed = job
+        .run(&[1; 16], &mut crate::server::replicated_log::login::password::HashMemory::default());
     cluster.step(&"n1".into(), |node, step| node.hashed(hashed, step));
     cluster.is_hashing_slow = false;
     cluster.advance(300);
@@ -350,8 +352,8 @@ fn a_password_counts_for_no_other_name_on_the_same_connection() {
     let join = with_password("a", "a guess");
     let join = Message::new(MessageType::ClientJoin, "alice").with_id("hello").with_content(&join);
     cluster.say(&eve, join);
-    let hashed =
-        job.run(&[1; 16], &mut crate::server::replicated_log::password::HashMemory::default());
+    let hashed = job
+        .run(&[1; 16], &mut crate::server::replicated_log::login::password::HashMemory::default());
     cluster.step(&"n1".into(), |node, step| node.hashed(hashed, step));
     cluster.is_hashing_slow = false;
     cluster.advance(300);

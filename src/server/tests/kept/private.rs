@@ -267,7 +267,7 @@ fn no_answers_are_kept_for_a_client_that_does_not_read_its_private_messages() {
         cluster.advance(100);
         let engine = cluster.node("n1").log_engine().unwrap();
         let session = Secret::named("bob").session_id();
-        assert_eq!(engine.count_pending_acks(&session), 0, "{kind}");
+        assert_eq!(engine.count_waiting(&session).1, 0, "{kind}");
         // A change of the profile is told to others at once. Its answer is not delayed.
         assert_eq!(engine.storage.applied() > before, kind == MessageType::Users, "{kind}");
     }
@@ -286,7 +286,7 @@ fn new_profiles_do_not_wait_for_a_leader_without_limit() {
         cluster.say(&bob, Message::new(MessageType::Users, "").with_content(&request));
     }
     let engine = cluster.node("n1").log_engine().unwrap();
-    let (waiting, _) = engine.forwards.waiting_of(&Secret::named("bob").session_id());
+    let (waiting, _) = engine.count_waiting(&Secret::named("bob").session_id());
     assert!((1..250).contains(&waiting), "{waiting}");
 }
 

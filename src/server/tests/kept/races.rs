@@ -7,7 +7,7 @@ use crate::domain::content::{
 };
 use crate::domain::{Chat, Token};
 use crate::network::Batch;
-use crate::server::replicated_log::password::HashMemory;
+use crate::server::replicated_log::login::password::HashMemory;
 use crate::server::test_cluster::add_account;
 
 fn request(message_type: MessageType, room_id: &str) -> Message {

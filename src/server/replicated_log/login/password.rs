@@ -127,7 +127,7 @@ pub struct Hashed {
 
 /// A successful login.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Proof {
+pub(crate) struct Proof {
     /// The index up to which the log was applied when the check began.
     pub(super) checked: Index,
     /// The token or invitation that was used instead of a password.

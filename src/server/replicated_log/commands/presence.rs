@@ -38,11 +38,8 @@
 
 use std::collections::BTreeMap;
 use std::mem;
-use std::time::Duration;
 
-use super::LogEngine;
-use super::forwarding::Outgoing;
-use super::retention::refuse_all;
+use super::{Committed, Handler, LogEngine, PLAIN};
 use crate::domain::content::{Connection, Entrance, Presence, Registration, SessionPresence};
 use crate::domain::{Entry, Incarnation, Message, MessageType, NodeId};
 use crate::network::ConnId;
@@ -50,20 +47,34 @@ use crate::server::ServerState;
 use crate::server::chat_state::{Applied, Online, Refusal};
 use crate::server::core::Core;
 use crate::server::core::presence::SessionInfo;
+use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
+
+mod missed;
 
 /// The most lost sessions that the leader ends in one step.
 const ENDED_MAX: usize = 200;
 
-/// How often a server compares its clients with the log.
-const CORRECT_INTERVAL: Duration = Duration::from_secs(1);
-
 /// No connection waits for the entry.
 const NOBODY: ConnId = ConnId(0);
 
+pub(super) const HANDLER: Handler = Handler {
+    tell: |engine, core, done| done.applied = engine.apply_presence(core, done),
+    ..PLAIN
+};
+
+/// What this server remembers of presence, besides the replicated state.
+#[derive(Debug, Default)]
+pub(crate) struct PresenceNotes {
+    /// The number of the last change that this server requested.
+    last_change: u64,
+    /// For each server that died: the log time up to which it had certainly applied the log.
+    lost: BTreeMap<NodeId, u64>,
+}
+
 impl LogEngine {
     /// Queues `entry` for the leader: a change of `session`, which `conn` waits for. Returns its id.
-    pub(super) fn change_presence(
+    pub(crate) fn change_presence(
         &mut self,
         core: &mut Core,
         conn: ConnId,
@@ -73,18 +84,18 @@ impl LogEngine {
     ) -> String {
         // It must not overtake earlier changes: a LEAVE_ROOM after it would hide a member.
         self.write_presence(core, step);
-        self.last_change += 1;
+        self.presence.last_change += 1;
         // Never used twice, by any server.
-        let id = format!("{}.{}", core.config.incarnation, self.last_change);
+        let id = format!("{}.{}", core.config.incarnation, self.presence.last_change);
         entry.message_id.clone_from(&id);
         entry.session = Some(session.into());
         entry.origin.get_or_insert_with(|| core.config.incarnation.clone());
-        self.forwards.push(session, Outgoing { conn, since: step.now, msg: entry });
+        self.forward(conn, session, entry, step);
         id
     }
 
     /// Queues the changes that nobody waits for.
-    pub(super) fn write_presence(&mut self, core: &mut Core, step: &Step) {
+    pub(crate) fn write_presence(&mut self, core: &mut Core, step: &Step) {
         for mut msg in core.presence.entries.replace(Vec::new()).unwrap_or_default() {
             let session = msg.session.take().unwrap_or_default();
             if msg.message_type == MessageType::ClientLeave
@@ -98,16 +109,9 @@ impl LogEngine {
         }
     }
 
-    /// Applies an entry to the state of presence. `applied` is its effect on the rest of the state, and `is_awaited` says
-    /// whether a client here waits for the entry. Returns its whole effect.
-    pub(super) fn apply_presence(
-        &mut self,
-        core: &mut Core,
-        entry: &Entry,
-        applied: Applied,
-        is_awaited: bool,
-        step: &Step,
-    ) -> Applied {
+    /// Applies an entry to the state of presence. Returns its whole effect.
+    fn apply_presence(&mut self, core: &mut Core, done: &Committed) -> Applied {
+        let Committed { entry, applied, step, .. } = *done;
         let (Some(origin), Some(session)) = (&entry.origin, &entry.session) else { return applied };
         if matches!(applied, Applied::Refused(_)) {
             return applied;
@@ -115,7 +119,7 @@ impl LogEngine {
         if entry.message_type == MessageType::ClientJoin
             && let Ok(Registration { connection: Some(connection), .. }) = entry.content.parse()
         {
-            return self.connected(core, origin, entry, connection, is_awaited, step);
+            return self.connected(core, origin, connection, done);
         }
         // The session may have connected to another server since.
         let known = core.presence.get(session).filter(|info| info.server.as_ref() == Some(origin));
@@ -137,17 +141,13 @@ impl LogEngine {
                 core.presence.set_reason(session, said.reason);
                 core.left_room(session, &entry.room_id, step);
                 if core.is_member_here(session, &entry.room_id)
-                    || self.is_replaying(session, &entry.room_id)
+                    || self.feeds.is_replaying(session, &entry.room_id)
                 {
                     // Nobody could see this member, or remove it.
                     self.remove_from_room(core, session, &entry.room_id);
                     let conn = core.clients.get(session).map(|client| client.conn);
-                    refuse_all(
-                        core,
-                        conn,
-                        "others do not see you in one of your rooms; connect again",
-                        step,
-                    );
+                    let reason = "others do not see you in one of your rooms; connect again";
+                    refuse_all(core, conn, reason, step);
                 }
             }
             // The session has connected again since.
@@ -168,11 +168,10 @@ impl LogEngine {
         &mut self,
         core: &mut Core,
         origin: &Incarnation,
-        entry: &Entry,
         connection: Connection,
-        is_awaited: bool,
-        step: &Step,
+        done: &Committed,
     ) -> Applied {
+        let Committed { entry, is_awaited, step, .. } = *done;
         let (session, user) = (entry.session.as_deref().unwrap_or_default(), &*entry.sender_id);
         let logged_in = self.storage.is_logged_in(session, user);
         let node = origin.node_id();
@@ -185,7 +184,7 @@ impl LogEngine {
         }
         // At the same server, the changes of both connections are in one queue, in order.
         if !stays {
-            self.recent.note_connection(entry, step.now);
+            self.pipeline.note_connection(entry, step.now);
         }
         self.end_former_owners(core, user, step);
         core.note_profile(session, connection.profile, step);
@@ -218,7 +217,7 @@ impl LogEngine {
         }
         if core.clients.contains_key(session)
             && !core.is_member_here(session, room_id)
-            && !self.is_replaying(session, room_id)
+            && !self.feeds.is_replaying(session, room_id)
             && !self.own_entries.contains_key(&(session.to_string(), room_id.clone()))
         {
             // Its client does not know.
@@ -236,11 +235,7 @@ impl LogEngine {
 
     /// Marks the sessions as away that are connected here according to the log, but whose clients have gone: a client can close its
     /// connection at any moment of a login.
-    pub(super) fn correct_presence(&mut self, core: &mut Core, step: &Step) {
-        if self.correct_at.is_some_and(|at| step.now < at) {
-            return;
-        }
-        self.correct_at = Some(step.now + CORRECT_INTERVAL);
+    pub(crate) fn correct_presence(&mut self, core: &mut Core, step: &Step) {
         let is_gone = |(session, info): &(&String, &SessionInfo)| {
             info.server.as_ref() == Some(&core.config.incarnation)
                 && info.away_since.is_none()
@@ -256,7 +251,7 @@ impl LogEngine {
     }
 
     /// Leader: ends the sessions that were away for too long.
-    pub(super) fn end_lost_sessions(&mut self, core: &mut Core, step: &Step) {
+    pub(crate) fn end_lost_sessions(&mut self, core: &mut Core, step: &Step) {
         if self.log.state() != ServerState::Leader {
             return;
         }
@@ -278,7 +273,7 @@ impl LogEngine {
     }
 
     /// The state of presence, for a snapshot.
-    pub(super) fn online(core: &Core) -> BTreeMap<String, Online> {
+    pub(crate) fn online(core: &Core) -> BTreeMap<String, Online> {
         let online = |(session, info): (&String, &SessionInfo)| {
             let info = info.clone();
             let away = info.away_since.is_some() && !info.has_lost_server;
@@ -290,7 +285,7 @@ impl LogEngine {
     }
 
     /// Follows the state of presence in a snapshot that was loaded.
-    pub(super) fn follow_presence(&mut self, core: &mut Core, step: &Step) {
+    pub(crate) fn follow_presence(&mut self, core: &mut Core, step: &Step) {
         let online = mem::take(&mut self.storage.online);
         let gone = core.presence.all().map(|(session, _)| session);
         let gone: Vec<String> = gone.filter(|it| !online.contains_key(*it)).cloned().collect();

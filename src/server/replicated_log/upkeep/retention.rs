@@ -21,27 +21,25 @@ use std::time::Duration;
 
 use super::LogEngine;
 use super::erasure::{period_ms, period_of};
-use super::replay::OrderedReplay;
 use crate::domain::content::HistoryStart;
 use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Index, Message, MessageType};
-use crate::error::RequestError;
-use crate::network::ConnId;
-use crate::server::chat_state::store::{Count, End, MessageStore, Oldest, Seek};
+use crate::domain::{Entry, Index, Message, MessageType};
+use crate::server::chat_state::dropped_by;
+use crate::server::chat_state::store::{Count, End, MessageStore, Oldest};
 use crate::server::core::Core;
-use crate::server::core::replays::ReplayKey;
 use crate::server::settings::{NodeConfig, Retain, RoomAge};
 use crate::server::step::Step;
 
-/// How often to check whether there is something to drop.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Why clients that would miss messages are disconnected.
-const DROPPED: &str = "messages were dropped before they could be sent";
+/// Before `entry` drops messages: ends the replays that would lose them.
+pub(crate) fn prepare(engine: &mut LogEngine, core: &mut Core, entry: &Entry, step: &Step) {
+    if let Some((room_id, forget)) = dropped_by(entry) {
+        engine.end_replays_that_lose(core, room_id, forget.up_to, step);
+    }
+}
 
 impl LogEngine {
     /// Where the history of `rooms` begins, if entries after the index `read` were dropped.
-    pub(super) fn history_start<'a>(
+    pub(crate) fn history_start<'a>(
         &self,
         rooms: impl IntoIterator<Item = &'a String>,
         read: Index,
@@ -52,17 +50,13 @@ impl LogEngine {
     }
 
     /// Leader: lets the log time pass in a quiet cluster, and lets the servers drop old messages if there are enough of them.
-    pub(super) fn forget_when_due(&mut self, core: &Core, step: &Step) {
-        if self.forget_at.is_some_and(|at| step.now < at) {
-            return;
-        }
-        self.forget_at = Some(step.now + LOOK_INTERVAL);
+    pub(crate) fn forget_when_due(&mut self, core: &Core, step: &Step) {
         let (config, me) = (&core.config, core.server_id.as_str());
         // If the log cannot take an entry now, the next look finds the same.
         let is_quiet = self.storage.applied() == self.log.last();
         let is_new_period =
             period_of(step.wall_ms, config) > period_of(self.storage.log_time_ms(), config);
-        if is_quiet && (is_new_period || self.next_expiry_ms.is_some_and(|ms| ms <= step.wall_ms)) {
+        if is_quiet && (is_new_period || self.logins.expires_by(step.wall_ms)) {
             let timestamp = Some(step.wall_ms);
             self.log.propose(Message { timestamp, ..Message::new(MessageType::Noop, me) }, step);
         }
@@ -113,55 +107,11 @@ impl LogEngine {
         (before(limit_ms), before(limit_ms.saturating_sub(period_ms(config))).up_to)
     }
 
-    /// The messages up to `up_to` are about to be dropped, in the room `only` or in all rooms. Sessions that are still being sent
-    /// some of them are disconnected. They learn on return where the history begins.
-    pub(super) fn end_replays_that_lose(
-        &mut self,
-        core: &mut Core,
-        only: Option<&str>,
-        up_to: Index,
-        step: &Step,
-    ) {
-        let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
-            let mut rooms = self.rooms_to_replay(session, room_id, replay.read);
-            let lost = Seek::Discarded { after: replay.read, up_to };
-            only.is_none_or(|only| only == room_id)
-                && rooms.any(|room_id| self.storage.history().seek(room_id, lost).is_some())
-        };
-        let behind = self.replays.iter().filter(loses);
-        let behind = behind.filter_map(|((session, _), _)| Some(core.clients.get(session)?.conn));
-        let behind: Vec<ConnId> = behind.collect();
-        self.snapshots.forgot += 1;
-        refuse_all(core, behind, DROPPED, step);
-    }
-
-    /// A snapshot replaced the entries after `shown`. If messages among them were dropped, the members here miss them,
-    /// and are disconnected.
-    pub(super) fn skip_to_snapshot(&self, core: &mut Core, shown: Index, step: &Step) {
-        if self.history_start(self.storage.rooms(), shown).is_some() {
-            let conns: Vec<ConnId> = core.clients.values().map(|client| client.conn).collect();
-            refuse_all(core, conns, DROPPED, step);
-        }
-    }
-
     /// The last applied index, and the state without messages. Equal on all servers that applied the same entries,
     /// whatever they have discarded.
     pub fn state_without_messages(&self) -> (Index, Vec<u8>) {
         let mut storage = self.storage.clone();
         storage.forget_up_to(storage.applied());
         (storage.applied(), storage.to_snapshot())
-    }
-}
-
-/// Tells the clients on `conns` that this server cannot serve them now, for this `reason`.
-pub(super) fn refuse_all(
-    core: &mut Core,
-    conns: impl IntoIterator<Item = ConnId>,
-    reason: &str,
-    step: &Step,
-) {
-    let error = RequestError::NotReady { message_id: String::new(), reason: reason.into() };
-    for conn in conns {
-        core.refuse(conn, &error, step);
     }
 }

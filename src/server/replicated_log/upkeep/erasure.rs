@@ -37,7 +37,7 @@ const ERASED_MAX: usize = 64;
 
 /// How far the leader has got with a removed account.
 #[derive(Debug, Default)]
-pub(super) struct Erased {
+pub(crate) struct Erased {
     /// All rooms before this one are done.
     room_id: String,
     /// In this room, the messages up to this index are done.
@@ -49,24 +49,24 @@ pub(super) struct Erased {
 }
 
 /// The length of a period, in milliseconds.
-pub(super) fn period_ms(config: &NodeConfig) -> u64 {
+pub(crate) fn period_ms(config: &NodeConfig) -> u64 {
     u64::try_from(config.erase_within.as_millis() / 4).unwrap_or(u64::MAX).max(1)
 }
 
 /// The number of the period that contains the time `ms`.
-pub(super) fn period_of(ms: u64, config: &NodeConfig) -> u64 {
+pub(crate) fn period_of(ms: u64, config: &NodeConfig) -> u64 {
     ms / period_ms(config)
 }
 
 impl LogEngine {
     /// Why the cluster cannot use ERASE yet, if that is so.
-    pub(super) fn why_not_erase(&self) -> Option<String> {
+    pub(crate) fn why_not_erase(&self) -> Option<String> {
         let (old, Release(major, minor)) = (self.log.member_before(ERASE_SINCE)?, ERASE_SINCE);
         Some(format!("this needs version {major}.{minor} on all servers; upgrade {old} first"))
     }
 
     /// Leader: appends an ERASE in `room_id`, if all servers know that type. Returns its index.
-    pub(super) fn propose_erase(
+    pub(crate) fn propose_erase(
         &mut self,
         core: &Core,
         room_id: &str,
@@ -74,7 +74,7 @@ impl LogEngine {
         step: &Step,
     ) -> Option<Index> {
         if let Some(reason) = self.why_not_erase() {
-            if !std::mem::replace(&mut self.erased.has_warned, true) {
+            if !std::mem::replace(&mut self.upkeep.erased.has_warned, true) {
                 log::warn!(
                     "cannot drop messages for --retain-room or of a removed account: {reason}"
                 );
@@ -87,18 +87,19 @@ impl LogEngine {
     }
 
     /// Leader: deletes the next messages of a removed account.
-    pub(super) fn erase_next(&mut self, core: &Core, step: &Step) {
-        let is_due = self.storage.applied() >= self.erased.proposed;
+    pub(crate) fn erase_next(&mut self, core: &Core, step: &Step) {
+        let is_due = self.storage.applied() >= self.upkeep.erased.proposed;
         let Some(erasure) = self.storage.next_erasure().filter(|_| is_due) else { return };
-        let first = Rooms::FirstOf { user: &erasure.user, from: &self.erased.room_id };
+        let first = Rooms::FirstOf { user: &erasure.user, from: &self.upkeep.erased.room_id };
         let Some(room_id) = self.storage.history().rooms(first).next().cloned() else {
             let finished = Erase::Finished(erasure.removed);
             if let Some(proposed) = self.propose_erase(core, "", &finished, step) {
-                self.erased = Erased { proposed, ..Erased::default() };
+                self.upkeep.erased = Erased { proposed, ..Erased::default() };
             }
             return;
         };
-        let after = if room_id == self.erased.room_id { self.erased.up_to } else { 0 };
+        let after =
+            if room_id == self.upkeep.erased.room_id { self.upkeep.erased.up_to } else { 0 };
         let (mut own, mut read, mut bytes, mut last) = (Vec::new(), 0, 0, None);
         self.storage.history().page(&room_id, after.max(erasure.since), |seq, msg| {
             if seq > erasure.removed {
@@ -112,9 +113,9 @@ impl LogEngine {
         for seq in own {
             let erased = self.propose_erase(core, &room_id, &Erase::Message(seq), step);
             let Some(proposed) = erased else { return };
-            self.erased.proposed = proposed;
+            self.upkeep.erased.proposed = proposed;
         }
-        (self.erased.room_id, self.erased.up_to) = match last {
+        (self.upkeep.erased.room_id, self.upkeep.erased.up_to) = match last {
             Some(last) => (room_id, last),
             // The least text that is greater than the name of this room.
             None => (room_id + "\0", 0),

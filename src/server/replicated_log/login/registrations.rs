@@ -1,24 +1,80 @@
-//! What happens to a [login](super::logins) after its entry was applied: it is checked again, and later renewed.
+//! The entry of a [login](super): it is queued, checked again when it was applied, and later renewed.
 
-use super::LogEngine;
-use super::forwarding::Outgoing;
-use crate::domain::content::Registration;
+use std::sync::Arc;
+
+use super::password::Proof;
+use super::{LogEngine, Login};
+use crate::domain::content::{ClientJoin, Connection, Registration};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
+use crate::domain::timestamp::not_before;
 use crate::domain::{Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::chat_state::SESSION_KEPT_MS;
 use crate::server::core::Core;
+use crate::server::core::limits::Writer;
+use crate::server::replicated_log::forwarding::Outgoing;
+use crate::server::replicated_log::pipeline::Answer;
 use crate::server::step::Step;
 
 /// A connected session is registered again after this much silence, in milliseconds.
 const RENEW_AFTER_MS: u64 = SESSION_KEPT_MS / 2;
 
 impl LogEngine {
+    /// The client may join: queues the entry with which its session comes online here.
+    pub(super) fn place_login(
+        &mut self,
+        core: &mut Core,
+        conn: ConnId,
+        msg: &Message,
+        (session, join): (&str, &ClientJoin),
+        proof: Option<Proof>,
+        step: &Step,
+    ) {
+        let user = &msg.sender_id;
+        if self.storage.session(session).is_none() {
+            core.note_login(conn, Writer::new(session, user, proof.is_some()), step);
+        }
+        let (authenticated, proof) = (proof.is_some(), proof.unwrap_or_default());
+        let epoch = core.presence.next_epoch(session, join.connection);
+        let profile = join.profile.clone().filter(|profile| profile.is_valid_for(user));
+        let content = Registration {
+            // Not the log time: after a quiet day, any entry before this one would make the new session look a day old.
+            since: join
+                .since
+                .unwrap_or_else(|| not_before(self.storage.log_time_ms(), step.wall_ms)),
+            authenticated,
+            checked: proof.checked,
+            token: proof.token,
+            verifier: proof.verifier,
+            // As far as this server knows, nobody else uses the name of a guest.
+            free_at: if authenticated { 0 } else { self.storage.applied() },
+            connection: Some(Connection { epoch, profile: profile.map(Arc::new) }),
+        };
+        let entry = Message::new(MessageType::ClientJoin, &**user).with_content(&content);
+        let id = self.change_presence(core, conn, session, entry, step);
+        self.logins.set(conn, Login::Placed { id, epoch });
+    }
+
+    /// A CLIENT_JOIN of this server was applied: the login that waits for it goes on.
+    pub(crate) fn answer_login(&mut self, core: &mut Core, answer: &Answer, step: &Step) {
+        if let Some(attempt) = self.logins.by_conn.get_mut(&answer.conn)
+            && let Login::Placed { id, epoch } = &attempt.login
+            && *id == answer.entry.message_id
+        {
+            let outcome = answer.applied.refusal().map_or(Ok(()), Err);
+            attempt.login = Login::Applied { epoch: *epoch, outcome };
+            step.cm.resume(answer.conn);
+        } else if answer.is_connected(core) {
+            // The client did not send a renewal itself, so there is no request to name.
+            answer.refuse(core, "", step);
+        }
+    }
+
     /// Whether the entry for `msg`, a CLIENT_JOIN, still counts. Later entries may have been applied before the request is handled again.
     /// `epoch` is the number of its connection. Returns whether `session` has logged in to an account.
-    pub(super) fn check_applied_login(
+    pub(crate) fn check_applied_login(
         &self,
         core: &Core,
         msg: &Message,
@@ -50,7 +106,7 @@ impl LogEngine {
     }
 
     /// Whether the `password` in `msg`, a CLIENT_JOIN, creates an account. In the first protocol it may be short.
-    pub(super) fn registers(
+    pub(crate) fn registers(
         &self,
         core: &Core,
         conn: ConnId,
@@ -69,7 +125,7 @@ impl LogEngine {
     }
 
     /// Renews the registration of connected sessions that have been silent for long.
-    pub(super) fn renew_sessions(&mut self, core: &mut Core, step: &Step) {
+    pub(crate) fn renew_sessions(&mut self, core: &mut Core, step: &Step) {
         if self.log.leader().is_none() {
             // No session expires because of this: half a day is left.
             return;

@@ -31,21 +31,21 @@ const CHAIN_SINCE: Release = Release(0, 2);
 
 /// The hashes of the entries up to some index.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Hashes {
+pub(crate) struct Hashes {
     digest: u32,
     head: Option<[u8; 16]>,
 }
 
 impl Hashes {
     /// The hashes of the entries that `storage` has applied.
-    pub(super) fn of(storage: &ReplicatedStorage) -> Self {
+    pub(crate) fn of(storage: &ReplicatedStorage) -> Self {
         Self { digest: storage.digest(), head: storage.head().map(|head| head.hash) }
     }
 }
 
 /// Compares hashes with other servers; see the module.
 #[derive(Debug, Default)]
-pub(in crate::server) struct Copies {
+pub(crate) struct Copies {
     /// The hashes after each of the last entries, up to `last`.
     hashes: VecDeque<Hashes>,
     last: Index,
@@ -59,7 +59,7 @@ pub(in crate::server) struct Copies {
 
 impl Copies {
     /// The entry at `seq` was applied, or a snapshot up to it was loaded. `hashes` cover everything up to `seq`.
-    pub(super) fn applied(&mut self, seq: Index, hashes: Hashes) {
+    pub(crate) fn applied(&mut self, seq: Index, hashes: Hashes) {
         if seq == self.last {
             return;
         }
@@ -74,7 +74,7 @@ impl Copies {
     }
 
     /// The last index that `node_id` had applied at its last heartbeat.
-    pub(super) fn applied_by(&self, node_id: &NodeId) -> Option<Index> {
+    pub(crate) fn applied_by(&self, node_id: &NodeId) -> Option<Index> {
         self.said.get(node_id).map(|said| said.applied)
     }
 
@@ -90,7 +90,7 @@ impl Copies {
 
     /// Compares with the report of `from`. If a majority of `voters` differs, returns why this server's log is not the
     /// cluster's. A voter whose disk is not `is_checked` does not count: it may be an old copy.
-    pub(in crate::server) fn compare(
+    pub(crate) fn compare(
         &mut self,
         from: &NodeId,
         said: StorageStatus,
@@ -121,7 +121,7 @@ impl Copies {
 
 impl LogEngine {
     /// Leader: starts the hash chain again if a server has lost it in version 0.1, once no member runs that version.
-    pub(super) fn start_chain_if_lost(&mut self, core: &Core, step: &Step) {
+    pub(crate) fn start_chain_if_lost(&mut self, core: &Core, step: &Step) {
         let is_lost = self.storage.chain_start().is_none_or(|since| {
             self.copies.said.values().any(|said| said.head.is_none() && said.applied >= since)
         });

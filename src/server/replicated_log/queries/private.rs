@@ -15,58 +15,28 @@
 
 use std::iter;
 
-use super::LogEngine;
-use super::accounts::not_allowed;
 use super::replay::OrderedReplay;
+use super::{LogEngine, Request};
+use crate::domain::Index;
 use crate::domain::content::HistoryStart;
 use crate::domain::ids::{partner, partners};
-use crate::domain::{Chat, Index, Message, MessageType};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
-use crate::server::core::connections::Blocked;
+use crate::server::replicated_log::pipeline::not_allowed;
 
-/// The key of a session's private messages among its [replays](LogEngine::replays). No room has this name.
+/// The key of a session's private messages among its [feeds](super::feeds). No room has this name.
 pub(super) const PRIVATE: &str = "";
 
 /// The replay that delays the messages of `room_id`: that of the room, or that of all private messages.
-pub(super) fn replay_of(room_id: &str) -> &str {
+pub(crate) fn replay_of(room_id: &str) -> &str {
     if partners(room_id).is_some() { PRIVATE } else { room_id }
 }
 
 impl LogEngine {
-    /// Whether `user` may send `chat`, a private message: it is one of the two users, and the other one exists.
-    pub(super) fn check_private(
-        &mut self,
-        core: &mut Core,
-        session: &str,
-        user: &str,
-        chat: &Chat,
-    ) -> Result<(), Blocked> {
-        let msg = Message::new(MessageType::Chat, user);
-        let msg = msg.with_id(chat.message_id).in_room(chat.room_id);
-        let Some(other) = partner(chat.room_id, user) else {
-            let (message_id, room_id) = (msg.message_id, msg.room_id);
-            return Err(RequestError::NotAMember { message_id, room_id }.into());
-        };
-        let is_known = self.storage.account(other).is_some() || core.presence.is_online(other);
-        if !is_known {
-            // The account may be new.
-            self.must_be_current(session, &msg)?;
-            if self.storage.account(other).is_none() {
-                let reason = format!("there is no account and no connected user {other:?}");
-                return Err(RequestError::UnknownUser { message_id: msg.message_id, reason }.into());
-            }
-        }
-        if !self.storage.has_room(chat.room_id) {
-            core.may_make(session, &msg, usize::MAX)?;
-        }
-        Ok(())
-    }
-
     /// The connections here that are sent what happens in `room_id`: its members, or the two users of that conversation. Those that
     /// are still sent earlier private messages get new ones with them.
-    pub(super) fn receivers(&self, core: &mut Core, room_id: &str) -> Vec<ConnId> {
+    pub(crate) fn receivers(&self, core: &mut Core, room_id: &str) -> Vec<ConnId> {
         let Some((first, last)) = partners(room_id) else {
             core.create_room(room_id);
             return core.conns_in(room_id);
@@ -76,26 +46,26 @@ impl LogEngine {
             let sessions = core.presence.sessions_of(user).iter();
             sessions.filter(move |session| self.storage.has_name(session, user))
         });
-        let ready = sessions.filter(|session| !self.is_replaying(session, PRIVATE));
+        let ready = sessions.filter(|session| !self.feeds.is_replaying(session, PRIVATE));
         ready.filter_map(|session| core.clients.get(session)).map(|client| client.conn).collect()
     }
 
     /// Sends `session` the private messages after the index `after`, as far as it may read them. Returns where they begin,
     /// if some of them were dropped.
-    pub(super) fn replay_private(&mut self, session: &str, after: Index) -> Option<HistoryStart> {
+    pub(crate) fn replay_private(&mut self, session: &str, after: Index) -> Option<HistoryStart> {
         let (read, rooms) = self.storage.readable_conversations(session, after);
         let rooms: Vec<&String> = rooms.collect();
         let is_due = !rooms.is_empty();
         let starts = self.history_start(rooms, read);
         if is_due {
             let replay = OrderedReplay::new(read, after, self.storage.applied());
-            self.replays.insert((session.into(), PRIVATE.into()), replay);
+            self.feeds.begin(session, PRIVATE, replay);
         }
         starts
     }
 
     /// The rooms with entries after the index `read` that a replay sends to `session`: `room_id`, or all its conversations.
-    pub(super) fn rooms_to_replay<'a>(
+    pub(crate) fn rooms_to_replay<'a>(
         &'a self,
         session: &str,
         room_id: &'a String,
@@ -106,14 +76,9 @@ impl LogEngine {
         iter::once(room_id).chain(private.into_iter().flatten())
     }
 
-    /// Refuses `msg` unless the client `session` is in the room and may read it, or has a part in the conversation.
-    pub(super) fn must_be_in(
-        &self,
-        core: &Core,
-        session: &str,
-        msg: &Message,
-    ) -> Result<(), RequestError> {
-        let user = core.clients.get(session).map_or("", |client| &client.user);
+    /// Refuses `request` unless its client is in the room and may read it, or has a part in the conversation.
+    pub(crate) fn must_be_in(&self, core: &Core, request: Request) -> Result<(), RequestError> {
+        let Request { session, user, msg, .. } = request;
         if partner(&msg.room_id, user).is_some() && self.storage.has_name(session, user) {
             return Ok(());
         }

@@ -51,7 +51,7 @@ const GUESS_KEPT: Duration = Duration::from_secs(600);
 const GUESSERS_MAX: usize = 10_000;
 
 /// The source that an address belongs to. For IPv6 that is its network, because a single customer has 2^64 addresses.
-pub(super) fn source_of(address: IpAddr) -> IpAddr {
+pub(crate) fn source_of(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
         v4 @ IpAddr::V4(_) => v4,
@@ -60,7 +60,7 @@ pub(super) fn source_of(address: IpAddr) -> IpAddr {
 
 /// The waiting passwords.
 #[derive(Debug, Default)]
-pub(super) struct LoginQueue {
+pub(crate) struct LoginQueue {
     sources: BTreeMap<IpAddr, Source>,
     len: usize,
     /// The last turn that was given to a source or an account.
@@ -87,13 +87,13 @@ struct Waiting {
 
 impl LoginQueue {
     /// The number of waiting passwords.
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 
     /// Adds `job`; `account` is empty if its name has no account. Returns false if too many of its kind are waiting.
     /// Also returns the connection whose job was dropped to make room.
-    pub(super) fn push(&mut self, account: &str, job: HashJob) -> (bool, Option<ConnId>) {
+    pub(crate) fn push(&mut self, account: &str, job: HashJob) -> (bool, Option<ConnId>) {
         let of_source = self.sources.get(&job.source);
         let count = of_source.map_or(0, |source| source.len);
         let of_account = of_source.and_then(|source| source.accounts.get(account));
@@ -120,7 +120,7 @@ impl LoginQueue {
     }
 
     /// Takes the next job.
-    pub(super) fn pop(&mut self) -> Option<HashJob> {
+    pub(crate) fn pop(&mut self) -> Option<HashJob> {
         let (next, _) = self.sources.iter().min_by_key(|(_, source)| source.turn)?;
         self.take(*next, Vec::pop)
     }
@@ -148,7 +148,7 @@ impl LoginQueue {
     }
 
     /// Removes the job of the connection `conn` from the source `address`.
-    pub(super) fn forget(&mut self, address: IpAddr, conn: ConnId) {
+    pub(crate) fn forget(&mut self, address: IpAddr, conn: ConnId) {
         let Some(source) = self.sources.get_mut(&address) else { return };
         let before = source.len;
         source.accounts.retain(|_, waiting| {
@@ -165,7 +165,7 @@ impl LoginQueue {
 
 /// Wrong passwords, and who has logged in from where.
 #[derive(Debug, Default)]
-pub(super) struct Guesses {
+pub(crate) struct Guesses {
     /// The number of wrong passwords and the end of the pause, by source and name. The empty name stands for all names.
     wrong: BTreeMap<(IpAddr, String), (u32, Instant)>,
     /// The users that have logged in from a source.
@@ -174,7 +174,7 @@ pub(super) struct Guesses {
 
 impl Guesses {
     /// How long `source` must wait before its next password for `name` is checked.
-    pub(super) fn pause(&self, source: IpAddr, name: &str, now: Instant) -> Option<Duration> {
+    pub(crate) fn pause(&self, source: IpAddr, name: &str, now: Instant) -> Option<Duration> {
         let key = (source, name.to_string());
         let of_source =
             self.wrong.get(&(source, String::new())).filter(|_| !self.known.contains(&key));
@@ -184,7 +184,7 @@ impl Guesses {
     }
 
     /// A password was checked.
-    pub(super) fn note(&mut self, source: IpAddr, name: String, is_right: bool, now: Instant) {
+    pub(crate) fn note(&mut self, source: IpAddr, name: String, is_right: bool, now: Instant) {
         if is_right {
             let key = (source, name);
             self.wrong.remove(&key);
@@ -202,7 +202,7 @@ impl Guesses {
     }
 
     /// Forgets who has logged in from where. An exception from the pause would show a stranger which names have an account.
-    pub(super) fn forget_users(&mut self) {
+    pub(crate) fn forget_users(&mut self) {
         self.known.clear();
     }
 
@@ -224,7 +224,7 @@ impl Guesses {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::replicated_log::password::Proof;
+    use crate::server::replicated_log::login::password::Proof;
     use crate::testing::start;
 
     fn address(last: u8) -> IpAddr {

@@ -17,36 +17,39 @@
 //! keeps its progress.
 //!
 //! Promise: only sessions that logged in can use a name with an account. Only an operator, an admin or an invitation
-//! creates accounts ([`accounts`](super::accounts)); a password does only with `--registration open`. Where guests are refused, no client can
+//! creates accounts ([`account`](super::commands::account)); a password does only with `--registration open`. Where guests are refused, no client can
 //! find out which names have an account. Clients that guess
-//! passwords or flood the server delay others by only a few checks ([`login_queue`](super::login_queue)).
+//! passwords or flood the server delay others by only a few checks ([`queue`]).
 //!
 //! Price: one hash for each new session with a password, and an entry in the log for each connection.
 
 use std::collections::BTreeMap;
 use std::mem;
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
+use self::password::{HashJob, Hashed, Proof};
+use self::queue::{Guesses, LoginQueue, source_of};
 use super::LogEngine;
-use super::login_queue::{Guesses, LoginQueue, source_of};
-use super::password::{HashJob, Hashed, Proof};
-use crate::domain::content::{ClientJoin, Connection, LoginStatus, Profile, Registration};
+use crate::domain::content::{ClientJoin, LoginStatus, Profile};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
-use crate::domain::timestamp::not_before;
 use crate::domain::{Message, MessageType, Token, TokenId};
 use crate::error::RequestError;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
-use crate::server::chat_state::{Account, Applied, Refusal};
+use crate::server::chat_state::{Account, Refusal};
 use crate::server::core::Core;
 use crate::server::core::clients::not_ready;
 use crate::server::core::connections::{Blocked, HASH_WAIT_MAX, WAIT_MAX};
 use crate::server::core::limits::Writer;
 use crate::server::core::presence::SESSIONS_MAX;
 use crate::server::step::Step;
+
+pub mod password;
+mod queue;
+mod registrations;
+mod validity;
 
 /// The longest password, in bytes. Longer ones would only fill the queue.
 const PASSWORD_BYTES_MAX: usize = 1024;
@@ -93,7 +96,7 @@ enum Login {
 
 /// The password checks of this server.
 #[derive(Debug, Default)]
-pub(super) struct Logins {
+pub(crate) struct Logins {
     by_conn: BTreeMap<ConnId, Attempt>,
     /// The number of the last attempt.
     last: u64,
@@ -102,20 +105,29 @@ pub(super) struct Logins {
     guesses: Guesses,
     refused: u64,
     wrong: u64,
+    /// Whether a client here may have logged in without an entry, so that others do not see it.
+    has_unseen: bool,
+    /// The log time at which the next token expires.
+    next_expiry_ms: Option<u64>,
 }
 
 impl Logins {
     /// How many passwords are waiting, were refused, and were wrong, for `roundtable status`.
-    pub(super) fn status(&self) -> LoginStatus {
+    pub(crate) fn status(&self) -> LoginStatus {
         LoginStatus { waiting: self.queue.len() as u64, refused: self.refused, wrong: self.wrong }
     }
 
     /// Whether a connection is about to become the client of `session`.
-    pub(super) fn awaits(&self, session: &str) -> bool {
+    pub(crate) fn awaits(&self, session: &str) -> bool {
         self.by_conn.values().any(|attempt| {
             let [_, its, _] = &attempt.request;
             its == session && matches!(attempt.login, Login::Placed { .. } | Login::Applied { .. })
         })
+    }
+
+    /// Whether a token expires by the time `ms`.
+    pub(crate) fn expires_by(&self, ms: u64) -> bool {
+        self.next_expiry_ms.is_some_and(|expiry_ms| expiry_ms <= ms)
     }
 
     fn set(&mut self, conn: ConnId, login: Login) {
@@ -139,7 +151,7 @@ fn too_many(msg: &Message, reason: &'static str, pause: Duration) -> RequestErro
 impl LogEngine {
     /// Whether a client may join as `session`. It waits until all servers know that the session is online here. Returns true
     /// if it has logged in, now or before, and false if it is a guest.
-    pub(super) fn check_login(
+    pub(crate) fn check_login(
         &mut self,
         core: &mut Core,
         conn: ConnId,
@@ -192,7 +204,7 @@ impl LogEngine {
                 return Err(RequestError::WrongPassword { message_id }.into());
             }
             // The client can still read. Others do not see it.
-            self.has_unseen = true;
+            self.logins.has_unseen = true;
             return Ok(is_known || proof.is_some());
         }
         core.check_session(session, msg, join.connection)?;
@@ -419,9 +431,8 @@ impl LogEngine {
     }
 
     /// Ends the login of `conn`, because the connection has closed.
-    pub(super) fn forget_login(&mut self, core: &mut Core, conn: ConnId, step: &Step) {
-        let reader = conn.to_string();
-        self.reads.retain(|(who, _), _| *who != reader);
+    pub(crate) fn forget_login(&mut self, core: &mut Core, conn: ConnId, step: &Step) {
+        self.reads.forget(&conn.to_string());
         let Some(Attempt { request: [_, session, _], login, .. }) =
             self.logins.by_conn.remove(&conn)
         else {
@@ -436,52 +447,5 @@ impl LogEngine {
             }
             _ => {}
         }
-    }
-
-    /// The entry `id`, with which the client of `conn` joins, was applied. Returns false if it does not wait for that.
-    pub(super) fn login_applied(&mut self, conn: ConnId, id: &str, applied: Applied) -> bool {
-        let Some(attempt) = self.logins.by_conn.get_mut(&conn) else { return false };
-        let Login::Placed { id: its, epoch } = &attempt.login else { return false };
-        if its != id {
-            return false;
-        }
-        let outcome = applied.refusal().map_or(Ok(()), Err);
-        attempt.login = Login::Applied { epoch: *epoch, outcome };
-        true
-    }
-
-    /// The client may join: queues the entry with which its session comes online here.
-    fn place_login(
-        &mut self,
-        core: &mut Core,
-        conn: ConnId,
-        msg: &Message,
-        (session, join): (&str, &ClientJoin),
-        proof: Option<Proof>,
-        step: &Step,
-    ) {
-        let user = &msg.sender_id;
-        if self.storage.session(session).is_none() {
-            core.note_login(conn, Writer::new(session, user, proof.is_some()), step);
-        }
-        let (authenticated, proof) = (proof.is_some(), proof.unwrap_or_default());
-        let epoch = core.presence.next_epoch(session, join.connection);
-        let profile = join.profile.clone().filter(|profile| profile.is_valid_for(user));
-        let content = Registration {
-            // Not the log time: after a quiet day, any entry before this one would make the new session look a day old.
-            since: join
-                .since
-                .unwrap_or_else(|| not_before(self.storage.log_time_ms(), step.wall_ms)),
-            authenticated,
-            checked: proof.checked,
-            token: proof.token,
-            verifier: proof.verifier,
-            // As far as this server knows, nobody else uses the name of a guest.
-            free_at: if authenticated { 0 } else { self.storage.applied() },
-            connection: Some(Connection { epoch, profile: profile.map(Arc::new) }),
-        };
-        let entry = Message::new(MessageType::ClientJoin, &**user).with_content(&content);
-        let id = self.change_presence(core, conn, session, entry, step);
-        self.logins.set(conn, Login::Placed { id, epoch });
     }
 }

@@ -1,4 +1,4 @@
-//! Reads the entries that a session is sent of the [history](super::history), in the order of the log.
+//! Reads the entries that a session is sent of the [history](super::feeds), in the order of the log.
 
 use std::collections::BTreeMap;
 use std::mem;
@@ -14,7 +14,7 @@ const DELETION_BYTES: usize = 16 * 1024;
 
 /// A session that is being sent the history of a room.
 #[derive(Clone, Debug)]
-pub(in crate::server) struct OrderedReplay {
+pub(crate) struct OrderedReplay {
     /// The index of the last entry that was read.
     pub(super) read: Index,
     /// The session already has everything up to this index.
@@ -30,7 +30,7 @@ pub(in crate::server) struct OrderedReplay {
 
 /// The entries that a replay still has to read: of a room, or of all conversations of a user.
 #[derive(Debug)]
-pub(super) struct Entries<'a> {
+pub(crate) struct Entries<'a> {
     storage: &'a ReplicatedStorage,
     /// The next entry of each room by its index, with the room's name and cursor.
     next: BTreeMap<Index, (RoomEntry, &'a str, Cursor)>,
@@ -39,7 +39,7 @@ pub(super) struct Entries<'a> {
 }
 
 impl<'a> Entries<'a> {
-    pub(super) fn new(
+    pub(crate) fn new(
         storage: &'a ReplicatedStorage,
         rooms: impl Iterator<Item = &'a String>,
         replay: &mut OrderedReplay,
@@ -53,7 +53,7 @@ impl<'a> Entries<'a> {
     }
 
     /// The number of rooms that have an entry left.
-    pub(super) fn rooms(&self) -> usize {
+    pub(crate) fn rooms(&self) -> usize {
         self.next.len()
     }
 
@@ -73,7 +73,7 @@ impl<'a> Entries<'a> {
 
     /// Reads the next entry. Returns `Some(None)` if the session is not sent this one.
     #[expect(clippy::option_option, reason = "the end differs from an entry that is not sent")]
-    pub(super) fn read(&mut self, replay: &mut OrderedReplay) -> Option<Option<Frame>> {
+    pub(crate) fn read(&mut self, replay: &mut OrderedReplay) -> Option<Option<Frame>> {
         let (seq, (entry, room_id, mut cursor)) = self.next.pop_first()?;
         replay.read = seq;
         let mut find = || self.storage.history().find(room_id, Key::Index(seq), &mut cursor).pop();
@@ -93,14 +93,14 @@ impl<'a> Entries<'a> {
     }
 
     /// Ends this step's part of `replay`. Returns whether entries are left.
-    pub(super) fn pause(mut self, replay: &mut OrderedReplay) -> bool {
+    pub(crate) fn pause(mut self, replay: &mut OrderedReplay) -> bool {
         self.next.pop_first().map(|(_, (.., cursor))| replay.cursor = cursor).is_some()
     }
 }
 
 impl OrderedReplay {
     /// A replay of the entries after the index `read`, for a session that has everything up to `after`.
-    pub(super) fn new(read: Index, after: Index, known: Index) -> Self {
+    pub(crate) fn new(read: Index, after: Index, known: Index) -> Self {
         Self { read, after, known, cursor: Cursor::default(), is_long: false }
     }
 
@@ -115,7 +115,7 @@ impl OrderedReplay {
     }
 
     /// How many entries of `room_id` will be sent as far as is known, and how many are read for that.
-    pub(super) fn count(&self, store: &impl MessageStore, room_id: &str) -> (usize, usize) {
+    pub(crate) fn count(&self, store: &impl MessageStore, room_id: &str) -> (usize, usize) {
         let count = |count| store.count(count) as usize;
         if self.after == 0 {
             let messages = count(Count::Messages(room_id, self.read));

@@ -14,19 +14,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::LogEngine;
-use super::accounts::{answer_change, not_allowed, operator_session};
+use super::account::operator_session;
+use super::{LogEngine, Request};
 use crate::domain::content::{AccountContent, NewToken, Position, Release, Role};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::check_id;
 use crate::domain::{Message, MessageType, TokenId};
 use crate::error::RequestError;
-use crate::network::ConnId;
 use crate::server::chat_state::Account;
 use crate::server::core::Core;
 use crate::server::core::connections::Blocked;
-use crate::server::core::limits::{REQUEST_WORK, TELL_WORK};
-use crate::server::step::Step;
+use crate::server::replicated_log::pipeline::not_allowed;
 
 /// The first release that ends these tokens with the password.
 const LASTING_SINCE: Release = Release(0, 3);
@@ -58,24 +56,20 @@ struct Own {
 }
 
 impl LogEngine {
-    /// Handles `asked`, the content of `msg` from the client `session`.
+    /// Handles `asked`, the content of `request`.
     pub(super) fn handle_own_login(
         &mut self,
         core: &mut Core,
-        (conn, session): (ConnId, &str),
-        msg: &Message,
+        request: Request,
         asked: OwnLogin,
-        step: &Step,
     ) -> Result<(), Blocked> {
+        let Request { conn, session, msg, step, .. } = request;
         check_id(msg)?;
         let refused = || not_allowed(msg.message_id.clone());
         let (name, account, used) = self.own_login(session).ok_or_else(refused)?;
         let change = match (asked, used) {
             (OwnLogin::Own, _) => {
-                let answer = Message::new(MessageType::Account, core.server_id.as_str());
-                let answer =
-                    answer.with_id(&msg.message_id).with_content(&Own { name, role: account.role });
-                step.cm.send_to_conn(conn, &answer.to_frame());
+                request.reply(core, &Own { name, role: account.role });
                 return Ok(());
             }
             (OwnLogin::Remember { token: Some(id) }, None) => {
@@ -85,7 +79,7 @@ impl LogEngine {
             (OwnLogin::Remember { .. }, Some(id)) if id.is_lasting() => {
                 let fresh_until_ms = step.wall_ms.saturating_add(LASTS_MS - RENEWED_MS);
                 if account.token(&id, fresh_until_ms).is_some() {
-                    answer_change(core, conn, &msg.message_id, step);
+                    request.reply(core, &AccountContent::Done);
                     return Ok(());
                 }
                 lasting(name, id)
@@ -96,17 +90,10 @@ impl LogEngine {
             // The token of a bot must not make one that outlives it.
             _ => return Err(refused().into()),
         };
-        let operator = operator_session(core, conn);
         core.may_write(session, &msg.message_id, step)?;
-        self.may_forward(&operator, &msg.message_id)?;
-        core.note_written(session, 1, 0, step);
-        let mut entry =
-            Message::new(MessageType::Account, "").with_id(&msg.message_id).with_content(&change);
+        let mut entry = Message::new(MessageType::Account, "").with_content(&change);
         entry.position = Some(Position::Sequence(self.storage.applied()));
-        self.forward(conn, &operator, entry, step);
-        // Each server then checks all its clients.
-        core.charge(conn, REQUEST_WORK + core.presence.count_users() as u64 * TELL_WORK, step);
-        Ok(())
+        self.submit_change(core, request, &operator_session(core, conn), entry)
     }
 
     /// The account that `session` is logged in to, and the token that it used.

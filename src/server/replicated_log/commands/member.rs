@@ -10,8 +10,7 @@
 //! The answer only says that the change has begun. The client then polls the list until the change is complete. So no
 //! server has to remember an operator, and a change continues if the leader changes.
 
-use super::LogEngine;
-use super::retention::refuse_all;
+use super::{LogEngine, Request};
 use crate::domain::content::{
     Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, Position, UNANSWERED,
 };
@@ -27,11 +26,12 @@ use crate::server::core::connections::{Blocked, WAIT_MAX};
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::neighbours::ServerInfo;
+use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
 
 /// A request that was forwarded to the leader.
 #[derive(Clone, Debug)]
-pub(super) struct PassedOn {
+pub(crate) struct PassedOn {
     leader: NodeId,
     answer: Option<MemberContent>,
 }
@@ -97,57 +97,50 @@ impl Core {
     }
 }
 
-impl LogEngine {
-    /// Handles MEMBER on a connection that sent nothing else. The leader answers, wherever it is. Anyone may read the
-    /// list, which names no more than STATUS; a change has to be `trusted`.
-    pub(in crate::server) fn handle_member_request(
-        &mut self,
-        core: &mut Core,
-        conn: ConnId,
-        msg: &Message,
-        trusted: bool,
-        step: &Step,
-    ) -> Result<(), Blocked> {
-        let asked: MemberContent = parse(msg)?;
-        if matches!(asked, MemberContent::Listed(_) | MemberContent::Refused { .. }) {
-            return Err(invalid(msg, "this is an answer, and nothing was asked").into());
-        }
-        if !trusted && asked != MemberContent::List {
-            return Err(RequestError::KeyNeeded.into());
-        }
-        let leader = self.log.leader();
-        let me = core.server_id.clone();
-        let answer = match leader {
-            Some(leader) if leader != me => {
-                self.answer_of_leader(conn, &leader, (&asked, msg), &me, step)
-            }
-            None if asked != MemberContent::List => None,
-            _ => Some(self.do_if_current(core, &asked, msg, step)),
-        };
-        let Some(answer) = answer else {
-            if self.log.leader().is_none() {
-                return Err(not_ready(&msg.message_id, "nobody can change the members"));
-            }
-            let message_id = msg.message_id.clone();
-            let reason = "the leader has not answered".into();
-            let error = RequestError::NotReady { message_id, reason };
-            return Err(Blocked::WaitForAnswer(error, WAIT_MAX));
-        };
-        self.passed_on.remove(&conn);
-        if let MemberContent::Refused { reason, retryable: later } = answer {
-            let message_id = msg.message_id.clone();
-            return Err(RequestError::ChangeRefused { message_id, reason, later }.into());
-        }
-        let answer = Message::new(MessageType::Member, me.as_str())
-            .with_id(&msg.message_id)
-            .with_content(&answer);
-        step.cm.send_to_conn(conn, &answer.to_frame());
-        core.charge(conn, REQUEST_WORK, step);
-        Ok(())
+/// Handles MEMBER on a connection that sent nothing else. The leader answers, wherever it is. Anyone may read the
+/// list, which names no more than STATUS; a change has to be `trusted`.
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Request,
+) -> Result<(), Blocked> {
+    let Request { conn, msg, trusted, step, .. } = request;
+    let asked: MemberContent = parse(msg)?;
+    if matches!(asked, MemberContent::Listed(_) | MemberContent::Refused { .. }) {
+        return Err(invalid(msg, "this is an answer, and nothing was asked").into());
     }
+    if !trusted && asked != MemberContent::List {
+        return Err(RequestError::KeyNeeded.into());
+    }
+    let leader = engine.log.leader();
+    let me = core.server_id.clone();
+    let answer = match leader {
+        Some(leader) if leader != me => engine.answer_of_leader(request, &leader, &asked, &me),
+        None if asked != MemberContent::List => None,
+        _ => Some(engine.do_if_current(core, &asked, msg, step)),
+    };
+    let Some(answer) = answer else {
+        if engine.log.leader().is_none() {
+            return Err(not_ready(&msg.message_id, "nobody can change the members"));
+        }
+        let message_id = msg.message_id.clone();
+        let reason = "the leader has not answered".into();
+        let error = RequestError::NotReady { message_id, reason };
+        return Err(Blocked::WaitForAnswer(error, WAIT_MAX));
+    };
+    engine.passed_on.remove(&conn);
+    if let MemberContent::Refused { reason, retryable: later } = answer {
+        let message_id = msg.message_id.clone();
+        return Err(RequestError::ChangeRefused { message_id, reason, later }.into());
+    }
+    request.reply(core, &answer);
+    core.charge(conn, REQUEST_WORK, step);
+    Ok(())
+}
 
+impl LogEngine {
     /// A removed server receives no more entries, so its clients are sent to other servers.
-    pub(super) fn part_when_removed(&mut self, core: &mut Core, step: &Step) {
+    pub(crate) fn part_when_removed(&mut self, core: &mut Core, step: &Step) {
         if !self.log.is_removed() || !core.lifecycle.end_readiness() {
             return;
         }
@@ -158,7 +151,7 @@ impl LogEngine {
 
     /// Marks the known servers that were removed, by the disk that they had when they connected. Those that are also
     /// disconnected are no longer dialled or listed.
-    pub(super) fn forget_removed(&self, core: &mut Core) {
+    pub(crate) fn forget_removed(&self, core: &mut Core) {
         for (id, info) in &mut core.servers {
             let disk = info.disk_id.as_ref();
             info.is_removed = disk.is_some_and(|disk| self.log.has_removed(id, disk));
@@ -176,7 +169,7 @@ impl LogEngine {
     }
 
     /// MEMBER from another server: a forwarded request, or the answer to one.
-    pub(in crate::server) fn handle_member(
+    pub(crate) fn handle_member(
         &mut self,
         core: &mut Core,
         from: &NodeId,
@@ -296,21 +289,16 @@ impl LogEngine {
         }
     }
 
-    /// The connection `conn` has closed.
-    pub(in crate::server) fn forget_operator(&mut self, conn: ConnId) {
-        self.passed_on.remove(&conn);
-    }
-
     /// Returns the leader's answer, or sends it the request. If the leader changes, a list is requested again. A change
     /// is not, because the former leader may have made it.
     fn answer_of_leader(
         &mut self,
-        conn: ConnId,
+        request: Request,
         leader: &NodeId,
-        (asked, msg): (&MemberContent, &Message),
+        asked: &MemberContent,
         me: &NodeId,
-        step: &Step,
     ) -> Option<MemberContent> {
+        let Request { conn, msg, step, .. } = request;
         let former = self.passed_on.get(&conn);
         if let Some(answer) = former.and_then(|passed_on| passed_on.answer.clone()) {
             return Some(answer);

@@ -40,7 +40,7 @@ pub(super) struct RecentChanges {
     /// When the present period ends.
     ends_at: Option<Instant>,
     /// The entries up to this index came in a snapshot, so their ids are not known.
-    pub(super) unknown_until: Index,
+    unknown_until: Index,
 }
 
 impl RecentChanges {
@@ -49,11 +49,6 @@ impl RecentChanges {
         if entry.message_type.rules().is_timely {
             self.insert(entry, &entry.message_id, now);
         }
-    }
-
-    /// Remembers the applied `entry`, with which a session has come to a server.
-    pub(super) fn note_connection(&mut self, entry: &Message, now: Instant) {
-        self.insert(entry, "", now);
     }
 
     fn insert(&mut self, entry: &Message, id: &str, now: Instant) {
@@ -70,6 +65,18 @@ impl RecentChanges {
         self.unknown_until > known
             || is_later(key_of(msg, &msg.message_id))
             || is_later(key_of(msg, ""))
+    }
+}
+
+impl super::Pipeline {
+    /// Remembers the applied `entry`, with which a session has come to a server.
+    pub(crate) fn note_connection(&mut self, entry: &Message, now: Instant) {
+        self.recent.insert(entry, "", now);
+    }
+
+    /// A snapshot has replaced the entries up to `index`.
+    pub(crate) fn skip_to(&mut self, index: Index) {
+        self.recent.unknown_until = index;
     }
 }
 
@@ -97,13 +104,13 @@ impl LogEngine {
             self.storage.applied().max(arrival.applied).saturating_add(1)..=self.log.last();
         let entries = waiting.filter_map(|seq| self.log.log().read(seq));
         let mut inherited = entries.take_while(|entry| entry.term.as_ref() != self.log.term());
-        self.recent.may_have(msg, arrival.applied)
+        self.pipeline.recent.may_have(msg, arrival.applied)
             || inherited.any(|entry| entry.duplicate_key() == msg.duplicate_key())
     }
 }
 
 /// Leader: whether the forwarded `msg` is a change that is too old. `clock_ms` is the time by the clock that its heartbeats have.
-pub(super) fn is_late(msg: &Message, clock_ms: u64) -> bool {
+pub(crate) fn is_late(msg: &Message, clock_ms: u64) -> bool {
     let age = |arrival: &Arrival| Duration::from_millis(clock_ms.saturating_sub(arrival.clock_ms));
     msg.arrival.as_deref().is_some_and(|arrival| age(arrival) > WAIT_MAX)
 }

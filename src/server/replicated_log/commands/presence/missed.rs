@@ -21,7 +21,7 @@ use crate::server::step::Step;
 
 impl LogEngine {
     /// Since when the user of the new `session` has missed messages, in milliseconds since 1970.
-    pub(super) fn missed_since(&self, core: &Core, session: &str) -> Option<u64> {
+    pub(crate) fn missed_since(&self, core: &Core, session: &str) -> Option<u64> {
         let user = &core.clients.get(session)?.user;
         let mut until = self.storage.read_until(user, ALL_ROOMS);
         let others = core.presence.sessions_of(user).iter().filter(|id| *id != session);
@@ -32,19 +32,19 @@ impl LogEngine {
     }
 
     /// The log time up to which the server of `info` had applied the log, if the server is lost.
-    pub(super) fn lost_at(&self, info: &SessionInfo) -> Option<u64> {
-        self.lost.get(&info.node).copied().filter(|_| info.has_lost_server)
+    pub(crate) fn lost_at(&self, info: &SessionInfo) -> Option<u64> {
+        self.presence.lost.get(&info.node).copied().filter(|_| info.has_lost_server)
     }
 
     /// The server `node_id` died: notes what its clients have certainly received.
-    pub(super) fn note_lost(&mut self, node_id: &NodeId) {
+    pub(crate) fn note_lost(&mut self, node_id: &NodeId) {
         let entry = self.copies.applied_by(node_id).and_then(|seq| self.log.log().read(seq));
         let until = entry.and_then(|entry| entry.timestamp);
-        self.lost.insert(node_id.clone(), until.unwrap_or(self.storage.log_time_ms()));
+        self.presence.lost.insert(node_id.clone(), until.unwrap_or(self.storage.log_time_ms()));
     }
 
     /// Until when a client here has received messages. One that did not answer has received nothing since it was last heard.
-    pub(super) fn received_until(
+    pub(crate) fn received_until(
         &self,
         core: &Core,
         heard_at: Option<Instant>,

@@ -19,19 +19,19 @@ const FRESH: Duration = Duration::from_secs(10);
 
 /// The clocks of the other servers.
 #[derive(Debug, Default)]
-pub(super) struct Clocks {
+pub(crate) struct Clocks {
     /// The time in the last heartbeat of each, in milliseconds since 1970, and when it arrived.
     heard: BTreeMap<NodeId, (u64, Instant)>,
 }
 
 impl Clocks {
     /// The clock of `from` is at `clock_ms`.
-    pub(super) fn note(&mut self, from: &NodeId, clock_ms: u64, now: Instant) {
+    pub(crate) fn note(&mut self, from: &NodeId, clock_ms: u64, now: Instant) {
         self.heard.insert(from.clone(), (clock_ms, now));
     }
 
     /// The time by the clock of `node`, or an earlier one if its last heartbeat was delayed. Without a heartbeat, this server's time.
-    pub(super) fn of(&self, node: &NodeId, step: &Step) -> u64 {
+    pub(crate) fn of(&self, node: &NodeId, step: &Step) -> u64 {
         let since = |at: &Instant| step.now.saturating_duration_since(*at).as_millis() as u64;
         self.heard.get(node).map_or(step.wall_ms, |(ms, at)| ms.saturating_add(since(at)))
     }
@@ -45,12 +45,12 @@ impl Clocks {
     }
 
     /// The time by the clock that is furthest behind.
-    pub(super) fn earliest_ms(&self, step: &Step) -> u64 {
+    pub(crate) fn earliest_ms(&self, step: &Step) -> u64 {
         self.all(step).min().unwrap_or(step.wall_ms)
     }
 
     /// `step`, with the time of the other servers if this server's clock differs from most.
-    pub(super) fn corrected<'a>(&self, step: &Step<'a>) -> Step<'a> {
+    pub(crate) fn corrected<'a>(&self, step: &Step<'a>) -> Step<'a> {
         let differs = |ms: &u64| ms.abs_diff(step.wall_ms) > AHEAD_MS_MAX;
         let mut wall_ms = step.wall_ms;
         if 2 * self.all(step).filter(differs).count() > self.all(step).count() {

@@ -1,0 +1,201 @@
+//! ACCOUNT: how admins and operators manage accounts through any server.
+//!
+//! ```text
+//!   roundtable user add bob      n2                                leader
+//!          │─ ACCOUNT add bob ──▶│─ ACCOUNT add bob, forwarded ───▶│ an entry of the log
+//!          │◀─ ACCOUNT done ─────│◀─ committed ────────────────────│
+//!                                └ every server applies it, and ends the sessions that may not stay
+//! ```
+//!
+//! An operator proves the cluster's key. Where there is none, it must be on the same machine as the server. An admin is
+//! a client whose account has that role. Whether an admin may make a change is decided when the entry is applied, so a
+//! change that was committed before counts.
+
+use std::borrow::Cow;
+
+use super::{Answer, Applied, Committed, Handler, LogEngine, PLAIN, Request};
+use crate::domain::content::{
+    AccessChange, AccountContent, AccountStatus, NewLogin, OUTDATED, Position,
+};
+use crate::domain::ids::Name;
+use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::timestamp::not_before;
+use crate::domain::{Content, Entry, Message, MessageType, Secret};
+use crate::error::RequestError;
+use crate::network::ConnId;
+use crate::server::core::Core;
+use crate::server::core::connections::Blocked;
+use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
+use crate::server::replicated_log::login::password::is_verifier;
+use crate::server::replicated_log::pipeline::not_allowed;
+use crate::server::step::Step;
+
+/// The most accounts in one answer.
+const ACCOUNTS_TOLD: usize = 100;
+
+pub(super) const HANDLER: Handler = Handler { request, append, tell, answer, ..PLAIN };
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+    let Request { conn, user, msg, step, .. } = request;
+    if let Ok(asked) = msg.content.parse() {
+        return engine.handle_own_login(core, request, asked);
+    }
+    let asked: AccountContent = parse(msg)?;
+    let session = match request.session {
+        "" if core.is_operator(conn, request.trusted) => &operator_session(core, conn),
+        "" => return Err(RequestError::KeyNeeded.into()),
+        session if engine.storage.may_request(session, &asked) => session,
+        _ => return Err(not_allowed(msg.message_id.clone()).into()),
+    };
+    if let AccountContent::List { after } = asked {
+        // On a server that lags, the list would be old, and the admin's rights may have ended.
+        engine.must_be_current(&conn.to_string(), msg)?;
+        engine.list_accounts(core, request, after.as_deref().unwrap_or_default());
+        return Ok(());
+    }
+    engine.check_change(core, msg, &asked)?;
+    // Others at the same address can use up the allowance. That must not stop an admin, or the closing of a room.
+    if let AccountContent::Access { change: AccessChange::Invite(_), .. } = asked {
+        core.may_write(session, &msg.message_id, step)?;
+    }
+    let mut entry = Message::new(MessageType::Account, user).with_content(&asked);
+    entry.position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
+    engine.submit_change(core, Request { session, ..request }, session, entry)
+}
+
+fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
+    if engine.is_outdated(entry) {
+        // It changes nothing then, and tells its server so.
+        entry.to_mut().content = Content::Empty;
+    }
+    true
+}
+
+fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    if done.applied == Applied::Managed {
+        engine.managed_at = engine.storage.applied();
+        engine.end_invalid_sessions(core, done.step);
+    }
+}
+
+fn answer(_: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
+    let Answer { conn, entry, applied } = answer;
+    let is_awaited = entry.sender_id.is_empty() || answer.is_connected(core);
+    if !is_awaited || answer.refuse(core, &entry.message_id, step) {
+        return;
+    }
+    let message_id = entry.message_id.clone();
+    if *applied == Applied::Nothing {
+        core.refuse(*conn, &RequestError::NotReady { message_id, reason: OUTDATED.into() }, step);
+    } else {
+        let done = Message::new(MessageType::Account, core.server_id.as_str()).with_id(message_id);
+        step.cm.send_to_conn(*conn, &done.with_content(&AccountContent::Done).to_frame());
+    }
+}
+
+impl LogEngine {
+    /// Queues `entry` for `request`, as a change of the session `author`.
+    pub(super) fn submit_change(
+        &mut self,
+        core: &mut Core,
+        request: Request,
+        author: &str,
+        entry: Message,
+    ) -> Result<(), Blocked> {
+        let Request { conn, session, msg, step, .. } = request;
+        self.may_forward(author, &msg.message_id)?;
+        core.note_written(session, 1, 0, step);
+        self.forward(conn, author, entry.with_id(&msg.message_id), step);
+        // Each server then checks all its clients.
+        core.charge(conn, REQUEST_WORK + core.presence.count_users() as u64 * TELL_WORK, step);
+        Ok(())
+    }
+
+    /// Leader: whether `entry` names a position in the log, and accounts were changed after it. A stranger who relays an operator's
+    /// encrypted request can hold it back, and deliver it after the operator has repeated it and has changed the account again.
+    pub(crate) fn is_outdated(&self, entry: &Message) -> bool {
+        let Some(Position::Sequence(known)) = entry.position else { return false };
+        let is_change =
+            |it: &Entry| it.message_type == MessageType::Account && !it.content.is_empty();
+        let mut waiting = self.storage.applied().max(known) + 1..=self.log.last();
+        self.managed_at > known
+            || waiting.any(|seq| self.log.log().read(seq).is_none_or(|it| is_change(&it)))
+    }
+
+    /// Leader: appends a change of an operator. If the log cannot take it now, it is lost.
+    pub(crate) fn change_accounts(&mut self, change: &AccountContent, step: &Step) {
+        let mut entry = Message::new(MessageType::Account, "").with_content(change);
+        entry.session = Some("operator".into());
+        entry.timestamp =
+            Some(not_before(self.storage.log_time_ms(), self.clocks.corrected(step).wall_ms));
+        self.log.propose(entry, step);
+    }
+
+    /// Refuses a change that no server should apply.
+    fn check_change(
+        &self,
+        core: &Core,
+        msg: &Message,
+        change: &AccountContent,
+    ) -> Result<(), RequestError> {
+        check_id(msg)?;
+        if let AccountContent::Add { login, .. } | AccountContent::Reset { login, .. } = change
+            && matches!(login, NewLogin::Verifier(verifier) if !is_verifier(verifier))
+        {
+            return Err(invalid(msg, "the verifier is not an Argon2id hash of the usual cost"));
+        }
+        let ClientLimits { accounts_max, rooms_max, .. } = core.config.limits;
+        match change {
+            AccountContent::Add { .. } if self.storage.count_accounts() >= accounts_max => {
+                let reason = format!("there are {accounts_max} accounts (--accounts-max)");
+                Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason })
+            }
+            AccountContent::Access { room, .. }
+                if !self.storage.has_space_for_access_list(room, rooms_max) =>
+            {
+                let reason = format!("{rooms_max} rooms have an access list (--rooms-max)");
+                Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason })
+            }
+            AccountContent::Revoke { token: Some(digits), .. } if digits.len() > 32 => {
+                Err(invalid(msg, "the id of a token has 32 digits"))
+            }
+            AccountContent::Add { name, .. } if self.storage.is_erasing(name) => Err(invalid(
+                msg,
+                "the messages of this name are still being deleted; try again soon",
+            )),
+            AccountContent::Erase { .. } => {
+                self.why_not_erase().map_or(Ok(()), |reason| Err(invalid(msg, &reason)))
+            }
+            AccountContent::Listed { .. } | AccountContent::Done => {
+                Err(invalid(msg, "this is an answer, and nothing was asked"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn list_accounts(&self, core: &mut Core, request: Request, after: &str) {
+        let found = self.storage.accounts_after(after, ACCOUNTS_TOLD + 1);
+        let mut accounts: Vec<AccountStatus> =
+            found.map(|(name, account)| account.status(name)).collect();
+        let has_more = accounts.len() > ACCOUNTS_TOLD;
+        accounts.truncate(ACCOUNTS_TOLD);
+        let last = accounts.last().filter(|_| has_more);
+        let next = last.and_then(|account| account.name.parse::<Name>().ok());
+        core.charge_told(request.conn, accounts.len(), request.step);
+        request.reply(core, &AccountContent::Listed { accounts, next });
+    }
+}
+
+impl Core {
+    /// Whether the sender of the first message on `conn` may manage accounts. `trusted` says that it has proven the
+    /// cluster's key, or that there is none.
+    fn is_operator(&self, conn: ConnId, trusted: bool) -> bool {
+        let addr = self.conns.get(&conn).map(|conn| conn.addr.ip().to_canonical());
+        trusted && (self.config.key.is_some() || addr.is_some_and(|addr| addr.is_loopback()))
+    }
+}
+
+/// The session under which the changes of an operator are forwarded. No client can have it.
+pub(crate) fn operator_session(core: &Core, conn: ConnId) -> String {
+    Secret::id_without(&format!("operator {} {}", core.config.incarnation, conn.0))
+}

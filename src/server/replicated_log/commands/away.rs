@@ -1,0 +1,34 @@
+//! AWAY: a user is away, or is back. Everybody who shares a room with the user is told.
+
+use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Request, Step};
+use crate::domain::content::Away;
+use crate::domain::request_checks::check_id;
+use crate::domain::{Content, Message, MessageType};
+
+pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+    check_id(request.msg)?;
+    let away = request.parse(|it: &Away| &it.text, REASON_BYTES_MAX)?;
+    let told = core.count_acquaintances(request.session);
+    engine.submit_note(core, request, request.entry(Content::object(&away)), told)
+}
+
+fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    if let Some(notice) = engine.notice_of(done) {
+        core.tell_acquaintances(&notice.sender_id, &notice.to_frame(), true, done.step);
+    }
+}
+
+impl LogEngine {
+    /// After a join: tells the other members here if the user of `session` is away.
+    pub(crate) fn tell_if_away(&self, core: &Core, session: &str, room_id: &str, step: &Step) {
+        let Some(info) = core.presence.get(session) else { return };
+        let notes = self.storage.user_notes(&info.user).filter(|notes| !notes.away.is_empty());
+        if let Some(notes) = notes {
+            let away = Away { text: notes.away.clone() };
+            let notice = Message::new(MessageType::Away, &*info.user).in_room(room_id);
+            core.notify_members(&notice.with_content(&away), session, step);
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! CHAT: a message to a room, or a private message. The core has checked it already.
+
+use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, Step};
+use crate::domain::ids::{partner, partners};
+use crate::domain::stamped_chat::push_entry;
+use crate::domain::{Chat, Content, Message, MessageType};
+use crate::error::RequestError;
+use crate::server::chat_state::Applied;
+use crate::server::core::limits::REQUEST_WORK;
+use crate::server::planted;
+use crate::server::replicated_log::pipeline::not_allowed;
+
+pub(super) const HANDLER: Handler =
+    Handler { append: |engine, msg| !engine.has_stored(msg), is_certain: true, tell, ..PLAIN };
+
+impl LogEngine {
+    /// Submits a client's CHAT. A message that was committed before is acknowledged at once.
+    pub(crate) fn submit_chat(
+        &mut self,
+        core: &mut Core,
+        session: &str,
+        chat: &Chat,
+        step: &Step,
+    ) -> Result<(), Blocked> {
+        let Chat { message_id, room_id, .. } = *chat;
+        let Some(client) = core.clients.get(session) else { return Ok(()) };
+        let conn = client.conn;
+        let mut entry =
+            Message::new(MessageType::Chat, &*client.user).with_id(message_id).in_room(room_id);
+        entry.session = Some(session.into());
+        if self.has_stored(&entry) {
+            self.send_ack(core, conn, &entry, step);
+            core.charge(conn, REQUEST_WORK, step);
+            return Ok(());
+        }
+        if !self.storage.may_speak(session, &entry.sender_id, room_id) {
+            return Err(not_allowed(message_id.into()).into());
+        }
+        if partners(room_id).is_some() {
+            self.check_private(core, session, &entry)?;
+        }
+        self.may_forward(session, message_id)?;
+        if planted::ack_before_commit() {
+            self.send_ack(core, conn, &entry, step);
+        }
+        entry.content = Content::Text(chat.text.into());
+        self.forward(conn, session, entry, step);
+        Ok(())
+    }
+
+    /// Whether `msg` is a CHAT that was applied before.
+    pub(crate) fn has_stored(&self, msg: &Message) -> bool {
+        let is_known = |(session, message_id)| self.storage.contains(session, message_id);
+        msg.message_type == MessageType::Chat && msg.duplicate_key().is_some_and(is_known)
+    }
+
+    /// Refuses the private message `msg` unless its sender is one of the two users, and the other one exists.
+    fn check_private(
+        &mut self,
+        core: &mut Core,
+        session: &str,
+        msg: &Message,
+    ) -> Result<(), Blocked> {
+        let (message_id, room_id) = (msg.message_id.clone(), &msg.room_id);
+        let Some(other) = partner(room_id, &msg.sender_id) else {
+            return Err(RequestError::NotAMember { message_id, room_id: room_id.clone() }.into());
+        };
+        if self.storage.account(other).is_none() && !core.presence.is_online(other) {
+            // The account may be new.
+            self.must_be_current(session, msg)?;
+            let reason = format!("there is no account and no connected user {other:?}");
+            return Err(RequestError::UnknownUser { message_id, reason }.into());
+        }
+        if !self.storage.has_room(room_id) {
+            core.may_make(session, msg, usize::MAX)?;
+        }
+        Ok(())
+    }
+}
+
+fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    let entry = done.entry;
+    if done.applied == Applied::Stored
+        && let Some(frames) = done.frames_for_room(engine, core)
+    {
+        frames.push(|out| push_entry(entry, Some(engine.storage.log_time_ms()), out));
+    }
+}

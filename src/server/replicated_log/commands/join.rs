@@ -1,0 +1,139 @@
+//! JOIN_ROOM: a client enters a room, and is sent its history.
+//!
+//! ```text
+//!   last 3:                 message 12   message 15   (16 is deleted: not sent)   message 21
+//!   after 16:               deletion 20 of 16: sent, the client has 16   ·   message 21
+//!   after 8, kept from 12:  the answer says so, then from 12 on
+//! ```
+//!
+//! A client that resumes from a position also gets the deletions of messages that it has. A new client only gets the
+//! messages that are left. The entry is a change of [`presence`].
+
+use super::{Answer, Applied, Blocked, Core, Handler, LogEngine, Request, Step, presence};
+use crate::domain::content::{Entrance, JoinRoom, Joined, Position, RULE_BYTES_MAX};
+use crate::domain::request_checks::invalid;
+use crate::domain::{Index, Message, MessageType};
+use crate::error::RequestError;
+use crate::server::chat_state::Refusal;
+use crate::server::chat_state::store::{MessageStore, Seek};
+use crate::server::core::clients::{HISTORY_DEFAULT, not_ready};
+use crate::server::core::connections::WAIT_MAX;
+use crate::server::replicated_log::pipeline::refused;
+use crate::server::replicated_log::queries::replay::OrderedReplay;
+
+pub(super) const HANDLER: Handler = Handler { answer: resume, ..presence::HANDLER };
+
+/// The answer to a request that waits for its own entry: it is handled again, and then finds the effect.
+pub(super) fn resume(engine: &mut LogEngine, _: &mut Core, answer: &Answer, step: &Step) {
+    let key = (answer.session().to_string(), answer.entry.room_id.clone());
+    engine.own_entries.entry(key).and_modify(|own| *own = Some(answer.applied));
+    step.cm.resume(answer.conn);
+}
+
+impl LogEngine {
+    /// Waits until this server has applied everything that the client has seen. Then the client becomes a
+    /// member, gets the answer, and is sent the history that it asked for.
+    pub(crate) fn enter(
+        &mut self,
+        core: &mut Core,
+        request: Request,
+        join: &JoinRoom,
+    ) -> Result<(), Blocked> {
+        let Request { conn, session, user, msg, step, .. } = request;
+        let room_id = &msg.room_id;
+        if self.feeds.is_replaying(session, room_id) {
+            return Err(core.must_read_room(session, &msg.message_id));
+        }
+        let after = match join.after {
+            None => None,
+            Some(Position::Sequence(seq)) => Some(seq),
+            Some(Position::Clock(_)) => {
+                return Err(invalid(msg, "content.after is of another design").into());
+            }
+        };
+        self.must_enter(core, request, join)?;
+        let applied = self.storage.applied();
+        let gap = after.filter(|after| *after > applied);
+        if let Some(after) = gap.filter(|_| !join.accept_gap) {
+            let missing = format!("{} to {after}", applied + 1);
+            let message_id = msg.message_id.clone();
+            return Err(Blocked::Wait(RequestError::Behind { message_id, missing }));
+        }
+        self.own_entries.remove(&(session.to_string(), room_id.clone()));
+        let limit = join.history.unwrap_or(HISTORY_DEFAULT) as usize;
+        core.create_room(room_id).remove_client(session);
+        let last = Seek::Last { count: limit, before: Index::MAX };
+        let first =
+            self.storage.history().seek(room_id, after.map_or(last, |after| Seek::Entry { after }));
+        let before = first.map_or(applied, |first| first.seq() - 1);
+        let replay = OrderedReplay::new(before, after.unwrap_or(0), applied);
+        let (past, looked_at) = replay.count(self.storage.history(), room_id);
+        self.feeds.begin(session, room_id, replay);
+        // Said if the request reaches further back than what is kept.
+        let starts = self.history_start([room_id], after.unwrap_or(0));
+        let joined = Joined {
+            topic: self.storage.rules(room_id).and_then(|rules| rules.topic.clone()),
+            read_until: self.storage.read_until(user, room_id),
+            starts: starts.filter(|_| after.is_some() || past < limit),
+            history: u32::try_from(past).unwrap_or(u32::MAX),
+            members: u32::try_from(core.presence.count_in(room_id)).unwrap_or(u32::MAX),
+            gap: gap.map(Position::Sequence),
+        };
+        let mut ack = core.ack(msg).in_room(room_id).with_content(&joined);
+        ack.position = Some(Position::Sequence(before));
+        step.cm.send_to_conn(conn, &ack.to_frame());
+        core.charge_told(conn, looked_at, step);
+        core.charge_notices(conn, room_id, step);
+        Ok(())
+    }
+
+    /// Makes `request` wait until all servers know that its session is in the room. Then this server has also applied
+    /// everything that was committed when the request arrived.
+    fn must_enter(
+        &mut self,
+        core: &mut Core,
+        request: Request,
+        join: &JoinRoom,
+    ) -> Result<(), Blocked> {
+        let Request { conn, session, user, msg, step, .. } = request;
+        let (message_id, room_id) = (msg.message_id.clone(), &msg.room_id);
+        let key = (session.to_string(), room_id.clone());
+        let is_in = core.presence.is_in(session, room_id);
+        let is_valid = |own: &Option<Applied>| own.is_none_or(|it| it.refusal().is_some() || is_in);
+        // What was allowed for an earlier request may be over: the user was removed, or the room is closed now.
+        let own = self.own_entries.get(&key).copied().filter(is_valid);
+        let online = core.presence.get(session);
+        let is_seen = online.is_some_and(|it| it.server.as_ref() == Some(&core.config.incarnation));
+        let refusal = if let Some(Some(applied)) = own {
+            let may_read = self.storage.may_read(session, room_id);
+            applied.refusal().or((!may_read).then_some(Refusal::NotAllowed))
+        } else if own.is_some() || is_seen {
+            if own.is_none() {
+                let is_used = self.is_used(core, room_id);
+                let unused_at = (!is_used).then_some(self.storage.applied());
+                // A longer key opens no room, and would only fill the log.
+                let key_given = join.key.clone().filter(|key| key.len() <= RULE_BYTES_MAX);
+                let entrance = Entrance { unused_at, key: key_given };
+                let entry = Message::new(MessageType::JoinRoom, user).in_room(&**room_id);
+                self.change_presence(core, conn, session, entry.with_content(&entrance), step);
+                self.own_entries.insert(key, None);
+            }
+            let reason = "the join is not committed yet".into();
+            let error = RequestError::NotReady { message_id, reason };
+            return Err(Blocked::WaitForAnswer(error, WAIT_MAX));
+        } else {
+            // Others do not see this client: it can only read. If they see it at its former server, it reads the rooms that it had there.
+            if !self.is_used(core, room_id) || online.is_some() && !is_in {
+                return Err(not_ready(&message_id, "a new room cannot be written to the log now"));
+            }
+            self.must_be_current(session, msg)?;
+            let (key, members) = (join.key.as_deref(), core.presence.count_in(room_id));
+            let refusal = self.storage.why_not_join((session, user), room_id, key, members);
+            let may_read = self.storage.may_read(session, room_id);
+            refusal.or((!may_read).then_some(Refusal::NotAllowed))
+        };
+        let Some(refusal) = refusal else { return Ok(()) };
+        self.own_entries.remove(&key);
+        Err(refused(refusal, &message_id, msg).into())
+    }
+}

@@ -1,0 +1,73 @@
+//! KICK: a moderator removes a user from a room.
+
+use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Request, Step};
+use crate::domain::content::Kick;
+use crate::domain::{Index, Message, MessageType};
+use crate::error::RequestError;
+use crate::server::engine::CoreEvent;
+use crate::server::replicated_log::pipeline::not_allowed;
+
+pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+    request.must_be_of_member(core)?;
+    let kick = request.parse(|it: &Kick| &it.reason, REASON_BYTES_MAX)?;
+    let (message_id, room_id) = (request.msg.message_id.clone(), &request.msg.room_id);
+    if !core.presence.has_other_session(&kick.user, room_id, "") {
+        let reason = format!("{} is not in {room_id}", kick.user);
+        return Err(RequestError::UnknownUser { message_id, reason }.into());
+    }
+    if !engine.storage.may_shut_out(request.session, &kick.user, room_id) {
+        return Err(not_allowed(message_id).into());
+    }
+    engine.change_room(core, request, &kick)
+}
+
+/// Removes the user's sessions, on all servers, from the room.
+fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    engine.end_unseen_sessions(core, done.step);
+    let Some(notice) = engine.notice_of(done) else { return };
+    let Ok(Kick { user, .. }) = notice.content.parse() else { return };
+    let (sessions, room_id) = (core.presence.sessions_of(&user).iter(), &notice.room_id);
+    let sessions: Vec<String> =
+        sessions.filter(|it| core.presence.is_in(it, room_id)).cloned().collect();
+    if !sessions.is_empty() {
+        core.show(room_id, &notice.to_frame(), done.step);
+    }
+    for session in sessions {
+        engine.remove_from_room(core, &session, room_id);
+    }
+}
+
+impl LogEngine {
+    /// Ends the membership of `session` in `room_id`, without a notice.
+    pub(crate) fn remove_from_room(&mut self, core: &mut Core, session: &str, room_id: &str) {
+        self.end_replays(session, Some(room_id));
+        if let Some(room) = core.managed_rooms.get_mut(room_id) {
+            room.remove_client(session);
+        }
+        core.presence.leave(session, room_id);
+        core.agenda.push(CoreEvent::RoomChanged(room_id.into()));
+    }
+
+    /// After a snapshot was loaded: removes the clients here that were removed from rooms by entries after the index
+    /// `after`, and tells them by whom.
+    pub(crate) fn follow_removals(&mut self, core: &mut Core, after: Index, step: &Step) {
+        let mut removed = Vec::new();
+        for (session, client) in &core.clients {
+            let rooms = core.presence.get(session).map_or(&[][..], |info| &info.rooms);
+            removed.extend(rooms.iter().filter_map(|room_id| {
+                let by = self.storage.removal(&client.user, room_id, after)?.by.clone();
+                Some((session.clone(), client.user.clone(), room_id.clone(), by))
+            }));
+        }
+        for (session, user, room_id, by) in removed {
+            if let Ok(user) = user.parse() {
+                let kick = Kick { user, reason: String::new() };
+                let notice = Message::new(MessageType::Kick, by).in_room(&room_id);
+                core.show(&room_id, &notice.with_content(&kick).to_frame(), step);
+            }
+            self.remove_from_room(core, &session, &room_id);
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! The commands: each file checks one type of request, and says who is told when its entry is applied.
+//!
+//! The [`pipeline`](super::pipeline) calls the functions of a [`Handler`], and [`handler_of`] finds it for a type. What an entry does to the
+//! replicated state, and whether it is allowed, is decided in [`chat_state`](crate::server::chat_state), so that all servers agree.
+
+use std::borrow::Cow;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::pipeline::{Answer, Committed};
+use super::upkeep::retention;
+use super::{LogEngine, queries};
+use crate::domain::request_checks::{check_id, check_name, invalid, parse};
+use crate::domain::stamped_chat::as_shown;
+use crate::domain::{Content, Entry, Message, MessageType};
+use crate::error::RequestError;
+use crate::network::ConnId;
+use crate::server::chat_state::Applied;
+use crate::server::chat_state::rooms::RoomRules;
+use crate::server::core::Core;
+use crate::server::core::connections::Blocked;
+use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
+use crate::server::step::Step;
+
+pub(super) mod account;
+mod away;
+mod chat;
+mod delete;
+pub(super) mod join;
+pub(super) mod kick;
+pub(super) mod member;
+mod mode;
+mod own_login;
+pub(super) mod presence;
+mod read;
+mod rename;
+mod topic;
+
+/// The longest reason of a KICK, and the longest text of an AWAY, in bytes.
+const REASON_BYTES_MAX: usize = 500;
+
+/// What the engine does with one type of message, in the order of the pipeline.
+pub(super) struct Handler {
+    /// At the client's server: checks the request, and answers it or submits an entry.
+    pub(super) request: fn(&mut LogEngine, &mut Core, Request) -> Result<(), Blocked>,
+    /// At the leader: whether to append the entry, which it may change.
+    pub(super) append: fn(&LogEngine, &mut Cow<Message>) -> bool,
+    /// Whether the entry of a known session is never refused, so that `--ack leader` can answer before it is applied.
+    pub(super) is_certain: bool,
+    /// At every server, before the entry changes the state.
+    pub(super) prepare: fn(&mut LogEngine, &mut Core, &Entry, &Step),
+    /// At every server, after that: tells the clients here.
+    pub(super) tell: fn(&mut LogEngine, &mut Core, &mut Committed),
+    /// At the client's server: answers the request.
+    pub(super) answer: fn(&mut LogEngine, &mut Core, &Answer, &Step),
+}
+
+/// No client may request it. Its entry is appended as it is, is told to nobody, and is acknowledged or refused.
+const PLAIN: Handler = Handler {
+    request: |_, _, Request { msg, .. }| {
+        let (message_id, message_type) = (msg.message_id.clone(), msg.message_type);
+        Err(RequestError::UnexpectedType { message_id, message_type }.into())
+    },
+    append: |_, _| true,
+    is_certain: false,
+    prepare: |_, _, _, _| {},
+    tell: |_, _, _| {},
+    answer: LogEngine::acknowledge,
+};
+
+/// The handler of a type. There is no default, so a new type does not compile without one.
+pub(super) fn handler_of(message_type: MessageType) -> &'static Handler {
+    use MessageType as T;
+    match message_type {
+        T::Chat => &chat::HANDLER,
+        T::Delete => &delete::HANDLER,
+        T::Topic => &topic::HANDLER,
+        T::Mode => &mode::HANDLER,
+        T::Kick => &kick::HANDLER,
+        T::Away => &away::HANDLER,
+        T::Read => &read::HANDLER,
+        T::Rename => &rename::HANDLER,
+        T::Account => &account::HANDLER,
+        T::JoinRoom => &join::HANDLER,
+        T::ClientJoin => &Handler { answer: LogEngine::answer_login, ..presence::HANDLER },
+        T::LeaveRoom | T::ClientLeave => &presence::HANDLER,
+        T::Member => &Handler { request: member::request, ..PLAIN },
+
+        T::History => &Handler { request: queries::history::request, ..PLAIN },
+        T::Stats => &Handler { request: queries::stats::request, ..PLAIN },
+        T::Users => &Handler { request: queries::users, ..PLAIN },
+        T::Heartbeat => &Handler { request: queries::latest, ..PLAIN },
+
+        T::Noop => &Handler { tell: rename::follow_converted_names, ..PLAIN },
+        T::Forget | T::Erase => {
+            &Handler { prepare: retention::prepare, tell: delete::tell, ..PLAIN }
+        }
+
+        T::Status | T::Discovery | T::Hello | T::Ack | T::Error | T::Sync | T::MetadataUpdate => {
+            &PLAIN
+        }
+        T::Join | T::Members | T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => {
+            &PLAIN
+        }
+        T::AppendEntries | T::InstallSnapshot | T::TimeoutNow | T::ReadIndex => &PLAIN,
+    }
+}
+
+/// A request of a client or an operator.
+#[derive(Clone, Copy)]
+pub(crate) struct Request<'a> {
+    pub(super) conn: ConnId,
+    /// Empty for an operator, like `user`.
+    pub(super) session: &'a str,
+    pub(super) user: &'a str,
+    pub(super) msg: &'a Message,
+    /// Whether an operator has proven the cluster's key, or there is none.
+    pub(super) trusted: bool,
+    pub(super) step: &'a Step<'a>,
+}
+
+impl Request<'_> {
+    /// The entry for this request, with `content` and without a room.
+    fn entry(&self, content: Content) -> Message {
+        let entry = Message::new(self.msg.message_type, self.user).with_id(&self.msg.message_id);
+        Message { content, session: Some(self.session.into()), ..entry }
+    }
+
+    /// Parses the content, whose `text` may have `bytes_max` bytes.
+    fn parse<T: DeserializeOwned>(
+        &self,
+        text: fn(&T) -> &str,
+        bytes_max: usize,
+    ) -> Result<T, RequestError> {
+        let content: T = parse(self.msg)?;
+        if text(&content).len() > bytes_max {
+            return Err(invalid(self.msg, &format!("the text has more than {bytes_max} bytes")));
+        }
+        Ok(content)
+    }
+
+    /// Refuses the request unless it has an id, and comes from a member of its room.
+    fn must_be_of_member(&self, core: &Core) -> Result<(), RequestError> {
+        check_id(self.msg)?;
+        check_name(self.msg, "room name", &self.msg.room_id)?;
+        core.must_be_member(self.session, self.msg)
+    }
+
+    /// Answers with a message of the request's own type.
+    pub(super) fn reply(&self, core: &Core, content: &impl Serialize) {
+        let reply = Message::new(self.msg.message_type, core.server_id.as_str());
+        let reply = reply.with_id(&self.msg.message_id).with_content(content);
+        self.step.cm.send_to_conn(self.conn, &reply.to_frame());
+    }
+}
+
+impl LogEngine {
+    /// Submits `entry`, of which `told` sessions will be told, and charges its sender.
+    fn submit_note(
+        &mut self,
+        core: &mut Core,
+        request: Request,
+        entry: Message,
+        told: usize,
+    ) -> Result<(), Blocked> {
+        let Request { conn, step, .. } = request;
+        let bytes = entry.serialize().len();
+        self.submit(core, request, entry, bytes)?;
+        core.charge(conn, REQUEST_WORK + told as u64 * NOTICE_WORK, step);
+        core.charge_user(conn, ENTRY_WORK, step);
+        Ok(())
+    }
+
+    /// Submits a change of the request's room, which all its members are told of.
+    fn change_room(
+        &mut self,
+        core: &mut Core,
+        request: Request,
+        change: &impl Serialize,
+    ) -> Result<(), Blocked> {
+        let room_id = &request.msg.room_id;
+        // After a change, each server compares the masks again.
+        let rules = self.storage.rules(room_id).map_or(0, RoomRules::count);
+        let told = core.presence.count_sessions_in(room_id) + rules;
+        self.submit_note(
+            core,
+            request,
+            request.entry(Content::object(change)).in_room(room_id),
+            told,
+        )
+    }
+
+    /// What users are told about an entry. `None` if it has changed nothing.
+    fn notice_of(&self, done: &Committed) -> Option<Message> {
+        let timestamp = Some(self.storage.log_time_ms());
+        (done.applied == Applied::Noted).then(|| Message { timestamp, ..as_shown(done.entry) })
+    }
+}

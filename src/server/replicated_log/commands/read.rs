@@ -1,0 +1,27 @@
+//! READ: a user has read a room up to a time. All sessions of the user are told.
+
+use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, Request};
+use crate::domain::Content;
+use crate::domain::content::ReadMarker;
+use crate::domain::request_checks::{check_id, parse};
+
+pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+    check_id(request.msg)?;
+    engine.must_be_in(core, request)?;
+    let entry = request.entry(Content::object(&parse::<ReadMarker>(request.msg)?));
+    let told = core.presence.sessions_of(request.user).len().saturating_sub(1);
+    engine.submit_note(core, request, entry.in_room(&request.msg.room_id), told)
+}
+
+fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    let Some(notice) = engine.notice_of(done) else { return };
+    let user = &done.entry.sender_id;
+    // The requested time may be in the future.
+    let until = engine.storage.read_until(user, &notice.room_id).unwrap_or_default();
+    let frame = notice.with_content(&ReadMarker { until }).to_frame();
+    for client in core.presence.sessions_of(user).iter().filter_map(|it| core.clients.get(it)) {
+        done.step.cm.send_to_conn(client.conn, &frame);
+    }
+}

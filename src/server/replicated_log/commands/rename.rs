@@ -1,0 +1,118 @@
+//! RENAME: a guest takes another name.
+//!
+//! ```text
+//!   guest bob ─RENAME bobby─▶ log ─▶ every server: the session is called bobby, and its rooms are told
+//!        └ the server reads nothing more from bob until then, so that no message has the wrong name
+//! ```
+//!
+//! Two guests can request the same name at the same time, on different servers. The one whose entry is applied first gets
+//! it.
+//!
+//! The guest keeps its session and its rooms. What concerns the old name stays with that name: private messages, and
+//! the right to moderate a room. The name of an account never changes.
+
+use super::join::resume;
+use super::{Committed, Handler, LogEngine, PLAIN, Request};
+use crate::domain::content::{NewName, Rename};
+use crate::domain::ids::Name;
+use crate::domain::request_checks::{check_id, parse};
+use crate::domain::{Content, Message, MessageType};
+use crate::error::RequestError;
+use crate::server::chat_state::Applied;
+use crate::server::core::Core;
+use crate::server::core::clients::not_ready;
+use crate::server::core::connections::Blocked;
+use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
+use crate::server::core::presence::SessionInfo;
+use crate::server::step::Step;
+
+/// A RENAME has no room. Under this name its progress is kept in [`own_entries`](LogEngine::own_entries).
+const NO_ROOM: &str = "";
+
+pub(super) const HANDLER: Handler = Handler { request, tell, answer: resume, ..PLAIN };
+
+/// The request waits until its entry is applied, and is then handled again.
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+    let Request { conn, session, msg, step, .. } = request;
+    check_id(msg)?;
+    let waits = not_ready(&msg.message_id, "the new name is not committed yet");
+    let key = (session.to_string(), NO_ROOM.to_string());
+    if let Some(own) = engine.own_entries.get(&key) {
+        let applied = own.ok_or(waits)?;
+        engine.own_entries.remove(&key);
+        if applied.refusal().is_some() {
+            return Err(taken(msg).into());
+        }
+        step.cm.send_to_conn(conn, &core.ack(msg).to_frame());
+        return Ok(());
+    }
+    let Rename { name } = parse(msg)?;
+    let is_used = core.presence.holder_of_name(&name, session, step.now).is_some();
+    if is_used || engine.storage.account(&name).is_some() || engine.storage.is_erasing(&name) {
+        return Err(taken(msg).into());
+    }
+    let told = core.count_acquaintances(session) + core.presence.watchers.of(&name).count();
+    // Another guest may take the name before this entry is applied.
+    let content = Content::object(&NewName { name, free_at: engine.storage.applied() });
+    engine.submit(core, request, request.entry(content), 0)?;
+    engine.own_entries.insert(key, None);
+    core.charge(conn, REQUEST_WORK + told as u64 * NOTICE_WORK, step);
+    Err(waits)
+}
+
+/// The session has its new name here, too.
+fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    let (Some(notice), Some(session)) = (engine.notice_of(done), &done.entry.session) else {
+        return;
+    };
+    if let Ok(rename) = done.entry.content.parse::<Rename>() {
+        core.rename(session, &notice.with_content(&rename), &rename.name, done.step);
+        engine.end_former_owners(core, &rename.name, done.step);
+    }
+}
+
+/// A NOOP may have converted the names of data format 0. The rooms here then get their new names.
+pub(super) fn follow_converted_names(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    done: &mut Committed,
+) {
+    if done.applied == Applied::Renamed {
+        core.managed_rooms.retain(|room_id, _| Name::is_valid(room_id));
+        engine.create_rooms(core);
+    }
+}
+
+impl LogEngine {
+    /// Gives each session the name that it has in the replicated state. The state may come from a snapshot, and another
+    /// server may have told an earlier name.
+    pub(crate) fn follow_names(&self, core: &mut Core, step: &Step) {
+        let new_name = |(session, info): (&String, &SessionInfo)| {
+            let user = &self.storage.session(session)?.user;
+            let name: Name = user.parse().ok().filter(|_| *user != info.user)?;
+            Some((session.clone(), info.user.clone(), name))
+        };
+        let renamed: Vec<_> = core.presence.all().filter_map(new_name).collect();
+        for (session, former, name) in renamed {
+            let notice = Message::new(MessageType::Rename, former);
+            let notice = notice.with_content(&Rename { name: name.clone() });
+            core.rename(&session, &notice, &name, step);
+        }
+    }
+}
+
+impl Core {
+    /// Gives `session` the name `name`, and tells those who know its user.
+    fn rename(&mut self, session: &str, notice: &Message, name: &Name, step: &Step) {
+        self.presence.rename(session, name);
+        if let Some(client) = self.clients.get_mut(session) {
+            client.user = name.as_str().into();
+        }
+        self.tell_acquaintances(name, &notice.to_frame(), false, step);
+    }
+}
+
+fn taken(msg: &Message) -> RequestError {
+    let reason = "the name is taken, or yours is that of an account; choose another".into();
+    RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false }
+}

@@ -1,0 +1,96 @@
+//! Ends the sessions here whose login, name or rights no longer count.
+//!
+//! Promise: a session whose password or token no longer counts is closed by its server as soon as that server has applied
+//! the change: normally a few milliseconds after its commit. A token expires by log time. So the leader of a quiet cluster appends a
+//! NOOP within a second after the expiry.
+
+use super::LogEngine;
+use crate::error::RequestError;
+use crate::network::ConnId;
+use crate::server::core::Core;
+use crate::server::replicated_log::refuse_all;
+use crate::server::step::Step;
+
+impl LogEngine {
+    /// After a change of accounts or access lists: ends the sessions here that may no longer use their name.
+    /// Disconnects clients that are in a room which they may no longer read. They reconnect without it.
+    pub(crate) fn end_invalid_sessions(&mut self, core: &mut Core, step: &Step) {
+        self.logins.next_expiry_ms = self.storage.next_expiry_ms();
+        let clients: Vec<(String, ConnId, String)> = core
+            .clients
+            .iter()
+            .map(|(session, client)| (session.clone(), client.conn, client.user.to_string()))
+            .collect();
+        self.end_unseen_sessions(core, step);
+        for (session, conn, name) in clients {
+            if self.storage.account(&name).is_none() {
+                self.end_former_owners(core, &name, step);
+            }
+            if !core.clients.contains_key(&session) {
+                continue;
+            }
+            if !self.storage.may_stay(&session, &name) || self.has_outlived_token(&session, step) {
+                log::info!("the login of {name} no longer counts: its session ends");
+                // Its name is free at once, and its memberships end.
+                core.session_left(&session, step);
+                let message_id = String::new();
+                core.refuse(conn, &RequestError::PasswordNeeded { message_id, name }, step);
+            } else if self.is_in_closed_room(core, &session) {
+                refuse_all(core, [conn], "you may no longer read one of your rooms", step);
+            }
+        }
+    }
+
+    /// The time by which tokens expire. It is the log time, unless that may stand still because the disk is full.
+    pub(crate) fn token_time_ms(&self, step: &Step) -> u64 {
+        let log_time_ms = self.storage.log_time_ms();
+        step.log.fault().map_or(log_time_ms, |_| log_time_ms.max(step.wall_ms))
+    }
+
+    /// Whether the token of `session` has expired, although the log does not say so yet.
+    pub(crate) fn has_outlived_token(&self, session: &str, step: &Step) -> bool {
+        self.storage.is_logged_out_by(session, self.token_time_ms(step))
+    }
+
+    /// Disconnects clients that can only read, because the entry of their login could not be written. Nobody sees them or can remove
+    /// them from a room. When they return, their rights are checked again.
+    pub(crate) fn end_unseen_sessions(&mut self, core: &mut Core, step: &Step) {
+        if !std::mem::take(&mut self.logins.has_unseen) {
+            return;
+        }
+        let is_unseen = |session: &String| core.presence.get(session).is_none();
+        let clients = core.clients.iter().filter(|(session, _)| is_unseen(session));
+        let unseen: Vec<ConnId> = clients.map(|(_, client)| client.conn).collect();
+        refuse_all(
+            core,
+            unseen,
+            "rights have changed, and others do not see you; connect again",
+            step,
+        );
+    }
+
+    /// Whether `session` is sent the messages of a room that it may not read.
+    fn is_in_closed_room(&self, core: &Core, session: &str) -> bool {
+        let info = core.presence.get(session);
+        let rooms = info.map_or(&[] as &[String], |info| info.rooms.as_slice());
+        self.storage.has_access_lists()
+            && rooms.iter().any(|room_id| {
+                let is_told = core.is_member_here(session, room_id)
+                    || self.feeds.is_replaying(session, room_id);
+                is_told && !self.storage.may_read(session, room_id)
+            })
+    }
+
+    /// A guest may have taken the name `user`: ends the sessions here that had it before. One of them may have returned while the entry
+    /// was on its way.
+    pub(crate) fn end_former_owners(&self, core: &mut Core, user: &str, step: &Step) {
+        let sessions = core.presence.sessions_of(user).iter();
+        let former = sessions.filter(|session| !self.storage.has_name(session, user));
+        let here =
+            former.filter_map(|session| Some((session.clone(), core.clients.get(session)?.conn)));
+        for (session, conn) in here.collect::<Vec<_>>() {
+            core.session_left(&session, step);
+            core.refuse(conn, &RequestError::SessionExpired { message_id: String::new() }, step);
+        }
+    }
+}

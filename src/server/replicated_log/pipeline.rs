@@ -1,0 +1,282 @@
+//! The path of a command through the replicated log, from the client to its answer.
+//!
+//! ```text
+//!   client ─▶ submit ─▶ forward ─▶ pass_on ──▶ leader: handle_forwarded ─▶ append ─▶ RaftNode::propose
+//!   members ◀─ tell ◀── apply ◀─── settle_log ◀─────────────────────────── RaftNode::take_committed
+//!   client ◀── answer
+//! ```
+//!
+//! It is the same for all commands. What differs is in their [handlers](super::commands::Handler).
+
+use std::borrow::Cow;
+
+use super::LogEngine;
+use super::commands::{Request, handler_of};
+use super::forwarding::{ForwardReceiver, Outgoing};
+use crate::domain::message::rules::Forwarded;
+use crate::domain::timestamp::not_before;
+use crate::domain::{Entry, Index, Message, NodeId};
+use crate::error::RequestError;
+use crate::network::{ConnId, Frames};
+use crate::server::chat_state::{Applied, SESSION_IDS_MAX};
+use crate::server::core::Core;
+use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES, not_ready};
+use crate::server::core::connections::Blocked;
+use crate::server::step::Step;
+
+mod answers;
+mod changes;
+
+pub(crate) use answers::{Answer, not_allowed, refused};
+pub(super) use changes::is_late;
+
+/// A session never has more unacknowledged messages than message ids that are remembered.
+const _: () = assert!(WAITING_BYTES_MAX / WAITING_MESSAGE_BYTES < SESSION_IDS_MAX / 2);
+
+/// What the pipeline remembers, besides the [entries that it forwards](super::forwarding).
+#[derive(Debug, Default)]
+pub(super) struct Pipeline {
+    /// Leader: takes the entries that servers forward.
+    intake: ForwardReceiver,
+    /// The changes that were applied lately.
+    recent: changes::RecentChanges,
+    /// Entries up to here were acknowledged before they were committed (`--ack leader`).
+    acked_early: Index,
+}
+
+/// An entry that has just been applied.
+pub(super) struct Committed<'a> {
+    pub(super) entry: &'a Entry,
+    /// Its effect.
+    pub(super) applied: Applied,
+    /// Whether a client here waits for it.
+    pub(super) is_awaited: bool,
+    pub(super) step: &'a Step<'a>,
+    unsent: &'a mut Unsent,
+}
+
+impl Committed<'_> {
+    /// The frames that those in the entry's room are sent next. `None` if none of them is connected here.
+    pub(super) fn frames_for_room(
+        &mut self,
+        engine: &LogEngine,
+        core: &mut Core,
+    ) -> Option<&mut Frames> {
+        let Unsent { receivers, frames, .. } = &mut *self.unsent;
+        let receivers =
+            receivers.get_or_insert_with(|| engine.receivers(core, &self.entry.room_id));
+        (!receivers.is_empty()).then_some(frames)
+    }
+}
+
+/// What applied entries of one room have left to send: with a hundred members, each write to all of them costs more than all the rest.
+#[derive(Debug, Default)]
+struct Unsent {
+    room_id: String,
+    /// The members here. `None` before the first message.
+    receivers: Option<Vec<ConnId>>,
+    /// For them.
+    frames: Frames,
+    /// For the senders, after they have received their own messages.
+    answers: Vec<Answer>,
+}
+
+/// The index of the entry that is being applied. If a fault of this program panics there, it does so on all servers and at each start.
+struct Applying(Index);
+
+impl Drop for Applying {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let index = self.0;
+            log::error!(
+                "entry {index} cannot be applied; to go on without it: roundtable restore --skip {index}"
+            );
+        }
+    }
+}
+
+impl LogEngine {
+    /// Queues `entry` for the leader, if the sender of `request` may write now. It counts as `bytes` of the sender's allowance.
+    pub(super) fn submit(
+        &mut self,
+        core: &mut Core,
+        request: Request,
+        entry: Message,
+        bytes: usize,
+    ) -> Result<(), Blocked> {
+        let Request { conn, session, step, .. } = request;
+        core.may_write(session, &entry.message_id, step)?;
+        self.may_forward(session, &entry.message_id)?;
+        self.forward(conn, session, entry, step);
+        core.note_written(session, 1, bytes, step);
+        Ok(())
+    }
+
+    /// Checks that there is a leader to forward to, and that `session` [may](Self::may_queue) forward more.
+    pub(super) fn may_forward(&self, session: &str, message_id: &str) -> Result<(), Blocked> {
+        if self.log.leader().is_none() {
+            return Err(not_ready(message_id, "the request cannot be committed now"));
+        }
+        self.may_queue(session, message_id)
+    }
+
+    /// Checks that `session` has not too many messages that wait for the leader or for their acknowledgement.
+    pub(super) fn may_queue(&self, session: &str, message_id: &str) -> Result<(), Blocked> {
+        let (count, bytes) = self.forwards.waiting_of(session);
+        let count = count + self.feeds.count_answers(session);
+        if bytes + count * WAITING_MESSAGE_BYTES >= WAITING_BYTES_MAX {
+            return Err(not_ready(message_id, "too many messages wait for their acknowledgement"));
+        }
+        Ok(())
+    }
+
+    /// Queues `entry` of `session` for the leader. `conn` is answered when it is applied.
+    pub(super) fn forward(&mut self, conn: ConnId, session: &str, mut entry: Message, step: &Step) {
+        entry.session.get_or_insert_with(|| session.into());
+        entry.arrival = self.arrival_of(&entry);
+        self.forwards.push(session, Outgoing { conn, since: step.now, msg: entry });
+    }
+
+    /// Sends the queued entries to the leader, which may be this server.
+    pub(super) fn pass_on(&mut self, core: &Core, step: &Step) {
+        let me = &core.server_id;
+        let term = self.log.term().cloned();
+        let leader = self.log.leader();
+        self.pipeline.intake.lead(term.clone().filter(|_| leader.as_ref() == Some(me)));
+        self.forwards.set_leader(leader.zip(term));
+        let Some((leader, messages)) = self.forwards.due() else { return };
+        for mut msg in messages {
+            if leader != *me {
+                self.set_arrival_time(&mut msg, &leader, step);
+                step.cm.send_to_node(&leader, &msg);
+            } else if self.pipeline.intake.takes(me, &msg)
+                && !self.append(me, Cow::Owned(msg), step)
+            {
+                self.forwards.restart();
+                break;
+            }
+        }
+    }
+
+    /// Leader: handles an entry that `from` has forwarded. Drops it if it [`is_late`].
+    pub(super) fn handle_forwarded(
+        &mut self,
+        core: &Core,
+        from: &NodeId,
+        msg: &Message,
+        is_late: bool,
+        step: &Step,
+    ) {
+        if self.pipeline.intake.takes(from, msg)
+            && !is_late
+            && !self.append(from, Cow::Borrowed(msg), step)
+        {
+            let reason = "the leader cannot take more now".to_string();
+            let error = RequestError::NotReady { message_id: msg.message_id.clone(), reason };
+            step.cm.send_to_node(from, &error.to_message(core.server_id.as_str()));
+        }
+    }
+
+    /// Leader: appends `msg`, which `from` has forwarded, unless it is a copy. Returns false if the log cannot take it now.
+    fn append(&mut self, from: &NodeId, mut msg: Cow<Message>, step: &Step) -> bool {
+        if self.is_superseded(&msg) || !(handler_of(msg.message_type).append)(self, &mut msg) {
+            return true;
+        }
+        if !step.log.takes_more() || !self.log.takes_proposals() {
+            self.pipeline.intake.refused(from);
+            return false;
+        }
+        if !self.pipeline.intake.place(&msg) {
+            return true;
+        }
+        let mut entry = msg.into_owned();
+        (entry.seq, entry.term, entry.position, entry.arrival) = (None, None, None, None);
+        entry.timestamp = Some(not_before(self.storage.log_time_ms(), step.wall_ms));
+        self.log.propose(entry, step).is_some()
+    }
+
+    /// Finishes a batch of steps: forwards what waits for the leader, sends the log's messages, and applies committed entries.
+    pub(super) fn settle_log(&mut self, core: &mut Core, step: &Step) {
+        self.write_presence(core, step);
+        self.pass_on(core, step);
+        self.log.settle(step);
+        self.take_over_snapshot(core, step);
+        self.ack_early(core, step);
+        let committed = self.log.take_committed();
+        if self.reads.take_answer(&mut self.log) || !committed.is_empty() {
+            core.agenda.note_progress();
+        }
+        let mut unsent = Unsent::default();
+        for entry in committed {
+            let _applying = Applying(entry.seq.unwrap_or_default());
+            self.apply(core, &entry, &mut unsent, step);
+        }
+        self.send_applied(core, &mut unsent, step);
+        core.tell_departures(step);
+        self.pump_feeds(core, step);
+        self.keep_up(core, step);
+    }
+
+    /// With `--ack leader`: acknowledges the messages of clients here that are on the leader's disk. They are shown when
+    /// they are committed, as always. A message that no majority gets is lost.
+    fn ack_early(&mut self, core: &mut Core, step: &Step) {
+        let up_to = self.log.early_ack_index();
+        for seq in self.pipeline.acked_early.max(self.log.committed()) + 1..=up_to {
+            self.pipeline.acked_early = seq;
+            let Some(entry) = self.log.log().read(seq) else { continue };
+            let Some((session, message_id)) = entry.duplicate_key() else { continue };
+            if handler_of(entry.message_type).is_certain
+                && self.storage.session(session).is_some()
+                && let Some(Outgoing { conn, .. }) = self.forwards.done(session, message_id)
+            {
+                self.acknowledge(core, &Answer { conn, entry, applied: Applied::Stored }, step);
+            }
+        }
+    }
+
+    /// Applies a committed entry. Entries of a room's history leave their frames and answers in `unsent`.
+    fn apply(&mut self, core: &mut Core, entry: &Entry, unsent: &mut Unsent, step: &Step) {
+        let (handler, in_history) =
+            (handler_of(entry.message_type), entry.message_type.rules().in_history);
+        if !in_history || unsent.room_id != entry.room_id {
+            self.send_applied(core, unsent, step);
+            unsent.room_id.clone_from(&entry.room_id);
+        }
+        (handler.prepare)(self, core, entry, step);
+        let applied = self.storage.apply(entry);
+        self.note_applied(entry);
+        let outgoing = entry.duplicate_key().and_then(|(session, message_id)| {
+            self.pipeline.intake.done(session, message_id);
+            self.pipeline.recent.note(entry, step.now);
+            self.forwards.done(session, message_id)
+        });
+        let mut done = Committed { entry, applied, is_awaited: outgoing.is_some(), step, unsent };
+        (handler.tell)(self, core, &mut done);
+        let applied = done.applied;
+        unsent.answers.extend(outgoing.map(|it| Answer {
+            conn: it.conn,
+            entry: entry.clone(),
+            applied,
+        }));
+        if !in_history {
+            self.send_applied(core, unsent, step);
+        }
+    }
+
+    /// Sends what the applied entries have left, first to the members, then to the senders.
+    fn send_applied(&mut self, core: &mut Core, unsent: &mut Unsent, step: &Step) {
+        let Unsent { receivers, frames, answers, .. } = std::mem::take(unsent);
+        if !frames.is_empty() {
+            step.cm.send_to_conns(&receivers.unwrap_or_default(), frames);
+        }
+        answers.into_iter().for_each(|answer| self.answer(core, answer, step));
+    }
+}
+
+/// Whether a message between servers is an entry that was forwarded to the leader.
+pub(super) fn is_forwarded(msg: &Message) -> bool {
+    // Questions about sessions between servers have no number.
+    msg.session.is_some()
+        && msg.seq.is_some()
+        && msg.message_type.rules().forwarded != Forwarded::Never
+}

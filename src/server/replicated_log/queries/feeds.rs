@@ -1,0 +1,213 @@
+//! Sends histories to sessions, a part in each step, and holds back the answers that must follow them.
+//!
+//! Promise: a client whose message is acknowledged has received that message, and all earlier ones of its room.
+
+use std::collections::BTreeMap;
+use std::mem;
+
+use super::private::{PRIVATE, replay_of};
+use super::replay::{Entries, OrderedReplay};
+use super::{Core, LogEngine};
+use crate::domain::{Index, Message};
+use crate::network::ConnId;
+use crate::server::chat_state::Applied;
+use crate::server::chat_state::store::{MessageStore, Seek};
+use crate::server::core::limits::{TELL_WORK, Told};
+use crate::server::core::replays::{ReplayKey, RoundRobin, StepBudget, count_of};
+use crate::server::replicated_log::pipeline::Answer;
+use crate::server::replicated_log::refuse_all;
+use crate::server::step::Step;
+
+/// How many conversations a step looks at without a charge.
+const FEW_ROOMS: usize = 16;
+
+/// Why clients that would miss messages are disconnected.
+const DROPPED: &str = "messages were dropped before they could be sent";
+
+/// The histories that are being sent.
+#[derive(Debug, Default)]
+pub(crate) struct Feeds {
+    replays: BTreeMap<ReplayKey, OrderedReplay>,
+    /// Which one is sent next.
+    turns: RoundRobin,
+    /// Answers that wait until the sender has received its message, by the replay that delays them.
+    answers: BTreeMap<ReplayKey, Vec<Answer>>,
+    /// The replays that have ended since `answers` was checked. Clients that do not read cost nothing.
+    ended: Vec<ReplayKey>,
+}
+
+impl Feeds {
+    /// Begins to send `session` the history of `room_id`.
+    pub(crate) fn begin(&mut self, session: &str, room_id: &str, replay: OrderedReplay) {
+        self.replays.insert((session.into(), room_id.into()), replay);
+    }
+
+    /// The number of histories that `session` is being sent. With `room_id`, counts only that one.
+    pub(crate) fn count(&self, session: &str, room_id: Option<&str>) -> usize {
+        count_of(&self.replays, session, room_id.map(replay_of))
+    }
+
+    /// Whether `session` has not been sent all of the history of `room_id` yet.
+    pub(crate) fn is_replaying(&self, session: &str, room_id: &str) -> bool {
+        !self.replays.is_empty() && self.count(session, Some(room_id)) > 0
+    }
+
+    /// Whether another step could send more at once.
+    pub(crate) fn is_due(&self) -> bool {
+        self.turns.is_due()
+    }
+
+    /// Keeps `answer` until the replay of its room has ended. Returns the key of that.
+    pub(crate) fn hold(&mut self, answer: Answer) -> ReplayKey {
+        let key = (answer.session().to_string(), replay_of(&answer.entry.room_id).to_string());
+        self.answers.entry(key.clone()).or_default().push(answer);
+        key
+    }
+
+    /// The number of answers that wait until `session` has received its messages.
+    pub(crate) fn count_answers(&self, session: &str) -> usize {
+        if self.answers.is_empty() {
+            return 0;
+        }
+        let from_session = self.answers.range((session.to_string(), String::new())..);
+        from_session.take_while(|((its, _), _)| its == session).map(|(_, held)| held.len()).sum()
+    }
+}
+
+impl LogEngine {
+    /// Sends the next part of the histories, and the answers that need not wait any longer.
+    pub(crate) fn pump_feeds(&mut self, core: &mut Core, step: &Step) {
+        self.pump_replays(core, step);
+        for key in mem::take(&mut self.feeds.ended) {
+            for answer in self.feeds.answers.remove(&key).unwrap_or_default() {
+                self.answer(core, answer, step);
+            }
+        }
+    }
+
+    /// Sends history to the sessions that wait for it, as much as their connections take and one step allows.
+    fn pump_replays(&mut self, core: &mut Core, step: &Step) {
+        let mut portion = StepBudget::of_a_step();
+        for _ in 0..self.feeds.replays.len() {
+            if portion.is_used() {
+                break;
+            }
+            let taken = self.feeds.turns.take(&mut self.feeds.replays);
+            let Some(((session, room_id), mut replay)) = taken else { break };
+            let Some(conn) = core.clients.get(&session).map(|client| client.conn) else {
+                self.feeds.ended.push((session, room_id));
+                continue;
+            };
+            let may_be_told = core.may_be_told(conn, replay.is_long, step);
+            let mut spare = if may_be_told { step.cm.spare_bytes(conn) } else { 0 };
+            if spare == 0 {
+                // A client that does not read costs nothing, however many conversations it has.
+                self.feeds.replays.insert((session, room_id), replay);
+                continue;
+            }
+            let rooms = self.rooms_to_replay(&session, &room_id, replay.read);
+            let mut rest = Entries::new(&self.storage, rooms, &mut replay);
+            // Each step looks at all conversations again, even if the client reads a single message at a time.
+            let looked_at = rest.rooms().saturating_sub(FEW_ROOMS) as u64;
+            let mut told = Told::default();
+            while spare > 0
+                && !portion.is_used()
+                && let Some(frame) = rest.read(&mut replay)
+            {
+                portion.take_message();
+                let Some(frame) = frame else { continue };
+                spare = spare.saturating_sub(frame.len());
+                let bytes = frame.len() + mem::take(&mut rest.unpacked_bytes);
+                portion.take_bytes(bytes);
+                told.add(bytes);
+                step.cm.send_to_conn(conn, &frame);
+            }
+            replay.is_long |= told.long_bytes > 0 || looked_at > 0;
+            if rest.pause(&mut replay) {
+                self.feeds.replays.insert((session, room_id), replay);
+            } else {
+                // Acknowledgements of the session's own messages may have waited for this.
+                step.cm.resume(conn);
+                if room_id != PRIVATE {
+                    core.create_room(&room_id).add_client(&session);
+                }
+                self.feeds.ended.push((session, room_id));
+            }
+            core.charge_history(conn, told, step);
+            core.charge(conn, looked_at * TELL_WORK, step);
+        }
+        self.feeds.turns.end(&self.feeds.replays, &portion);
+    }
+
+    /// Ends the replays of `session` and its waiting joins, in one room or in all.
+    pub(crate) fn end_replays(&mut self, session: &str, room_id: Option<&str>) {
+        let stays = |(its, room): &ReplayKey| {
+            its != session || room_id.is_some_and(|room_id| room != room_id)
+        };
+        self.feeds.ended.extend(self.feeds.answers.keys().filter(|key| !stays(key)).cloned());
+        self.feeds.replays.retain(|key, _| stays(key));
+        self.reads.waiting.retain(|key, _| stays(key));
+        self.own_entries.retain(|key, _| stays(key));
+    }
+
+    /// The messages up to `up_to` are about to be dropped, in the room `only` or in all rooms. Sessions that are still being sent
+    /// some of them are disconnected. They learn on return where the history begins.
+    pub(crate) fn end_replays_that_lose(
+        &mut self,
+        core: &mut Core,
+        only: Option<&str>,
+        up_to: Index,
+        step: &Step,
+    ) {
+        let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
+            let mut rooms = self.rooms_to_replay(session, room_id, replay.read);
+            let lost = Seek::Discarded { after: replay.read, up_to };
+            only.is_none_or(|only| only == room_id)
+                && rooms.any(|room_id| self.storage.history().seek(room_id, lost).is_some())
+        };
+        let behind = self.feeds.replays.iter().filter(loses);
+        let behind = behind.filter_map(|((session, _), _)| Some(core.clients.get(session)?.conn));
+        let behind: Vec<ConnId> = behind.collect();
+        self.snapshots.forgot += 1;
+        refuse_all(core, behind, DROPPED, step);
+    }
+
+    /// A snapshot replaced the entries after `shown`. The clients here are sent those as if they had returned with that position. If
+    /// messages among them were dropped, the clients would miss them, and are disconnected.
+    pub(crate) fn feed_from_snapshot(&mut self, core: &mut Core, shown: Index, step: &Step) {
+        for (room_id, room) in &mut core.managed_rooms {
+            if self.storage.history().seek(room_id, Seek::Entry { after: shown }).is_some() {
+                let replay = OrderedReplay::new(shown, shown, self.storage.applied());
+                for session in mem::take(&mut room.client_ids) {
+                    self.feeds.begin(&session, room_id, replay.clone());
+                }
+            }
+        }
+        for session in core.clients.keys() {
+            self.replay_private(session, shown);
+        }
+        if self.history_start(self.storage.rooms(), shown).is_some() {
+            let conns: Vec<ConnId> = core.clients.values().map(|client| client.conn).collect();
+            refuse_all(core, conns, DROPPED, step);
+        }
+        self.ack_replaced();
+    }
+
+    /// Acknowledges messages of clients here that the snapshot contains, like any others. The remaining ones are
+    /// forwarded again: those that were refused among the replaced entries are refused again.
+    fn ack_replaced(&mut self) {
+        let done: Vec<Message> =
+            self.forwards.messages().filter(|msg| self.has_stored(msg)).cloned().collect();
+        for msg in done {
+            let Some((session, message_id)) = msg.duplicate_key() else { continue };
+            let Some(outgoing) = self.forwards.done(session, message_id) else { continue };
+            let key = self.feeds.hold(Answer {
+                conn: outgoing.conn,
+                entry: msg.into(),
+                applied: Applied::Stored,
+            });
+            self.feeds.ended.push(key);
+        }
+        self.forwards.restart();
+    }
+}

@@ -1,0 +1,96 @@
+//! HISTORY: a page of a room's messages, since a time or between two indexes.
+
+use super::{Blocked, Core, LogEngine, Request};
+use crate::domain::content::{HistoryPage, HistoryRequest};
+use crate::domain::ids::{Name, partners};
+use crate::domain::request_checks::parse;
+use crate::domain::stamped_chat::as_shown;
+use crate::domain::{Index, Message, MessageType};
+use crate::network::ConnId;
+use crate::server::chat_state::store::{End, MessageStore, Seek};
+
+/// Maximum bytes of messages in one page of history, because others wait while it is made.
+const PAGE_BYTES: usize = 32 * 1024;
+/// Maximum entries read for one page. Deleted messages count, too.
+const PAGE_PLACES: usize = 1000;
+/// The work of decompressing a block of old messages, in microseconds.
+const UNPACK_WORK: u64 = 100;
+/// The approximate size of a message in a page without its text, in bytes.
+const PAGE_ENTRY_BYTES: usize = 200;
+
+/// Waits like JOIN_ROOM, for the same reason.
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Request,
+) -> Result<(), Blocked> {
+    let Request { conn, session, msg, step, .. } = request;
+    // A member that is still sent the room's history is not in the list yet. This says nothing about conversations.
+    let is_known = || {
+        engine.feeds.is_replaying(session, &msg.room_id)
+            || engine.may_look_in(core, conn, session, &msg.room_id)
+    };
+    if !(Name::is_valid(&msg.room_id) && is_known()) {
+        engine.must_be_in(core, request)?;
+    }
+    let asked: HistoryRequest = parse(msg)?;
+    engine.must_be_current(session, msg)?;
+    let history = engine.storage.history();
+    let (mut page, mut bytes, mut places, mut last) = (HistoryPage::default(), 0, 0, 0);
+    let (before, mut read) = (asked.before.unwrap_or(Index::MAX), 0);
+    // Not what an earlier owner of the name has said.
+    let since = match partners(&msg.room_id) {
+        Some(_) => engine.storage.reads_since(session).unwrap_or(Index::MAX),
+        None => 0,
+    };
+    let after = engine.history_after(&msg.room_id, &asked).max(since);
+    history.page(&msg.room_id, after, |seq, said| {
+        read += said.as_ref().map_or(0, |said| said.content.text().len());
+        if seq >= before {
+            return false;
+        }
+        if bytes >= PAGE_BYTES || places >= PAGE_PLACES {
+            // There is at least one more.
+            page.next = Some(last);
+            return false;
+        }
+        (places, last) = (places + 1, seq);
+        let Some(said) = said else { return true };
+        bytes += said.content.text().len() + PAGE_ENTRY_BYTES;
+        page.messages.push(as_shown(&said));
+        true
+    });
+    let start = engine.history_start([&msg.room_id], since);
+    page.starts = start.filter(|start| asked.after.is_none() && start.until >= asked.since);
+    let answer = Message::new(MessageType::History, core.server_id.as_str())
+        .with_id(&msg.message_id)
+        .in_room(&msg.room_id)
+        .with_content(&page);
+    step.cm.send_to_conn(conn, &answer.to_frame());
+    core.charge_bytes(conn, bytes.max(read).saturating_sub(PAGE_BYTES), step);
+    // Reading deleted messages costs work as well, and so does decompressing old ones.
+    core.charge_told(conn, places, step);
+    core.charge(conn, UNPACK_WORK, step);
+    Ok(())
+}
+
+impl LogEngine {
+    /// Whether `conn` uses the first protocol, in which HISTORY needs no JOIN_ROOM, and its `session` could join the room.
+    fn may_look_in(&self, core: &Core, conn: ConnId, session: &str, room_id: &str) -> bool {
+        let client = core.clients.get(session).filter(|_| core.first_client(conn).is_some());
+        client.is_some_and(|client| {
+            let members = core.presence.count_in(room_id);
+            self.storage.why_not_join((session, &client.user), room_id, None, members).is_none()
+                && self.storage.may_read(session, room_id)
+        })
+    }
+
+    /// The index after which the answer to `asked` begins.
+    fn history_after(&self, room_id: &str, asked: &HistoryRequest) -> Index {
+        let (history, before) = (self.storage.history(), asked.before.unwrap_or(Index::MAX));
+        let last = asked.last.map(|count| Seek::Last { count: count as usize, before });
+        let first = last.and_then(|last| history.seek(room_id, last));
+        let earlier = history.oldest(End::BeforeMs(asked.since)).up_to;
+        asked.after.unwrap_or(0).max(first.map_or(0, |first| first.seq() - 1)).max(earlier)
+    }
+}

@@ -1,0 +1,114 @@
+//! The requests that only read, and the histories that sessions are sent.
+
+use std::collections::BTreeMap;
+
+use super::LogEngine;
+use super::commands::Request;
+use crate::domain::content::{RoomStatus, UserStatus, UsersRequest};
+use crate::domain::request_checks::parse;
+use crate::domain::{Index, Message};
+use crate::server::consensus::LogReplica;
+use crate::server::core::Core;
+use crate::server::core::clients::not_ready;
+use crate::server::core::connections::Blocked;
+use crate::server::engine::{Engine, Reader};
+
+pub(super) mod feeds;
+pub(super) mod history;
+mod private;
+pub(super) mod replay;
+pub(super) mod stats;
+
+/// The requests that wait for a read index.
+#[derive(Debug, Default)]
+pub(super) struct Reads {
+    /// By reader and room: the request's token, and its answer.
+    waiting: BTreeMap<(String, String), (u64, Option<Index>)>,
+    last_token: u64,
+}
+
+impl Reads {
+    /// Takes the log's answer. Returns true if there was one.
+    pub(super) fn take_answer(&mut self, log: &mut LogReplica) -> bool {
+        let Some((up_to, answer)) = log.take_read() else { return false };
+        for (_, index) in self.waiting.values_mut().filter(|(token, _)| *token <= up_to) {
+            index.get_or_insert(answer);
+        }
+        true
+    }
+
+    /// Ends the requests of `reader`.
+    pub(super) fn forget(&mut self, reader: &str) {
+        self.waiting.retain(|(its, _), _| its != reader);
+    }
+}
+
+/// HEARTBEAT with `latest`: waits until this server has applied all earlier requests, of all clients.
+pub(super) fn latest(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Request,
+) -> Result<(), Blocked> {
+    let Request { session, msg, .. } = request;
+    // Its requests may have changed what others see of it. Others may have left in the entries that were applied last.
+    if engine.forwards.waiting_of(session).0 > 0 || core.agenda.count_departures() > 0 {
+        return Err(not_ready(&msg.message_id, "earlier requests are not committed yet"));
+    }
+    engine.must_be_current(session, msg)
+}
+
+/// USERS: who is connected, in which rooms that the client may know of, and who is away.
+pub(super) fn users(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Request,
+) -> Result<(), Blocked> {
+    let Request { conn, session, msg, step, .. } = request;
+    if parse::<UsersRequest>(msg)?.profile.is_some() {
+        // It becomes an entry.
+        engine.may_queue(session, &msg.message_id)?;
+    }
+    let complete = |core: &Core, user: &mut UserStatus| {
+        user.rooms.retain(|room_id| engine.may_know(core, Reader::Session(session), room_id));
+        let away = engine.storage.user_notes(&user.name).map(|notes| notes.away.clone());
+        user.away = away.filter(|text| !text.is_empty());
+    };
+    Ok(core.answer_users(conn, session, msg, step, complete)?)
+}
+
+impl LogEngine {
+    /// Waits until this server has applied everything that was committed when `msg` arrived, so that its answer is
+    /// linearizable.
+    pub(crate) fn must_be_current(&mut self, session: &str, msg: &Message) -> Result<(), Blocked> {
+        let key = (session.to_string(), msg.room_id.clone());
+        if self.log.leader().is_some() || self.log.reads_alone() {
+            match self.reads.waiting.get(&key) {
+                Some((_, Some(index))) if self.storage.applied() >= *index => {
+                    self.reads.waiting.remove(&key);
+                    return Ok(());
+                }
+                Some(_) => {}
+                None => {
+                    self.reads.last_token += 1;
+                    self.log.read_index(self.reads.last_token);
+                    self.reads.waiting.insert(key, (self.reads.last_token, None));
+                }
+            }
+        }
+        Err(not_ready(&msg.message_id, "this server does not know the latest entries yet"))
+    }
+
+    /// Adds to `room` its topic, its moderators, its rules, and who of the listed members is away. A room can have hundreds of
+    /// rules for some users, so these are only told if the room `is_alone` in the status.
+    pub(crate) fn describe_room(&self, core: &Core, room: &mut RoomStatus, is_alone: bool) {
+        room.moderators = self.storage.moderators(&room.room_id).cloned().collect();
+        room.rules = self.storage.told_rules(&room.room_id, is_alone);
+        room.topic = self.storage.rules(&room.room_id).and_then(|rules| rules.topic.clone());
+        let away = room.members.iter().filter_map(|user| {
+            let said = self.storage.user_notes(user).map_or("", |notes| &notes.away);
+            (!said.is_empty() || !core.presence.is_connected(user))
+                .then(|| (user.clone(), said.into()))
+        });
+        room.away = away.collect();
+    }
+}

@@ -1,0 +1,43 @@
+//! STATS: how much is stored here, in total and for the next rooms and conversations of a session.
+
+use std::collections::BTreeSet;
+use std::ops::Bound::{Excluded, Unbounded};
+
+use super::{Blocked, Core, LogEngine, Request};
+use crate::domain::content::{RoomStatistics, Statistics};
+use crate::server::chat_state::store::{MessageStore, Seek};
+use crate::server::core::status::{ROOMS_TOLD, rooms_after};
+
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Request,
+) -> Result<(), Blocked> {
+    let Request { conn, session, user, msg, step, .. } = request;
+    let after = rooms_after(msg)?;
+    let entered = core.presence.get(session).map_or(&[] as &[String], |info| info.rooms.as_slice());
+    let history = engine.storage.history();
+    let in_numbers = |room_id: &String| {
+        let read_until = engine.storage.read_until(user, room_id);
+        RoomStatistics {
+            members: core.presence.count_in(room_id) as u64,
+            read_until,
+            unread: read_until.map_or(0, |until| engine.storage.count_after(room_id, until)),
+            ..history.summary(room_id).unwrap_or_default().statistics(room_id)
+        }
+    };
+    let entered = entered.iter().filter(|room_id| engine.storage.may_read(session, room_id));
+    let (since, conversations) = engine.storage.readable_conversations(session, 0);
+    let is_kept = |room_id: &&String| history.seek(room_id, Seek::Entry { after: since }).is_some();
+    let names: BTreeSet<&String> = entered.chain(conversations.filter(is_kept)).collect();
+    let behind = names.range::<String, _>((Excluded(&after), Unbounded));
+    let mut rooms: Vec<RoomStatistics> =
+        behind.take(ROOMS_TOLD + 1).map(|room_id| in_numbers(room_id)).collect();
+    let has_more = rooms.len() > ROOMS_TOLD;
+    rooms.truncate(ROOMS_TOLD);
+    let next = rooms.last().filter(|_| has_more).map(|room| room.room_id.clone());
+    let statistics = Statistics { rooms, next, ..engine.storage.statistics() };
+    request.reply(core, &statistics);
+    core.charge_told(conn, statistics.rooms.len(), step);
+    Ok(())
+}

@@ -1,0 +1,176 @@
+//! Snapshots of the replicated state: made when the log is long, and loaded instead of the entries that they replace.
+//!
+//! ```text
+//!   applied 900 ──freeze──▶ log.compact(900, …)      another thread makes and saves it, while 901, 902 … are applied
+//!                                                     saved: the log is discarded, also on disk
+//!
+//!   applied 300, the leader sent the state after 900:
+//!   a member has received … 300 │ 301 … 900 from the room's history, like a returning client │ 901 … as they come
+//!                                   its own message 512 is acknowledged once it was sent ─┘
+//! ```
+//!
+//! Promise: members see nothing twice and miss nothing when their server loads a snapshot. A room's history is part of
+//! the state, so each member is sent the history after its last message. Acknowledgements wait for that: a client whose
+//! message is acknowledged has received it.
+//!
+//! Price: the node's lock is held briefly to copy the state, which shares its blocks of messages and its sessions with
+//! the copy. Serializing happens outside the lock. Loading a snapshot, at a start or from the leader, happens under it:
+//! no client is answered during that time. `cargo run --release --example snapshot_pause` measures these times. They
+//! are proportional to the size of the state. So the next snapshot
+//! follows after 2 N entries, where N is the number of messages in the last one, but at least
+//! [`COMPACT_AFTER`](crate::server::settings::COMPACT_AFTER). In total, each message is then written about once more.
+//! Leaves out: incremental snapshots.
+//!
+//! Source: Ongaro and Ousterhout (2014), section 7; Ongaro (2014), section 5.1.3.
+
+use std::time::{Duration, Instant};
+
+use super::LogEngine;
+use super::copies::Hashes;
+use super::erasure::period_of;
+use crate::domain::{Entry, Index};
+use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::store::{Count, MessageStore};
+use crate::server::consensus::size_of_entry;
+use crate::server::core::Core;
+use crate::server::core::lifecycle::Stop;
+use crate::server::settings::NodeConfig;
+use crate::server::step::Step;
+use crate::storage::LogEvent;
+
+/// How long after the begin of a snapshot the next one may begin, if the disk had no room for it.
+const SNAPSHOT_AGAIN: Duration = Duration::from_secs(30);
+
+/// A snapshot is due when the entries since the last one take this part of `--history-memory-max`. The log also holds texts that were
+/// deleted or dropped, so the limit on messages does not bound it. It reaches back two snapshots.
+const LOG_SHARE: u64 = 8;
+
+/// How often snapshots were used in this incarnation of a server.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SnapshotCounts {
+    /// Snapshots made and saved here.
+    pub made: u64,
+    /// Snapshots loaded from disk at the start.
+    pub recovered: u64,
+    /// Snapshots received from the leader.
+    pub installed: u64,
+    /// How often old messages were dropped.
+    pub forgot: u64,
+}
+
+/// When the next snapshot is due.
+#[derive(Debug, Default)]
+pub(super) struct Compaction {
+    /// The index at which the log was last compacted, or could not be.
+    index: Index,
+    /// The log time at that index, or else that of the first entry that has a time.
+    time_ms: Option<u64>,
+    /// The number of messages at that index.
+    messages: u64,
+    /// The size of the entries that were applied after that index, in bytes.
+    bytes_since: u64,
+    /// When the next snapshot may begin, if the last one is not saved by then.
+    not_before: Option<Instant>,
+    /// Whether this incarnation has loaded its recovered snapshot.
+    has_begun: bool,
+}
+
+impl Compaction {
+    pub(super) fn note_applied(&mut self, entry: &Entry) {
+        self.bytes_since += size_of_entry(entry) as u64;
+        self.time_ms = self.time_ms.or(entry.timestamp);
+    }
+
+    /// The latest snapshot has `state`.
+    fn begin_at(&mut self, state: &ReplicatedStorage) {
+        (self.index, self.time_ms) = (state.applied(), Some(state.log_time_ms()));
+        self.messages = state.history().count(Count::Kept);
+    }
+
+    /// Whether the log is long or large enough, or the log time is in a new [period](super::erasure).
+    fn is_due(&self, state: &ReplicatedStorage, config: &NodeConfig, now: Instant) -> bool {
+        let is_long = state.applied() >= self.index + config.compact_after.max(2 * self.messages);
+        let is_large = self.bytes_since > config.limits.history_memory_max / LOG_SHARE;
+        let period = |ms| period_of(ms, config);
+        let is_new_period =
+            self.time_ms.is_some_and(|ms| period(ms) != period(state.log_time_ms()));
+        (is_long || is_large || is_new_period) && self.not_before.is_none_or(|at| now >= at)
+    }
+}
+
+impl LogEngine {
+    /// Loads the snapshot that the log has instead of entries, if there is one.
+    pub(crate) fn take_over_snapshot(&mut self, core: &mut Core, step: &Step) {
+        let recovers = !std::mem::replace(&mut self.upkeep.compaction.has_begun, true);
+        let Some(snapshot) = self.log.take_snapshot() else { return };
+        let (seq, state) = (snapshot.seq(), snapshot.state());
+        let shown = self.storage.applied();
+        if seq <= shown {
+            return;
+        }
+        match ReplicatedStorage::from_snapshot(state.reader()) {
+            Ok(storage) => {
+                self.copies.applied(storage.applied(), Hashes::of(&storage));
+                self.storage = storage;
+            }
+            Err(error) => {
+                core.fail(Stop::Other, snapshot_unreadable(seq, &error.to_string()));
+                return;
+            }
+        }
+        log::info!("goes on from a snapshot of {} bytes, after entry {seq}", state.len());
+        self.upkeep.compaction.begin_at(&self.storage);
+        self.managed_at = seq;
+        self.pipeline.skip_to(seq);
+        self.snapshots.recovered += u64::from(recovers);
+        self.snapshots.installed += u64::from(!recovers);
+        self.create_rooms(core);
+        self.follow_names(core, step);
+        self.follow_removals(core, shown, step);
+        self.follow_presence(core, step);
+        self.end_invalid_sessions(core, step);
+        self.feed_from_snapshot(core, shown, step);
+        core.agenda.note_progress();
+    }
+
+    /// Starts a snapshot if one is due.
+    pub(super) fn compact_when_due(&mut self, core: &Core, step: &Step) {
+        let compaction = &mut self.upkeep.compaction;
+        if !compaction.is_due(&self.storage, &core.config, step.now) || !self.log.may_compact() {
+            return;
+        }
+        let frozen = self.storage.freeze().with_online(Self::online(core));
+        compaction.begin_at(&self.storage);
+        compaction.bytes_since = 0;
+        let Compaction { index, messages, .. } = *compaction;
+        if self.log.compact(index, Box::new(move || frozen.to_bytes()), step) {
+            log::info!("makes a snapshot of {messages} messages, after entry {index}");
+            compaction.not_before = Some(step.now + SNAPSHOT_AGAIN);
+        }
+    }
+
+    /// Notes whether the snapshot that was made here was saved.
+    pub(crate) fn note_log_event(&mut self, event: &LogEvent) {
+        let compaction = &mut self.upkeep.compaction;
+        match event {
+            LogEvent::SnapshotSaved(seq) if *seq == compaction.index => {
+                log::info!("the snapshot of entry {seq} is saved and replaces the log up to it");
+                compaction.not_before = None;
+                self.snapshots.made += 1;
+            }
+            // The next one is due as soon as it may begin.
+            LogEvent::SnapshotNotSaved { seq, .. } if *seq == compaction.index => {
+                (compaction.index, compaction.time_ms) = (0, Some(0));
+            }
+            _ => {}
+        }
+    }
+}
+
+/// The error message for a snapshot of entry `seq` that is undamaged and cannot be read.
+pub(crate) fn snapshot_unreadable(seq: Index, reason: &str) -> String {
+    format!(
+        "the snapshot of entry {seq} cannot be read: {reason}; if this program is older than the one that wrote \
+         it, start the newer one, else an empty data folder"
+    )
+}

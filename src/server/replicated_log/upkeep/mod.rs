@@ -1,0 +1,216 @@
+//! What the engine does regularly, whatever its clients do.
+//!
+//! | part | what it does |
+//! |---|---|
+//! | [`compaction`], [`recovery`] | makes snapshots, and loads them |
+//! | [`retention`], [`erasure`] | which messages are dropped, and when they leave the disks |
+//! | [`clocks`], [`copies`] | what the heartbeats of others reveal: a wrong clock, a changed log |
+
+use std::time::{Duration, Instant};
+
+use self::compaction::Compaction;
+use self::copies::Hashes;
+use self::erasure::Erased;
+use super::{LogEngine, refuse_all};
+use crate::domain::content::StorageStatus;
+use crate::domain::{Entry, NodeId, Term};
+use crate::server::ServerState;
+use crate::server::core::Core;
+use crate::server::core::connections::WAIT_MAX;
+use crate::server::step::Step;
+
+pub(super) mod clocks;
+pub(super) mod compaction;
+pub(super) mod copies;
+mod erasure;
+mod recovery;
+pub(super) mod retention;
+
+/// Waits shorter than this are not logged, because servers start one after the other.
+const WAIT_TOLD_AFTER: Duration = Duration::from_secs(2);
+
+/// How often a longer wait is logged.
+const WAIT_TOLD_EVERY: Duration = Duration::from_secs(5);
+
+/// How often silent sessions are looked for.
+const RENEW_INTERVAL: Duration = Duration::from_secs(60);
+
+/// How often to look for old messages, and to compare the clients here with the log.
+const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// What is due when.
+#[derive(Debug, Default)]
+pub(super) struct Upkeep {
+    compaction: Compaction,
+    /// Leader: how far it has deleted the messages of a removed account.
+    erased: Erased,
+    /// When to look for old messages next (`--retain`).
+    forget_at: Option<Instant>,
+    /// When to compare the clients here with the log next.
+    correct_at: Option<Instant>,
+    /// When to look for silent sessions next.
+    renew_at: Option<Instant>,
+    /// When to log next what this server waits for, and whether that was logged before. `None` if it waits for nothing.
+    wait: Option<(Instant, bool)>,
+    /// The last term and leader that were handled.
+    acted_term: (Option<Term>, Option<NodeId>),
+}
+
+/// Whether the time `at` has come. It is then moved by `interval`.
+fn is_due(at: &mut Option<Instant>, interval: Duration, now: Instant) -> bool {
+    let is_due = at.is_none_or(|at| now >= at);
+    if is_due {
+        *at = Some(now + interval);
+    }
+    is_due
+}
+
+impl LogEngine {
+    /// The regular check of the log and of what waits for it.
+    pub(crate) fn check_log(&mut self, core: &mut Core, step: &Step) {
+        let step = &self.clocks.corrected(step);
+        self.count_founders(core, step);
+        self.note_signs_of_life(core, step);
+        self.check_ready(core, step);
+        self.part_when_removed(core, step);
+        self.forget_removed(core);
+        self.log.tick(step);
+        let has_no_disk = step.log.fault().is_some() || core.heartbeat_stats.disk_hangs(step.now);
+        if has_no_disk && self.log.state() == ServerState::Leader {
+            // The disks of other servers may work.
+            self.log.give_up_lead(step);
+        }
+        self.tell_what_is_missing(step.now);
+        if self.log.state() == ServerState::Leader {
+            if is_due(&mut self.upkeep.forget_at, LOOK_INTERVAL, step.now) {
+                self.forget_when_due(core, step);
+            }
+            self.erase_next(core, step);
+            self.start_chain_if_lost(core, step);
+        }
+        if is_due(&mut self.upkeep.correct_at, LOOK_INTERVAL, step.now) {
+            self.correct_presence(core, step);
+        }
+        self.end_lost_sessions(core, step);
+        if self.logins.expires_by(self.storage.log_time_ms()) {
+            self.end_invalid_sessions(core, step);
+        }
+        if is_due(&mut self.upkeep.renew_at, RENEW_INTERVAL, step.now) {
+            // The replicated state forgets sessions that were silent for a day.
+            self.end_invalid_sessions(core, step);
+            self.renew_sessions(core, step);
+        }
+        if let Some(since) = step.now.checked_sub(WAIT_MAX) {
+            let reason = "the message has no place yet: no majority can be reached";
+            refuse_all(core, self.forwards.waiting_since(since), reason, step);
+        }
+    }
+
+    /// Notes an entry that was applied.
+    pub(super) fn note_applied(&mut self, entry: &Entry) {
+        self.upkeep.compaction.note_applied(entry);
+        self.copies.applied(self.storage.applied(), Hashes::of(&self.storage));
+    }
+
+    /// Follows the log at the end of a step.
+    pub(super) fn keep_up(&mut self, core: &mut Core, step: &Step) {
+        self.compact_when_due(core, step);
+        self.note_cluster(core);
+        self.follow_leader(core, step);
+    }
+
+    /// Handles a change of leader, and resumes everything that waited for one.
+    fn follow_leader(&mut self, core: &mut Core, step: &Step) {
+        let now = (self.log.term().cloned(), self.log.leader());
+        if now == self.upkeep.acted_term {
+            return;
+        }
+        if let (Some(term), Some(leader)) = &now {
+            let who = if *leader == core.server_id { "this server" } else { leader.as_str() };
+            log::info!("{who} leads in term {}", term.counter);
+        }
+        core.heartbeat_stats.follow(now.0.as_ref(), now.1.as_ref());
+        self.upkeep.acted_term = now;
+        // Entries of the former term may be lost.
+        self.upkeep.erased = Erased::default();
+        core.watch_near_servers(self.upkeep.acted_term.1.as_ref(), step);
+        self.check_ready(core, step);
+        core.agenda.note_progress();
+        // Operators' requests to the former leader.
+        self.passed_on.keys().for_each(|conn| step.cm.resume(*conn));
+        // Clients' messages that waited for a leader.
+        self.pass_on(core, step);
+        self.log.settle(step);
+    }
+
+    /// Logs every few seconds what this server waits for, if anything.
+    fn tell_what_is_missing(&mut self, now: Instant) {
+        let Some(missing) = self.log.waits_for() else {
+            if self.upkeep.wait.take().is_some_and(|(_, told)| told) {
+                log::info!("what was missing is there");
+            }
+            return;
+        };
+        let (tell_at, _) = *self.upkeep.wait.get_or_insert((now + WAIT_TOLD_AFTER, false));
+        if now >= tell_at {
+            self.upkeep.wait = Some((now + WAIT_TOLD_EVERY, true));
+            log::warn!("{missing}");
+        }
+    }
+
+    /// The last applied index and the hashes of this server's state.
+    pub(crate) fn storage_status(&self) -> StorageStatus {
+        let digest = format!("{:08x}", self.storage.digest());
+        StorageStatus { applied: self.storage.applied(), digest, head: self.storage.head() }
+    }
+
+    /// Tells the other servers the state of this server's disk, chat and clock.
+    pub(crate) fn send_heartbeat(&self, core: &mut Core, step: &Step) {
+        let own = &mut core.failure_detector.own_status;
+        own.synced = Some(self.log.membership.disks.synced());
+        own.kept = self.log.kept();
+        own.storage = Some(self.storage_status());
+        own.clock_ms = Some(step.wall_ms);
+        core.failure_detector.send_heartbeat(step.cm, None, None);
+    }
+
+    /// Once the cluster id is known, this server belongs to that cluster.
+    pub(crate) fn note_cluster(&self, core: &mut Core) {
+        if let Some(id) = self.log.cluster_id() {
+            core.cluster.fix_id(id);
+        }
+    }
+
+    /// Accepts clients once this server can serve them.
+    fn check_ready(&self, core: &mut Core, step: &Step) {
+        // Clients are told the log time, so it must be known first.
+        let can_serve = self.storage.log_time_ms() > 0 && !self.log.is_removed();
+        let mut others = self.log.voters().into_iter().filter(|id| *id != core.server_id);
+        let is_alone = others.next().is_none() && core.servers.is_empty();
+        let leader =
+            self.log.leader().or_else(|| self.log.reads_alone().then(|| core.server_id.clone()));
+        core.note_ready(leader.as_ref(), can_serve, is_alone, step);
+    }
+
+    /// Tells the log how many servers found the cluster, until it is founded.
+    fn count_founders(&mut self, core: &Core, step: &Step) {
+        if self.log.cluster_id().is_some() {
+            return;
+        }
+        let (founders, config) = (core.founders(), &core.config);
+        // A server that knows no others waits to be discovered first. One that joins a cluster founds none.
+        let waited = core.has_waited(step);
+        let may_join = config.bootstrap_expect.is_none() && config.discovery;
+        let looks = founders == 1 && may_join && !waited || core.cluster_id().is_some();
+        self.log.membership.expect_founders((!looks).then_some(founders));
+    }
+
+    /// Tells the log when the connected servers were last heard.
+    fn note_signs_of_life(&mut self, core: &Core, step: &Step) {
+        for (node_id, info) in core.servers.iter().filter(|(_, info)| info.conn.is_some()) {
+            if let Some(silence) = core.failure_detector.last_heartbeat(node_id, step.now) {
+                self.log.note_heard(node_id, silence, info.is_receiving, step.now);
+            }
+        }
+    }
+}
