@@ -24,13 +24,12 @@ edit() {
 edit src/server/threads/stepping.rs 's/\n *let trace = self\.trace[^;]*;\n *let traced = trace[^;]*;//'
 edit src/server/threads/stepping.rs 's/cm: traced\.[^\n]*/cm: &*self.cm,/'
 edit src/server/threads/stepping.rs 's/trace: trace\.map[^\n]*/trace: None,/'
-edit src/server/threads/stepping.rs 's/\n *if let Some\(trace\) = trace \{\n *trace\.end\(&node\);\n *\}//'
+edit src/server/threads/stepping.rs 's/\n *if let Some\(trace\) = trace \{\n *trace\.end\(&node, now\);\n *\}//'
 edit src/server/threads/stepping.rs 's/self\.trace\.active\(\)\.is_none\(\) && //'
 # A message, a tick, a sync, a lost connection: no check whether there is a trace.
-edit src/server/core/inbound.rs 's/step\.trace\.is_some\(\) \|\| //'
-edit src/server/core/inbound.rs 's/let Some\(trace\) = step\.trace else \{ return (self\.take_message\(conn, msg, step\)) \};.*?\n    \}/$1\n    }/s'
-edit src/server/core/mod.rs 's/\n *if let Some\(trace\) = step\.trace \{[^}]*\}//'
-edit src/server/server_node.rs 's/\n *if let Some\(trace\) = step\.trace \{[^}]*\}//g'
+for file in core/mod.rs server_node.rs server_node/chats.rs server_node/steps.rs; do
+    edit "src/server/$file" 's/\n *if let Some\(trace\) = step\.trace \{[^}]*\}//g'
+done
 edit src/server/step.rs 's/(pub fn trace_log\(&self, )event(: &LogEvent\) \{).*?\n    \}/$1_event$2}/s'
 # The name of a frame is not parsed.
 edit src/domain/message.rs 's/#\[serde\(default, skip_serializing\)\]\n( *pub trace)/#[serde(skip)]\n$1/'

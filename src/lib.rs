@@ -44,6 +44,7 @@ pub mod config;
 pub mod domain;
 pub mod error;
 pub mod explain;
+mod fairness;
 #[cfg(any(test, fuzzing))]
 pub mod fuzzing;
 pub mod gateway;

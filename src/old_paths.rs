@@ -85,6 +85,14 @@ pub(crate) mod replicated_log {
     pub use crate::server::replicated_log::login::{self as logins, password};
 }
 
+pub(crate) mod failure_detector {
+    pub use crate::server::settings::DetectorTiming;
+}
+
+pub(crate) mod limits {
+    pub use crate::server::settings::ClientLimits;
+}
+
 pub(crate) mod server_node {
     pub use crate::server::settings::{NodeConfig, Timing};
 }

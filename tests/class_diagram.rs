@@ -1,5 +1,5 @@
 //! Checks that every class, field, method and relation of the class diagram exists under its name. A missing one breaks the compilation, or
-//! is missing from the tables in `docs/learn/class-diagram.md`. Private items are in `src/server/class_diagram_tests.rs`.
+//! is missing from the tables in `docs/learn/class-diagram.md`. Private items are in `src/server/tests/class_diagram.rs`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

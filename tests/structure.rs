@@ -1,4 +1,4 @@
-//! Checks the structure of the code: short files, no import cycles, and short reading lists.
+//! Checks the structure of the code: short files, small structs, no import cycles, the floors of the server, and short reading lists.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -12,6 +12,18 @@ const FILE_LINES_MAX: usize = 500;
 const RING_LINES_MAX: usize = 3_000;
 /// The same for the designs with a replicated log, `sequencer` and `raft`.
 const REPLICATED_LOG_LINES_MAX: usize = 5_000;
+/// The most fields of a struct in the server.
+const FIELDS_MAX: usize = 20;
+
+/// The modules of `src/server/` by floor, the lowest first. Each imports only from lower floors and from its own group.
+const FLOORS: [&[&str]; 6] = [
+    &["step settings terms election packed planted design"],
+    &["consensus", "chat_state"],
+    &["engine core"],
+    &["ring", "replicated_log"],
+    &["server_node"],
+    &["threads"],
+];
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -78,6 +90,128 @@ fn no_module_imports_one_that_imports_it() {
         }
     }
     assert!(imports.is_empty(), "these import each other: {imports:?}");
+}
+
+/// The files below `src/server/` without tests: the path of each one's module, and its code without comments.
+fn server_code() -> Vec<(Vec<String>, String)> {
+    let src = root().join("src");
+    let modules = files(&src.join("server")).into_iter().filter_map(|path| {
+        let name = path.strip_prefix(&src).unwrap().with_extension("");
+        let parts = name.iter().map(|part| part.to_str().unwrap().to_string());
+        let module: Vec<String> = parts.filter(|part| part != "mod").collect();
+        let text = fs::read_to_string(&path).unwrap();
+        let lines = text.lines().take_while(|line| *line != "mod tests {");
+        let code: Vec<&str> = lines.filter(|line| !line.trim_start().starts_with("//")).collect();
+        let is_test = module.iter().any(|part| part == "tests" || part == "test_cluster");
+        (!is_test).then(|| (module, code.join("\n")))
+    });
+    modules.collect()
+}
+
+/// Adds the paths at the beginning of `text` to `paths`, each after `before`. `a::{b, c::d}` is two paths. Returns the rest.
+fn read_paths<'a>(text: &'a str, before: &[String], paths: &mut Vec<Vec<String>>) -> &'a str {
+    let mut text = text.trim_start();
+    if text.starts_with('{') {
+        while !text.starts_with('}') {
+            let rest = read_paths(&text[1..], before, paths);
+            text = &rest[rest.find([',', '}']).unwrap()..];
+        }
+        return &text[1..];
+    }
+    let end = text.find(|c: char| !c.is_alphanumeric() && !"_*".contains(c));
+    let (name, rest) = text.split_at(end.unwrap_or(text.len()));
+    let mut path = before.to_vec();
+    match name {
+        "" => return rest,
+        "crate" => path.clear(),
+        "super" => drop(path.pop()),
+        "self" => {}
+        _ => path.push(name.into()),
+    }
+    match rest.strip_prefix("::") {
+        Some(rest) if !rest.starts_with('<') => return read_paths(rest, &path, paths),
+        _ => paths.push(path),
+    }
+    rest
+}
+
+/// The names of `crate::server` that `code` in `module` uses. The whole module counts as `*`.
+fn server_names(module: &[String], code: &str) -> BTreeSet<String> {
+    let (code, mut paths) = (code.replace("(in crate::server)", ""), Vec::new());
+    for (at, _) in code.match_indices("crate::").chain(code.match_indices("super::")) {
+        if !code[..at].ends_with("::") && !code[..at].ends_with("(in ") {
+            read_paths(&code[at..], module, &mut paths);
+        }
+    }
+    paths.retain(|path| path.first().is_some_and(|first| first == "server"));
+    paths.iter().map(|path| path.get(1).map_or("*", String::as_str).into()).collect()
+}
+
+/// The floor of `module`, and its group there.
+fn floor_of(module: &str) -> Option<(usize, &'static str)> {
+    let mut groups = FLOORS
+        .iter()
+        .enumerate()
+        .flat_map(|(floor, it)| it.iter().map(move |group| (floor, *group)));
+    groups.find(|(_, group)| group.split(' ').any(|name| name == module))
+}
+
+#[test]
+fn every_form_of_an_import_is_seen() {
+    let module = ["server", "core", "peers"].map(String::from);
+    let code = "use crate::{domain::Room, server::{ring::{A, B as C}, ServerNode,}}; use super::Core;
+                pub(in crate::server) fn f() { super::super::threads::g::<u8>() } use crate::server::{self};";
+    let names = ["*", "ServerNode", "core", "ring", "threads"];
+    assert!(server_names(&module, code).iter().eq(names), "{:?}", server_names(&module, code));
+}
+
+#[test]
+fn no_part_of_the_server_imports_from_a_higher_floor() {
+    let (top, files): (Vec<_>, Vec<_>) =
+        server_code().into_iter().partition(|(it, _)| it.len() == 1);
+    let mut exports = Vec::new();
+    for export in top[0].1.split("pub use ").skip(1) {
+        read_paths(export, &top[0].0, &mut exports);
+    }
+    let mut faults = Vec::new();
+    for (module, code) in &files {
+        let own = floor_of(&module[1]).unwrap_or_else(|| panic!("{} has no floor", module[1]));
+        for name in server_names(module, code) {
+            let export = exports.iter().find(|path| name != "*" && path.last() == Some(&name));
+            let home = match export {
+                Some(path) if path[0] != "server" => continue,
+                Some(path) => &path[1],
+                None => &name,
+            };
+            // A name without a floor is an old path, which may lead anywhere.
+            if !floor_of(home).is_some_and(|other| other.0 < own.0 || other == own) {
+                faults.push(format!("{} imports {name}", module.join("::")));
+            }
+        }
+    }
+    assert!(files.len() > 50 && faults.is_empty(), "{faults:#?}");
+}
+
+#[test]
+fn no_struct_of_the_server_has_too_many_fields() {
+    let mut counts = BTreeMap::new();
+    for (module, code) in server_code() {
+        let mut lines = code.lines();
+        while let Some(head) = lines.find(|line| line.contains("struct ") && line.ends_with('{')) {
+            // The code is formatted, so each field begins a line, one level deeper than its struct.
+            let indent = " ".repeat(head.len() - head.trim_start().len() + 4);
+            let body = lines
+                .by_ref()
+                .map_while(|line| line.strip_prefix(&indent).or(line.is_empty().then_some("")));
+            let fields =
+                body.filter(|line| line.starts_with(|c: char| c.is_alphabetic() || c == '_'));
+            let name = head.split("struct ").nth(1).unwrap().trim_end_matches(" {");
+            counts.insert(format!("{}::{name}", module.join("::")), fields.count());
+        }
+    }
+    assert_eq!(counts["server::server_node::ServerNode"], 2);
+    counts.retain(|name, count| *count > FIELDS_MAX && !name.starts_with("server::settings::"));
+    assert!(counts.is_empty(), "split these into parts: {counts:#?}");
 }
 
 #[test]

@@ -22,9 +22,10 @@ use crate::network::tls::{ClientTls, PublicCertificate, ServerTls};
 #[cfg(feature = "tls")]
 use crate::network::tls::{PrivateCertificates, Site};
 use crate::server::core::health_checks::HealthTiming;
-use crate::server::core::limits::ClientLimits;
-use crate::server::recovery::LogOpening;
-use crate::server::settings::{Admission, ERASE_WITHIN, NodeConfig, Timing, UNCOMMITTED_BYTES_MAX};
+use crate::server::server_node::recovery::LogOpening;
+use crate::server::settings::{
+    Admission, ClientLimits, ERASE_WITHIN, NodeConfig, Timing, UNCOMMITTED_BYTES_MAX,
+};
 use crate::server::threads::ServerIo;
 use crate::server::{Failover, ServerNode};
 use crate::storage::refusers::Refusers;

@@ -27,9 +27,10 @@ use crate::input::options::{Keyword, bytes, millis, number, percent};
 use crate::input::{name, trim, yes_or_no};
 use crate::network::budget::BUFFER_BYTES_MAX;
 use crate::server::Design;
-use crate::server::core::limits::ClientLimits;
 use crate::server::election::ElectionKind;
-use crate::server::settings::{AckRule, COMPACT_AFTER, Retain, RoomAge, TAIL_BYTES, parse_age};
+use crate::server::settings::{
+    AckRule, COMPACT_AFTER, ClientLimits, Retain, RoomAge, TAIL_BYTES, parse_age,
+};
 
 /// The settings of a server, from flags, the [environment](crate::cli::run), a file or the defaults. The last four fields follow from the
 /// others; [`resolve`](Self::resolve) sets them.

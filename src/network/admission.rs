@@ -17,7 +17,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, Read, Write};
-use std::net::{IpAddr, Ipv6Addr, Shutdown, TcpStream};
+use std::net::{IpAddr, Shutdown, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -30,6 +30,7 @@ use super::transport::ConnId;
 use super::turns::{Source, Turns};
 use crate::domain::content::Limit;
 use crate::error::RequestError;
+use crate::fairness::remote_source;
 use crate::{logging, threads};
 
 /// One in 64 unidentified connections is closed at a time. Each takes a moment to end, and new ones wait for that.
@@ -126,7 +127,7 @@ impl Door {
 
     /// Counts a client of `ip` that connects (`comes`) or leaves.
     pub(super) fn count_client(&self, ip: IpAddr, comes: bool) {
-        let Some(source) = source_of(ip) else { return };
+        let Some(source) = remote_source(ip) else { return };
         let mut sources = self.sources.lock();
         let clients = sources.entry(source).or_default();
         *clients = if comes { *clients + 1 } else { clients.saturating_sub(1) };
@@ -139,7 +140,7 @@ impl Door {
 impl ConnectionManager {
     /// [`wrap_socket`](Self::wrap_socket) for a server, which has limits. Without room, it sends an error to the socket and closes it.
     pub fn admit(&self, socket: TcpStream) -> io::Result<Arc<TCPConnection>> {
-        let source = source_of(socket.peer_addr()?.ip());
+        let source = remote_source(socket.peer_addr()?.ip());
         let most = self.settings.connections_max;
         let refusal = if self.admits_stranger(source) {
             let is_full = self.count() >= most && !self.make_way();
@@ -249,7 +250,7 @@ impl ConnectionManager {
             ))
         } else {
             let most = self.settings.clients_per_address_max?;
-            let source = source_of(self.connection(conn)?.peer().ip())?;
+            let source = remote_source(self.connection(conn)?.peer().ip())?;
             let clients = self.door.sources.lock().get(&source).copied().unwrap_or(0);
             (clients >= most).then(|| {
                 format!(
@@ -318,21 +319,6 @@ impl ConnectionManager {
 /// `TOO_MANY_CONNECTIONS` that answers no request.
 fn too_many(reason: String) -> RequestError {
     RequestError::TooManyConnections { message_id: String::new(), reason }
-}
-
-/// The source by which clients are counted: an IPv4 address, or an IPv6 network, since one machine has a whole one. `None` for loopback.
-pub(crate) fn source_of(ip: IpAddr) -> Option<IpAddr> {
-    let ip = ip.to_canonical();
-    if ip.is_loopback() {
-        return None;
-    }
-    match ip {
-        IpAddr::V6(ip) => {
-            let [a, b, c, d, ..] = ip.segments();
-            Some(Ipv6Addr::new(a, b, c, d, 0, 0, 0, 0).into())
-        }
-        IpAddr::V4(_) => Some(ip),
-    }
 }
 
 #[cfg(test)]

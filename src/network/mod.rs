@@ -56,7 +56,6 @@ pub mod interfaces;
 
 pub mod health_check;
 
-pub(crate) use admission::source_of;
 pub use batch::{Batch, Inbound};
 pub use connection_manager::ConnectionManager;
 pub use frames::Frames;

@@ -2,13 +2,10 @@
 //!
 //! ```text
 //!   read ──▶ take a turn ──▶ decrypt, parse, step ──▶ end the turn ──▶ read, write or wait
-//!
-//!   10.0.0.7   c1 │ c2 │ … │ c900        round-robin over source addresses
-//!   10.0.0.9   c901                      waits for one turn of 10.0.0.7, not for 900
 //! ```
 //!
 //! Anybody can open hundreds of connections, and send on all of them at once. Side by side their readers would leave no processor time
-//! for heartbeats. So only [`TURNS`] of them run at a time, whatever their protocol.
+//! for heartbeats. So only [`TURNS`] of them run at a time, whatever their protocol. Their source addresses take turns.
 //!
 //! A reader must end its turn before it waits for the other side, or for anything else that may take long.
 
@@ -21,11 +18,12 @@ use crossbeam_channel::{Sender, bounded};
 use parking_lot::Mutex;
 
 use super::transport::ConnId;
+use crate::fairness::FairQueue;
 
 /// How many readers have a turn at once. One can compute a handshake while the other waits for the node.
 const TURNS: usize = 2;
 
-/// The [source](super::source_of) of a connection. `None` for this machine.
+/// The [source](crate::fairness::remote_source) of a connection. `None` for this machine.
 pub(super) type Source = Option<IpAddr>;
 
 /// The readers of one source that wait, the oldest first.
@@ -38,8 +36,7 @@ pub(super) struct Turns(Mutex<Queue>);
 #[derive(Debug, Default)]
 struct Queue {
     taken: usize,
-    /// The first source is next. No list is empty.
-    waiting: VecDeque<(Source, Readers)>,
+    waiting: FairQueue<Source, Readers>,
 }
 
 impl Turns {
@@ -51,10 +48,7 @@ impl Turns {
             return true;
         }
         let (give, turn) = bounded(1);
-        match queue.waiting.iter_mut().find(|(known, _)| *known == source) {
-            Some((_, readers)) => readers.push_back((conn, give)),
-            None => queue.waiting.push_back((source, [(conn, give)].into())),
-        }
+        queue.waiting.change(source, |readers| readers.push_back((conn, give)));
         drop(queue);
         turn.recv().is_ok()
     }
@@ -62,35 +56,23 @@ impl Turns {
     /// Gives a turn that has ended to the next reader.
     fn pass_on(&self) {
         let mut queue = self.0.lock();
-        let Some((source, mut readers)) = queue.waiting.pop_front() else {
+        let Some((_, give)) = queue.waiting.serve(None, VecDeque::pop_front) else {
             queue.taken -= 1;
             return;
         };
-        let next = readers.pop_front();
-        if !readers.is_empty() {
-            queue.waiting.push_back((source, readers));
-        }
         drop(queue);
-        if let Some((_, give)) = next {
-            // Its reader waits until it has received this.
-            let _ = give.send(());
-        }
+        // Its reader waits until it has received this.
+        let _ = give.send(());
     }
 
     /// Wakes the reader of the closed `conn` without a turn, so that its thread ends at once.
     pub(super) fn cancel(&self, source: Source, conn: ConnId) {
-        self.0.lock().waiting.retain_mut(|(known, readers)| {
-            if *known == source {
-                readers.retain(|(id, _)| *id != conn);
-            }
-            !readers.is_empty()
-        });
+        self.0.lock().waiting.change(source, |readers| readers.retain(|(id, _)| *id != conn));
     }
 
     /// The number of readers of `source` that wait.
     pub(super) fn waiting(&self, source: Source) -> usize {
-        let queue = self.0.lock();
-        queue.waiting.iter().find(|(known, _)| *known == source).map_or(0, |(_, it)| it.len())
+        self.0.lock().waiting.get(&source).map_or(0, VecDeque::len)
     }
 }
 

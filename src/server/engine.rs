@@ -11,7 +11,6 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
-use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -20,21 +19,15 @@ use crate::domain::ids::{Name, Named};
 use crate::domain::{Address, Chat, ClusterId, Message, MessageType, NodeId, Term};
 use crate::error::RequestError;
 use crate::network::ConnId;
-use crate::server::consensus::raft::LeaderPolicy;
+use crate::server::ServerState;
 use crate::server::core::Core;
 use crate::server::core::connections::Blocked;
-#[cfg(feature = "replicated-log")]
-use crate::server::replicated_log::LogEngine;
-#[cfg(feature = "ring")]
-use crate::server::ring::Ring;
-use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
-use crate::server::{Design, ServerState};
 use crate::storage::LogEvent;
+use crate::trace::view::DesignView;
 
 mod recovery;
 
-use crate::trace::view::DesignView;
 pub(super) use recovery::Recovery;
 
 /// Events of connections, sessions and other servers that the engine must know about.
@@ -234,60 +227,4 @@ pub(super) trait Engine: Debug + Recovery + Send {
     /// Adds to `status` what the design knows about the server and each listed room, such as its replicas and number of
     /// messages.
     fn describe(&self, core: &Core, status: &mut Status);
-}
-
-/// The engine of a server.
-#[derive(Debug)]
-pub(super) enum AnyEngine {
-    /// `ring`
-    #[cfg(feature = "ring")]
-    Ring(Box<Ring>),
-    /// `sequencer` and `raft`
-    #[cfg(feature = "replicated-log")]
-    ReplicatedLog(Box<LogEngine>),
-}
-
-impl AnyEngine {
-    /// The engine of the design in `config`.
-    pub(super) fn new(config: &NodeConfig, now: Instant) -> Self {
-        match config.design {
-            #[cfg(feature = "ring")]
-            Design::Ring => Self::Ring(Ring::new(config, now).into()),
-            #[cfg(feature = "replicated-log")]
-            Design::Sequencer => Self::with_log(LeaderPolicy::Bully, config),
-            #[cfg(feature = "replicated-log")]
-            Design::Raft => Self::with_log(LeaderPolicy::RandomTimeout, config),
-            #[cfg(not(all(feature = "ring", feature = "replicated-log")))]
-            design => panic!("{design} was refused: this program was built without it"),
-        }
-    }
-
-    #[cfg(feature = "replicated-log")]
-    fn with_log(policy: LeaderPolicy, config: &NodeConfig) -> Self {
-        Self::ReplicatedLog(LogEngine::new(policy, config).into())
-    }
-}
-
-impl Deref for AnyEngine {
-    type Target = dyn Engine;
-
-    fn deref(&self) -> &Self::Target {
-        match self {
-            #[cfg(feature = "ring")]
-            Self::Ring(ring) => &**ring,
-            #[cfg(feature = "replicated-log")]
-            Self::ReplicatedLog(engine) => &**engine,
-        }
-    }
-}
-
-impl DerefMut for AnyEngine {
-    fn deref_mut(&mut self) -> &mut Self::Target {
-        match self {
-            #[cfg(feature = "ring")]
-            Self::Ring(ring) => &mut **ring,
-            #[cfg(feature = "replicated-log")]
-            Self::ReplicatedLog(engine) => &mut **engine,
-        }
-    }
 }

@@ -32,15 +32,12 @@ pub mod consensus;
 #[cfg(feature = "replicated-log")]
 mod packed;
 
-pub(crate) mod recovery;
 pub mod settings;
 
 pub mod planted;
 pub(crate) mod terms;
 pub mod threads;
 
-#[cfg(test)]
-mod class_diagram_tests;
 #[cfg(any(test, fuzzing))]
 #[cfg_attr(not(test), expect(dead_code, reason = "most of it is for tests"))]
 #[expect(clippy::unwrap_used, reason = "Clippy knows tests by `cfg(test)` alone")]

@@ -1,41 +1,61 @@
-//! `ServerNode`: a complete server as a state machine.
+//! `ServerNode` of the class diagram: a complete server as a state machine.
 //!
 //! ```text
-//!   reader threads ─┐                            ┌─▶ cm (Network): frames to connections, dials
-//!   election        ├─ lock ─▶ ServerNode ───────┤
-//!   heartbeat-mon.  │          process_message   └─▶ log (Storage): records to sync
-//!   timeout-checker │          on_…, tick_…
-//!   log-writer     ─┘          settle            (all of them only queue; the thread
-//!                                                 unlocks, then flushes)
+//!   the diagram                        here
+//!   ServerNode                         ServerNode { core, engine }, which dereferences to `core`
+//!   ├ server_id, ip_address, port      fields of `core`: `node.server_id`
+//!   ├ left_neighbor, right_neighbor    fields of `core`
+//!   ├ servers, managed_rooms           fields of `core`
+//!   ├ leader_id, ServerState           `leader_id()`, `state()`: the engine knows them
+//!   ├ number_of_rooms                  `number_of_rooms()`: it follows from the MetadataStore
+//!   ├ ElectionModule, FailureDetector  `election_module`, `failure_detector`: fields of `core`
+//!   ├ MetadataStore                    `metadata_store()`: in the engine of the design `ring`
+//!   ├ CausalMulticastHandler           `causal_multicast_handler()`: likewise
+//!   └ ConnectionManager, UDPHandler    `step.cm`: the threads own the sockets, and lend them for each step
 //! ```
 //!
-//! It owns the parts of the class diagram and leaves all decisions to them. It does no I/O. A thread (or the simulator)
-//! locks it, passes in a message, a tick or the end of a sync, calls [`settle`](ServerNode::settle) once for the batch,
-//! and unlocks it. Only then is the queued I/O done.
+//! The diagram's methods stand in this file. Those that are the same in all designs need only the [`Core`]. Three stand
+//! elsewhere: [`start`](ServerNode::start) and [`run`](ServerNode::run) with the threads that they start, and
+//! [`create_room`](Core::create_room) below the engines, which call it.
 //!
-//! Its methods are grouped by topic: [`neighbours`](crate::server::core::neighbours) (the ring),
-//! [`peers`](crate::server::core::peers) (links
-//! between servers), [`founding`](crate::server::core::founding) (cluster ids),
-//! [`discovery`](crate::server::core::discovery) (UDP), [`leadership`](crate::server::ring::leadership) (elections and
-//! room locations), [`clients`](crate::server::core::clients) (requests), [`rooms`](crate::server::ring::rooms)
-//! (replicas and delivery), [`sync`](crate::server::ring::sync) (anti-entropy), [`recovery`](crate::server::recovery)
-//! (the log at startup), [`status`](crate::server::core::status) (STATUS).
-//!
-//! Source: the class diagram, `ServerNode`.
+//! A node does no I/O. A thread (or the simulator) locks it, passes in a message, a tick or the end of a sync, calls
+//! [`settle`](ServerNode::settle) once for the batch, and unlocks it. Only then is the queued I/O done.
 
+use std::fmt::Display;
+use std::net::SocketAddr;
 use std::ops::{Deref, DerefMut};
 use std::time::Instant;
 
-use crate::domain::{NodeId, Term};
+use crate::domain::content::{DiscoveryContent, Hello, JoinRoom};
+use crate::domain::request_checks::{check_name, parse};
+use crate::domain::sealed::{opened, sealed};
+use crate::domain::{Chat, Message, NodeId, ServerState, Term};
 use crate::network::ConnId;
-use crate::server::ServerState;
 use crate::server::core::Core;
-use crate::server::engine::{AnyEngine, CoreEvent};
-use crate::server::step::Step;
-use crate::storage::{LogEvent, LogIndex};
+use crate::server::core::connections::{Blocked, Role};
+use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
+use crate::server::engine::CoreEvent;
+use crate::server::step::{Flow, Step};
+pub(super) use designs::AnyEngine;
+use inbound::log_message;
+
+mod chats;
+mod clients;
+mod designs;
+mod inbound;
+mod peers;
+pub(crate) mod recovery;
+mod status;
+mod steps;
 
 #[doc(hidden)]
 pub use crate::old_paths::server_node::*;
+
+/// The most rooms whose history one session is sent at the same time. Each step looks at all of them.
+const REPLAYS_MAX: usize = 16;
+
+/// The most servers named in an answer over UDP. The client learns the others from the first one.
+const ANSWER_SERVERS_MAX: usize = 8;
 
 /// A server of the cluster, without its sockets, files and threads. It dereferences to the [`Core`] that all designs
 /// share: `node.managed_rooms`.
@@ -83,92 +103,209 @@ impl ServerNode {
         self.engine.leadership(&self.core).state
     }
 
-    /// Handles the end of a connection. `reason` is for the log.
-    pub fn handle_closed(&mut self, conn: ConnId, reason: &str, step: &Step) {
-        self.core.connection_ended(conn, reason, step);
-        self.handle_events(step);
+    /// The number of rooms that this server hosts, by `room_locations`.
+    #[cfg(feature = "ring")]
+    pub fn number_of_rooms(&self) -> usize {
+        let located = self.metadata_store().into_iter().flat_map(|it| it.room_locations().values());
+        located.filter(|host| **host == self.core.server_id).count()
     }
 
-    /// Delivers the core's events to the engine.
-    pub(super) fn handle_events(&mut self, step: &Step) {
-        while let Some(event) = self.core.agenda.next_event() {
-            self.engine.on_event(&mut self.core, event, step);
-        }
-    }
-
-    /// Handles an event of the log. Each event gets a step of its own.
-    pub fn on_log_event(&mut self, event: LogEvent) {
-        if let LogEvent::Synced(index) = event {
-            self.core.heartbeat_stats.synced = index;
-        }
-        self.engine.on_log_event(&mut self.core, event);
-    }
-
-    /// The log is synced up to `index`.
-    pub fn on_synced(&mut self, index: LogIndex) {
-        self.on_log_event(LogEvent::Synced(index));
-    }
-
-    /// Handles a tick of the heartbeat monitor.
-    pub fn tick_heartbeat(&mut self, step: &Step) {
+    /// Handles a message from `conn`, by the role of that connection. [`Flow::Wait`] changes nothing: the same message
+    /// is handed in again later.
+    pub fn process_message(&mut self, conn: ConnId, msg: &Message, step: &Step) -> Flow {
         if let Some(trace) = step.trace {
-            trace.timer("heartbeat");
+            trace.received(conn, msg);
         }
-        let core = &mut self.core;
-        core.heartbeat_stats.beat(step.now, core.config.timing.detector.heartbeat_interval);
-        core.heartbeat_stats.watch_disk(step.log.appended(), step.now);
-        let is_full = !step.log.takes_more()
-            || step.log.fault().is_some()
-            || core.heartbeat_stats.disk_hangs(step.now);
-        if std::mem::replace(&mut core.failure_detector.own_status.is_full, is_full) != is_full {
-            self.engine.on_event(core, CoreEvent::DisksChanged, step);
-        }
-        self.engine.heartbeat(core, step);
-        core.broadcast_server_discovery(step);
-    }
-
-    /// Handles a tick of the timeout checker: silence, elections, dials, anti-entropy and waiting requests.
-    pub fn tick_timeouts(&mut self, step: &Step) {
+        let role = self.core.hear(conn, step);
+        let sender: &dyn Display =
+            if let Some(Role::Peer(node_id)) = &role { node_id } else { &conn };
+        log_message(sender, msg.message_type, &msg.room_id, &msg.message_id);
+        let flow = match role {
+            None => Flow::Close,
+            Some(Role::New) => self.process_request(conn, None, msg, step),
+            Some(Role::Peer(node_id)) => self.process_peer_message(conn, &node_id, msg, step),
+            Some(Role::Client(session)) => match Chat::of(msg) {
+                Some(chat) => self.handle_chats(conn, &session, &[chat], step).1,
+                None => self.process_request(conn, Some(&session), msg, step),
+            },
+        };
         if let Some(trace) = step.trace {
-            trace.timer("timeouts");
+            trace.taken(conn, flow == Flow::Wait, &self.standing());
         }
-        self.check_silence(step);
-        self.core.election_module.tick(step.now, step.cm);
-        self.engine.tick(&mut self.core, step);
-        self.core.dial_servers(step);
-        self.core.check_connections(step);
-        self.expire_presence(step);
-        self.core.limits.written.expire(step.now);
-        self.forget_makers(step.now);
-        self.handle_events(step);
+        flow
     }
 
-    /// Call before [`stop`](Core::stop). In the designs with one order, a leader asks another server to take over.
-    /// [`hands_over`](Core::hands_over) is true until that server leads.
-    pub fn resign(&mut self, step: &Step) {
-        self.engine.on_event(&mut self.core, CoreEvent::Resigning, step);
+    /// Handles JOIN_ROOM. Once the room has a host and its history is here, the client becomes a member, and receives
+    /// the ACK and the history that it asked for.
+    pub(crate) fn handle_join_room(
+        &mut self,
+        conn: ConnId,
+        session: &str,
+        msg: &Message,
+        step: &Step,
+    ) -> Result<(), Blocked> {
+        let join: JoinRoom = parse(msg)?;
+        check_name(msg, "room name", &msg.room_id)?;
+        let (exists, rooms) = (self.engine.has_room(&self.core, &msg.room_id), self.count_rooms());
+        self.core.may_enter(session, msg, exists, rooms)?;
+        if self.engine.count_replays(session, None) >= REPLAYS_MAX {
+            let reason = "the history of other rooms is still being sent";
+            return Err(self.core.must_read_first(session, &msg.message_id, reason));
+        }
+        self.engine.join_room(&mut self.core, conn, session, msg, &join, step)
     }
 
-    /// Call after each batch of steps, before unlocking. Sends confirmations to other servers, and messages and
-    /// acknowledgements to clients. Also retries waiting requests.
-    pub fn settle(&mut self, step: &Step) {
-        self.core.tell_departures(step);
-        self.core.tell_watchers(step);
-        self.handle_events(step);
-        self.core.lifecycle.settled = self.engine.settle(&mut self.core, step);
-        self.handle_events(step);
-        self.core.retry_after_news(step);
-    }
-
-    /// Whether another step could do more at once: send more history, notify members of sessions that left, or apply
-    /// more committed entries.
-    pub fn has_more_to_do(&self) -> bool {
-        self.core.agenda.count_departures() > 0 || self.core.lifecycle.settled.has_more_to_do
+    /// Recomputes the neighbours after a server joined or left, and informs the engine.
+    pub(crate) fn recompute_ring(&mut self, step: &Step) {
+        let (left, right) = self.core.get_neighbors(&self.core.server_id);
+        let ids = |neighbor: &Option<RingNeighbor>| neighbor.as_ref().map(|n| n.server_id.clone());
+        let (left_id, right_id) = (ids(&left), ids(&right));
+        let changed =
+            left_id != ids(&self.core.left_neighbor) || right_id != ids(&self.core.right_neighbor);
+        self.core.left_neighbor = left;
+        self.core.right_neighbor = right;
+        if changed {
+            let ring: Vec<String> = self.core.ring().iter().map(NodeId::to_string).collect();
+            log::info!("ring: {}", ring.join(" -> "));
+        }
+        let leader = self.leader_id();
+        self.core.watch_near_servers(leader.as_ref(), step);
+        self.engine.on_event(&mut self.core, CoreEvent::RingChanged, step);
+        self.core.agenda.note_progress();
     }
 }
 
-/// Splits `host:port`. The port is 0 if there is none.
-pub(super) fn split_address(address: &str) -> (String, u16) {
-    let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
-    (host.trim_matches(['[', ']']).to_string(), port.parse().unwrap_or(0))
+impl Core {
+    /// Starts the failure detector for every connected server.
+    pub fn start_failure_detection(&mut self, step: &Step) {
+        self.failure_detector.start_monitoring(step.now);
+    }
+
+    /// A connection was opened: accepted from `addr`, or `dialled` by this server. The socket is known only as `conn`.
+    pub fn handle_join(
+        &mut self,
+        conn: ConnId,
+        addr: SocketAddr,
+        dialled: Option<String>,
+        step: &Step,
+    ) {
+        let dials_out = dialled.is_some();
+        self.add_connection(conn, addr, dialled, step.now);
+        if dials_out {
+            step.cm.send_to_conn(conn, &self.hello(conn).to_frame());
+        }
+    }
+
+    /// Broadcasts over UDP that this server exists, if it is time.
+    pub(crate) fn broadcast_server_discovery(&mut self, step: &Step) {
+        if self.begins_broadcast(step.now) {
+            step.cm.send_udp(&sealed(self.config.key.as_ref(), self.news_of_itself()), None);
+        }
+    }
+
+    /// Handles a datagram.
+    pub fn handle_udp_message(&mut self, msg: &Message, from: SocketAddr, step: &Step) {
+        match opened(self.config.key.as_ref(), msg) {
+            Some((_, content @ DiscoveryContent::Server { .. }, is_proven))
+                if is_proven || self.config.key.is_none() =>
+            {
+                self.handle_server_discovery(&content, None, step);
+            }
+            Some((msg, DiscoveryContent::Client { cluster, padding }, _)) => {
+                self.handle_client_discovery(&cluster, padding.len(), &msg, from, step);
+            }
+            _ => log::debug!("ignoring a datagram from {from} on the discovery port"),
+        }
+    }
+
+    /// Another server exists: the connected server `from` says so, or an unverified datagram.
+    pub(crate) fn handle_server_discovery(
+        &mut self,
+        content: &DiscoveryContent,
+        from: Option<&NodeId>,
+        step: &Step,
+    ) {
+        let DiscoveryContent::Server { cluster, cluster_id, design, incarnation, address } =
+            content
+        else {
+            return;
+        };
+        if *cluster != self.config.cluster
+            || *design != self.config.design.name()
+            || *incarnation == self.config.incarnation
+        {
+            return;
+        }
+        let id = incarnation.node_id();
+        let Some(from) = from else { return self.meet(&id, address, *cluster_id, step) };
+        self.hear_of_server(&id, address, step.now);
+        if let Some(info) = self.servers.get_mut(&id).filter(|_| id == *from) {
+            info.address.clone_from(address);
+        }
+    }
+
+    /// Handles a client's search for servers. The answer may have at most `bytes_max`.
+    pub(crate) fn handle_client_discovery(
+        &mut self,
+        cluster: &str,
+        bytes_max: usize,
+        msg: &Message,
+        to: SocketAddr,
+        step: &Step,
+    ) {
+        if *cluster == *self.config.cluster && self.is_ready() && self.may_answer_client(step.now) {
+            self.send_rooms_to_client(msg, bytes_max, to, step);
+        }
+    }
+
+    /// Answers a client over UDP with the servers that fit. The rooms follow over TCP.
+    pub(crate) fn send_rooms_to_client(
+        &self,
+        msg: &Message,
+        bytes_max: usize,
+        to: SocketAddr,
+        step: &Step,
+    ) {
+        let mut servers = self.live_addresses();
+        servers.truncate(ANSWER_SERVERS_MAX);
+        while !servers.is_empty() {
+            let content = DiscoveryContent::Found {
+                cluster: self.config.cluster.clone(),
+                servers: servers.clone(),
+                leader: None,
+                rooms: Vec::new(),
+            };
+            let answer = self.discovery().with_id(&msg.message_id).with_content(&content);
+            let answer = sealed(self.config.key.as_ref(), answer);
+            if answer.to_frame().len() <= bytes_max {
+                step.cm.send_udp(&answer, Some(to));
+                return;
+            }
+            servers.pop();
+        }
+    }
+
+    /// The left and right neighbours of `my_id` among the live servers. `None` if there is no other server.
+    pub fn get_neighbors(&self, my_id: &NodeId) -> (Option<RingNeighbor>, Option<RingNeighbor>) {
+        let ring = self.ring();
+        let Some(at) = ring.iter().position(|id| id == my_id) else { return (None, None) };
+        if ring.len() == 1 {
+            return (None, None);
+        }
+        let left = &ring[(at + ring.len() - 1) % ring.len()];
+        let right = &ring[(at + 1) % ring.len()];
+        (Some(self.ring_neighbor(left)), Some(self.ring_neighbor(right)))
+    }
+
+    /// Updates what is known of a server from its HELLO.
+    pub fn update_neighbour_id(&mut self, hello: &Hello) -> &mut ServerInfo {
+        let info = self
+            .servers
+            .entry(hello.id.clone())
+            .or_insert_with(|| ServerInfo::heard_of(&hello.address));
+        info.address.clone_from(&hello.address);
+        info.incarnation = Some(hello.incarnation.clone());
+        info.disk_id = Some(hello.disk_id.clone());
+        info
+    }
 }

@@ -3,11 +3,10 @@
 use std::str::FromStr;
 use std::time::Duration;
 
+use crate::domain::checked::NUMBER_MAX;
 use crate::domain::{Address, ClusterId, ClusterName, Incarnation, Key, NodeId};
 use crate::error::StartError;
 use crate::server::Design;
-use crate::server::core::failure_detector::DetectorTiming;
-use crate::server::core::limits::ClientLimits;
 use crate::server::election::{ElectionKind, ElectionTiming};
 
 mod retain;
@@ -105,6 +104,62 @@ pub struct NodeConfig {
     pub limits: ClientLimits,
     /// The seed of the random numbers of this incarnation.
     pub seed: u64,
+}
+
+/// The limits that an operator can configure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClientLimits {
+    /// The most rooms in the cluster. In the design `ring` a change of servers processes all rooms in one step: 5,000
+    /// take 0.1 s.
+    pub rooms_max: usize,
+    /// The most rooms that one user may be in, and that one user or address may create on this server.
+    pub rooms_per_user: usize,
+    /// The share of the server's time that one guest or user may use, in percent.
+    pub request_share: u32,
+    /// How much one user or address may write to this server per day, in bytes.
+    pub bytes_per_day: u64,
+    /// The most memory for stored messages, in bytes.
+    pub history_memory_max: u64,
+    /// The most accounts in the cluster.
+    pub accounts_max: usize,
+}
+
+impl Default for ClientLimits {
+    fn default() -> Self {
+        Self {
+            rooms_max: 5_000,
+            rooms_per_user: 500,
+            request_share: 10,
+            bytes_per_day: 1 << 30,
+            history_memory_max: NUMBER_MAX,
+            accounts_max: 100_000,
+        }
+    }
+}
+
+/// The intervals and timeouts of the failure detector.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DetectorTiming {
+    /// From one heartbeat to the next.
+    pub heartbeat_interval: Duration,
+    /// After this much silence a neighbour or the leader is dead. It is suspect after half of it.
+    pub server_timeout: Duration,
+    /// After this much silence a client is sent a HEARTBEAT.
+    pub client_heartbeat_after: Duration,
+    /// After this much silence a client is considered gone.
+    pub client_timeout: Duration,
+}
+
+impl Default for DetectorTiming {
+    /// Up to eight heartbeats in a row may be lost before a server is declared dead. A phone may sleep for 30 s.
+    fn default() -> Self {
+        Self {
+            heartbeat_interval: Duration::from_millis(100),
+            server_timeout: Duration::from_millis(800),
+            client_heartbeat_after: Duration::from_secs(10),
+            client_timeout: Duration::from_secs(30),
+        }
+    }
 }
 
 /// Which users may join.

@@ -105,7 +105,7 @@ pub(super) fn config(id: &str, peers: &[&str], start: u64) -> NodeConfig {
         erase_within: crate::server::settings::ERASE_WITHIN,
         log_tail_bytes: TAIL_BYTES,
         uncommitted_bytes_max: UNCOMMITTED_BYTES_MAX,
-        limits: crate::server::core::limits::ClientLimits::default(),
+        limits: crate::server::settings::ClientLimits::default(),
         seed: start,
     }
 }

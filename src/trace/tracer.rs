@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use super::entry::{Entry, What, Who};
 use super::event::Run;
 use super::network::Traced;
-use crate::domain::{Frame, Incarnation, Message, MessageType, NodeId, ServerState, Term};
+use crate::domain::{Chat, Frame, Incarnation, Message, MessageType, NodeId, ServerState, Term};
 use crate::network::{ConnId, Network};
 use crate::storage::LogIndex;
 
@@ -195,6 +195,25 @@ impl Tracer {
         msg.trace = msg.trace.filter(|name| name.len() <= FRAME_NAME_BYTES_MAX);
         state.push(&self.node, What::Received { from, msg });
         state.cause = state.entries.len();
+    }
+
+    /// Like [`received`](Self::received), for a client's CHAT. Strangers see only that something was said.
+    pub(crate) fn received_chat(&self, conn: ConnId, chat: &Chat) {
+        let blank = || Message::new(MessageType::Chat, "");
+        self.received(conn, &if self.shows_texts() { chat.to_message() } else { blank() });
+    }
+
+    /// Records that `chats` were handled together with the last one from `conn`. They stand before the effects of all.
+    pub(crate) fn received_with_it(&self, conn: ConnId, chats: &[Chat]) {
+        let shown = if self.shows_texts() { chats } else { &[] };
+        let mut state = self.state.lock();
+        for chat in shown {
+            let msg = Box::new(chat.to_message());
+            let from = state.sender(conn, &msg);
+            let (at, entry) = (state.cause, state.entry(&self.node, What::Received { from, msg }));
+            state.entries.insert(at, entry);
+            state.cause += 1;
+        }
     }
 
     /// Call when the message from `conn` is handled, or must be handled again later (`waits`), with the new status `standing`.

@@ -12,10 +12,12 @@ use std::time::{Duration, Instant};
 
 use crate::domain::{Message, MessageType, NodeId, VectorClock};
 use crate::error::RequestError;
+use crate::fairness::Bucket;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
 use crate::server::core::Core;
-use crate::server::core::limits::{Account, REQUEST_WORK};
+use crate::server::core::failure_detector::TimerType;
+use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::sessions::NAME_WAIT_MAX;
 use crate::server::step::{Flow, Step};
 
@@ -66,7 +68,7 @@ pub(crate) struct Conn {
     /// The request that is waiting. Boxed, because most connections have none.
     pub(crate) waiting: Option<Box<Waiting>>,
     /// The work that it requested.
-    pub(crate) account: Account,
+    pub(crate) work: Bucket,
     /// The user as whom its client has logged in.
     pub(crate) login: Option<Arc<str>>,
     /// Its gateway, if the client uses the first protocol or an old name.
@@ -143,9 +145,39 @@ pub(crate) struct LocalClient {
 }
 
 impl Core {
-    /// Whether another server is at the other end of `conn`.
-    pub(crate) fn is_server(&self, conn: ConnId) -> bool {
-        self.conns.get(&conn).is_some_and(|conn| matches!(conn.role, Role::Peer(_)))
+    /// Adds the connection `id`, which has not introduced itself yet.
+    pub(crate) fn add_connection(
+        &mut self,
+        id: ConnId,
+        addr: SocketAddr,
+        dialled: Option<String>,
+        now: Instant,
+    ) {
+        let conn = Conn {
+            role: Role::New,
+            addr,
+            dialled,
+            opened_at: now,
+            heard_at: None,
+            waiting: None,
+            work: Bucket::default(),
+            login: None,
+            first: None,
+        };
+        self.conns.insert(id, conn);
+        self.agenda.unsettled.insert(id);
+    }
+
+    /// Records a sign of life from `conn`, and returns its role.
+    pub(crate) fn hear(&mut self, conn: ConnId, step: &Step) -> Option<Role> {
+        let known = self.conns.get_mut(&conn)?;
+        let role = known.role.clone();
+        if known.heard_at.replace(step.now) != Some(step.now)
+            && let Role::Client(session) = &role
+        {
+            self.failure_detector.reset_timer(session, TimerType::Client, step.now);
+        }
+        Some(role)
     }
 
     /// The gateway of `conn`, if its client uses the first protocol.
@@ -233,7 +265,7 @@ impl Core {
             return;
         }
         for id in &self.agenda.unsettled {
-            let Some(conn) = self.conns.get_mut(id).filter(|conn| !conn.account.is_over) else {
+            let Some(conn) = self.conns.get_mut(id).filter(|conn| !conn.work.is_over) else {
                 continue;
             };
             let Some(waiting) = &mut conn.waiting else { continue };
@@ -246,8 +278,8 @@ impl Core {
     /// Refuses connections that were silent for too long, and resumes or refuses waiting requests.
     pub(crate) fn check_connections(&mut self, step: &Step) {
         let mut silent = Vec::new();
-        let share = self.config.limits.request_share;
-        self.limits.accounts.expire(step.now, share);
+        let drain = self.drain(step);
+        self.limits.work.expire(drain);
         let conns = &mut self.conns;
         let is_unsettled = |conn: &Conn| conn.role == Role::New || conn.waiting.is_some();
         self.agenda.unsettled.retain(|id| conns.get(id).is_some_and(is_unsettled));
@@ -259,8 +291,7 @@ impl Core {
             {
                 silent.push((*id, conn.dialled.clone()));
             }
-            let is_paid_off =
-                conn.account.is_over && !self.limits.accounts.hold_up(conn, step.now, share);
+            let is_paid_off = conn.work.is_over && !self.limits.work.hold_up(conn, drain);
             let Some(waiting) = &mut conn.waiting else { continue };
             let is_free = |name: &str| self.presence.holder_of_name(name, "", step.now).is_none();
             if step.now >= waiting.since + waiting.limit

@@ -29,6 +29,9 @@ use crate::domain::{Message, MessageType, NodeId, Term};
 use crate::network::Transport;
 use crate::server::planted;
 
+#[doc(hidden)]
+pub use crate::old_paths::failure_detector::*;
+
 /// Servers that are not near get only every fourth heartbeat, and four times the timeout.
 const FAR: u32 = 4;
 
@@ -39,31 +42,6 @@ pub enum TimerType {
     Server,
     /// A client; its timer's id is the session.
     Client,
-}
-
-/// The intervals and timeouts of the detector.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DetectorTiming {
-    /// From one [`send_heartbeat`](FailureDetector::send_heartbeat) to the next. The caller keeps this interval.
-    pub heartbeat_interval: Duration,
-    /// After this much silence a neighbour or the leader is dead. It is suspect after half of it.
-    pub server_timeout: Duration,
-    /// After this much silence a client is sent a HEARTBEAT.
-    pub client_heartbeat_after: Duration,
-    /// After this much silence a client is considered gone.
-    pub client_timeout: Duration,
-}
-
-impl Default for DetectorTiming {
-    /// Up to eight heartbeats in a row may be lost before a server is declared dead. A phone may sleep for 30 s.
-    fn default() -> Self {
-        Self {
-            heartbeat_interval: Duration::from_millis(100),
-            server_timeout: Duration::from_millis(800),
-            client_heartbeat_after: Duration::from_secs(10),
-            client_timeout: Duration::from_secs(30),
-        }
-    }
 }
 
 /// What this server reports about itself in its heartbeats. Other parts of the server set these fields.

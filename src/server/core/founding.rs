@@ -97,11 +97,6 @@ impl Core {
         self.cluster.ids.first().copied()
     }
 
-    /// Whether `id` is a current or former id of this server's cluster.
-    pub(crate) fn is_own_cluster(&self, id: ClusterId) -> bool {
-        self.cluster.ids.contains(&id)
-    }
-
     /// Whether this server has yet to learn its cluster from its `--peers`.
     pub(crate) fn waits_for_peers(&self) -> bool {
         self.cluster_id().is_none() && self.cluster.dials.has_peers()

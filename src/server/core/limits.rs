@@ -1,477 +1,107 @@
-//! Limits how much work one client can cause on this server.
+//! The limits that keep one client from harming the others.
 //!
-//! ```text
-//!   requested work   ████████████████▏ 500 ms   the server keeps reading
-//!                    ████████████████████       above the limit: it pauses until enough is paid off
-//!                    ◀── 10 % of the elapsed time is paid off
-//! ```
+//! | what is limited | above the limit | module |
+//! |---|---|---|
+//! | the server's time | the connection is not read for a while | [`work`] |
+//! | the bytes written per day, and the memory of stored messages | the request is refused | [`written`] |
+//! | the rooms that a user creates or is in | the request is refused | [`rooms_made`] |
+//! | guests | the client is refused | [`guests`] |
 //!
-//! Each request takes a bounded amount of work. But a client could send requests without pause, delay the others, and
-//! flood them with join and leave notices. So each connection has an account of the work that it requested. While the
-//! account is over the limit, the server does not read from the connection. It does not refuse anything.
-//!
-//! Anyone can open thousands of connections. So all strangers from one address also share an account, and so do all
-//! sessions of a user who has logged in. A client starts with the greatest debt that an earlier client left behind at its
-//! address, so a new name does not clear the debt. Debts are not added up, so that a school behind one address is not
-//! slowed down.
-//!
-//! Work is estimated from the number of messages and receivers, so that every run of the simulator gets the same
-//! values. A running server also charges the time of each slow request, in case the estimate was too low.
-//!
-//! A user who has logged in pays for each message, too. That limits the user's rate to about 600 messages a second, after the
-//! first 3,000. A guest could take more names, so the address pays for each message, too. While the address is over the limit, each
-//! of its clients may send about 30 messages a second, a few at a time: a flood is slowed down, but people who type at the same address are not.
-//! The server's own machine is exempt, because a proxy or a benchmark may run there. Its guests pay only for CHATs that are repeated,
-//! refused, long or have line breaks.
+//! No request is looked at while its connection pauses. After that, a CHAT meets the limits twice:
+//! [`admit_chats`](Core::admit_chats) before the engine gets it, and [`charge_chats`](Core::charge_chats) afterwards.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::collections::BTreeSet;
 
-use crate::domain::checked::NUMBER_MAX;
-use crate::domain::{Chat, Content, Message, MessageType, NodeId};
-use crate::error::RequestError;
-use crate::network::{ConnId, source_of};
+use crate::domain::content::Limit;
+use crate::domain::{Chat, NodeId};
+use crate::network::ConnId;
 use crate::server::core::Core;
-use crate::server::core::connections::{Blocked, Conn, Role};
+use crate::server::core::clients::{WAITING_BYTES_MAX, not_ready};
+use crate::server::core::connections::Blocked;
+use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::step::Step;
 
 mod guests;
 mod key_faults;
 mod rooms_made;
+mod work;
 mod written;
 
+#[doc(hidden)]
+pub use crate::old_paths::limits::*;
+pub(crate) use work::*;
 pub(crate) use written::Writer;
 
 /// What clients and strangers have used of their limits.
 #[derive(Debug, Default)]
 pub(crate) struct Limits {
     /// The work that clients requested, per user and address.
-    pub(crate) accounts: Accounts,
+    pub(super) work: SharedWork,
     /// How much each user has written.
-    pub(crate) written: written::Written,
+    written: written::Written,
     /// Who created each room.
-    pub(crate) rooms_made: rooms_made::RoomsMade,
+    rooms_made: rooms_made::RoomsMade,
     /// Connections without the right cluster key, for the log.
     pub(crate) key_faults: key_faults::KeyFaults,
     /// The other servers that refused guests when they were last connected.
     pub(crate) refusers: BTreeSet<NodeId>,
     /// How many servers were rejected because of [`SERVERS_MAX`](crate::server::core::neighbours::SERVERS_MAX).
-    pub(crate) servers_refused: u64,
+    pub(super) servers_refused: u64,
     /// Whether the first password for a free name creates its account (`--registration open`).
     pub(crate) is_registration_open: bool,
 }
 
-/// The longest content of a request other than CHAT, in bytes. It is parsed while others wait. A room position with
-/// 2,000 server incarnations fits.
-const REQUEST_BYTES_MAX: usize = 64 * 1024;
-/// The same limit before a connection has introduced itself. A proof is hashed while others wait, and has less than a
-/// kilobyte.
-const STRANGER_BYTES_MAX: usize = 8 * 1024;
-
-/// The base cost of any request, in microseconds of work.
-pub(crate) const REQUEST_WORK: u64 = 20;
-/// The cost of sending one message, room or member to the client.
-pub(crate) const TELL_WORK: u64 = 3;
-/// The part of a message that [`TELL_WORK`] covers, in bytes. The rest costs extra.
-pub(crate) const SHORT_BYTES: usize = 1024;
-/// How many bytes of long messages a server sends in a microsecond of work.
-const TOLD_BYTES: u64 = 256;
-/// The free length of a text, in bytes. The rest has to be copied and written on all servers while others wait.
-const FREE_TEXT_BYTES: usize = 4 * 1024;
-/// How many bytes beyond that cost a microsecond of work, on all servers together.
-const TEXT_BYTES: u64 = 16;
-/// A line break costs as much as this many bytes: IRC clients get each line as a message of its own.
-const LINE_BYTES: usize = 512;
-/// More line breaks in one text cost no more, and a step takes no further text after as many.
-pub(crate) const CONTROLS_MAX: usize = 100;
-/// The cost of a deletion, on all servers together. Each one rewrites a part of the history.
-pub(crate) const REWRITE_WORK: u64 = 2_000;
-/// The cost of notifying one member of a room that a user joined or left. Most of it arises at the members, who have to
-/// read it.
-pub(crate) const NOTICE_WORK: u64 = 50;
-
-/// The cost of a message or another entry of a user who has logged in, on all servers together.
-pub(crate) const ENTRY_WORK: u64 = 150;
-/// How many times a message costs its sender, while the sender's address is over the limit.
-const CROWDED_FACTOR: u64 = 20;
-/// The cost of a login to an account, without the hash of its password.
-const LOGIN_WORK: u64 = 2_000;
-/// How many bytes of a user's text cost a microsecond of work.
-const WRITTEN_BYTES: u64 = 8;
-/// How many bytes that are sent to a user cost a microsecond of work.
-const SENT_BYTES: u64 = 64;
-
-/// How much work a client may request at once. A client that reconnects can join a hundred rooms of a hundred members.
-const AT_ONCE: u64 = 500_000;
-/// The longest pause in reading from a connection. Well below the time after which a request is refused.
-const PAUSE_MAX: Duration = Duration::from_secs(1);
-
-/// The shortest pause.
-const PAUSE_LEAST: Duration = Duration::from_millis(100);
-
-/// The limits that an operator can configure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ClientLimits {
-    /// The most rooms in the cluster. In the design `ring` a change of servers processes all rooms in one step: 5,000
-    /// take 0.1 s.
-    pub rooms_max: usize,
-    /// The most rooms that one user may be in, and that one user or address may create on this server.
-    pub rooms_per_user: usize,
-    /// The share of the server's time that one guest or user may use, in percent.
-    pub request_share: u32,
-    /// How much one user or address may write to this server per day, in bytes.
-    pub bytes_per_day: u64,
-    /// The most memory for stored messages, in bytes.
-    pub history_memory_max: u64,
-    /// The most accounts in the cluster.
-    pub accounts_max: usize,
-}
-
-impl Default for ClientLimits {
-    fn default() -> Self {
-        Self {
-            rooms_max: 5_000,
-            rooms_per_user: 500,
-            request_share: 10,
-            bytes_per_day: 1 << 30,
-            history_memory_max: NUMBER_MAX,
-            accounts_max: 100_000,
-        }
-    }
-}
-
-/// The number of line breaks and other control characters in `text`.
-pub(crate) fn count_controls(text: &str) -> usize {
-    // Most texts have none, and the minimum is found many bytes at a time.
-    if text.bytes().fold(u8::MAX, u8::min) >= b' ' {
-        0
-    } else {
-        text.bytes().filter(|byte| *byte < b' ').count()
-    }
-}
-
-/// The amount of work that `share` percent of `time` pays off.
-fn work_in(time: Duration, share: u32) -> u64 {
-    let micros = u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
-    micros.saturating_mul(share.into()) / 100
-}
-
-/// The work that a connection requested and has not paid off yet.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Account {
-    /// In microseconds.
-    pub(crate) work: u64,
-    paid_at: Option<Instant>,
-    /// Whether reading is paused until enough is paid off.
-    pub(crate) is_over: bool,
-}
-
-impl Account {
-    fn pay(&mut self, now: Instant, share: u32) {
-        let since = self.paid_at.replace(now).unwrap_or(now);
-        self.work = self.work.saturating_sub(work_in(now.saturating_duration_since(since), share));
-    }
-
-    /// The debt at `now`.
-    fn debt(&self, now: Instant, share: u32) -> u64 {
-        let since = now.saturating_duration_since(self.paid_at.unwrap_or(now));
-        self.work.saturating_sub(work_in(since, share))
-    }
-
-    /// Adds `work`.
-    fn charge(&mut self, work: u64, now: Instant, share: u32) {
-        self.pay(now, share);
-        self.work = self.work.saturating_add(work).min(AT_ONCE + work_in(PAUSE_MAX, share));
-    }
-
-    /// Updates whether the connection has to pause. A pause lasts at least a tenth of a second, which pays off several
-    /// requests.
-    fn is_still_over(&mut self, now: Instant, share: u32) -> bool {
-        if self.work > 0 {
-            self.pay(now, share);
-        }
-        let spare = if self.is_over { work_in(PAUSE_LEAST, share) } else { 0 };
-        self.is_over = self.work > AT_ONCE.saturating_sub(spare);
-        self.is_over
-    }
-}
-
-/// What one step has sent of a history.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Told {
-    count: u64,
-    bytes: u64,
-    /// The sum of the lengths beyond [`SHORT_BYTES`].
-    pub(crate) long_bytes: usize,
-}
-
-impl Told {
-    /// Counts a frame of `bytes` bytes.
-    pub(crate) fn add(&mut self, bytes: usize) {
-        self.count += 1;
-        self.bytes += bytes as u64;
-        self.long_bytes += bytes.saturating_sub(SHORT_BYTES);
-    }
-}
-
-/// The owner of an account that several connections share.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Payer {
-    /// Connections from one address that have not introduced themselves.
-    Strangers(Option<IpAddr>),
-    /// The sessions of a user who has logged in.
-    User(Arc<str>),
-    /// Clients from one address, for their messages. It pauses none of them: see [`CROWDED_FACTOR`].
-    Senders(IpAddr),
-    /// Clients from one address that disconnected: the greatest debt among them.
-    Former(Option<IpAddr>),
-}
-
-impl Conn {
-    /// The owner of the account that this connection shares with others. Guests and servers share none.
-    fn payer(&self) -> Option<Payer> {
-        match self.role {
-            Role::New => Some(Payer::Strangers(source_of(self.addr.ip()))),
-            Role::Client(_) | Role::Peer(_) => self.login.clone().map(Payer::User),
-        }
-    }
-}
-
-/// The accounts that outlive a connection.
-#[derive(Debug, Default)]
-pub(crate) struct Accounts(BTreeMap<Payer, Account>);
-
-impl Accounts {
-    /// The initial account of a client from `ip`.
-    pub(crate) fn of_newcomer(&self, ip: IpAddr) -> Account {
-        self.0.get(&Payer::Former(source_of(ip))).copied().unwrap_or_default()
-    }
-
-    /// Keeps the debt of an ended `conn`.
-    pub(crate) fn leave(&mut self, conn: &Conn, now: Instant, share: u32) {
-        let mut left = conn.account;
-        left.pay(now, share);
-        if left.work > 0 && matches!(conn.role, Role::Client(_)) {
-            let former = self.0.entry(Payer::Former(source_of(conn.addr.ip()))).or_default();
-            former.pay(now, share);
-            former.work = former.work.max(left.work);
-        }
-    }
-
-    /// Whether `conn` has to pause because of its own requests or those of its [`Payer`]. A stranger's first request never
-    /// waits for other strangers, because it may introduce the client.
-    pub(crate) fn hold_up(&mut self, conn: &mut Conn, now: Instant, share: u32) -> bool {
-        let is_first = conn.role == Role::New && conn.account.paid_at.is_none();
-        let mut is_over = conn.account.is_still_over(now, share);
-        if !is_first && let Some(shared) = conn.payer().and_then(|payer| self.0.get_mut(&payer)) {
-            is_over |= shared.is_still_over(now, share);
-        }
-        conn.account.is_over = is_over;
-        is_over
-    }
-
-    /// Removes accounts that are paid off.
-    pub(crate) fn expire(&mut self, now: Instant, share: u32) {
-        self.0.retain(|_, account| {
-            account.pay(now, share);
-            account.work > 0
-        });
-    }
-}
-
 impl Core {
-    /// Whether `msg` of a client or a stranger may be handled now, considering its length and the work that `conn`
-    /// requested.
-    pub(crate) fn may_ask(
+    /// The first of `chats` that the limits of `session` allow in this step: at least one, or else the reason.
+    pub(crate) fn admit_chats<'a, 'text>(
         &mut self,
-        id: ConnId,
-        role: &Role,
-        msg: &Message,
+        conn: ConnId,
+        session: &str,
+        chats: &'a [Chat<'text>],
         step: &Step,
-    ) -> Result<(), Blocked> {
-        let bytes = if let Content::Object(raw) = &msg.content { raw.get().len() } else { 0 };
-        let is_goodbye = msg.message_type == MessageType::ClientLeave && bytes <= SHORT_BYTES;
-        if is_goodbye || matches!(role, Role::Peer(_)) {
-            return Ok(());
+    ) -> Result<&'a [Chat<'text>], Blocked> {
+        let message_id = chats[0].message_id;
+        self.may_store(session, message_id)?;
+        self.may_write(session, message_id, step)?;
+        if self.clients.get(session).is_some_and(|it| it.waiting_bytes >= WAITING_BYTES_MAX) {
+            return Err(not_ready(message_id, "too many messages wait for their acknowledgement"));
         }
-        self.may_go_on(id, &msg.message_id, step)?;
-        if bytes > SHORT_BYTES {
-            // It was read, and is parsed under the node's lock.
-            self.charge(id, (bytes - SHORT_BYTES) as u64 / TEXT_BYTES, step);
-        }
-        let bytes_max = if *role == Role::New { STRANGER_BYTES_MAX } else { REQUEST_BYTES_MAX };
-        if bytes > bytes_max {
-            let reason = format!("content has {bytes} bytes, the limit is {bytes_max}");
-            let message_id = msg.message_id.clone();
-            return Err(RequestError::InvalidField { message_id, reason }.into());
-        }
-        Ok(())
+        let chats = if self.is_crowded(conn) { &chats[..1] } else { chats };
+        let mut controls = 0;
+        let last = chats.iter().position(|chat| {
+            controls += count_controls(chat.text);
+            controls >= CONTROLS_MAX
+        });
+        Ok(last.map_or(chats, |last| &chats[..=last]))
     }
 
-    /// Whether the next message of `conn` may be handled now, considering the work that it requested before.
-    pub(crate) fn may_go_on(
+    /// Charges `session` for the `chats` that the engine has taken.
+    pub(crate) fn charge_chats(
         &mut self,
-        id: ConnId,
-        message_id: &str,
+        conn: ConnId,
+        session: &str,
+        chats: &[Chat],
         step: &Step,
-    ) -> Result<(), Blocked> {
-        let share = self.config.limits.request_share;
-        let Some(conn) = self.conns.get_mut(&id) else { return Ok(()) };
-        if self.limits.accounts.hold_up(conn, step.now, share) {
-            let message_id = message_id.into();
-            let reason = "this connection exceeds its share of the server's time".into();
-            return Err(Blocked::Wait(RequestError::NotReady { message_id, reason }));
-        }
-        Ok(())
+    ) {
+        let bytes = self.charge_texts(conn, chats, step);
+        self.note_written(session, chats.len(), bytes, step);
     }
 
-    /// Whether a stranger from `ip` may ask the node something now, and charges for it. Gateways ask for clients that the node
-    /// does not know yet. The first question of a connection never waits for other strangers.
-    pub(crate) fn may_stranger_ask(&mut self, ip: IpAddr, is_first: bool, step: &Step) -> bool {
-        let share = self.config.limits.request_share;
-        let shared = self.limits.accounts.0.entry(Payer::Strangers(source_of(ip))).or_default();
-        let may_ask = is_first || !shared.is_still_over(step.now, share);
-        if may_ask {
-            shared.charge(REQUEST_WORK, step.now, share);
-        }
-        may_ask
+    /// The use of the limits by name, for STATUS. The cluster has `rooms` rooms.
+    pub(crate) fn limits_used(&self, rooms: usize, step: &Step) -> [(&'static str, Limit); 4] {
+        let (limits, settings) = (&self.limits, &self.config.limits);
+        let limit = |now, most, refused| Limit { now: now as u64, most: most as u64, refused };
+        let servers = limit(self.servers.len(), SERVERS_MAX, limits.servers_refused);
+        let rooms = limit(rooms, settings.rooms_max, limits.rooms_made.refused);
+        let [daily, memory] = limits.written.limits(settings, step.now);
+        [("servers", servers), ("rooms", rooms), daily, memory]
     }
 
-    /// Charges `conn` for `work`, in microseconds.
-    pub(crate) fn charge(&mut self, conn: ConnId, work: u64, step: &Step) {
-        let share = self.config.limits.request_share;
-        let Some(conn) = self.conns.get_mut(&conn) else { return };
-        conn.account.charge(work, step.now, share);
-        if let Some(payer) = conn.payer() {
-            self.charge_payer(payer, work, step);
-        }
-    }
-
-    /// Charges the user of `conn` for `work` that is free for guests.
-    pub(crate) fn charge_user(&mut self, conn: ConnId, work: u64, step: &Step) {
-        if let Some(user) = self.conns.get(&conn).and_then(|conn| conn.login.clone()) {
-            self.charge_payer(Payer::User(user), work, step);
-        }
-    }
-
-    fn charge_payer(&mut self, payer: Payer, work: u64, step: &Step) {
-        // Each server keeps its own account of a user, but does the work for the user's sessions on all of them.
-        let servers = match &payer {
-            Payer::User(user) => {
-                self.presence.sessions_of(user).len().clamp(1, 1 + self.servers.len())
-            }
-            Payer::Strangers(_) | Payer::Senders(_) | Payer::Former(_) => 1,
-        };
-        let (work, share) = (work.saturating_mul(servers as u64), self.config.limits.request_share);
-        self.limits.accounts.0.entry(payer).or_default().charge(work, step.now, share);
-    }
-
-    /// Whether `user`, whose password is proven, may log in now. Charges for it, and for the notices to `told` sessions.
-    pub(crate) fn may_pay_login(&mut self, user: &str, told: usize, step: &Step) -> bool {
-        let (payer, share) = (Payer::User(user.into()), self.config.limits.request_share);
-        let debt =
-            self.limits.accounts.0.get(&payer).map_or(0, |account| account.debt(step.now, share));
-        // The user's other sessions pause at `AT_ONCE`. One that is sent a long history must not lock out the next one.
-        let may_log_in = debt <= AT_ONCE + work_in(PAUSE_MAX, share) / 2;
-        if may_log_in {
-            self.charge_payer(payer, LOGIN_WORK + told as u64 * NOTICE_WORK, step);
-        }
-        may_log_in
-    }
-
-    /// Charges `conn` for a part of a history.
-    pub(crate) fn charge_history(&mut self, conn: ConnId, part: Told, step: &Step) {
-        self.charge_bytes(conn, part.long_bytes, step);
-        if part.count > 0 {
-            self.charge_user(conn, part.count * TELL_WORK + part.bytes / SENT_BYTES, step);
-        }
-    }
-
-    /// Charges `conn` for an answer with `count` messages, rooms or members.
-    pub(crate) fn charge_told(&mut self, conn: ConnId, count: usize, step: &Step) {
-        self.charge(conn, REQUEST_WORK + count as u64 * TELL_WORK, step);
-    }
-
-    /// Charges `conn` for long messages that it requested. `bytes` is the sum of their lengths beyond [`SHORT_BYTES`]
-    /// each.
-    pub(crate) fn charge_bytes(&mut self, conn: ConnId, bytes: usize, step: &Step) {
-        if bytes > 0 {
-            self.charge(conn, bytes as u64 / TOLD_BYTES, step);
-        }
-    }
-
-    /// Charges `session` for the texts of `chats`. Returns their length in bytes, with six for each control character.
-    pub(crate) fn charge_texts(&mut self, session: &str, chats: &[Chat], step: &Step) -> usize {
-        let (mut all, mut long, mut lines) = (0, 0, chats.len());
-        for Chat { text, .. } in chats {
-            // JSON has up to six bytes for a control character, and IRC may have a line.
-            let controls = count_controls(text);
-            let bytes = text.len() + 5 * controls;
-            all += bytes;
-            lines += controls.min(CONTROLS_MAX);
-            long += bytes.saturating_sub(FREE_TEXT_BYTES) + controls.min(CONTROLS_MAX) * LINE_BYTES;
-        }
-        let Some(conn) = self.clients.get(session).map(|client| client.conn) else { return all };
-        if long > 0 {
-            self.charge(conn, long as u64 / TEXT_BYTES, step);
-        }
-        let Some(sender) = self.conns.get(&conn) else { return all };
-        let address = source_of(sender.addr.ip());
-        if sender.login.is_some() || address.is_some() {
-            let told =
-                chats.first().map_or(0, |chat| self.presence.count_sessions_in(chat.room_id));
-            let each = lines as u64 + all as u64 / TOLD_BYTES;
-            let stored = chats.len() as u64 * ENTRY_WORK + all as u64 / WRITTEN_BYTES;
-            let work = stored + told as u64 * each;
-            self.charge_user(conn, work, step);
-            if let Some(address) = address {
-                self.charge_senders(conn, address, work, step);
-            }
-        }
-        all
-    }
-
-    /// Whether the address of `session` is over the limit for messages.
-    pub(crate) fn is_crowded(&self, session: &str) -> bool {
-        let conn = self.clients.get(session).and_then(|client| self.conns.get(&client.conn));
-        let payer = conn.and_then(|conn| source_of(conn.addr.ip())).map(Payer::Senders);
-        payer
-            .and_then(|payer| self.limits.accounts.0.get(&payer))
-            .is_some_and(|shared| shared.is_over)
-    }
-
-    /// Charges `address` for messages of its client `conn`, and the client too if the address is over the limit.
-    fn charge_senders(&mut self, conn: ConnId, address: IpAddr, work: u64, step: &Step) {
-        let share = self.config.limits.request_share;
-        let shared = self.limits.accounts.0.entry(Payer::Senders(address)).or_default();
-        shared.charge(work, step.now, share);
-        if shared.is_still_over(step.now, share)
-            && let Some(conn) = self.conns.get_mut(&conn)
-        {
-            // Many clients must not each have a burst of their own.
-            let debt = conn.account.debt(step.now, share);
-            let burst = (AT_ONCE.saturating_sub(work_in(PAUSE_LEAST, share))).saturating_sub(debt);
-            conn.account.charge(burst + work.saturating_mul(CROWDED_FACTOR), step.now, share);
-        }
-    }
-
-    /// Whether `conn` may be sent more of a history now. A guest waits only if the history `is_long`: it has long messages.
-    pub(crate) fn may_be_told(&self, conn: ConnId, is_long: bool, step: &Step) -> bool {
-        let share = self.config.limits.request_share;
-        let Some(conn) = self.conns.get(&conn) else { return true };
-        let shared = conn.payer().and_then(|payer| self.limits.accounts.0.get(&payer));
-        // A history stops below the debt at which paused requests go on. Otherwise they would wait until it has ended.
-        let most = AT_ONCE.saturating_sub(2 * work_in(PAUSE_LEAST, share));
-        shared.is_none_or(|account| account.debt(step.now, share) <= most)
-            && (!is_long || conn.account.debt(step.now, share) <= AT_ONCE)
-    }
-
-    /// Charges `conn` for joining or leaving `room_id`, because all members are notified.
-    pub(crate) fn charge_notices(&mut self, conn: ConnId, room_id: &str, step: &Step) {
-        let told = self.presence.count_sessions_in(room_id) as u64;
-        self.charge(conn, REQUEST_WORK + told * NOTICE_WORK, step);
-        self.charge_user(conn, ENTRY_WORK, step);
+    /// Forgets the use that has drained, and who made the rooms that no longer `exist`.
+    pub(crate) fn expire_limits(&mut self, exists: impl Fn(&Self, &str) -> bool, step: &Step) {
+        self.limits.written.expire(step.now);
+        let mut made = std::mem::take(&mut self.limits.rooms_made);
+        made.forget_unused(step.now, |room_id| exists(self, room_id));
+        self.limits.rooms_made = made;
     }
 }

@@ -6,10 +6,9 @@
 //! ```
 //!
 //! [`Core`] never calls the engine, so that both can be borrowed mutably at the same time. Instead it queues events for
-//! the engine in its `agenda`. [`ServerNode`](crate::server::ServerNode) delivers them after each message or tick.
+//! the engine in its `agenda`. The node above both delivers them after each message or tick.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 use std::time::Instant;
 
 use indexmap::IndexMap;
@@ -24,13 +23,12 @@ use crate::server::core::founding::Cluster;
 use crate::server::core::health_checks::Failover;
 use crate::server::core::heartbeat_stats::HeartbeatStats;
 use crate::server::core::lifecycle::Lifecycle;
-use crate::server::core::limits::{Account, Limits};
+use crate::server::core::limits::Limits;
 use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
 use crate::server::core::presence::Presence;
 use crate::server::core::time_sync::TimeSync;
 use crate::server::election::Election;
 use crate::server::engine::CoreEvent;
-use crate::server::server_node::split_address;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 
@@ -43,7 +41,6 @@ pub mod failure_detector;
 pub(crate) mod founding;
 pub mod health_checks;
 pub(crate) mod heartbeat_stats;
-pub(crate) mod inbound;
 pub(crate) mod lifecycle;
 pub mod limits;
 pub(crate) mod members;
@@ -145,36 +142,6 @@ impl Core {
         self.heartbeat_stats.steps.note(to.saturating_duration_since(from), to);
     }
 
-    /// A connection was opened: accepted from `addr`, or `dialled` by this server. The diagram's
-    /// `handle_join(sock, addr)`; the core knows the socket only as `conn`.
-    pub fn handle_join(
-        &mut self,
-        conn: ConnId,
-        addr: SocketAddr,
-        dialled: Option<String>,
-        step: &Step,
-    ) {
-        let dials_out = dialled.is_some();
-        let (role, opened_at) = (Role::New, step.now);
-        let (heard_at, waiting, account) = (None, None, Account::default());
-        let opened = Conn {
-            role,
-            addr,
-            dialled,
-            opened_at,
-            heard_at,
-            waiting,
-            account,
-            login: None,
-            first: None,
-        };
-        self.conns.insert(conn, opened);
-        self.agenda.unsettled.insert(conn);
-        if dials_out {
-            step.cm.send_to_conn(conn, &self.hello(conn).to_frame());
-        }
-    }
-
     /// Cleans up after a connection that ended. `reason` is for the log.
     pub(crate) fn connection_ended(&mut self, conn: ConnId, reason: &str, step: &Step) {
         if let Some(trace) = step.trace {
@@ -182,7 +149,8 @@ impl Core {
         }
         let Some(ended) = self.conns.remove(&conn) else { return };
         log::debug!("connection {conn} from {} ended: {reason}", ended.addr);
-        self.limits.accounts.leave(&ended, step.now, self.config.limits.request_share);
+        let drain = self.drain(step);
+        self.limits.work.leave(&ended, drain);
         if let Some(address) = ended.dialled {
             self.cluster.dials.failed(&address, step.now);
         }
@@ -230,4 +198,10 @@ impl Core {
         live.insert(self.server_id.clone());
         live
     }
+}
+
+/// Splits `host:port`. The port is 0 if there is none.
+fn split_address(address: &str) -> (String, u16) {
+    let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
+    (host.trim_matches(['[', ']']).to_string(), port.parse().unwrap_or(0))
 }

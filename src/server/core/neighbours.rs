@@ -11,14 +11,11 @@
 
 use std::time::Instant;
 
-use crate::domain::content::{Hello, Liveness};
+use crate::domain::content::Liveness;
 use crate::domain::{Address, Incarnation, NodeId};
 use crate::network::ConnId;
-use crate::server::ServerNode;
 use crate::server::core::Core;
 use crate::server::core::dials::Dials;
-use crate::server::core::failure_detector::{DetectorEvent, TimerType};
-use crate::server::engine::CoreEvent;
 use crate::server::step::Step;
 
 /// The most servers that are remembered. Clusters are far smaller, since all servers connect to each other.
@@ -82,95 +79,10 @@ impl ServerInfo {
     }
 }
 
-impl ServerNode {
-    /// Recomputes the neighbours after a server joined or left, and informs the engine.
-    pub(crate) fn recompute_ring(&mut self, step: &Step) {
-        let (left, right) = self.core.get_neighbors(&self.core.server_id);
-        let ids = |neighbor: &Option<RingNeighbor>| neighbor.as_ref().map(|n| n.server_id.clone());
-        let (left_id, right_id) = (ids(&left), ids(&right));
-        let changed =
-            left_id != ids(&self.core.left_neighbor) || right_id != ids(&self.core.right_neighbor);
-        self.core.left_neighbor = left;
-        self.core.right_neighbor = right;
-        if changed {
-            let ring: Vec<String> = self.core.ring().iter().map(NodeId::to_string).collect();
-            log::info!("ring: {}", ring.join(" -> "));
-        }
-        let leader = self.leader_id();
-        self.core.watch_near_servers(leader.as_ref(), step);
-        self.engine.on_event(&mut self.core, CoreEvent::RingChanged, step);
-        self.core.agenda.note_progress();
-    }
-
-    /// Handles the events of the failure detector.
-    pub(crate) fn check_silence(&mut self, step: &Step) {
-        self.core.hear_unfinished_frames(step);
-        for event in self.core.failure_detector.check_timeouts(step.now) {
-            match event {
-                DetectorEvent::Suspected(node_id) => {
-                    self.core.set_liveness(&node_id, Liveness::Suspect);
-                }
-                DetectorEvent::Recovered(node_id) => {
-                    self.core.set_liveness(&node_id, Liveness::Alive);
-                }
-                DetectorEvent::Failed(node_id) => {
-                    self.server_failed(&node_id, "it sends no heartbeats", step);
-                }
-                DetectorEvent::ClientSilent(session) => self.core.probe_client(&session, step),
-                DetectorEvent::ClientFailed(session) => self.core.client_failed(&session, step),
-            }
-        }
-    }
-
-    /// Marks a server as dead, removes it from the ring, and marks its clients as away.
-    pub(crate) fn server_failed(&mut self, node_id: &NodeId, why: &str, step: &Step) {
-        let Some(info) = self.core.servers.get_mut(node_id) else { return };
-        if !info.is_live() {
-            return;
-        }
-        info.liveness = Liveness::Dead;
-        log::info!("{node_id} is dead: {why}");
-        if let Some(conn) = info.conn.take() {
-            // End its dial as well; otherwise this server would never dial that address again.
-            if let Some(address) = self.core.conns.remove(&conn).and_then(|ended| ended.dialled) {
-                self.core.cluster.dials.failed(&address, step.now);
-            }
-            step.cm.close(conn);
-        }
-        self.core.failure_detector.on_failure_detected(node_id.as_str(), TimerType::Server);
-        self.engine.on_event(&mut self.core, CoreEvent::ServerFailed(node_id.clone()), step);
-        self.core.presence.set_node_away(node_id, step.now);
-        if self.leader_id().as_ref() == Some(node_id) {
-            self.core.election_module.forget_leader();
-        }
-        self.recompute_ring(step);
-        self.engine.on_event(&mut self.core, CoreEvent::ServerGone, step);
-    }
-
-    /// Handles a failed dial of `address`. With `refused`, no process listens there.
-    pub fn dial_failed(&mut self, address: &str, refused: bool, step: &Step) {
-        self.core.cluster.dials.failed(address, step.now);
-        let gone =
-            self.core.servers.iter().find(|(_, info)| {
-                *info.address == *address && info.conn.is_none() && info.is_live()
-            });
-        // A refusal proves that the process is gone. Waiting for silence would take the whole timeout.
-        if let Some((node_id, _)) = gone
-            && refused
-        {
-            let node_id = node_id.clone();
-            self.server_failed(&node_id, "it refuses connections", step);
-        }
-    }
-}
-
 impl Core {
     /// The ids of the live servers in the order of the ring, this one included.
     pub fn ring(&self) -> Vec<NodeId> {
-        let mut ring: Vec<NodeId> = self.live_others().into_iter().collect();
-        ring.push(self.server_id.clone());
-        ring.sort();
-        ring
+        self.live().into_iter().collect()
     }
 
     /// The number of live servers, this one included.
@@ -178,19 +90,8 @@ impl Core {
         1 + self.servers.values().filter(|info| info.is_live()).count()
     }
 
-    /// The left and right neighbours of `my_id` among the live servers. `None` if there is no other server.
-    pub fn get_neighbors(&self, my_id: &NodeId) -> (Option<RingNeighbor>, Option<RingNeighbor>) {
-        let ring = self.ring();
-        let Some(at) = ring.iter().position(|id| id == my_id) else { return (None, None) };
-        if ring.len() == 1 {
-            return (None, None);
-        }
-        let left = &ring[(at + ring.len() - 1) % ring.len()];
-        let right = &ring[(at + 1) % ring.len()];
-        (Some(self.ring_neighbor(left)), Some(self.ring_neighbor(right)))
-    }
-
-    fn ring_neighbor(&self, server_id: &NodeId) -> RingNeighbor {
+    /// The server `server_id` as a neighbour.
+    pub(crate) fn ring_neighbor(&self, server_id: &NodeId) -> RingNeighbor {
         let address =
             self.servers.get(server_id).map_or(&self.config.address, |info| &info.address);
         RingNeighbor { server_id: server_id.clone(), address: address.clone() }
@@ -217,26 +118,9 @@ impl Core {
         }
     }
 
-    /// Updates what is known of a server from its HELLO. The diagram's `update_neighbour_id(msg)`.
-    pub fn update_neighbour_id(&mut self, hello: &Hello) -> &mut ServerInfo {
-        let info = self
-            .servers
-            .entry(hello.id.clone())
-            .or_insert_with(|| ServerInfo::heard_of(&hello.address));
-        info.address.clone_from(&hello.address);
-        info.incarnation = Some(hello.incarnation.clone());
-        info.disk_id = Some(hello.disk_id.clone());
-        info
-    }
-
-    /// Starts the failure detector for every connected server. The diagram's `StartFailureDetection`.
-    pub fn start_failure_detection(&mut self, step: &Step) {
-        self.failure_detector.start_monitoring(step.now);
-    }
-
     /// Counts any received byte as a sign of life. On a slow link a large frame can take longer than the server
     /// timeout, and it delays the heartbeats behind it.
-    fn hear_unfinished_frames(&mut self, step: &Step) {
+    pub(crate) fn hear_unfinished_frames(&mut self, step: &Step) {
         for (node_id, info) in &mut self.servers {
             let Some(conn) = info.conn else { continue };
             let bytes = step.cm.unfinished_bytes(conn);

@@ -20,214 +20,22 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use crate::domain::content::{Coordinator, ErrorContent, Heartbeat, Hello, Liveness};
+use crate::domain::content::{Coordinator, ErrorContent, Hello, Liveness};
 use crate::domain::ids::{Name, partners};
 use crate::domain::message::rules::Forwarded;
-use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::ConnId;
-use crate::server::ServerNode;
 use crate::server::core::Core;
-use crate::server::core::connections::Role;
 use crate::server::core::lifecycle::Stop;
-use crate::server::core::neighbours::SERVERS_MAX;
-use crate::server::engine::CoreEvent;
 use crate::server::settings::Admission;
-use crate::server::step::{Flow, Step};
-use crate::server::terms::{check_terms, term_limit};
+use crate::server::step::Step;
 
 /// A connection that lasted this long had no fault of its own when it ends.
 const LASTING: Duration = Duration::from_millis(100);
 
 /// An older connection does not come from a dial at the same time as a new one.
 const ESTABLISHED: Duration = Duration::from_secs(1);
-
-impl ServerNode {
-    /// Handles HELLO: verifies the sender, and keeps the connection or refuses it.
-    pub(crate) fn handle_hello(
-        &mut self,
-        conn: ConnId,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), RequestError> {
-        let hello: Hello = parse(msg)?;
-        let dialled = self.core.conns.get(&conn).and_then(|conn| conn.dialled.clone());
-        self.core.check_cluster(&hello)?;
-        if hello.incarnation == self.core.config.incarnation {
-            self.core.met_oneself(conn, dialled, &hello, step);
-            return Ok(());
-        }
-        if self.core.is_too_early(&hello, dialled.as_deref()) {
-            self.core.close(conn, "this server does not know its cluster yet", step);
-            return Ok(());
-        }
-        self.core.check_cluster_id(&hello, dialled.as_deref())?;
-        if self.core.is_twin(&hello, step.now) {
-            self.core.close(conn, "an earlier start of this server still runs", step);
-            return Ok(());
-        }
-        self.check_identity(&hello, msg, step)?;
-        if !self.core.servers.contains_key(&hello.id) && !self.core.has_room_for_server() {
-            let reason =
-                format!("the cluster has reached its limit of {SERVERS_MAX} other servers");
-            let message_id = msg.message_id.clone();
-            return Err(RequestError::TooManyConnections { message_id, reason });
-        }
-        // Also if the other side dialled: an address from `--peers` then does not have to be dialled.
-        self.core.cluster.dials.reached(&hello.address, &hello.id, true);
-        let alias = dialled.as_deref().filter(|address| **address != *hello.address);
-        if let Some(address) = alias {
-            let is_direct = self.core.is_direct(conn, &hello, step);
-            self.core.cluster.dials.reached(address, &hello.id, is_direct);
-        }
-        let own = &*self.core.config.address;
-        let is_by_alias = alias.is_some() || hello.dialled.as_ref().is_some_and(|it| it != own);
-        if !self.core.wins(conn, (dialled.is_some(), is_by_alias), &hello, step.now) {
-            if is_by_alias && dialled.is_none() {
-                // The other side learns where the alias leads, and stops dialling it.
-                self.core.answer_hello(conn, step);
-            }
-            self.core.close(conn, "another connection to the same server is kept", step);
-            return Ok(());
-        }
-        self.engine.on_event(&mut self.core, CoreEvent::ClusterKnown(hello.cluster_ids()), step);
-        if dialled.is_none() {
-            self.core.answer_hello(conn, step);
-        }
-        self.link_up(conn, &hello, is_by_alias, step);
-        if alias.is_some() && !self.core.is_direct(conn, &hello, step) {
-            step.cm.dial(&hello.address);
-        }
-        Ok(())
-    }
-
-    /// Refuses a server whose id is in use by another connected server.
-    fn check_identity(
-        &mut self,
-        hello: &Hello,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), RequestError> {
-        let in_use = |address: &str| {
-            Err(RequestError::NodeIdInUse { id: hello.id.to_string(), address: address.into() })
-        };
-        if hello.id == self.core.server_id {
-            return in_use(&self.core.config.address);
-        }
-        match self.core.servers.get(&hello.id) {
-            Some(info) if info.conn.is_some() && info.disk_id.as_ref() != Some(&hello.disk_id) => {
-                in_use(&info.address)
-            }
-            _ => self.engine.peer_message(&mut self.core, &hello.id, msg, step).map(drop),
-        }
-    }
-
-    /// Sets up a verified connection to a server: marks it as alive, and sends it what it may have missed.
-    fn link_up(&mut self, conn: ConnId, hello: &Hello, is_by_alias: bool, step: &Step) {
-        let node_id = hello.id.clone();
-        let info = self.core.update_neighbour_id(hello);
-        let was_live = info.is_live();
-        (info.liveness, info.is_by_alias) = (Liveness::Alive, is_by_alias);
-        let old = info.conn.replace(conn).filter(|old| *old != conn);
-        if let Some(old) = old {
-            self.core.close(old, "replaced by a newer connection", step);
-        }
-        if let Some(conn) = self.core.conns.get_mut(&conn) {
-            conn.role = Role::Peer(node_id.clone());
-        }
-        step.cm.bind_peer(conn, &node_id);
-        self.core.failure_detector.heard_server(&node_id, step.now);
-        log::info!("connected to {node_id} at {} (version {})", hello.address, hello.version);
-        self.core.introduce(&node_id, step);
-        // A server with an implausible term is connected anyway. It may recover after a restart.
-        let term = hello.term.as_ref();
-        if let Some(term) = term.filter(|term| term.counter <= term_limit(step.wall_ms)) {
-            self.core.election_module.observe_term(term);
-        }
-        self.engine.on_event(&mut self.core, CoreEvent::ServerMet(node_id), step);
-        if was_live {
-            self.engine.on_event(&mut self.core, CoreEvent::DisksChanged, step);
-        } else {
-            self.recompute_ring(step);
-        }
-        self.engine.on_event(&mut self.core, CoreEvent::ServerReady(hello.clone().into()), step);
-        self.core.note_admission(hello, step);
-        self.core.agenda.note_progress();
-    }
-
-    /// Handles a message from another server on its current connection.
-    pub(crate) fn process_peer_message(
-        &mut self,
-        conn: ConnId,
-        node_id: &NodeId,
-        msg: &Message,
-        step: &Step,
-    ) -> Flow {
-        if self.core.servers.get(node_id).and_then(|info| info.conn) != Some(conn) {
-            return Flow::Close;
-        }
-        if self.core.failure_detector.heard_server(node_id, step.now).is_some() {
-            self.core.set_liveness(node_id, Liveness::Alive);
-        }
-        if let Err(error) = self.dispatch_peer_message(node_id, msg, step) {
-            log::warn!("{node_id} sent a {} that is ignored: {error}", msg.message_type);
-        }
-        if self.core.conns.contains_key(&conn) { Flow::Done } else { Flow::Close }
-    }
-
-    fn dispatch_peer_message(
-        &mut self,
-        from: &NodeId,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), RequestError> {
-        check_terms(msg, step.wall_ms)?;
-        if !has_valid_names(msg) {
-            return Err(invalid(msg, "it has an invalid user or room name"));
-        }
-        if self.engine.peer_message(&mut self.core, from, msg, step)? {
-            return Ok(());
-        }
-        match msg.message_type {
-            MessageType::Heartbeat => self.handle_heartbeat(from, &parse(msg)?, step),
-            MessageType::Election | MessageType::ElectionOk => {
-                self.core.election_module.handle_message(msg, step.now, step.cm);
-            }
-            MessageType::Coordinator => self.core.handle_coordinator(msg, &parse(msg)?, step),
-            MessageType::Error => {
-                let error: ErrorContent = parse(msg)?;
-                if error.code == RequestError::ServerStopping.code() {
-                    self.server_failed(from, "it stopped", step);
-                    return Ok(());
-                }
-                // Temporary errors are retried and not worth a warning: a leadership transfer, or a full queue.
-                let level = if error.retryable { log::Level::Debug } else { log::Level::Warn };
-                log::log!(level, "{from} reports {}: {}", error.code, error.reason);
-                self.core.heed_refusal(&error, None);
-            }
-            MessageType::Discovery => {
-                self.core.handle_server_discovery(&parse(msg)?, Some(from), step);
-            }
-            // Messages of an earlier incarnation or another design, and requests that need no answer here.
-            _ => {}
-        }
-        Ok(())
-    }
-
-    fn handle_heartbeat(&mut self, from: &NodeId, heartbeat: &Heartbeat, step: &Step) {
-        if let Some(info) = self.core.servers.get_mut(from)
-            && std::mem::replace(&mut info.disk_full, heartbeat.disk_full) != heartbeat.disk_full
-        {
-            log::warn!(
-                "the disk of {from} {}",
-                if heartbeat.disk_full { "is full" } else { "has space again" }
-            );
-            // The next server with free disk space replicates the rooms instead.
-            self.engine.on_event(&mut self.core, CoreEvent::DisksChanged, step);
-        }
-    }
-}
 
 impl Core {
     /// The HELLO that this server sends on `conn`.
@@ -267,7 +75,8 @@ impl Core {
         Message::new(MessageType::Hello, self.server_id.as_str()).with_content(&hello)
     }
 
-    fn check_cluster(&self, hello: &Hello) -> Result<(), RequestError> {
+    /// Refuses a server of another cluster name, design or election.
+    pub(crate) fn check_cluster(&self, hello: &Hello) -> Result<(), RequestError> {
         let Hello { cluster, design, election, id, .. } = hello;
         let (my_cluster, my_design) = (&self.config.cluster, self.config.design.name());
         let me = &self.server_id;
@@ -292,7 +101,7 @@ impl Core {
 
     /// Whether `hello` is a later start of a disk whose earlier start is still heard. Then it runs on a copy of the folder, and must not
     /// make the original look like an old copy. After a real restart the earlier start falls silent.
-    fn is_twin(&self, hello: &Hello, now: Instant) -> bool {
+    pub(crate) fn is_twin(&self, hello: &Hello, now: Instant) -> bool {
         let Some(info) = self.servers.get(&hello.id) else { return false };
         let silence = self.failure_detector.last_heartbeat(&hello.id, now);
         info.conn.is_some()
@@ -302,7 +111,7 @@ impl Core {
     }
 
     /// Whether to keep `conn` rather than the existing connection to the same server.
-    fn wins(
+    pub(crate) fn wins(
         &self,
         conn: ConnId,
         (dialled_here, is_by_alias): (bool, bool),
@@ -327,7 +136,7 @@ impl Core {
     }
 
     /// Introduces a new server and the other connected servers to each other.
-    fn introduce(&self, newcomer: &NodeId, step: &Step) {
+    pub(crate) fn introduce(&self, newcomer: &NodeId, step: &Step) {
         for (id, info) in self.servers.iter().filter(|(_, info)| info.conn.is_some()) {
             let Some(msg) = self.news_of(info) else { continue };
             if id == newcomer {
@@ -367,7 +176,7 @@ impl Core {
     }
 
     /// Handles an election result. The leader may be a server that this one has not met.
-    fn handle_coordinator(&mut self, msg: &Message, news: &Coordinator, step: &Step) {
+    pub(crate) fn handle_coordinator(&mut self, msg: &Message, news: &Coordinator, step: &Step) {
         self.hear_of_server(&news.term.leader.node_id(), &news.address, step.now);
         self.election_module.handle_message(msg, step.now, step.cm);
     }
@@ -395,7 +204,7 @@ impl Core {
 
     /// Acts on a refusal. Of two servers with the same id the one that is still starting stops, unless only discovery
     /// led it there. A server with an old copy of its disk must stop too.
-    fn heed_refusal(&mut self, error: &ErrorContent, dialled: Option<&str>) {
+    pub(crate) fn heed_refusal(&mut self, error: &ErrorContent, dialled: Option<&str>) {
         let is_taken = error.code == "NODE_ID_IN_USE" && !self.is_ready();
         let is_named = dialled.is_some_and(|address| self.cluster.dials.is_named(address));
         if error.code == "OLD_COPY" {

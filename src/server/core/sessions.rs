@@ -20,7 +20,6 @@ use crate::domain::request_checks::invalid;
 use crate::domain::{Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::network::ConnId;
-use crate::server::ServerNode;
 use crate::server::core::Core;
 use crate::server::core::connections::{Blocked, Conn};
 use crate::server::core::failure_detector::TimerType;
@@ -51,43 +50,44 @@ pub(crate) struct Departure {
     rooms: std::vec::IntoIter<String>,
 }
 
-impl ServerNode {
+impl Core {
     /// Removes sessions that were away for too long; in designs with a log the leader does this. Also removes resumed
-    /// sessions from the rooms that they did not rejoin in time.
-    pub(crate) fn expire_presence(&mut self, step: &Step) {
-        if self.core.presence.entries.is_none() {
-            for session in self.core.presence.expired(step.now) {
-                self.core.remove_session(&session);
+    /// sessions from the rooms that they did not rejoin in time. A session that `is_replaying` a room has rejoined it.
+    pub(crate) fn expire_presence(
+        &mut self,
+        is_replaying: impl Fn(&str, &str) -> bool,
+        step: &Step,
+    ) {
+        if self.presence.entries.is_none() {
+            for session in self.presence.expired(step.now) {
+                self.remove_session(&session);
             }
         }
-        let over = self.core.agenda.resumed.iter().filter(|(_, since)| step.now >= **since + GRACE);
+        let over = self.agenda.resumed.iter().filter(|(_, since)| step.now >= **since + GRACE);
         let over: Vec<String> = over.map(|(session, _)| session.clone()).collect();
         let mut count = 0;
         for session in over {
             if count >= LEFT_AT_ONCE {
                 break;
             }
-            self.core.agenda.resumed.remove(&session);
-            if !self.core.clients.contains_key(&session) {
+            self.agenda.resumed.remove(&session);
+            if !self.clients.contains_key(&session) {
                 continue;
             }
-            let Some(info) = self.core.presence.get(&session) else { continue };
+            let Some(info) = self.presence.get(&session) else { continue };
             let (user, mut left) = (info.user.clone(), info.rooms.clone());
             left.retain(|room_id| {
-                self.engine.count_replays(&session, Some(room_id)) == 0
-                    && !self.core.is_member_here(&session, room_id)
+                !is_replaying(&session, room_id) && !self.is_member_here(&session, room_id)
             });
             count += left.len();
             left.retain(|room_id| {
-                self.core.announce(MessageType::LeaveRoom, &session, room_id, step)
-                    && self.core.presence.leave(&session, room_id)
+                self.announce(MessageType::LeaveRoom, &session, room_id, step)
+                    && self.presence.leave(&session, room_id)
             });
-            self.core.departs(&session, user, Leave::default(), left);
+            self.departs(&session, user, Leave::default(), left);
         }
     }
-}
 
-impl Core {
     /// Announces a change of one of this server's sessions to the other servers. Returns whether to make the change here,
     /// too. Otherwise it is made when its entry of the log is applied.
     pub(crate) fn announce(

@@ -1,243 +1,19 @@
-//! STATUS: the state of the cluster as this server sees it, for people, scripts and tests.
-//!
-//! Anyone may request it, as probes and load balancers do. If the cluster has a key, only its clients and holders of
-//! the key see rooms and their members. Other threads wait while the answer is made, so it lists at most [`ROOMS_TOLD`]
-//! rooms. The others are available on request.
+//! The parts of a status that need no engine.
 
-use std::time::Instant;
-
-use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::{
-    HeldBack, Limit, Limits, Liveness, RoomStatus, ServerStatus, Status, StatusRequest,
-};
+use crate::domain::content::{HeldBack, Liveness, RoomStatus, ServerStatus, StatusRequest};
 use crate::domain::request_checks::parse;
-use crate::domain::{Content, Message, MessageType, Room};
+use crate::domain::{Content, Message, Room};
 use crate::error::RequestError;
-use crate::network::ConnId;
-use crate::server::ServerNode;
 use crate::server::core::Core;
-use crate::server::core::connections::Role;
-use crate::server::core::limits::SHORT_BYTES;
-use crate::server::core::neighbours::SERVERS_MAX;
-use crate::server::engine::Reader;
 use crate::server::step::Step;
-use crate::trace::Standing;
-use crate::trace::entry::Who;
-use crate::trace::view::{ITEMS_MAX, View};
 
 /// The most rooms in one answer.
 pub(crate) const ROOMS_TOLD: usize = 100;
-/// The most members listed per room, if there are several rooms.
-const MEMBERS_TOLD: usize = 10;
-/// The most members listed if only one room was requested. The others are available on request.
-const MEMBERS_TOLD_ALONE: usize = 500;
-
-/// Removes the hashes of the applied entries. Two consecutive digests are enough to find a short private message by guessing.
-/// Rounds the bytes written down to MiB, since their growth is the length of a message.
-fn hide_digest(status: &mut Status) {
-    if let Some(written) = status.limits.get_mut("bytes_per_day") {
-        written.now -= written.now % (1 << 20);
-    }
-    if let Some(storage) = &mut status.storage {
-        (storage.digest, storage.head) = (String::new(), None);
-    }
-}
-
-impl ServerNode {
-    /// A summary of this server's state, for its trace.
-    pub fn standing(&self) -> Standing {
-        Standing {
-            state: self.state(),
-            leader: self.leader_id(),
-            term: self.term().cloned(),
-            ready: self.core.is_ready(),
-            live: self.core.live_others(),
-            cluster_id: self.core.cluster.fixed_id().map(|id| id.to_string()),
-        }
-    }
-
-    /// This server's state at `now`, for the cluster page.
-    pub(crate) fn view(&self, now: Instant) -> View {
-        let clients = self.core.clients.values();
-        View {
-            live: self.core.ring(),
-            clients: clients.len(),
-            users: clients.take(ITEMS_MAX).map(|client| client.user.to_string()).collect(),
-            design: self.engine.view(&self.core, now),
-        }
-    }
-
-    /// Who is at the other end of each connection, for a trace that begins now.
-    pub(crate) fn parties(&self) -> Vec<(ConnId, Who)> {
-        let party = |role: &Role| match role {
-            Role::New => None,
-            Role::Peer(node_id) => Some(Who::Server(node_id.clone())),
-            Role::Client(session) => {
-                let client = self.core.clients.get(&**session)?;
-                Some(Who::Client(client.user.clone(), session.clone()))
-            }
-        };
-        let conns = self.core.conns.iter();
-        conns.filter_map(|(id, conn)| Some((*id, party(&conn.role)?))).collect()
-    }
-
-    /// Answers STATUS. With a `room_id`, the answer has only that room. Without a `reader`, it has no rooms.
-    pub(in crate::server) fn answer_status(
-        &mut self,
-        conn: ConnId,
-        msg: &Message,
-        reader: Option<Reader>,
-        step: &Step,
-    ) -> Result<(), RequestError> {
-        let after = rooms_after(msg)?;
-        let mut status = match (reader, msg.room_id.as_str()) {
-            (None, _) => self.status_without_rooms(step),
-            (Some(reader), "") => self.status_for(reader, &after, step),
-            (Some(reader), room_id) => self.status_of_room(reader, room_id, &after, step),
-        };
-        if matches!(reader, Some(Reader::Session(_))) {
-            hide_digest(&mut status);
-        }
-        let answer = Message::new(MessageType::Status, self.core.server_id.as_str())
-            .with_id(&msg.message_id)
-            .in_room(&msg.room_id)
-            .with_content(&status);
-        let frame = answer.to_frame();
-        step.cm.send_to_conn(conn, &frame);
-        let told = status.rooms.iter().map(|room| 1 + room.members.len()).sum();
-        self.core.charge_told(conn, told, step);
-        // Topics and rules can be long.
-        self.core.charge_bytes(conn, frame.len().saturating_sub((1 + told) * SHORT_BYTES), step);
-        Ok(())
-    }
-
-    /// The status, with the first rooms after the name `after`.
-    pub fn status(&self, after: &str, step: &Step) -> Status {
-        self.status_for(Reader::Operator, after, step)
-    }
-
-    fn status_for(&self, reader: Reader, after: &str, step: &Step) -> Status {
-        let (names, next) = self.room_names(reader, after);
-        let rooms = names.iter().map(|name| self.core.room_status(name, "", MEMBERS_TOLD).0);
-        let mut status = Status { next, ..self.status_with(rooms.collect(), step) };
-        status.rooms.retain(|room| !self.is_abandoned(room));
-        status
-    }
-
-    /// The status for readers that may not see rooms and their members.
-    pub(crate) fn status_without_rooms(&self, step: &Step) -> Status {
-        let hidden_rooms = Some(self.count_rooms() as u64);
-        let mut status = Status { hidden_rooms, ..self.status_with(Vec::new(), step) };
-        hide_digest(&mut status);
-        status
-    }
-
-    /// The status, with the room `room_id` if it exists, and its first members after the session `after`.
-    fn status_of_room(&self, reader: Reader, room_id: &str, after: &str, step: &Step) -> Status {
-        let is_there =
-            self.has_room(room_id) || self.core.config.rooms.iter().any(|it| it == room_id);
-        let is_told = is_there && self.engine.may_know(&self.core, reader, room_id);
-        let room = is_told.then(|| self.core.room_status(room_id, after, MEMBERS_TOLD_ALONE));
-        let (room, next) = room.unzip();
-        Status { next: next.flatten(), ..self.status_with(Vec::from_iter(room), step) }
-    }
-
-    /// Whether nobody ever wrote in `room` and nobody is in it: after a typing error in `/join`, for example.
-    fn is_abandoned(&self, room: &RoomStatus) -> bool {
-        let knows_messages = room.replicas.contains(&self.core.server_id);
-        let is_empty = room.messages == 0 && room.members.is_empty();
-        knows_messages && is_empty && !self.core.config.rooms.contains(&room.room_id)
-    }
-
-    /// The status, with these rooms.
-    fn status_with(&self, rooms: Vec<RoomStatus>, step: &Step) -> Status {
-        let mut status = Status {
-            node: self.core.server_id.clone(),
-            state: self.state().to_string(),
-            leader: self.leader_id(),
-            term: self.term().map_or(0, |term| term.counter),
-            design: self.core.config.design.to_string(),
-            cluster: self.core.config.cluster.clone(),
-            cluster_id: self.core.cluster_id(),
-            servers: self.core.server_statuses(step),
-            ring: self.core.ring(),
-            rooms,
-            next: None,
-            hidden_rooms: None,
-            storage: None,
-            time: self.core.time_sync.state(step.now),
-            order: None,
-            disk_fault: step.log.fault(),
-            disk_wait_ms: self.core.heartbeat_stats.disk_wait_ms(step.now),
-            clock_ms: Some(step.wall_ms),
-            syncs: step.log.syncs(),
-            heartbeat_lateness: Some(self.core.heartbeat_stats.lateness(step.now)),
-            longest_step: Some(self.core.heartbeat_stats.steps.told(step.now)),
-            leader_changes: Some(self.core.heartbeat_stats.leader_changes),
-            logins: None,
-            certificate_expires_ms: step
-                .cm
-                .certificate_expires()
-                .and_then(|expires| u64::try_from(expires.as_millis()).ok()),
-            not_ready: self.takes_no_clients(step),
-            limits: self.limits(step),
-        };
-        self.engine.describe(&self.core, &mut status);
-        status
-    }
-
-    /// The use of each limit, by name. Everything that others can fill up has a limit.
-    fn limits(&self, step: &Step) -> Limits {
-        let mut limits = step.cm.limits();
-        let servers = Limit {
-            now: self.core.servers.len() as u64,
-            most: SERVERS_MAX as u64,
-            refused: self.core.limits.servers_refused,
-        };
-        limits.push(("servers", servers));
-        let rooms = Limit {
-            now: self.count_rooms() as u64,
-            most: self.core.config.limits.rooms_max as u64,
-            refused: self.core.limits.rooms_made.refused,
-        };
-        limits.push(("rooms", rooms));
-        limits.extend(self.core.limits.written.limits(&self.core.config.limits, step.now));
-        // No client reads a greater number.
-        let told = |limit: Limit| Limit { most: limit.most.min(NUMBER_MAX), ..limit };
-        limits.into_iter().map(|(name, limit)| (name.into(), told(limit))).collect()
-    }
-
-    /// Why a client would have to wait here. `None` if it would not. Load balancers and container probes use this.
-    pub(in crate::server) fn takes_no_clients(&self, step: &Step) -> Option<String> {
-        if let Some(fault) = step.log.fault() {
-            return Some(format!("its log cannot be written: {fault}"));
-        }
-        match self.leader_id() {
-            Some(_) if self.core.is_ready() => None,
-            Some(_) => Some("it is starting".into()),
-            None => Some(self.engine.waits_for().unwrap_or_else(|| "no leader is elected".into())),
-        }
-    }
-
-    /// The first rooms after the name `after` that `reader` may know of. If there are more, also returns the last name
-    /// listed.
-    pub(in crate::server) fn room_names(
-        &self,
-        reader: Reader,
-        after: &str,
-    ) -> (Vec<String>, Option<String>) {
-        let names = self.engine.room_names(&self.core, reader, after, ROOMS_TOLD + 1);
-        let has_more = names.len() > ROOMS_TOLD;
-        let names: Vec<String> = names.into_iter().take(ROOMS_TOLD).collect();
-        let next = names.last().filter(|_| has_more).cloned();
-        (names, next)
-    }
-}
 
 impl Core {
     /// What all designs know about a room, with at most `members_max` members after the session `after`. If there are more, also
     /// returns the session after which they begin.
-    fn room_status(
+    pub(crate) fn room_status(
         &self,
         room_id: &str,
         after: &str,
@@ -254,7 +30,8 @@ impl Core {
         (room, next)
     }
 
-    fn server_statuses(&self, step: &Step) -> Vec<ServerStatus> {
+    /// All known servers, this one included.
+    pub(crate) fn server_statuses(&self, step: &Step) -> Vec<ServerStatus> {
         let me = ServerStatus {
             id: self.server_id.clone(),
             address: self.config.address.clone(),

@@ -36,7 +36,6 @@ mod commands;
 mod engine;
 pub mod forwarding;
 pub mod login;
-mod node;
 pub mod offline;
 mod pipeline;
 mod queries;

@@ -448,6 +448,4 @@ fn least_loaded(load: &BTreeMap<NodeId, usize>) -> Option<NodeId> {
 }
 
 #[cfg(test)]
-mod convergence_tests;
-#[cfg(test)]
 mod tests;

@@ -42,7 +42,6 @@ pub(crate) mod leadership;
 pub(crate) mod log_reads;
 pub mod metadata;
 pub mod multicast;
-pub(crate) mod node;
 pub(crate) mod presence;
 mod recovery;
 pub(crate) mod replay;

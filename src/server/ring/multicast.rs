@@ -189,7 +189,6 @@ impl CausalMulticastHandler {
     /// Sets `self.stamp` for the next message in `room` of `origin`, which is this incarnation. Returns the count of
     /// that message.
     fn next_stamp(&mut self, origin: &Incarnation, room: &Room) -> u64 {
-        let count = room.clock.get(origin) + 1;
         let mut stamp = mem::take(&mut self.stamp);
         let replication = self.replication(&room.room_id);
         if room.clock.timestamps.iter().any(|(other, n)| *n > replication.last_stamp.get(other)) {
@@ -198,7 +197,8 @@ impl CausalMulticastHandler {
         } else if stamp.timestamps.len() > 1 {
             stamp = VectorClock::new();
         }
-        replication.last_stamp.raise(origin, count);
+        // `last_stamp` now covers the room's clock.
+        let count = replication.last_stamp.increment(origin);
         stamp.timestamps.insert(origin.clone(), count);
         self.stamp = stamp;
         count

@@ -264,5 +264,4 @@ impl Ring {
 }
 
 #[cfg(test)]
-#[path = "replay_tests.rs"]
 mod tests;

@@ -1,9 +1,8 @@
 //! Fuzz targets that need a whole server. See [`crate::fuzzing`].
 
-use std::fs;
-use std::io;
 use std::path::Path;
 use std::time::Duration;
+use std::{fs, io};
 
 use serde_json::Value;
 
@@ -11,7 +10,7 @@ use crate::domain::{Incarnation, Key, Message, MessageType, NodeId};
 use crate::fuzzing::memory;
 use crate::network::transport::Outbox;
 use crate::server::election::ElectionKind;
-use crate::server::recovery::LogOpening;
+use crate::server::server_node::recovery::LogOpening;
 use crate::server::settings::NodeConfig;
 use crate::server::test_cluster::{End, Forgery, TestCluster, config};
 use crate::server::{ServerNode, Step};

@@ -5,7 +5,7 @@ use crate::domain::content::{
     StatusRequest, UsersRequest,
 };
 use crate::domain::{Message, MessageType, VectorClock};
-use crate::server::core::limits::ClientLimits;
+use crate::server::settings::ClientLimits;
 use crate::server::test_cluster::{End, TestCluster, add_account, config, got};
 
 mod allowance;

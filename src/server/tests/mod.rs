@@ -1,6 +1,7 @@
 //! Tests of the whole server logic with a few servers at a time, one file per topic.
 
 mod bad_disks;
+mod class_diagram;
 mod clients;
 mod contradictions;
 mod founding;

@@ -7,7 +7,7 @@ use super::tampered::stopped;
 use crate::domain::content::{JoinAck, MembersContent};
 use crate::domain::{ClusterId, Key, Message, MessageType};
 use crate::server::ServerNode;
-use crate::server::recovery::LogOpening;
+use crate::server::server_node::recovery::LogOpening;
 use crate::server::settings::NodeConfig;
 use crate::server::test_cluster::TestCluster;
 use crate::storage::snapshot::{Contents, Snapshot};

@@ -12,7 +12,7 @@ use crate::domain::content::{
 use crate::domain::{Message, MessageType, Secret, VectorClock};
 use crate::network::ConnId;
 use crate::server::ServerNode;
-use crate::server::core::limits::ClientLimits;
+use crate::server::settings::ClientLimits;
 use crate::server::step::{Flow, Step};
 use crate::server::test_cluster::{End, TestCluster, config};
 use crate::testing::processor_time;

@@ -198,7 +198,7 @@ impl Shell {
         is_over: impl Fn() -> bool,
     ) -> Flow {
         let mut untimed = 0;
-        let is_server = node.core.is_server(conn);
+        let is_server = node.core.is_peer(conn);
         while let Some(frame) = batch.get(*taken) {
             if self.pass_to_election(node, conn, &frame) {
                 *taken += 1;

@@ -14,7 +14,7 @@ use crate::network::Batch;
 use crate::network::listener::bind_listener;
 use crate::server::core::health_checks::{Failover, HealthTiming};
 use crate::server::core::neighbours::ServerInfo;
-use crate::server::engine::AnyEngine;
+use crate::server::server_node::AnyEngine;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Flow;
 use crate::server::test_cluster::{add_account, config};

@@ -11,10 +11,8 @@ use super::{World, instant};
 use roundtable::domain::{Incarnation, NodeId};
 use roundtable::network::ConnId;
 use roundtable::server::replicated_log::SnapshotCounts;
-use roundtable::server::settings::Admission;
-use roundtable::server::settings::{NodeConfig, Timing};
-use roundtable::server::{Design, settings::AckRule};
-use roundtable::server::{ServerNode, ServerState, Step};
+use roundtable::server::settings::{Admission, NodeConfig, Timing};
+use roundtable::server::{Design, ServerNode, ServerState, Step, settings::AckRule};
 use roundtable::storage::{LogEvent, LogIndex};
 use roundtable::trace::event::Kind;
 
@@ -353,7 +351,7 @@ impl World {
             erase_within: roundtable::server::settings::ERASE_WITHIN,
             log_tail_bytes: self.plan.log_tail_bytes,
             uncommitted_bytes_max: self.plan.uncommitted_bytes_max,
-            limits: roundtable::server::core::limits::ClientLimits::default(),
+            limits: roundtable::server::settings::ClientLimits::default(),
             seed: machine.rng.u64(..),
         }
     }

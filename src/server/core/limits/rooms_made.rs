@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use crate::domain::Message;
 use crate::error::RequestError;
-use crate::server::ServerNode;
 use crate::server::core::Core;
 use crate::server::core::limits::{ClientLimits, Writer};
 
@@ -15,50 +14,37 @@ const ROOMS_FEW: usize = 10;
 /// How often to look for rooms that no longer exist.
 const LOOK_INTERVAL: Duration = Duration::from_secs(60);
 
-impl ServerNode {
-    /// The number of rooms in the cluster.
-    pub(crate) fn count_rooms(&self) -> usize {
-        self.engine.count_rooms(&self.core)
-    }
-
-    /// Whether the room `room_id` exists.
-    pub(crate) fn has_room(&self, room_id: &str) -> bool {
-        self.engine.has_room(&self.core, room_id)
-    }
-
-    /// Whether `session` may join the room in `msg`, which either exists or may be created. Two servers may create the
-    /// last allowed room at the same time.
-    pub(crate) fn may_enter(&mut self, session: &str, msg: &Message) -> Result<(), RequestError> {
+impl Core {
+    /// Whether `session` may join the room in `msg`, which either `exists` or may be created. The cluster has
+    /// `rooms` rooms. Two servers may create the last allowed room at the same time.
+    pub(crate) fn may_enter(
+        &mut self,
+        session: &str,
+        msg: &Message,
+        exists: bool,
+        rooms: usize,
+    ) -> Result<(), RequestError> {
         let room_id = msg.room_id.as_str();
-        let ClientLimits { rooms_max, rooms_per_user, .. } = self.core.config.limits;
+        let ClientLimits { rooms_max, rooms_per_user, .. } = self.config.limits;
         // When it leaves, all members of its rooms are notified in one step.
-        let is_in_enough = self.core.presence.get(session).is_some_and(|info| {
+        let is_in_enough = self.presence.get(session).is_some_and(|info| {
             let is_in = info.rooms.binary_search_by(|name| name.as_str().cmp(room_id)).is_ok();
             info.rooms.len() >= rooms_per_user && !is_in
         });
         if is_in_enough {
-            return Err(self.core.too_many_rooms(msg, "--rooms-per-user", rooms_per_user));
+            return Err(self.too_many_rooms(msg, "--rooms-per-user", rooms_per_user));
         }
-        if self.has_room(room_id) {
+        if exists {
             return Ok(());
         }
-        let free = rooms_max.saturating_sub(self.count_rooms());
+        let free = rooms_max.saturating_sub(rooms);
         if free == 0 {
-            return Err(self.core.too_many_rooms(msg, "--rooms-max", rooms_max));
+            return Err(self.too_many_rooms(msg, "--rooms-max", rooms_max));
         }
         // The limit shrinks with the free rooms, so a person with many names cannot take all of them.
-        self.core.may_make(session, msg, ROOMS_FEW.max(free / 4))
+        self.may_make(session, msg, ROOMS_FEW.max(free / 4))
     }
 
-    /// Forgets who made the rooms and conversations that no longer exist.
-    pub(crate) fn forget_makers(&mut self, now: Instant) {
-        let mut made = std::mem::take(&mut self.core.limits.rooms_made);
-        made.forget_unused(now, |room_id| self.has_room(room_id));
-        self.core.limits.rooms_made = made;
-    }
-}
-
-impl Core {
     /// Whether `session` may make the room or begin the conversation in `msg`. Both use memory on all servers. `few` is a
     /// limit besides `rooms_per_user`.
     pub(crate) fn may_make(
@@ -97,7 +83,7 @@ impl Core {
 
 /// The rooms and conversations created through this server, and their makers.
 #[derive(Debug, Default)]
-pub(crate) struct RoomsMade {
+pub(super) struct RoomsMade {
     /// For each room its makers, the user and the address, and whether it did not exist at the last look. Some rooms never
     /// got a host.
     makers: BTreeMap<String, (Vec<Writer>, bool)>,
@@ -106,7 +92,7 @@ pub(crate) struct RoomsMade {
     /// The number of rooms that each maker created.
     counts: BTreeMap<Writer, usize>,
     /// How often a room was refused because of a limit.
-    pub(crate) refused: u64,
+    pub(super) refused: u64,
 }
 
 impl RoomsMade {
@@ -119,7 +105,7 @@ impl RoomsMade {
 
     /// Removes the rooms that did not exist at two looks in a row. One look is not enough: a message on its way may create
     /// such a room again, and its maker must still be known then.
-    fn forget_unused(&mut self, now: Instant, is_used: impl Fn(&str) -> bool) {
+    pub(super) fn forget_unused(&mut self, now: Instant, is_used: impl Fn(&str) -> bool) {
         if self.look_at.is_some_and(|at| now < at) {
             return;
         }

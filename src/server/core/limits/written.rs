@@ -13,17 +13,17 @@
 //! user should not be able to cause that before an operator has noticed. So an allowance is at most a small part of the memory that is left.
 //! Guests can have many addresses, so they may use only the first half of the memory.
 
-use std::collections::BTreeMap;
 use std::iter;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use crate::domain::content::Limit;
 use crate::error::RequestError;
-use crate::network::{ConnId, source_of};
+use crate::fairness::{Buckets, Drain, remote_source};
+use crate::network::ConnId;
 use crate::server::core::Core;
-use crate::server::core::limits::ClientLimits;
+use crate::server::settings::ClientLimits;
 use crate::server::step::Step;
 
 /// What a message takes besides its text, in bytes: on disk, or in memory if it is short.
@@ -40,7 +40,13 @@ const LEFT_LEAST: u64 = 8 << 20;
 const MEMORY_STEP: u64 = 1 << 20;
 const MEMORY_REMEDY: &str = "raise --history-memory-max if the machine has the memory, or drop old messages with --retain (not with ring)";
 
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+/// The microseconds of a day: the level of a bucket whose allowance is used up.
+const DAY: u64 = 24 * 60 * 60 * 1_000_000;
+
+/// The level of a writer's bucket is the time until the whole allowance is free again.
+fn drain(now: Instant) -> Drain {
+    Drain { now, percent: 100 }
+}
 
 /// Whose allowance is used.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,9 +67,9 @@ impl Writer {
 
 /// How much users and addresses have written.
 #[derive(Debug, Default)]
-pub(crate) struct Written {
-    /// When the whole allowance of each writer is free again. Then its entry is removed.
-    free_at: BTreeMap<Writer, Instant>,
+pub(super) struct Written {
+    /// The part of its allowance that each writer has used.
+    used: Buckets<Writer>,
     /// How many messages were refused.
     refused: u64,
     /// The memory that the stored messages need, in bytes.
@@ -84,27 +90,24 @@ impl Written {
 
     fn note(&mut self, writer: Writer, bytes: u64, limits: &ClientLimits, now: Instant) {
         let bytes_per_day = self.allowance(&writer, limits);
-        let micros = u128::from(bytes) * DAY.as_micros() / u128::from(bytes_per_day.max(1));
-        let time = Duration::from_micros(u64::try_from(micros).unwrap_or(u64::MAX)).min(DAY);
-        let free_at = self.free_at.entry(writer).or_insert(now);
-        *free_at = (*free_at).max(now) + time;
+        let time = (u128::from(bytes) * u128::from(DAY) / u128::from(bytes_per_day.max(1)))
+            .min(DAY.into());
+        self.used.of(writer).fill(time as u64, u64::MAX, drain(now));
     }
 
     fn is_over(&self, writer: &Writer, now: Instant) -> bool {
-        self.free_at.get(writer).is_some_and(|at| *at >= now + DAY)
+        self.used.get(writer).level(drain(now)) >= DAY
     }
 
     /// Removes writers whose whole allowance is free again.
-    pub(crate) fn expire(&mut self, now: Instant) {
-        self.free_at.retain(|_, at| *at > now);
+    pub(super) fn expire(&mut self, now: Instant) {
+        self.used.expire(drain(now));
     }
 
     /// The use of both limits, for STATUS. That of the allowance is the use by the writer who wrote the most.
-    pub(crate) fn limits(&self, limits: &ClientLimits, now: Instant) -> [(&'static str, Limit); 2] {
+    pub(super) fn limits(&self, limits: &ClientLimits, now: Instant) -> [(&'static str, Limit); 2] {
         let most = self.allowance(&Writer::Guest("".into()), limits);
-        let last = self.free_at.values().max();
-        let time = last.map_or(Duration::ZERO, |at| at.saturating_duration_since(now));
-        let used = u128::from(most) * time.as_micros() / DAY.as_micros();
+        let used = u128::from(most) * u128::from(self.used.highest(drain(now))) / u128::from(DAY);
         let daily = Limit { now: used.try_into().unwrap_or(most), most, refused: self.refused };
         let (most, refused) = (limits.history_memory_max, self.refused_for_memory);
         [
@@ -122,7 +125,7 @@ impl Core {
     }
 
     /// The account or guest of `session`, and its address.
-    pub(crate) fn writers(&self, session: &str) -> impl Iterator<Item = Writer> + use<> {
+    pub(super) fn writers(&self, session: &str) -> impl Iterator<Item = Writer> + use<> {
         let has_account = self.has_logged_in(session);
         let client = self.clients.get(session);
         let writers = client.map(|client| {
@@ -133,7 +136,7 @@ impl Core {
 
     /// `writer` and the address of `conn`.
     fn writers_at(&self, conn: ConnId, writer: Writer) -> impl Iterator<Item = Writer> + use<> {
-        let address = self.conns.get(&conn).and_then(|conn| source_of(conn.addr.ip()));
+        let address = self.conns.get(&conn).and_then(|conn| remote_source(conn.addr.ip()));
         iter::once(writer).chain(address.map(Writer::Address))
     }
 
@@ -152,7 +155,7 @@ impl Core {
     }
 
     /// Whether the server has the memory to store the message `message_id` of `session`.
-    pub(crate) fn may_store(
+    pub(super) fn may_store(
         &mut self,
         session: &str,
         message_id: &str,

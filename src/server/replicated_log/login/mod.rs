@@ -29,13 +29,14 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use self::password::{HashJob, Hashed, Proof};
-use self::queue::{Guesses, LoginQueue, source_of};
+use self::queue::{Guesses, LoginQueue};
 use super::LogEngine;
 use crate::domain::content::{ClientJoin, LoginStatus, Profile};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
 use crate::domain::{Message, MessageType, Token, TokenId};
 use crate::error::RequestError;
+use crate::fairness::source_of;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
 use crate::server::chat_state::{Account, Refusal};

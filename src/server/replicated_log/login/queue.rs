@@ -22,11 +22,12 @@
 //! Leaves out: protection against attackers with very many addresses, and against one who guesses all the time from the
 //! owner's own address, such as that of a proxy in front of the server: from there the owner needs a token.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, Ipv6Addr};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use super::password::HashJob;
+use crate::fairness::FairQueue;
 use crate::network::ConnId;
 
 /// The maximum number of waiting passwords. If it is reached, the address with the most loses one.
@@ -50,116 +51,50 @@ const GUESS_KEPT: Duration = Duration::from_secs(600);
 /// per second.
 const GUESSERS_MAX: usize = 10_000;
 
-/// The source that an address belongs to. For IPv6 that is its network, because a single customer has 2^64 addresses.
-pub(crate) fn source_of(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
-        v4 @ IpAddr::V4(_) => v4,
-    }
-}
-
-/// The waiting passwords.
+/// The waiting passwords, by source address and account. The empty name stands for all names without an account.
 #[derive(Debug, Default)]
-pub(crate) struct LoginQueue {
-    sources: BTreeMap<IpAddr, Source>,
-    len: usize,
-    /// The last turn that was given to a source or an account.
-    last_turn: u64,
-}
-
-/// The waiting passwords of one source address.
-#[derive(Debug, Default)]
-struct Source {
-    /// By account. The empty name stands for all names without an account. No list is empty.
-    accounts: BTreeMap<String, Waiting>,
-    len: usize,
-    /// The source with the lowest turn is next.
-    turn: u64,
-}
-
-/// The waiting passwords of one account from one source address.
-#[derive(Debug, Default)]
-struct Waiting {
-    jobs: Vec<HashJob>,
-    /// The account with the lowest turn is next.
-    turn: u64,
-}
+pub(crate) struct LoginQueue(FairQueue<IpAddr, FairQueue<String, VecDeque<HashJob>>>);
 
 impl LoginQueue {
     /// The number of waiting passwords.
     pub(crate) fn len(&self) -> usize {
-        self.len
+        self.0.len()
     }
 
     /// Adds `job`; `account` is empty if its name has no account. Returns false if too many of its kind are waiting.
     /// Also returns the connection whose job was dropped to make room.
     pub(crate) fn push(&mut self, account: &str, job: HashJob) -> (bool, Option<ConnId>) {
-        let of_source = self.sources.get(&job.source);
-        let count = of_source.map_or(0, |source| source.len);
-        let of_account = of_source.and_then(|source| source.accounts.get(account));
-        let is_full =
-            !account.is_empty() && of_account.map_or(0, |it| it.jobs.len()) >= OF_ACCOUNT_MAX;
-        if is_full || count >= OF_SOURCE_MAX {
+        let (account, of_source) = (account.to_string(), self.0.get(&job.source));
+        let count = of_source.map_or(0, FairQueue::len);
+        let of_account = of_source.and_then(|it| it.get(&account)).map_or(0, VecDeque::len);
+        if !account.is_empty() && of_account >= OF_ACCOUNT_MAX || count >= OF_SOURCE_MAX {
             return (false, None);
         }
         let mut displaced = None;
-        if self.len >= WAITING_MAX {
-            let busiest = self.sources.iter().max_by_key(|(_, source)| source.len);
-            let busiest = busiest.filter(|(_, source)| source.len > count + 1);
-            let Some(busiest) = busiest.map(|(address, _)| *address) else { return (false, None) };
-            displaced = self.take(busiest, |jobs| Some(jobs.remove(0))).map(|job| job.conn);
+        if self.len() >= WAITING_MAX {
+            let busiest = self.0.lines().map(|(source, accounts)| (accounts.len(), *source)).max();
+            let Some((_, busiest)) = busiest.filter(|(len, _)| *len > count + 1) else {
+                return (false, None);
+            };
+            displaced = self.0.serve(Some(&busiest), |it| it.serve(None, VecDeque::pop_front));
         }
-        self.last_turn += 1;
-        let turn = self.last_turn;
-        let new_source = || Source { turn, ..Source::default() };
-        let source = self.sources.entry(job.source).or_insert_with(new_source);
-        let new_account = || Waiting { turn, ..Waiting::default() };
-        source.accounts.entry(account.into()).or_insert_with(new_account).jobs.push(job);
-        (source.len, self.len) = (source.len + 1, self.len + 1);
-        (true, displaced)
+        self.0.change(job.source, |accounts| accounts.change(account, |jobs| jobs.push_back(job)));
+        (true, displaced.map(|job| job.conn))
     }
 
     /// Takes the next job.
     pub(crate) fn pop(&mut self) -> Option<HashJob> {
-        let (next, _) = self.sources.iter().min_by_key(|(_, source)| source.turn)?;
-        self.take(*next, Vec::pop)
-    }
-
-    /// Takes a job of `address`, from the account whose turn it is. `choose` picks one from a list that is not empty.
-    fn take(
-        &mut self,
-        address: IpAddr,
-        choose: impl FnOnce(&mut Vec<HashJob>) -> Option<HashJob>,
-    ) -> Option<HashJob> {
-        let source = self.sources.get_mut(&address)?;
-        let (account, waiting) = source.accounts.iter_mut().min_by_key(|(_, it)| it.turn)?;
-        let job = choose(&mut waiting.jobs)?;
-        self.last_turn += 1;
-        (source.turn, waiting.turn) = (self.last_turn, self.last_turn);
-        if waiting.jobs.is_empty() {
-            let account = account.clone();
-            source.accounts.remove(&account);
-        }
-        (source.len, self.len) = (source.len - 1, self.len - 1);
-        if source.len == 0 {
-            self.sources.remove(&address);
-        }
-        Some(job)
+        self.0.serve(None, |accounts| accounts.serve(None, VecDeque::pop_back))
     }
 
     /// Removes the job of the connection `conn` from the source `address`.
     pub(crate) fn forget(&mut self, address: IpAddr, conn: ConnId) {
-        let Some(source) = self.sources.get_mut(&address) else { return };
-        let before = source.len;
-        source.accounts.retain(|_, waiting| {
-            waiting.jobs.retain(|job| job.conn != conn);
-            !waiting.jobs.is_empty()
+        self.0.change(address, |accounts| {
+            let its = accounts.lines().filter(|(_, jobs)| jobs.iter().any(|job| job.conn == conn));
+            for account in its.map(|(account, _)| account.clone()).collect::<Vec<_>>() {
+                accounts.change(account, |jobs| jobs.retain(|job| job.conn != conn));
+            }
         });
-        source.len = source.accounts.values().map(|it| it.jobs.len()).sum();
-        self.len -= before - source.len;
-        if source.len == 0 {
-            self.sources.remove(&address);
-        }
     }
 }
 
@@ -259,7 +194,7 @@ mod tests {
         queue.push("bob", job(2, 21));
         queue.push("bob", job(2, 22));
         assert_eq!(order(&mut queue), [4, 22, 11, 21, 3, 2, 1]);
-        assert_eq!((queue.len(), queue.sources.len()), (0, 0));
+        assert_eq!((queue.len(), queue.0.lines().count()), (0, 0));
     }
 
     #[test]
@@ -295,7 +230,7 @@ mod tests {
         let (is_taken, displaced) = queue.push("bob", job(4, 7));
         assert!(is_taken && displaced.is_some() && queue.len() == WAITING_MAX);
         queue.forget(address(4), ConnId(7));
-        assert!(queue.len() == WAITING_MAX - 1 && !queue.sources.contains_key(&address(4)));
+        assert!(queue.len() == WAITING_MAX - 1 && queue.0.get(&address(4)).is_none());
         assert_eq!(order(&mut queue).len(), WAITING_MAX - 1);
     }
 
@@ -339,14 +274,5 @@ mod tests {
         assert_eq!(guesses.pause(address(1), "bob", now), Some(PAUSE_MIN));
         assert_eq!(guesses.pause(address(1), "alice", now), None);
         assert_eq!(guesses.pause(address(2), "bob", now), None);
-    }
-
-    #[test]
-    fn a_network_of_ipv6_is_one_source() {
-        let source = |text: &str| source_of(text.parse().unwrap());
-        assert_eq!(source("2001:db8:1:2:3::4"), source("2001:db8:1:2::"));
-        assert_ne!(source("2001:db8:1:3::"), source("2001:db8:1:2::"));
-        assert_eq!(source("::ffff:10.0.0.1"), source("10.0.0.1"));
-        assert_ne!(source("10.0.0.2"), source("10.0.0.1"));
     }
 }

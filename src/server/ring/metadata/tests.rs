@@ -6,6 +6,7 @@ use super::*;
 use crate::domain::Incarnation;
 use crate::network::transport::Outbox;
 
+mod convergence;
 mod loss;
 
 /// Servers with their stores, and the messages in transit between them.

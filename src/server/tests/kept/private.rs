@@ -301,7 +301,7 @@ fn a_client_pays_for_many_conversations_and_costs_nothing_while_it_does_not_read
     cluster.advance(100);
     cluster.hang_up(&bob);
     let debt =
-        |cluster: &TestCluster, client: &End| cluster.node("n1").conns[&client.1].account.work;
+        |cluster: &TestCluster, client: &End| cluster.node("n1").conns[&client.1].work.last_level();
     let carol = return_without_reading(&mut cluster, "carol");
     let of_login = debt(&cluster, &carol);
     let bob = return_without_reading(&mut cluster, "bob");

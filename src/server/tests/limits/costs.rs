@@ -4,7 +4,7 @@ use super::*;
 
 /// The work that `client` is charged for `msg`, in microseconds.
 fn work_for(cluster: &mut TestCluster, client: &End, msg: Message) -> u64 {
-    let work = |cluster: &TestCluster| cluster.node("n1").conns[&client.1].account.work;
+    let work = |cluster: &TestCluster| cluster.node("n1").conns[&client.1].work.last_level();
     cluster.advance(2000);
     // This request brings the account up to date.
     cluster.say(client, Message::new(MessageType::Status, ""));

@@ -1,6 +1,6 @@
 //! The store under message loss, changes of leader and random orders.
 
-use super::*;
+use super::super::*;
 use crate::domain::Incarnation;
 use crate::network::transport::Outbox;
 

@@ -147,7 +147,7 @@ impl ServerNode {
     }
 
     /// Reports a term in the log that other servers would reject at `wall_ms`, in milliseconds since 1970.
-    pub(super) fn impossible_term(&self, wall_ms: u64) -> Option<String> {
+    pub(in crate::server) fn impossible_term(&self, wall_ms: u64) -> Option<String> {
         let term = self.engine.highest_term();
         (term > term_limit(wall_ms)).then(|| {
             format!(

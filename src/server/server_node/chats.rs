@@ -1,0 +1,156 @@
+//! The path of a client's CHAT to the engine. It is the same with and without a trace or a debug log.
+//!
+//! ```text
+//!   handle_chats   may the sender write here? ──▶ admit_chats ──▶ Engine::publish ──▶ charge_chats
+//! ```
+//!
+//! Under load one read contains dozens of CHATs for one room. The checks of the client and the room are done once for
+//! all of them, and no [`Message`](crate::domain::Message) is allocated for any.
+
+use std::sync::Arc;
+
+use super::inbound::{has_capitals, log_message};
+use crate::domain::ids::partners;
+use crate::domain::request_checks::{check_name, invalid};
+use crate::domain::{Chat, ChatText, MessageType, TextKind};
+use crate::error::RequestError;
+use crate::network::ConnId;
+use crate::server::ServerNode;
+use crate::server::core::connections::{Blocked, Role};
+use crate::server::step::{Flow, Step};
+
+impl ServerNode {
+    /// Like [`process_message`](Self::process_message), for one or more `chats` in one room. Also returns how many were
+    /// handled.
+    pub(super) fn process_chats(
+        &mut self,
+        conn: ConnId,
+        chats: &[Chat],
+        step: &Step,
+    ) -> (usize, Flow) {
+        let Some(Role::Client(session)) = self.core.hear(conn, step) else {
+            return (1, self.process_message(conn, &chats[0].to_message(), step));
+        };
+        if let Some(trace) = step.trace {
+            trace.received_chat(conn, &chats[0]);
+        }
+        let (count, flow) = self.handle_chats(conn, &session, chats, step);
+        for chat in &chats[..count] {
+            log_message(&conn, MessageType::Chat, chat.room_id, chat.message_id);
+        }
+        if let Some(trace) = step.trace {
+            trace.received_with_it(conn, &chats[1..count]);
+            trace.taken(conn, flow == Flow::Wait, &self.standing());
+        }
+        (count, flow)
+    }
+
+    /// Handles one or more `chats` of `session` in one room, and returns how many. If the first one is refused, only that
+    /// one counts, because the reason may not apply to the others.
+    pub(super) fn handle_chats(
+        &mut self,
+        conn: ConnId,
+        session: &Arc<str>,
+        chats: &[Chat],
+        step: &Step,
+    ) -> (usize, Flow) {
+        if has_capitals(chats[0].room_id) {
+            let room_id = &chats[0].room_id.to_ascii_lowercase();
+            let chats: Vec<Chat> = chats.iter().map(|chat| Chat { room_id, ..*chat }).collect();
+            return self.handle_chats(conn, session, &chats, step);
+        }
+        let taken = self.publish(conn, session, chats, step);
+        let count = *taken.as_ref().unwrap_or(&1);
+        (count, self.finish_request(conn, taken.map(drop), step))
+    }
+
+    /// Passes the first of `chats` to the engine, and as many others as possible now. Returns their number.
+    fn publish(
+        &mut self,
+        conn: ConnId,
+        session: &Arc<str>,
+        chats: &[Chat],
+        step: &Step,
+    ) -> Result<usize, Blocked> {
+        self.core.may_go_on(conn, chats[0].message_id, step)?;
+        if !self.core.is_connection_of(conn, session) {
+            self.core.close(conn, "the client left", step);
+            return Ok(1);
+        }
+        self.check_chat(session, &chats[0], step)?;
+        let chats = self.core.admit_chats(conn, session, chats, step)?;
+        let chats = &chats[..chats.iter().position(is_topic).unwrap_or(chats.len())];
+        let count = self.engine.publish(&mut self.core, session, chats, step)?;
+        self.core.charge_chats(conn, session, &chats[..count], step);
+        Ok(count)
+    }
+
+    /// Whether `session` may send messages to the room of `chat` now.
+    fn check_chat(&mut self, session: &str, chat: &Chat, step: &Step) -> Result<(), Blocked> {
+        if self.engine.count_replays(session, Some(chat.room_id)) > 0 {
+            return Err(self.core.must_read_room(session, chat.message_id));
+        }
+        // The engine checks private messages.
+        let is_private = partners(chat.room_id).is_some();
+        if !is_private && !self.core.is_member_here(session, chat.room_id) {
+            check_name(&chat.to_message(), "room name", chat.room_id)?;
+            let (message_id, room_id) = (chat.message_id.into(), chat.room_id.into());
+            return Err(RequestError::NotAMember { message_id, room_id }.into());
+        }
+        if let Some(reason) = step.log.fault() {
+            let message_id = chat.message_id.into();
+            return Err(RequestError::StorageFull { message_id, reason }.into());
+        }
+        if is_topic(chat) {
+            return Err(invalid(&chat.to_message(), "only a TOPIC sets the topic").into());
+        }
+        Ok(())
+    }
+}
+
+/// Whether `chat` has the form in which servers tell of a new topic.
+fn is_topic(chat: &Chat) -> bool {
+    ChatText::parse(chat.text).kind == TextKind::Topic
+}
+
+#[cfg(test)]
+mod tests {
+    use crossbeam_channel::{Sender, unbounded};
+
+    use super::*;
+    use crate::network::Batch;
+    use crate::server::test_cluster::TestCluster;
+    use crate::trace::entry::{Entry, What};
+    use crate::trace::event::Run;
+    use crate::trace::tracer::{Sink, Tracer};
+
+    impl Sink for Sender<Entry> {
+        fn put(&self, entries: Vec<Entry>) {
+            entries.into_iter().try_for_each(|entry| self.send(entry)).unwrap();
+        }
+    }
+
+    #[test]
+    fn traced_chats_are_handled_together_and_each_is_recorded_once() {
+        let mut cluster = TestCluster::of(&["n1"]);
+        let (id, conn) = cluster.member("n1", "alice", "lobby");
+        let (sink, entries) = unbounded::<Entry>();
+        let tracer = Tracer::new(&id, &"n1.1-0000".into(), Run::default(), 0, Box::new(sink));
+        let mut batch = Batch::default();
+        // No further text is taken in the step of one with many lines.
+        for (message_id, text) in [("a", "one"), ("b", &"\n".repeat(100)), ("c", "three")] {
+            batch.push_chat(&Chat { message_id, sender_id: "alice", room_id: "Lobby", text });
+        }
+        cluster.step(&id, |node, step| {
+            let step = &Step { trace: Some(&tracer), ..*step };
+            assert_eq!(node.process_next(conn, &batch, 0, step), (2, Flow::Done));
+            assert_eq!(node.process_next(conn, &batch, 2, step), (1, Flow::Done));
+            tracer.end(&node.standing());
+        });
+        let received = entries.try_iter().filter_map(|entry| match entry.what {
+            What::Received { msg, .. } => Some(msg.message_id),
+            _ => None,
+        });
+        assert_eq!(received.collect::<Vec<_>>(), ["a", "b", "c"]);
+    }
+}

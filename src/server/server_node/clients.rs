@@ -1,0 +1,169 @@
+//! The requests of clients other than CHAT.
+//!
+//! A request that cannot be handled yet (no leader, or the room's history is not here) changes nothing and is retried
+//! later. So each handler checks everything before it changes anything.
+
+use crate::domain::content::{ClientHeartbeat, ClientJoin, Leave, Welcome};
+use crate::domain::message::rules::Request;
+use crate::domain::request_checks::{check_name, missing, parse};
+use crate::domain::{Content, Message, MessageType, Secret};
+use crate::error::RequestError;
+use crate::network::ConnId;
+use crate::server::ServerNode;
+use crate::server::core::clients::not_ready;
+use crate::server::core::connections::Blocked;
+use crate::server::core::failure_detector::TimerType;
+use crate::server::core::limits::REQUEST_WORK;
+use crate::server::engine::{CoreEvent, Reader};
+use crate::server::step::Step;
+
+impl ServerNode {
+    /// Handles CLIENT_JOIN on a new connection.
+    pub(super) fn handle_client_join(
+        &mut self,
+        conn: ConnId,
+        msg: &Message,
+        step: &Step,
+    ) -> Result<(), Blocked> {
+        let join: ClientJoin = parse(msg)?;
+        check_name(msg, "user name", &msg.sender_id)?;
+        if !self.core.is_ready() {
+            return Err(not_ready(&msg.message_id, "the server is starting"));
+        }
+        // Without a secret, the session cannot be resumed. Its id is unique, because incarnations and connection ids
+        // are never reused.
+        let lasting = join.secret.as_ref().map(Secret::session_id);
+        let lasting = lasting.or_else(|| self.core.first_client(conn)?.session_id());
+        let may_return = lasting.is_some();
+        let session = lasting.unwrap_or_else(|| {
+            Secret::id_without(&format!("{} {}", self.core.config.incarnation, conn.0))
+        });
+        let (session, user) = (session.as_str(), msg.sender_id.as_str());
+        if let Some(reason) = step.cm.why_no_client(conn, session) {
+            let message_id = msg.message_id.clone();
+            return Err(RequestError::TooManyConnections { message_id, reason }.into());
+        }
+        let logged_in = self.engine.admit(&mut self.core, conn, msg, &join, session, step)?;
+        self.core.take_session(session, step);
+        // Events about earlier connections of the session must not end what begins now.
+        self.handle_events(step);
+        self.core.attach_client(conn, session, (user, logged_in), may_return);
+        if !logged_in && !self.core.takes_guests() {
+            // Guests were allowed when its login began.
+            self.core.end_guests(step);
+            return Ok(());
+        }
+        step.cm.bind_client(conn, session);
+        self.core.failure_detector.reset_timer(session, TimerType::Client, step.now);
+        let mut welcome = Welcome {
+            cluster: self.core.config.cluster.clone(),
+            design: self.core.config.design.to_string(),
+            servers: self.core.live_addresses(),
+            log_time: None,
+            session: session.into(),
+            authenticated: logged_in,
+            position: None,
+            starts: None,
+            missed_since: None,
+        };
+        self.engine.welcome(&self.core, session, &join, &mut welcome);
+        step.cm.send_to_conn(conn, &self.core.ack(msg).with_content(&welcome).to_frame());
+        Ok(())
+    }
+
+    /// Handles a message of a client that has joined.
+    pub(super) fn process_client_message(
+        &mut self,
+        conn: ConnId,
+        session: &str,
+        msg: &Message,
+        step: &Step,
+    ) -> Result<(), Blocked> {
+        let has_session = self.core.is_connection_of(conn, session);
+        match msg.message_type {
+            MessageType::ClientLeave => {
+                // It is not charged, so it must end the connection whatever its content is.
+                let leave: Leave = msg.content.parse().unwrap_or_default();
+                if has_session {
+                    self.core.presence.set_reason(session, leave.told());
+                    self.core.session_left(session, step);
+                }
+                if self.core.presence.get(session).is_some() {
+                    return Err(not_ready(&msg.message_id, "others do not know it yet"));
+                }
+                step.cm.send_to_conn(conn, &self.core.ack(msg).to_frame());
+                self.core.close(conn, "the client left", step);
+            }
+            // Its CLIENT_LEAVE got an error. Another connection may have the session by now.
+            _ if !has_session => self.core.close(conn, "the client left", step),
+            // A complete CHAT does not get here.
+            MessageType::Chat => {
+                let field = if msg.message_id.is_empty() { "message_id" } else { "content" };
+                return Err(missing(msg, field).into());
+            }
+            MessageType::JoinRoom => self.handle_join_room(conn, session, msg, step)?,
+            MessageType::LeaveRoom => self.handle_leave_room(conn, session, msg, step)?,
+            MessageType::Status => {
+                self.answer_status(conn, msg, Some(Reader::Session(session)), step)?;
+            }
+            MessageType::Discovery => {
+                self.answer_discovery(conn, msg, Some(Reader::Session(session)), step);
+            }
+            MessageType::Heartbeat => {
+                if msg.content != Content::Empty && parse::<ClientHeartbeat>(msg)?.latest {
+                    self.engine.request(&mut self.core, conn, session, msg, false, step)?;
+                }
+                // A HEARTBEAT without an id is itself an answer.
+                if !msg.message_id.is_empty() {
+                    step.cm.send_to_conn(conn, &self.core.ack(msg).to_frame());
+                }
+                self.core.charge(conn, REQUEST_WORK, step);
+            }
+            message_type => match message_type.rules().request {
+                Request::Question | Request::Command => {
+                    self.engine.request(&mut self.core, conn, session, msg, false, step)?;
+                }
+                Request::Never | Request::Basic => {
+                    let message_id = msg.message_id.clone();
+                    return Err(RequestError::UnexpectedType { message_id, message_type }.into());
+                }
+            },
+        }
+        Ok(())
+    }
+
+    /// Handles LEAVE_ROOM.
+    fn handle_leave_room(
+        &mut self,
+        conn: ConnId,
+        session: &str,
+        msg: &Message,
+        step: &Step,
+    ) -> Result<(), Blocked> {
+        check_name(msg, "room name", &msg.room_id)?;
+        let leave: Leave = parse(msg)?;
+        let room_id = Some(msg.room_id.clone());
+        let replayed = self.engine.count_replays(session, room_id.as_deref()) > 0;
+        let left = CoreEvent::Left { session: session.into(), room_id };
+        self.engine.on_event(&mut self.core, left, step);
+        if let Some(client) = self.core.clients.get_mut(session) {
+            client.gaps.remove(&msg.room_id);
+        }
+        let room = self.core.managed_rooms.get_mut(&msg.room_id);
+        if !room.is_some_and(|room| room.remove_client(session)) && !replayed {
+            let (message_id, room_id) = (msg.message_id.clone(), msg.room_id.clone());
+            return Err(RequestError::NotAMember { message_id, room_id }.into());
+        }
+        step.cm.send_to_conn(conn, &self.core.ack(msg).in_room(&msg.room_id).to_frame());
+        self.core.charge_notices(conn, &msg.room_id, step);
+        // Anybody may leave, but the reason is a text in the log like any other.
+        let may_write = self.core.may_write(session, &msg.message_id, step).is_ok();
+        let reason = if may_write { leave.told() } else { String::new() };
+        self.core.note_written(session, 0, reason.len(), step);
+        self.core.presence.set_reason(session, reason);
+        if self.core.announce(MessageType::LeaveRoom, session, &msg.room_id, step) {
+            self.core.left_room(session, &msg.room_id, step);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,152 @@
+//! What all requests of clients and strangers share: how they begin and end.
+
+use std::borrow::Cow;
+use std::fmt::Display;
+
+use crate::domain::ids::partners;
+use crate::domain::{Message, MessageType};
+use crate::error::RequestError;
+use crate::network::{Batch, ConnId, Inbound};
+use crate::server::ServerNode;
+use crate::server::core::connections::Blocked;
+use crate::server::engine::Reader;
+use crate::server::step::{Flow, Step};
+
+/// The most CHATs handled together: about half a millisecond of work.
+const TOGETHER_MAX: usize = 512;
+
+impl ServerNode {
+    /// Handles the frame `first` of `batch`, which `conn` sent. If it is a CHAT, also handles the CHATs that follow it
+    /// in the same room.
+    ///
+    /// Returns the number of frames that were handled. [`Flow::Wait`] changes nothing: the same frames are handed in
+    /// again later.
+    pub fn process_next(
+        &mut self,
+        conn: ConnId,
+        batch: &Batch,
+        first: usize,
+        step: &Step,
+    ) -> (usize, Flow) {
+        match batch.get(first) {
+            None => (0, Flow::Done),
+            Some(Inbound::Chat(chat)) => {
+                let chats = batch.chats(first).take(TOGETHER_MAX);
+                let in_room: Vec<_> = chats.take_while(|it| it.room_id == chat.room_id).collect();
+                self.process_chats(conn, &in_room, step)
+            }
+            Some(Inbound::Message(msg)) => (1, self.process_message(conn, msg, step)),
+            Some(Inbound::Fault(error)) => {
+                let may_go_on = self.core.may_go_on(conn, error.message_id(), step);
+                let refused = may_go_on.and_then(|()| Err(error.clone().into()));
+                (1, self.finish_request(conn, refused, step))
+            }
+        }
+    }
+
+    /// Handles a request of the client of `session`, or of a stranger.
+    pub(super) fn process_request(
+        &mut self,
+        conn: ConnId,
+        session: Option<&str>,
+        msg: &Message,
+        step: &Step,
+    ) -> Flow {
+        let done = self.core.may_ask(conn, session.is_none(), msg, step).and_then(|()| {
+            let msg = with_small_names(msg);
+            match session {
+                Some(session) => self.process_client_message(conn, session, &msg, step),
+                None => self.process_first_message(conn, &msg, step),
+            }
+        });
+        self.finish_request(conn, done, step)
+    }
+
+    /// Completes a request: it is done, has to wait, or is refused with an error. If there is no leader, the error
+    /// explains why.
+    pub(super) fn finish_request(
+        &mut self,
+        conn: ConnId,
+        mut done: Result<(), Blocked>,
+        step: &Step,
+    ) -> Flow {
+        if let Err(
+            Blocked::Wait(RequestError::NotReady { reason, .. })
+            | Blocked::WaitForAnswer(RequestError::NotReady { reason, .. }, _),
+        ) = &mut done
+            && self.leader_id().is_none()
+        {
+            let waits_for = self.engine.waits_for().map(|text| format!(": {text}"));
+            reason.push_str(&waits_for.unwrap_or_else(|| ", and no leader is elected".into()));
+        }
+        let flow = self.core.finish_request(conn, done, step);
+        self.handle_events(step);
+        flow
+    }
+
+    /// Handles the first message of a connection, which determines its role.
+    fn process_first_message(
+        &mut self,
+        conn: ConnId,
+        msg: &Message,
+        step: &Step,
+    ) -> Result<(), Blocked> {
+        // Only servers and operators have the key.
+        let trusted = self.core.config.key.is_none() || step.cm.has_key(conn);
+        // Without a key nobody can prove to be an operator.
+        let reader = match self.core.config.key {
+            Some(_) => trusted.then_some(Reader::Operator),
+            None => Some(Reader::Stranger),
+        };
+        match msg.message_type {
+            MessageType::Hello if !trusted => return Err(RequestError::KeyNeeded.into()),
+            MessageType::Hello => self.handle_hello(conn, msg, step)?,
+            MessageType::ClientJoin => return self.handle_client_join(conn, msg, step),
+            MessageType::Status => self.answer_status(conn, msg, reader, step)?,
+            MessageType::Member | MessageType::Account => {
+                let core = &mut self.core;
+                return self.engine.request(core, conn, "", msg, trusted, step);
+            }
+            MessageType::Discovery => self.answer_discovery(conn, msg, reader, step),
+            // The other side of a dialled connection explains why it refuses it.
+            MessageType::Error => self.core.handle_refusal(conn, msg, trusted, step),
+            message_type => {
+                let message_id = msg.message_id.clone();
+                return Err(RequestError::JoinFirst { message_id, message_type }.into());
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether `name` has an upper-case letter.
+pub(super) fn has_capitals(name: &str) -> bool {
+    name.bytes().any(|byte| byte.is_ascii_uppercase())
+}
+
+/// Converts the names of the room and the user in a client's `msg` to lower case, because all later code compares
+/// bytes.
+fn with_small_names(msg: &Message) -> Cow<'_, Message> {
+    // Other messages also contain the user's name, but it is not used there.
+    let names_user = msg.message_type == MessageType::ClientJoin && has_capitals(&msg.sender_id);
+    if !names_user && !has_capitals(&msg.room_id) {
+        return Cow::Borrowed(msg);
+    }
+    let mut msg = msg.clone();
+    msg.room_id.make_ascii_lowercase();
+    msg.sender_id.make_ascii_lowercase();
+    Cow::Owned(msg)
+}
+
+/// Logs one line for a message from `sender`: at debug level, or at trace level for frequent types.
+pub(super) fn log_message(
+    sender: &dyn Display,
+    message_type: MessageType,
+    room_id: &str,
+    message_id: &str,
+) {
+    let often = matches!(message_type, MessageType::Heartbeat | MessageType::Ack);
+    let level = if often { log::Level::Trace } else { log::Level::Debug };
+    let room = || if partners(room_id).is_some() { "(private)" } else { room_id };
+    log::log!(level, "{sender}: {message_type} {} {message_id}", room());
+}

@@ -1,0 +1,267 @@
+//! Other servers: their HELLO, their messages, and their failure.
+//!
+//! [`core::peers`](crate::server::core::peers) explains which connection to a server is kept.
+
+use crate::domain::content::{ErrorContent, Heartbeat, Hello, Liveness};
+use crate::domain::request_checks::{invalid, parse};
+use crate::domain::{Message, MessageType, NodeId};
+use crate::error::RequestError;
+use crate::network::ConnId;
+use crate::server::ServerNode;
+use crate::server::core::connections::Role;
+use crate::server::core::failure_detector::{DetectorEvent, TimerType};
+use crate::server::core::neighbours::SERVERS_MAX;
+use crate::server::core::peers::has_valid_names;
+use crate::server::engine::CoreEvent;
+use crate::server::step::{Flow, Step};
+use crate::server::terms::{check_terms, term_limit};
+
+impl ServerNode {
+    /// Handles HELLO: verifies the sender, and keeps the connection or refuses it.
+    pub(super) fn handle_hello(
+        &mut self,
+        conn: ConnId,
+        msg: &Message,
+        step: &Step,
+    ) -> Result<(), RequestError> {
+        let hello: Hello = parse(msg)?;
+        let dialled = self.core.conns.get(&conn).and_then(|conn| conn.dialled.clone());
+        self.core.check_cluster(&hello)?;
+        if hello.incarnation == self.core.config.incarnation {
+            self.core.met_oneself(conn, dialled, &hello, step);
+            return Ok(());
+        }
+        if self.core.is_too_early(&hello, dialled.as_deref()) {
+            self.core.close(conn, "this server does not know its cluster yet", step);
+            return Ok(());
+        }
+        self.core.check_cluster_id(&hello, dialled.as_deref())?;
+        if self.core.is_twin(&hello, step.now) {
+            self.core.close(conn, "an earlier start of this server still runs", step);
+            return Ok(());
+        }
+        self.check_identity(&hello, msg, step)?;
+        if !self.core.servers.contains_key(&hello.id) && !self.core.has_room_for_server() {
+            let reason =
+                format!("the cluster has reached its limit of {SERVERS_MAX} other servers");
+            let message_id = msg.message_id.clone();
+            return Err(RequestError::TooManyConnections { message_id, reason });
+        }
+        // Also if the other side dialled: an address from `--peers` then does not have to be dialled.
+        self.core.cluster.dials.reached(&hello.address, &hello.id, true);
+        let alias = dialled.as_deref().filter(|address| **address != *hello.address);
+        if let Some(address) = alias {
+            let is_direct = self.core.is_direct(conn, &hello, step);
+            self.core.cluster.dials.reached(address, &hello.id, is_direct);
+        }
+        let own = &*self.core.config.address;
+        let is_by_alias = alias.is_some() || hello.dialled.as_ref().is_some_and(|it| it != own);
+        if !self.core.wins(conn, (dialled.is_some(), is_by_alias), &hello, step.now) {
+            if is_by_alias && dialled.is_none() {
+                // The other side learns where the alias leads, and stops dialling it.
+                self.core.answer_hello(conn, step);
+            }
+            self.core.close(conn, "another connection to the same server is kept", step);
+            return Ok(());
+        }
+        self.engine.on_event(&mut self.core, CoreEvent::ClusterKnown(hello.cluster_ids()), step);
+        if dialled.is_none() {
+            self.core.answer_hello(conn, step);
+        }
+        self.link_up(conn, &hello, is_by_alias, step);
+        if alias.is_some() && !self.core.is_direct(conn, &hello, step) {
+            step.cm.dial(&hello.address);
+        }
+        Ok(())
+    }
+
+    /// Refuses a server whose id is in use by another connected server.
+    fn check_identity(
+        &mut self,
+        hello: &Hello,
+        msg: &Message,
+        step: &Step,
+    ) -> Result<(), RequestError> {
+        let in_use = |address: &str| {
+            Err(RequestError::NodeIdInUse { id: hello.id.to_string(), address: address.into() })
+        };
+        if hello.id == self.core.server_id {
+            return in_use(&self.core.config.address);
+        }
+        match self.core.servers.get(&hello.id) {
+            Some(info) if info.conn.is_some() && info.disk_id.as_ref() != Some(&hello.disk_id) => {
+                in_use(&info.address)
+            }
+            _ => self.engine.peer_message(&mut self.core, &hello.id, msg, step).map(drop),
+        }
+    }
+
+    /// Sets up a verified connection to a server: marks it as alive, and sends it what it may have missed.
+    fn link_up(&mut self, conn: ConnId, hello: &Hello, is_by_alias: bool, step: &Step) {
+        let node_id = hello.id.clone();
+        let info = self.core.update_neighbour_id(hello);
+        let was_live = info.is_live();
+        (info.liveness, info.is_by_alias) = (Liveness::Alive, is_by_alias);
+        let old = info.conn.replace(conn).filter(|old| *old != conn);
+        if let Some(old) = old {
+            self.core.close(old, "replaced by a newer connection", step);
+        }
+        if let Some(conn) = self.core.conns.get_mut(&conn) {
+            conn.role = Role::Peer(node_id.clone());
+        }
+        step.cm.bind_peer(conn, &node_id);
+        self.core.failure_detector.heard_server(&node_id, step.now);
+        log::info!("connected to {node_id} at {} (version {})", hello.address, hello.version);
+        self.core.introduce(&node_id, step);
+        // A server with an implausible term is connected anyway. It may recover after a restart.
+        let term = hello.term.as_ref();
+        if let Some(term) = term.filter(|term| term.counter <= term_limit(step.wall_ms)) {
+            self.core.election_module.observe_term(term);
+        }
+        self.engine.on_event(&mut self.core, CoreEvent::ServerMet(node_id), step);
+        if was_live {
+            self.engine.on_event(&mut self.core, CoreEvent::DisksChanged, step);
+        } else {
+            self.recompute_ring(step);
+        }
+        self.engine.on_event(&mut self.core, CoreEvent::ServerReady(hello.clone().into()), step);
+        self.core.note_admission(hello, step);
+        self.core.agenda.note_progress();
+    }
+
+    /// Handles a message from another server on its current connection.
+    pub(super) fn process_peer_message(
+        &mut self,
+        conn: ConnId,
+        node_id: &NodeId,
+        msg: &Message,
+        step: &Step,
+    ) -> Flow {
+        if self.core.servers.get(node_id).and_then(|info| info.conn) != Some(conn) {
+            self.handle_events(step);
+            return Flow::Close;
+        }
+        if self.core.failure_detector.heard_server(node_id, step.now).is_some() {
+            self.core.set_liveness(node_id, Liveness::Alive);
+        }
+        if let Err(error) = self.dispatch_peer_message(node_id, msg, step) {
+            log::warn!("{node_id} sent a {} that is ignored: {error}", msg.message_type);
+        }
+        let flow = if self.core.conns.contains_key(&conn) { Flow::Done } else { Flow::Close };
+        self.handle_events(step);
+        flow
+    }
+
+    fn dispatch_peer_message(
+        &mut self,
+        from: &NodeId,
+        msg: &Message,
+        step: &Step,
+    ) -> Result<(), RequestError> {
+        check_terms(msg, step.wall_ms)?;
+        if !has_valid_names(msg) {
+            return Err(invalid(msg, "it has an invalid user or room name"));
+        }
+        if self.engine.peer_message(&mut self.core, from, msg, step)? {
+            return Ok(());
+        }
+        match msg.message_type {
+            MessageType::Heartbeat => self.handle_heartbeat(from, &parse(msg)?, step),
+            MessageType::Election | MessageType::ElectionOk => {
+                self.core.election_module.handle_message(msg, step.now, step.cm);
+            }
+            MessageType::Coordinator => self.core.handle_coordinator(msg, &parse(msg)?, step),
+            MessageType::Error => {
+                let error: ErrorContent = parse(msg)?;
+                if error.code == RequestError::ServerStopping.code() {
+                    self.server_failed(from, "it stopped", step);
+                    return Ok(());
+                }
+                // Temporary errors are retried and not worth a warning: a leadership transfer, or a full queue.
+                let level = if error.retryable { log::Level::Debug } else { log::Level::Warn };
+                log::log!(level, "{from} reports {}: {}", error.code, error.reason);
+                self.core.heed_refusal(&error, None);
+            }
+            MessageType::Discovery => {
+                self.core.handle_server_discovery(&parse(msg)?, Some(from), step);
+            }
+            // Messages of an earlier incarnation or another design, and requests that need no answer here.
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn handle_heartbeat(&mut self, from: &NodeId, heartbeat: &Heartbeat, step: &Step) {
+        if let Some(info) = self.core.servers.get_mut(from)
+            && std::mem::replace(&mut info.disk_full, heartbeat.disk_full) != heartbeat.disk_full
+        {
+            log::warn!(
+                "the disk of {from} {}",
+                if heartbeat.disk_full { "is full" } else { "has space again" }
+            );
+            // The next server with free disk space replicates the rooms instead.
+            self.engine.on_event(&mut self.core, CoreEvent::DisksChanged, step);
+        }
+    }
+
+    /// Handles the events of the failure detector.
+    pub(super) fn check_silence(&mut self, step: &Step) {
+        self.core.hear_unfinished_frames(step);
+        for event in self.core.failure_detector.check_timeouts(step.now) {
+            match event {
+                DetectorEvent::Suspected(node_id) => {
+                    self.core.set_liveness(&node_id, Liveness::Suspect);
+                }
+                DetectorEvent::Recovered(node_id) => {
+                    self.core.set_liveness(&node_id, Liveness::Alive);
+                }
+                DetectorEvent::Failed(node_id) => {
+                    self.server_failed(&node_id, "it sends no heartbeats", step);
+                }
+                DetectorEvent::ClientSilent(session) => self.core.probe_client(&session, step),
+                DetectorEvent::ClientFailed(session) => self.core.client_failed(&session, step),
+            }
+        }
+    }
+
+    /// Marks a server as dead, removes it from the ring, and marks its clients as away.
+    pub(super) fn server_failed(&mut self, node_id: &NodeId, why: &str, step: &Step) {
+        let Some(info) = self.core.servers.get_mut(node_id) else { return };
+        if !info.is_live() {
+            return;
+        }
+        info.liveness = Liveness::Dead;
+        log::info!("{node_id} is dead: {why}");
+        if let Some(conn) = info.conn.take() {
+            // End its dial as well; otherwise this server would never dial that address again.
+            if let Some(address) = self.core.conns.remove(&conn).and_then(|ended| ended.dialled) {
+                self.core.cluster.dials.failed(&address, step.now);
+            }
+            step.cm.close(conn);
+        }
+        self.core.failure_detector.on_failure_detected(node_id.as_str(), TimerType::Server);
+        self.engine.on_event(&mut self.core, CoreEvent::ServerFailed(node_id.clone()), step);
+        self.core.presence.set_node_away(node_id, step.now);
+        if self.leader_id().as_ref() == Some(node_id) {
+            self.core.election_module.forget_leader();
+        }
+        self.recompute_ring(step);
+        self.engine.on_event(&mut self.core, CoreEvent::ServerGone, step);
+    }
+
+    /// Handles a failed dial of `address`. With `refused`, no process listens there.
+    pub fn dial_failed(&mut self, address: &str, refused: bool, step: &Step) {
+        self.core.cluster.dials.failed(address, step.now);
+        let gone =
+            self.core.servers.iter().find(|(_, info)| {
+                *info.address == *address && info.conn.is_none() && info.is_live()
+            });
+        // A refusal proves that the process is gone. Waiting for silence would take the whole timeout.
+        if let Some((node_id, _)) = gone
+            && refused
+        {
+            let node_id = node_id.clone();
+            self.server_failed(&node_id, "it refuses connections", step);
+        }
+    }
+}
