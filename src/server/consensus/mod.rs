@@ -57,3 +57,8 @@ pub(in crate::server) struct StateMachine {
     /// The author of an entry, if the cluster page may show it.
     pub(in crate::server) public_author: fn(&Message) -> Option<String>,
 }
+
+/// How many of `voters` are a majority.
+fn majority_of(voters: usize) -> usize {
+    voters / 2 + 1
+}

@@ -46,10 +46,11 @@
 //! |---|---|---|
 //! | `interface` | incoming messages, and the interface to the server | |
 //! | `election` | votes, pre-vote, check-quorum | 5.2, 5.4.1; thesis 6.2, 9.6 |
+//! | `timer`, `known_leader` | when to campaign, and who leads | 5.2 |
 //! | `bully` | who campaigns first in the design `sequencer` | Garcia-Molina (1982) |
 //! | `append`, `leader`, `progress` | replication and commitment | 5.3, 5.4.2; thesis 10.2.1 |
 //! | `journal` | what waits for the disk | Figure 2, "persistent state" |
-//! | `compaction`, `install`, `recovery` | snapshots | 7, Figure 13; thesis 5 |
+//! | `compaction`, `install`, `recovery`, `snapshots` | snapshots | 7, Figure 13; thesis 5 |
 //! | `membership`, `configuration` | servers join and leave | thesis 4 |
 //! | `contradictions` | one changed data folder harms only its own server | |
 //! | `reads` | reading without writing | 8; thesis 6.4 |
@@ -119,13 +120,14 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use crate::domain::raft_content::{Configuration, SnapshotHead};
-use crate::domain::{Entry, Incarnation, Index, Message, MessageType, NodeId, Term};
+use serde::Serialize;
+
+use crate::domain::raft_content::Configuration;
+use crate::domain::{Entry, Incarnation, Index, Message, MessageType, NodeId};
 use crate::server::consensus::{EntryLog, StateMachine};
 use crate::server::settings::{AckRule, COMPACT_AFTER, UNCOMMITTED_BYTES_MAX};
 use crate::server::step::Step;
 use crate::server::terms::term_limit;
-use crate::storage::LogIndex;
 
 mod append;
 mod bully;
@@ -136,28 +138,33 @@ mod election;
 mod install;
 mod interface;
 mod journal;
+mod known_leader;
 mod leader;
 mod membership;
 mod origin;
 mod progress;
 mod reads;
 mod recovery;
+mod snapshots;
+mod timer;
 mod transfer;
 mod view;
 
 pub use bully::LeaderPolicy;
-pub use compaction::Snapshot;
 pub use membership::{ChangeRefused, MembershipChange};
+pub use snapshots::Snapshot;
 
 use bully::Bully;
-use compaction::Saving;
 use configuration::Configurations;
 use contradictions::Contradictions;
 use election::Votes;
 use journal::Journal;
+use known_leader::KnownLeader;
 use leader::LeaderState;
-use origin::Origin;
+use origin::Origins;
 use reads::Reads;
+use snapshots::Snapshots;
+use timer::ElectionTimer;
 
 pub use crate::server::settings::RaftTiming;
 
@@ -189,6 +196,23 @@ struct FollowerState {
     leader_synced: Index,
 }
 
+/// The settings of a server, which do not change while it runs. Simulations have smaller sizes.
+#[derive(Debug)]
+pub(super) struct Tuning {
+    machine: StateMachine,
+    policy: LeaderPolicy,
+    ack: AckRule,
+    /// Maximum bytes of entries in one request, and of snapshot data in one.
+    batch_bytes: usize,
+    chunk_bytes: usize,
+    /// How many entries before a snapshot stay in memory.
+    entries_kept: u64,
+    /// Above this many bytes of uncommitted entries a leader takes no proposals, and clients wait.
+    pub(super) uncommitted_bytes_max: usize,
+    /// How many bytes of applied entries stay uncompressed.
+    unpacked_bytes: usize,
+}
+
 /// One server of a Raft cluster. Field names are those of Figure 2 where it has them.
 #[derive(Debug)]
 pub struct RaftNode {
@@ -196,78 +220,31 @@ pub struct RaftNode {
     incarnation: Incarnation,
     /// The random name of the data folder.
     disk: String,
-    timing: RaftTiming,
-    policy: LeaderPolicy,
-    ack: AckRule,
-    rng: fastrand::Rng,
-    /// Maximum bytes of entries in one request, and of snapshot data in one. Smaller in simulations.
-    batch_bytes: usize,
-    chunk_bytes: usize,
-    /// How many entries before a snapshot stay in memory.
-    entries_kept: u64,
-    /// Above this many bytes of uncommitted entries a leader takes no proposals, and clients wait.
-    pub(in crate::server) uncommitted_bytes_max: usize,
-    /// How many bytes of applied entries stay uncompressed. Fewer in simulations.
-    unpacked_bytes: usize,
+    pub(super) tuning: Tuning,
 
     // Persistent: appended to the journal, and reported to other servers once synced.
     current_term: u64,
     voted_for: Option<NodeId>,
     log: EntryLog,
-    snapshot: Option<Snapshot>,
+    snapshots: Snapshots,
     configurations: Configurations,
     journal: Journal,
-    /// The cluster of this log, once it is known. Each snapshot is saved with it.
-    pub(in crate::server) origin: Option<Origin>,
-    /// The cluster that the recovered snapshot names.
-    snapshot_origin: Option<Origin>,
+    pub(super) origins: Origins,
 
     // Volatile.
     commit_index: Index,
     last_applied: Index,
     role: Role,
-    /// The leader of `current_term`, if known.
-    leader_id: Option<NodeId>,
-    /// The last term in which this server heard from a leader.
-    leader_term: Option<Term>,
+    leader: KnownLeader,
     following: FollowerState,
     contradictions: Contradictions,
-    /// When this server last heard from a leader.
-    heard_leader: Option<Instant>,
-    /// When to start a campaign.
-    election_deadline: Option<Instant>,
-    /// How many more times it may campaign after a short wait, because the leader is gone.
-    short_waits: u32,
+    timer: ElectionTimer,
     bully: Bully,
-    /// The server that was asked to take over before this one stops.
-    successor: Option<NodeId>,
-    last_tick: Option<Instant>,
-    /// The leader's snapshot, as far as it was received, until it is installed.
-    incoming: Option<Snapshot>,
-    machine: StateMachine,
-    /// The last snapshot that failed this check, and its sender.
-    refused: Option<(NodeId, SnapshotHead)>,
-    /// A snapshot on its way to the disk.
-    saving: Option<Saving>,
-    /// When to save the leader's snapshot, after the disk was full.
-    no_saving_before: Option<Instant>,
-    /// Whether the layer above must load the snapshot before it applies entries.
-    snapshot_due: bool,
-    /// The first record still needed after a snapshot was saved, until [`renew_journal`](Self::renew_journal).
-    forgettable: Option<LogIndex>,
-    /// Whether the journal still lacks the record that the log begins after the snapshot.
-    marker_due: bool,
-    /// Why this server cannot continue with its log: what is missing on disk, or how the leader's log differs.
-    lost: Option<String>,
     reads: Reads,
 }
 
 impl RaftNode {
-    /// A server without a log. Replay its journal next ([`recover`](Self::recover)). It knows no members and stays a
-    /// follower until it gets them from the journal, from a leader's log, or from
-    /// [`set_first_members`](Self::set_first_members).
-    ///
-    /// `disk` is the random name of its data folder, `rng` draws the election timeouts.
+    /// As [`new`](Self::new), for the entries and snapshots of `machine`.
     pub(in crate::server) fn for_machine(
         machine: StateMachine,
         id: NodeId,
@@ -276,49 +253,36 @@ impl RaftNode {
         rng: fastrand::Rng,
         timing: RaftTiming,
     ) -> Self {
-        Self {
-            id,
-            incarnation,
-            disk: disk.into(),
-            timing,
+        let tuning = Tuning {
+            machine,
             policy: LeaderPolicy::default(),
             ack: AckRule::default(),
-            rng,
             batch_bytes: progress::BATCH_BYTES,
             chunk_bytes: install::CHUNK_BYTES,
             entries_kept: COMPACT_AFTER,
             uncommitted_bytes_max: UNCOMMITTED_BYTES_MAX,
             unpacked_bytes: progress::UNPACKED_BYTES,
+        };
+        Self {
+            id,
+            incarnation,
+            disk: disk.into(),
+            tuning,
             current_term: 0,
             voted_for: None,
             log: EntryLog::new(),
-            snapshot: None,
+            snapshots: Snapshots::default(),
             configurations: Configurations::default(),
             journal: Journal::default(),
-            origin: None,
-            snapshot_origin: None,
+            origins: Origins::default(),
             commit_index: 0,
             last_applied: 0,
             role: Role::Follower,
-            leader_id: None,
-            leader_term: None,
+            leader: KnownLeader::default(),
             following: FollowerState::default(),
             contradictions: Contradictions::default(),
-            heard_leader: None,
-            election_deadline: None,
-            short_waits: 0,
+            timer: ElectionTimer::new(timing.election_timeout, rng),
             bully: Bully::default(),
-            successor: None,
-            last_tick: None,
-            incoming: None,
-            machine,
-            refused: None,
-            saving: None,
-            no_saving_before: None,
-            snapshot_due: false,
-            forgettable: None,
-            marker_due: false,
-            lost: None,
             reads: Reads::default(),
         }
     }
@@ -342,7 +306,7 @@ impl RaftNode {
     /// applied between two snapshots.
     #[must_use]
     pub fn with_rules(self, policy: LeaderPolicy, ack: AckRule, entries_kept: u64) -> Self {
-        Self { policy, ack, entries_kept, ..self }
+        Self { tuning: Tuning { policy, ack, entries_kept, ..self.tuning }, ..self }
     }
 
     /// `currentTerm` of Figure 2: the highest term heard of.
@@ -357,7 +321,7 @@ impl RaftNode {
 
     /// Why this server cannot continue with its log.
     pub fn lost(&self) -> Option<&str> {
-        self.lost.as_deref()
+        self.journal.lost()
     }
 
     /// The latest configuration in this log, committed or not.
@@ -383,9 +347,8 @@ impl RaftNode {
     /// Appends an entry to the journal that was just added to the log.
     fn wrote(&mut self, entry: &Entry, step: &Step) {
         self.write_due_marker(step);
-        self.journal
-            .records
-            .wrote(self.log.last(), step.log.append_json(entry.json().get().as_bytes()));
+        let record = step.log.append_json(entry.json().get().as_bytes());
+        self.journal.records.wrote(self.log.last(), record);
         self.configurations.appended(entry);
     }
 
@@ -396,8 +359,13 @@ impl RaftNode {
         }
     }
 
-    fn message<T: serde::Serialize>(&self, message_type: MessageType, content: &T) -> Message {
+    fn message(&self, message_type: MessageType, content: &impl Serialize) -> Message {
         Message::new(message_type, self.id.as_str()).with_content(content)
+    }
+
+    /// Sends a message once the current term and vote are on disk.
+    fn send_when_durable(&mut self, to: &NodeId, kind: MessageType, content: &impl Serialize) {
+        self.journal.send_when_durable(to, self.message(kind, content));
     }
 
     /// Rules for all servers (Figure 2): adopts a higher term; a leader or candidate of the old one becomes a follower.
@@ -405,7 +373,7 @@ impl RaftNode {
     fn adopt_term(&mut self, term: u64, step: &Step) {
         self.current_term = term;
         self.voted_for = None;
-        self.leader_id = None;
+        self.leader.forget();
         self.following = FollowerState::default();
         self.write_vote(step);
         self.become_follower(step.now);
@@ -433,7 +401,7 @@ impl RaftNode {
 
     fn become_follower(&mut self, now: Instant) {
         if let Role::Leader(_) = std::mem::replace(&mut self.role, Role::Follower) {
-            self.leader_id = None;
+            self.leader.forget();
             self.reset_election_timer(now);
         }
     }

@@ -19,9 +19,9 @@ use crate::domain::request_checks::parse;
 use crate::domain::{Address, ClusterId, Index, Message, MessageType, NodeId};
 use crate::error::RequestError;
 use crate::server::ServerState;
-use crate::server::consensus::StateMachine;
 use crate::server::consensus::founding::{MembershipManager, names};
 use crate::server::consensus::raft::{ChangeRefused, LeaderPolicy, MembershipChange, RaftNode};
+use crate::server::consensus::{StateMachine, majority_of};
 use crate::server::settings::{NodeConfig, RaftTiming};
 use crate::server::step::Step;
 use crate::storage::LogIndex;
@@ -70,7 +70,7 @@ impl LogReplica {
         let mut node =
             RaftNode::for_machine(machine, id, incarnation, config.disk_id.as_str(), rng, timing)
                 .with_rules(policy, config.ack, config.compact_after);
-        node.uncommitted_bytes_max = config.uncommitted_bytes_max;
+        node.tuning.uncommitted_bytes_max = config.uncommitted_bytes_max;
         Self { node, membership, told_removed: false, recover: config.recover, may_repair: false }
     }
 
@@ -117,7 +117,7 @@ impl LogReplica {
         let voters = self.node.configuration().voters.keys();
         let (here, away): (Vec<&NodeId>, Vec<&NodeId>) = voters.partition(counts);
         let all = here.len() + away.len();
-        let majority = all / 2 + 1;
+        let majority = majority_of(all);
         (here.len() < majority).then(|| {
             format!(
                 "no majority: {} of {all} voters can be reached, {majority} are needed; missing: {}",
@@ -271,7 +271,7 @@ impl LogReplica {
     /// Sends what the steps since the last call have gathered.
     pub(in crate::server) fn settle(&mut self, step: &Step) {
         self.membership.settle(step);
-        self.node.origin = self.membership.members().map(Into::into);
+        self.node.origins.set_own(self.membership.members());
         // The first members are the first entry of the log.
         if self.node.last() == 0
             && let Some(members) = self.membership.members()
@@ -334,11 +334,6 @@ impl LogReplica {
     /// the cluster name is the same.
     pub(in crate::server) fn cluster_id(&self) -> Option<ClusterId> {
         self.membership.members().map(|members| members.cluster_id)
-    }
-
-    /// Whether `node_id` is connected, and its disk is the one that votes and no old copy, as far as is known.
-    pub(in crate::server) fn has_checked(&self, node_id: &NodeId) -> bool {
-        self.node.has_checked(node_id)
     }
 
     /// A voter or learner that is not known to run `release` or a later one. While there is one, the leader appends no entry of a

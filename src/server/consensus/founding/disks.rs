@@ -33,6 +33,7 @@ use std::time::{Duration, Instant};
 
 use crate::domain::content::{DiskMark, MembersContent, Release};
 use crate::domain::{ChainHead, Index, Message, MessageType, NodeId};
+use crate::server::consensus::majority_of;
 use crate::server::consensus::raft::RaftNode;
 use crate::server::planted;
 use crate::server::step::Step;
@@ -170,7 +171,7 @@ impl Disks {
         };
         self.refused.insert(id.clone());
         let refused = voters.iter().filter(|voter| self.refused.contains(*voter)).count();
-        if !voters.is_empty() && refused <= voters.len() / 2 {
+        if !voters.is_empty() && refused < majority_of(voters.len()) {
             return Err(reason);
         }
         log::error!(

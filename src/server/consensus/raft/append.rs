@@ -104,12 +104,11 @@ impl RaftNode {
         }
         // 5.2: a candidate that hears of the term's leader follows it.
         self.role = Role::Follower;
-        if self.leader_id.as_ref() != Some(from) {
-            self.leader_id = Some(from.clone());
-            self.leader_term = Some(Term { counter: term, leader: leader.clone() });
-            self.reads.is_due = true;
+        if self.leader.id() != Some(from) {
+            self.leader.set(from, term, leader);
+            self.reads.ask_again();
         }
-        self.heard_leader = Some(step.now);
+        self.leader.hear(step.now);
         self.bully.led();
         self.reset_election_timer(step.now);
         true
@@ -157,14 +156,13 @@ impl RaftNode {
             round: self.following.round,
             disk: self.disk.clone(),
         };
-        let msg = self.message(MessageType::AppendEntries, &content);
-        self.journal.send_when_durable(to, msg);
+        self.send_when_durable(to, MessageType::AppendEntries, &content);
     }
 
     /// Tells the leader up to which index this log matches its own and is on disk, in one answer for all requests since
     /// the last.
     pub(super) fn answer_leader(&mut self, step: &Step) {
-        let Some(leader) = self.leader_id.clone() else { return };
+        let Some(leader) = self.leader.id().cloned() else { return };
         let durable = if planted::append_ack_before_sync() {
             self.log.last()
         } else {

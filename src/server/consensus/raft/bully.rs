@@ -51,23 +51,25 @@ const CRASH_REMEMBERED: Duration = Duration::from_secs(600);
 /// A server that lacks at most this many entries is caught up: it gets them while it takes over.
 pub(super) const LAG_MAX: Index = 1000;
 /// A server that is about to stop does not campaign for this long.
-pub(super) const RESIGNED: Duration = Duration::from_secs(3);
+const RESIGNED: Duration = Duration::from_secs(3);
 
 /// What a server remembers for this policy.
 #[derive(Debug, Default)]
 pub(super) struct Bully {
     /// Servers whose answers are not waited for: their connection broke, or they led and fell silent.
-    pub(super) unreachable: BTreeSet<NodeId>,
+    unreachable: BTreeSet<NodeId>,
     /// Campaigns in a row that found no majority.
     failures: u32,
     /// Until then this server does not campaign, and does not answer ELECTION.
-    pub(super) silent_until: Option<Instant>,
+    silent_until: Option<Instant>,
     /// The number of recent crashes of each server, and the time of the last one.
     crashes: BTreeMap<NodeId, (u32, Instant)>,
     /// Whether this server handed over, and no server has led since.
     handed_over: bool,
     /// Handovers in a row after which this server had to lead again.
     lost_handovers: u32,
+    /// The server that was asked to take over before this one stops.
+    successor: Option<NodeId>,
 }
 
 impl Bully {
@@ -82,6 +84,31 @@ impl Bully {
         let lost = self.lost_handovers + u32::from(self.handed_over);
         self.led();
         self.lost_handovers = lost;
+    }
+
+    /// A message or a connection came from `node_id`.
+    pub(super) fn heard(&mut self, node_id: &NodeId) {
+        self.unreachable.remove(node_id);
+    }
+
+    /// The `leader` fell silent.
+    pub(super) fn timed_out(&mut self, leader: NodeId) {
+        self.unreachable.insert(leader);
+    }
+
+    /// Whether this server has failed in a campaign, or resigned, since it last knew a leader.
+    pub(super) fn was_silenced(&self) -> bool {
+        self.silent_until.is_some()
+    }
+
+    /// This server is about to stop, and asks `successor` to lead.
+    pub(super) fn resign(&mut self, successor: Option<NodeId>, now: Instant) {
+        (self.successor, self.silent_until) = (successor, Some(now + RESIGNED));
+    }
+
+    /// Whether this server has resigned, and can reach its successor.
+    pub(super) fn has_successor(&self) -> bool {
+        self.successor.as_ref().is_some_and(|node_id| !self.unreachable.contains(node_id))
     }
 
     /// The connection to `node_id` is gone.
@@ -102,12 +129,12 @@ impl Bully {
 
 impl RaftNode {
     pub(super) fn is_bully(&self) -> bool {
-        self.policy == LeaderPolicy::Bully
+        self.tuning.policy == LeaderPolicy::Bully
     }
 
     /// How long to wait for answers. Longer after each failure, for slow networks and disks.
     pub(super) fn patience(&self) -> Duration {
-        self.soon() * 2u32.pow(self.bully.failures.min(DOUBLINGS_MAX))
+        self.timer.soon() * 2u32.pow(self.bully.failures.min(DOUBLINGS_MAX))
     }
 
     /// Whether every other voter has answered or cannot be reached.
@@ -138,11 +165,10 @@ impl RaftNode {
 
     /// No majority: another server gets its turn.
     pub(super) fn fail_campaign(&mut self, now: Instant) {
-        let wait = self.patience();
-        let until = now + wait + wait.mul_f64(self.rng.f64());
+        self.timer.back_off(self.patience(), now);
         self.role = Role::Follower;
         self.bully.failures += 1;
-        (self.bully.silent_until, self.election_deadline) = (Some(until), Some(until));
+        self.bully.silent_until = self.timer.deadline();
     }
 
     /// Whether this server answers ELECTION from `from`, whose log ends at `end`, with its own campaign.
@@ -156,8 +182,7 @@ impl RaftNode {
     pub(super) fn take_over_campaign(&mut self, from: &NodeId, asked: u64, step: &Step) {
         let term = self.current_term;
         let refusal = RequestVote::Answer { term, asked, vote_granted: false, pre_vote: true };
-        let msg = self.message(MessageType::ElectionOk, &refusal);
-        self.journal.send_when_durable(from, msg);
+        self.send_when_durable(from, MessageType::ElectionOk, &refusal);
         if let Role::PreCandidate(votes) | Role::Candidate(votes) = &mut self.role {
             // It refused because it still heard the leader.
             if votes.get(from) == Some(&false) {
@@ -175,7 +200,7 @@ impl RaftNode {
         self.adopt_higher(term, step);
         if matches!(self.role, Role::PreCandidate(_)) {
             self.role = Role::Follower;
-            self.election_deadline = Some(step.now + 2 * self.patience());
+            self.timer.set(Some(step.now + 2 * self.patience()));
         }
     }
 
@@ -188,14 +213,14 @@ impl RaftNode {
         }
         leading.announced = true;
         let others: Vec<NodeId> = leading.progress.keys().cloned().collect();
-        let Some(term) = self.leader_term.clone() else { return };
+        let Some(term) = self.leader.term().cloned() else { return };
         let msg = self.message(MessageType::Coordinator, &NewLeader { term });
         others.iter().for_each(|node_id| step.cm.send_to_node(node_id, &msg));
     }
 
     /// Leader: hands over to the highest id above its own that has been caught up for long enough.
     pub(super) fn hand_over_to_higher(&mut self, step: &Step) {
-        let timeout = self.timing.election_timeout;
+        let timeout = self.timer.timeout();
         let Role::Leader(leading) = &self.role else { return };
         let waits = leading.no_handover_before.is_some_and(|at| step.now < at);
         if !self.is_bully() || waits || self.commit_index < leading.first {

@@ -7,14 +7,19 @@ use crate::domain::{Index, Message, MessageType};
 /// The configurations in the log, each with the index of its entry.
 #[derive(Debug, Default)]
 pub(super) struct Configurations {
-    pub(super) history: Vec<(Index, Configuration)>,
+    history: Vec<(Index, Configuration)>,
     none: Configuration,
 }
 
 impl Configurations {
     /// The latest one, committed or not; empty before the first.
     pub(super) fn latest(&self) -> &Configuration {
-        self.history.last().map_or(&self.none, |(_, configuration)| configuration)
+        self.latest_first().next().unwrap_or(&self.none)
+    }
+
+    /// All of them, from the latest one back.
+    pub(super) fn latest_first(&self) -> impl Iterator<Item = &Configuration> {
+        self.history.iter().rev().map(|(_, configuration)| configuration)
     }
 
     /// The index of the latest one; 0 before the first.

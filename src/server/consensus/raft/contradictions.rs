@@ -32,6 +32,7 @@ use super::progress::Progress;
 use super::{RaftNode, Role};
 use crate::domain::raft_content::SnapshotHead;
 use crate::domain::{Index, NodeId};
+use crate::server::consensus::majority_of;
 
 /// A voter counts for a leader if it has confirmed the leader's log in one of the last rounds. A leader that was suspended, or cut off,
 /// still remembers older confirmations.
@@ -44,11 +45,26 @@ const LONGER_LOG_WAITS: u32 = 3;
 #[derive(Debug, Default)]
 pub(super) struct Contradictions {
     /// The leaders that it ignores, each with the first index at which it has another entry, and the round of its first request since.
-    pub(super) leaders: BTreeMap<NodeId, (Index, Option<u64>)>,
+    leaders: BTreeMap<NodeId, (Index, Option<u64>)>,
     /// The connected servers and their disks. None of these is known to be an old copy.
-    pub(super) checked: BTreeMap<NodeId, String>,
+    checked: BTreeMap<NodeId, String>,
     /// The term and the index that the log of each server reaches at least, and when that was news.
     ends: BTreeMap<NodeId, ((u64, Index), Instant)>,
+}
+
+impl Contradictions {
+    pub(super) fn ignores(&self, leader: &NodeId) -> bool {
+        self.leaders.contains_key(leader)
+    }
+
+    /// On a new connection the server may have another data folder.
+    pub(super) fn link_up(&mut self, node_id: &NodeId) {
+        self.leaders.remove(node_id);
+    }
+
+    pub(super) fn link_down(&mut self, node_id: &NodeId) {
+        self.checked.remove(node_id);
+    }
 }
 
 impl RaftNode {
@@ -90,7 +106,7 @@ impl RaftNode {
     /// acknowledged messages if one log was cut, and another one lags: these two would be a majority.
     pub(super) fn knows_longer_log(&self, end: (u64, Index), now: Instant) -> bool {
         let Contradictions { checked, ends, .. } = &self.contradictions;
-        let wait = self.timing.election_timeout * LONGER_LOG_WAITS;
+        let wait = self.timer.timeout() * LONGER_LOG_WAITS;
         self.configuration().voters.iter().any(|(id, disk)| {
             checked.get(id) == Some(disk)
                 && ends.get(id).is_some_and(|(its, at)| *its > end && now < *at + wait)
@@ -122,10 +138,8 @@ impl RaftNode {
     /// Whether `node_id` is connected, and its disk counts. A voter with another disk has lost its log, until it is a voter with that one.
     pub(in crate::server) fn has_checked(&self, node_id: &NodeId) -> bool {
         let known = self.configurations.at(self.commit_index).voters.get(node_id);
-        self.contradictions
-            .checked
-            .get(node_id)
-            .is_some_and(|disk| known.is_none_or(|known| known == disk))
+        let checked = self.contradictions.checked.get(node_id);
+        checked.is_some_and(|disk| known.is_none_or(|known| known == disk))
     }
 
     /// Whether to ignore a request of the leader `from`. Its log has another entry at `other` than was committed here,
@@ -149,7 +163,7 @@ impl RaftNode {
         });
         if is_fresh && seq <= commit && holders.min(checked.count() as u64) >= self.majority_here()
         {
-            self.mark_log_lost(format!(
+            self.journal.mark_lost(format!(
                 "the leader {from} and most voters have another entry {seq} than was committed here"
             ));
         }
@@ -169,14 +183,14 @@ impl RaftNode {
         if let Some(seq) = other.or((replaces && is_of_one).then_some(self.commit_index)) {
             self.ignore_leader(from, seq);
         }
-        self.contradictions.leaders.contains_key(from)
+        self.contradictions.ignores(from)
     }
 
     /// How many voters must contradict this server before it gives up its log. If it is the only voter, one other server
     /// is not enough.
     fn majority_here(&self) -> u64 {
-        let voters = self.configurations.at(self.commit_index).voters.len() as u64;
-        if self.is_only_voter() { 2 } else { voters / 2 + 1 }
+        let voters = self.configurations.at(self.commit_index).voters.len();
+        if self.is_only_voter() { 2 } else { majority_of(voters) as u64 }
     }
 
     fn ignore_leader(&mut self, from: &NodeId, seq: Index) {
@@ -186,8 +200,8 @@ impl RaftNode {
                 "{from} leads, but has another entry {seq} than was committed here: ignored unless a majority has it"
             );
         }
-        if self.leader_id.as_ref() == Some(from) {
-            (self.leader_id, self.heard_leader) = (None, None);
+        if self.leader.id() == Some(from) {
+            self.leader.lose();
         }
     }
 

@@ -8,19 +8,13 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use super::leader::LeaderState;
 use super::{RaftNode, Role, Step};
 use crate::domain::raft_content::RequestVote;
-use crate::domain::{Index, Message, MessageType, NodeId, Term};
+use crate::domain::{Index, Message, MessageType, NodeId};
 use crate::server::planted;
-
-/// When the leader is known to be gone, the first follower campaigns within this fraction of an election timeout.
-const SOON: u32 = 8;
-/// After an election without a winner, this many retries follow short waits. Each wait is twice as long as the one
-/// before.
-const SHORT_WAITS: u32 = 4;
 
 /// The answers to a candidate: whether each server votes for it.
 pub(super) type Votes = BTreeMap<NodeId, bool>;
@@ -28,7 +22,7 @@ pub(super) type Votes = BTreeMap<NodeId, bool>;
 impl RaftNode {
     /// Journals `current_term` and `voted_for`. Messages of this term wait until that record is synced.
     pub(super) fn write_vote(&mut self, step: &Step) {
-        self.journal.vote = step.log.append(&self.vote_record());
+        self.journal.wrote_vote(step.log.append(&self.vote_record()));
     }
 
     /// The journal record of the current term and vote.
@@ -41,26 +35,7 @@ impl RaftNode {
     /// Randomised, so that two servers rarely campaign at once and split the votes (5.2). The Bully policy needs no
     /// random part.
     pub(super) fn reset_election_timer(&mut self, now: Instant) {
-        let timeout = self.timing.election_timeout;
-        let luck = if self.is_bully() { 0.0 } else { self.rng.f64() };
-        self.election_deadline = Some(now + timeout + timeout.mul_f64(luck));
-        self.short_waits = 0;
-    }
-
-    /// The connection to the leader, last heard at `heard`, is gone. If that was a moment ago, the leader has died:
-    /// this server campaigns soon, after a random delay. If the leader had been silent before, it may only be busy, and
-    /// gets more time to return.
-    pub(super) fn campaign_soon(&mut self, heard: Option<Instant>, now: Instant) {
-        let timeout = self.timing.election_timeout;
-        let died = heard.is_some_and(|heard| now.duration_since(heard) < timeout / 2);
-        let most = if died { self.soon() } else { timeout };
-        self.election_deadline = Some(now + most.mul_f64(self.rng.f64()));
-        self.short_waits = SHORT_WAITS;
-    }
-
-    /// A follower campaigns within this time after the leader died.
-    pub(super) fn soon(&self) -> Duration {
-        self.timing.election_timeout / SOON
+        self.timer.restart(!self.is_bully(), now);
     }
 
     /// Sets the time of the next campaign, in case the one that begins now elects no leader. It comes soon, because the
@@ -68,15 +43,10 @@ impl RaftNode {
     /// for slow networks and disks.
     fn expect_answers(&mut self, now: Instant) {
         if self.is_bully() {
-            self.election_deadline = Some(now + self.patience());
-            return;
+            self.timer.set(Some(now + self.patience()));
+        } else {
+            self.timer.retry(now);
         }
-        if self.short_waits == 0 {
-            return self.reset_election_timer(now);
-        }
-        let wait = self.soon() * 2u32.pow(SHORT_WAITS - self.short_waits) / 2;
-        self.short_waits -= 1;
-        self.election_deadline = Some(now + wait + wait.mul_f64(self.rng.f64()));
     }
 
     /// This server would vote for `from`, so it does not campaign at the same moment. If two servers ask each other,
@@ -86,8 +56,8 @@ impl RaftNode {
         if matches!(self.role, Role::PreCandidate(_)) && is_greater {
             self.role = Role::Follower;
         }
-        let until = now + self.soon();
-        self.election_deadline = self.election_deadline.map(|deadline| deadline.max(until));
+        let until = now + self.timer.soon();
+        self.timer.set(self.timer.deadline().map(|deadline| deadline.max(until)));
     }
 
     /// This server slept, so the silence of the others proves nothing.
@@ -114,15 +84,15 @@ impl RaftNode {
     /// one that has that entry (thesis 4.2.2, Figure 4.6). It does not count its own vote then.
     pub(super) fn may_campaign(&self) -> bool {
         let open = if self.membership_is_settled() { 1 } else { 2 };
-        let mut possible = self.configurations.history.iter().rev().take(open);
-        possible.any(|(_, configuration)| configuration.voters.get(&self.id) == Some(&self.disk))
+        let mut possible = self.configurations.latest_first().take(open);
+        possible.any(|configuration| configuration.voters.get(&self.id) == Some(&self.disk))
     }
 
     pub(super) fn check_election_timeout(&mut self, step: &Step) {
-        match self.election_deadline {
+        match self.timer.deadline() {
             // No other server can lead, so there is nothing to wait for. If one does, this data folder may be an old copy.
             _ if self.is_only_voter()
-                && self.leader_id.is_none()
+                && self.leader.id().is_none()
                 && matches!(self.role, Role::Follower) =>
             {
                 self.campaign(step);
@@ -142,8 +112,8 @@ impl RaftNode {
             return;
         }
         self.role = Role::Follower;
-        if let Some(leader) = self.leader_id.take() {
-            self.bully.unreachable.insert(leader);
+        if let Some(leader) = self.leader.forget() {
+            self.bully.timed_out(leader);
         }
         if self.may_campaign() {
             self.role = Role::PreCandidate(Votes::default());
@@ -160,7 +130,7 @@ impl RaftNode {
         if transfer {
             // Nobody else campaigns, so a slow disk may take its time.
             self.reset_election_timer(step.now);
-        } else if self.is_bully() || self.short_waits == 0 {
+        } else if self.is_bully() || !self.timer.has_short_waits() {
             self.expect_answers(step.now);
         }
         self.role = Role::Candidate(Votes::default());
@@ -190,8 +160,7 @@ impl RaftNode {
         let asks_bully = pre_vote && self.is_bully();
         let message_type =
             if asks_bully { MessageType::Election } else { MessageType::RequestVote };
-        let msg = self.message(message_type, &content);
-        self.journal.send_when_durable(node_id, msg);
+        self.send_when_durable(node_id, message_type, &content);
     }
 
     pub(super) fn handle_request_vote(&mut self, from: &NodeId, content: RequestVote, step: &Step) {
@@ -223,12 +192,10 @@ impl RaftNode {
             return;
         };
         // The request must be meant for this disk, and there must be no live leader (thesis 4.2.3).
-        let timeout = self.timing.election_timeout;
-        let hears_leader = self.is_leader()
-            || self.heard_leader.is_some_and(|heard| step.now.duration_since(heard) < timeout);
+        let hears_leader = self.is_leader() || self.leader.is_heard(self.timer.timeout(), step.now);
         let is_heard = (disk == self.disk || planted::wiped_voter_votes())
             && (transfer || !hears_leader)
-            && !self.contradictions.leaders.contains_key(from);
+            && !self.contradictions.ignores(from);
         let end = (last_log_term, last_log_index);
         if is_heard && pre_vote && self.outranks(from, end, step.now) {
             return self.take_over_campaign(from, term, step);
@@ -249,8 +216,7 @@ impl RaftNode {
         // The answer has this server's own term, even if that is lower: see the module documentation, "Pre-vote".
         let content =
             RequestVote::Answer { term: self.current_term, asked: term, vote_granted, pre_vote };
-        let msg = self.message(MessageType::RequestVote, &content);
-        self.journal.send_when_durable(from, msg);
+        self.send_when_durable(from, MessageType::RequestVote, &content);
     }
 
     /// Votes for `candidate` in `term`, if the rules of 5.2 and 5.4.1 allow it. Its log ends at `end`. A higher term has
@@ -309,14 +275,12 @@ impl RaftNode {
     fn become_leader(&mut self, step: &Step) {
         let first = self.log.last() + 1;
         self.role = Role::Leader(Box::new(LeaderState { first, ..LeaderState::default() }));
-        self.leader_id = Some(self.id.clone());
+        self.leader.set(&self.id, self.current_term, &self.incarnation);
         self.bully.leads();
-        self.leader_term =
-            Some(Term { counter: self.current_term, leader: self.incarnation.clone() });
         // `nextIndex` starts at the no-op, so that the first request carries it.
         self.follow_configuration(step.now);
-        self.append_own((self.machine.first_of_term)(&self.id, step.wall_ms), step);
-        self.reads.is_due = true;
+        self.append_own((self.tuning.machine.first_of_term)(&self.id, step.wall_ms), step);
+        self.reads.ask_again();
         self.heartbeat(step);
     }
 }

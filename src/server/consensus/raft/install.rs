@@ -10,14 +10,10 @@
 //! another snapshot starts a new transfer. A follower that has the snapshot's last entry, with the same term, has all
 //! entries before it (log matching). It needs no snapshot, only the commit index.
 
-use std::sync::Arc;
-
 use super::progress::Flow;
 use super::{RaftNode, Snapshot, Step};
 use crate::domain::raft_content::{HexBytes, InstallSnapshot, SnapshotHead};
-use crate::domain::{MessageType, NodeId};
-use crate::server::consensus::SNAPSHOT_INDEX_MAX;
-use crate::storage::snapshot::BYTES_MAX;
+use crate::domain::{Index, MessageType, NodeId};
 
 /// Size of a chunk, in bytes: half a megabyte in hex digits, below the limit of a frame.
 pub(super) const CHUNK_BYTES: usize = 256 * 1024;
@@ -31,7 +27,7 @@ impl RaftNode {
             leader: self.incarnation.clone(),
             head: snapshot.head.clone(),
             offset: *offset as u64,
-            data: HexBytes(snapshot.state.get(*offset, self.chunk_bytes)),
+            data: HexBytes(snapshot.state.get(*offset, self.tuning.chunk_bytes)),
         };
         step.cm.send_to_node(node_id, &self.message(MessageType::InstallSnapshot, &content));
     }
@@ -59,8 +55,7 @@ impl RaftNode {
                     offset: here,
                     disk: self.disk.clone(),
                 };
-                let msg = self.message(MessageType::InstallSnapshot, &content);
-                self.journal.send_when_durable(from, msg);
+                self.send_when_durable(from, MessageType::InstallSnapshot, &content);
             }
             InstallSnapshot::Answer { term, last_included_index, offset, disk } => {
                 if !self.is_current(term, step) {
@@ -96,43 +91,7 @@ impl RaftNode {
             self.following.answer_due = true;
             return total;
         }
-        let is_refused = self.refused.as_ref().is_some_and(|(by, of)| by == from && *of == head);
-        if is_refused || seq > SNAPSHOT_INDEX_MAX {
-            return 0;
-        }
-        if total > BYTES_MAX {
-            log::error!(
-                "{from} sends a snapshot of {total} bytes that is refused: {BYTES_MAX} are the most"
-            );
-            self.refused = Some((from.clone(), head));
-            return 0;
-        }
-        if self.incoming.as_ref().is_none_or(|incoming| incoming.head != head) {
-            self.incoming = Some(Snapshot { head, state: Arc::default() });
-        }
-        let Some(incoming) = &mut self.incoming else { return 0 };
-        let here = incoming.state.len() as u64;
-        if here >= total && total > 0 {
-            return total;
-        }
-        if offset == here {
-            Arc::make_mut(&mut incoming.state).push(data);
-        }
-        let here = incoming.state.len() as u64;
-        if here < total {
-            return here;
-        }
-        if !incoming.is_whole() {
-            log::warn!("the leader's snapshot of entry {seq} arrived damaged: asking for it again");
-            self.incoming = None;
-            return 0;
-        }
-        if let Err(fault) = (self.machine.check_snapshot)(&incoming.state, seq) {
-            log::error!("{from} sent a snapshot of entry {seq} that is refused: {fault}");
-            self.refused = self.incoming.take().map(|incoming| (from.clone(), incoming.head));
-            return 0;
-        }
-        total
+        self.snapshots.receive(from, head, (offset, data), self.tuning.machine.check_snapshot)
     }
 
     /// Whether the log has the last entry that the snapshot replaces, and so all of them.
@@ -146,26 +105,30 @@ impl RaftNode {
         let seq = snapshot.seq();
         if !self.has_last_of(&snapshot.head) {
             // On disk, entries after the commit index belong to the discarded log.
-            self.journal.records.cut_after(self.commit_index);
+            self.restart_log_at(snapshot, self.commit_index);
             self.configurations.cut_after(self.commit_index);
-            self.log.reset_to(seq, snapshot.term().cloned());
             self.last_applied = seq;
-            (self.snapshot_due, self.marker_due) = (true, true);
+            self.snapshots.must_load();
         }
         self.commit_index = seq;
         // The snapshot is committed, so every later leader's log has its entries.
         self.following.matched = self.following.matched.max(seq);
     }
 
+    /// Discards the log, which begins after `snapshot` now. Of the journal only the entries up to `valid` still count.
+    pub(super) fn restart_log_at(&mut self, snapshot: &Snapshot, valid: Index) {
+        self.journal.records.cut_after(valid);
+        self.log.reset_to(snapshot.seq(), snapshot.term().cloned());
+        self.snapshots.must_mark();
+    }
+
     /// Journals that the log begins after the snapshot: the earlier records do not connect to the entries that follow.
     /// Once this record is synced, the log is on disk up to the snapshot.
     pub(super) fn write_due_marker(&mut self, step: &Step) {
-        if std::mem::take(&mut self.marker_due)
-            && let Some(Snapshot { head, .. }) = &self.snapshot
-        {
-            let record = InstallSnapshot::Installed { head: head.clone() };
-            let record = self.message(MessageType::InstallSnapshot, &record);
-            self.journal.records.wrote(head.last_included_index, step.log.append(&record));
-        }
+        let Some(head) = self.snapshots.take_to_mark() else { return };
+        let seq = head.last_included_index;
+        let record =
+            self.message(MessageType::InstallSnapshot, &InstallSnapshot::Installed { head });
+        self.journal.records.wrote(seq, step.log.append(&record));
     }
 }

@@ -25,7 +25,7 @@ impl RaftNode {
         msg: &Message,
         step: &Step,
     ) -> Result<(), RequestError> {
-        self.bully.unreachable.remove(from);
+        self.bully.heard(from);
         match msg.message_type {
             MessageType::RequestVote | MessageType::Election => {
                 self.handle_request_vote(from, parse(msg)?, step);
@@ -43,11 +43,7 @@ impl RaftNode {
 
     /// The tick of the timeout checker: elections, retries.
     pub fn tick(&mut self, step: &Step) {
-        let late = self
-            .last_tick
-            .replace(step.now)
-            .is_some_and(|last| step.now.duration_since(last) > self.timing.election_timeout / 2);
-        if late {
+        if self.timer.tick_is_late(step.now) {
             self.restart_timers(step.now);
         }
         if self.is_leader() {
@@ -61,18 +57,17 @@ impl RaftNode {
     /// All records up to `index` are on this server's disk. The next [`settle`](Self::settle) sends the messages that
     /// waited for that.
     pub fn on_synced(&mut self, index: LogIndex) {
-        self.journal.synced = self.journal.synced.max(index);
+        self.journal.on_synced(index);
     }
 
     /// A connection to `node_id` is established. Messages sent over the previous one may be lost.
     pub fn link_up(&mut self, node_id: &NodeId) {
-        // It may have another data folder now.
-        self.contradictions.leaders.remove(node_id);
-        self.bully.unreachable.remove(node_id);
-        if self.bully.silent_until.is_some() && self.leader_id.is_none() {
+        self.contradictions.link_up(node_id);
+        self.bully.heard(node_id);
+        if self.bully.was_silenced() && self.leader.id().is_none() {
             // With this server there may be a majority.
             self.bully.led();
-            self.election_deadline = None;
+            self.timer.set(None);
         }
         if let Role::Leader(leading) = &mut self.role
             && let Some(progress) = leading.progress.get_mut(node_id)
@@ -82,9 +77,9 @@ impl RaftNode {
             // It may be another incarnation of the server.
             progress.caught_up_since = None;
         }
-        if self.leader_id.as_ref() == Some(node_id) {
+        if self.leader.id() == Some(node_id) {
             self.following.answer_due = true;
-            self.reads.is_due = true;
+            self.reads.ask_again();
         }
     }
 
@@ -105,8 +100,8 @@ impl RaftNode {
             {
                 progress.heard = progress.heard.max(heard);
             }
-        } else if is_receiving && self.leader_id.as_ref() == Some(node_id) {
-            self.heard_leader = Some(now);
+        } else if is_receiving && self.leader.id() == Some(node_id) {
+            self.leader.hear(now);
             self.reset_election_timer(now);
         }
     }
@@ -114,15 +109,14 @@ impl RaftNode {
     /// The failure detector considers `node_id` dead, or `node_id` announced that it stops.
     pub fn node_failed(&mut self, node_id: &NodeId, step: &Step) {
         self.bully.crashed(node_id, step.now);
-        self.contradictions.checked.remove(node_id);
-        if self.leader_id.as_ref() == Some(node_id) && !self.is_leader() {
+        self.contradictions.link_down(node_id);
+        if self.leader.id() == Some(node_id) && !self.is_leader() {
             // The failure detector may be wrong. So pre-vote asks the others first.
-            self.leader_id = None;
-            let heard = self.heard_leader.take();
+            let heard = self.leader.lose();
             if self.is_bully() {
                 self.campaign(step);
             } else {
-                self.campaign_soon(heard, step.now);
+                self.timer.campaign_soon(heard, step.now);
             }
         } else if matches!(self.role, Role::PreCandidate(_)) {
             // Its answer may have been the last one that was missing.
@@ -134,7 +128,7 @@ impl RaftNode {
     pub fn takes_proposals(&self) -> bool {
         // Thesis 3.10: a leader that hands over takes none.
         matches!(&self.role, Role::Leader(leading)
-            if leading.transfer.is_none() && leading.uncommitted_bytes < self.uncommitted_bytes_max)
+            if leading.transfer.is_none() && leading.uncommitted_bytes < self.tuning.uncommitted_bytes_max)
     }
 
     /// Appends `msg` as the next entry. `None` if this server [takes no proposals](Self::takes_proposals).
@@ -149,9 +143,9 @@ impl RaftNode {
         let first = self.last_applied + 1;
         let last = self.commit_index.min(self.last_applied + APPLIED_MAX);
         let mut committed = self.log.between(first, last, APPLIED_BYTES);
-        committed.truncate((self.machine.count_for_step)(&committed));
+        committed.truncate((self.tuning.machine.count_for_step)(&committed));
         self.last_applied += committed.len() as Index;
-        self.log.pack(self.last_applied, self.unpacked_bytes);
+        self.log.pack(self.last_applied, self.tuning.unpacked_bytes);
         committed
     }
 
@@ -185,18 +179,18 @@ impl RaftNode {
 
     /// The leader, which may be this server. `None` if none is known.
     pub fn leader(&self) -> Option<NodeId> {
-        self.leader_id.clone()
+        self.leader.id().cloned()
     }
 
     /// The last term in which this server has heard of a leader.
     pub fn term(&self) -> Option<&Term> {
-        self.leader_term.as_ref()
+        self.leader.term()
     }
 
     /// This server's current role.
     pub fn state(&self) -> ServerState {
         match &self.role {
-            Role::Follower if self.leader_id.is_none() => ServerState::Looking,
+            Role::Follower if self.leader.id().is_none() => ServerState::Looking,
             Role::Follower => ServerState::Follower,
             Role::PreCandidate(_) | Role::Candidate(_) => ServerState::ElectionInProgress,
             Role::Leader(_) => ServerState::Leader,

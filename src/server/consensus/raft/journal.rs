@@ -18,16 +18,54 @@ use crate::storage::LogIndex;
 #[derive(Debug, Default)]
 pub(super) struct Journal {
     /// Records up to this one are on disk.
-    pub(super) synced: LogIndex,
+    synced: LogIndex,
     /// The index of the last record of term and vote.
-    pub(super) vote: LogIndex,
+    vote: LogIndex,
     /// The record of each entry, for the entries that are kept.
     pub(super) records: RecordIndex,
     /// Messages that must not be sent before a record of term and vote is synced, in the order of records.
     waiting: VecDeque<(LogIndex, NodeId, Message)>,
+    /// The first record still needed after a snapshot was saved, until the others are removed.
+    first_needed: Option<LogIndex>,
+    /// Why this server cannot continue with its log: what is missing on disk, or how the leader's log differs.
+    lost: Option<String>,
 }
 
 impl Journal {
+    pub(super) fn on_synced(&mut self, record: LogIndex) {
+        self.synced = self.synced.max(record);
+    }
+
+    /// Counts a record that is replayed, and therefore on disk. Returns its index.
+    pub(super) fn replay(&mut self) -> LogIndex {
+        self.synced += 1;
+        self.synced
+    }
+
+    pub(super) fn wrote_vote(&mut self, record: LogIndex) {
+        self.vote = record;
+    }
+
+    /// The records before that of the entry `first` are no longer needed.
+    pub(super) fn release_before(&mut self, first: Index) {
+        self.first_needed = self.records.record_of(first);
+        self.records.forget_up_to(first.saturating_sub(1));
+    }
+
+    /// The first record that is still needed, once after each [release](Self::release_before).
+    pub(super) fn take_first_needed(&mut self) -> Option<LogIndex> {
+        self.first_needed.take()
+    }
+
+    /// Only the first reason is kept.
+    pub(super) fn mark_lost(&mut self, reason: String) {
+        self.lost.get_or_insert(reason);
+    }
+
+    pub(super) fn lost(&self) -> Option<&str> {
+        self.lost.as_deref()
+    }
+
     /// The last index up to which the log is on disk.
     pub(super) fn durable(&self) -> Index {
         self.records.last_in(self.synced)

@@ -125,7 +125,7 @@ impl RaftNode {
     /// The tick of a leader: check-quorum (thesis 6.2), and leadership transfers.
     pub(super) fn lead_on(&mut self, step: &Step) {
         let now = step.now;
-        let timeout = self.timing.election_timeout;
+        let timeout = self.timer.timeout();
         let configuration = self.configurations.latest();
         let Role::Leader(leading) = &mut self.role else { return };
         // Thesis 3.10: given up after an election timeout.
@@ -163,7 +163,7 @@ impl RaftNode {
     /// The last index that may be acknowledged before it is committed (`--ack leader`); 0 by default.
     pub fn early_ack_index(&self) -> Index {
         match &self.role {
-            Role::Leader(_) if self.ack == AckRule::Leader => self.journal.durable(),
+            Role::Leader(_) if self.tuning.ack == AckRule::Leader => self.journal.durable(),
             Role::Leader(_) => 0,
             _ => self.following.leader_synced,
         }
@@ -210,7 +210,7 @@ impl RaftNode {
         let goes_on = matches!(&to.flow, Flow::Snapshot { snapshot, .. } if snapshot.seq() >= base);
         if to.next_index <= base
             && !goes_on
-            && let Some(snapshot) = self.snapshot.clone()
+            && let Some(snapshot) = self.snapshots.latest().cloned()
         {
             to.flow = Flow::Snapshot { snapshot, offset: 0, asked: None };
         }
@@ -277,7 +277,7 @@ impl RaftNode {
         let earlier =
             self.log.term_at(prev).flatten().filter(|term| term.counter < self.current_term);
         let last = if full { Index::MAX } else { prev };
-        let entries = self.log.between(prev + 1, last, self.batch_bytes);
+        let entries = self.log.between(prev + 1, last, self.tuning.batch_bytes);
         let end = prev + entries.len() as Index;
         let bytes = entries.iter().map(|entry| size_of_entry(entry)).sum();
         let (leader_commit, leader_synced) = self.news();
@@ -329,7 +329,7 @@ impl RaftNode {
             AppendEntries::Accepted { term, match_index, round, disk }
                 if self.is_current(term, step) =>
             {
-                let timeout = self.timing.election_timeout;
+                let timeout = self.timer.timeout();
                 let Some(progress) = self.answered(from, &disk, round, step.now) else { return };
                 progress.accepted(match_index.min(last), base);
                 progress.judge_catch_up(last, timeout, step.now);

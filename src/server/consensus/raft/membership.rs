@@ -20,8 +20,9 @@ use std::time::Instant;
 
 use super::{RaftNode, Role, Step};
 use crate::domain::raft_content::{Configuration, Learner};
-use crate::domain::{Index, Message, MessageType, NodeId};
+use crate::domain::{Index, MessageType, NodeId};
 use crate::server::consensus::founding::names;
+use crate::server::consensus::majority_of;
 use crate::server::planted;
 
 /// At most this many removed servers are remembered. A forgotten one that still runs becomes a learner again, but no
@@ -85,7 +86,7 @@ impl fmt::Display for ChangeRefused {
                 "of {}, who would be left to vote, {} of {} would have to be there; missing: {}; start what is missing, \
                  or remove that first",
                 names(left),
-                left.len() / 2 + 1,
+                majority_of(left.len()),
                 left.len(),
                 names(missing)
             ),
@@ -106,8 +107,7 @@ impl RaftNode {
         self.may_change()?;
         let next = changed(self.configuration(), change)?;
         self.can_decide(change, &next, step.now)?;
-        let members = Message::new(MessageType::Members, self.id.as_str()).with_content(&next);
-        let seq = self.append_own(members, step);
+        let seq = self.append_own(self.message(MessageType::Members, &next), step);
         self.follow_configuration(step.now);
         if let MembershipChange::AddLearner { node_id, promote: true, .. } = change
             && let Role::Leader(leading) = &mut self.role
@@ -168,7 +168,7 @@ impl RaftNode {
         now: Instant,
     ) -> Result<(), ChangeRefused> {
         let Role::Leader(leading) = &self.role else { return Ok(()) };
-        let timeout = self.timing.election_timeout;
+        let timeout = self.timer.timeout();
         // A voter that has just died is still heard. So a wiped one is replaced only if the others have answered since it appeared.
         let since = match change {
             MembershipChange::AddLearner { node_id, .. } => {

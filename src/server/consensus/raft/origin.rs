@@ -21,22 +21,39 @@ use crate::domain::content::Members;
 
 /// The cluster of a log or a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::server) struct Origin {
+pub(super) struct Origin {
     cluster_id: ClusterId,
     /// That of the first members. It grows with each `--recover`.
     version: u64,
 }
 
-impl From<&Members> for Origin {
-    fn from(members: &Members) -> Self {
-        Self { cluster_id: members.cluster_id, version: members.version }
+/// The cluster of this server's log, and the one that its recovered snapshot names.
+#[derive(Debug, Default)]
+pub(in crate::server) struct Origins {
+    own: Option<Origin>,
+    of_snapshot: Option<Origin>,
+}
+
+impl Origins {
+    /// The cluster of the log, once it is known. Each snapshot is saved with it.
+    pub(super) fn own(&self) -> Option<Origin> {
+        self.own
+    }
+
+    /// The log belongs to the cluster with these first members.
+    pub(in crate::server) fn set_own(&mut self, first: Option<&Members>) {
+        self.own = first.map(|it| Origin { cluster_id: it.cluster_id, version: it.version });
+    }
+
+    pub(super) fn set_of_snapshot(&mut self, origin: Option<Origin>) {
+        self.of_snapshot = origin;
     }
 }
 
 impl RaftNode {
     /// Checks after a replay that the log names its cluster, and that the snapshot belongs to it.
     pub(in crate::server) fn check_origin(&self) -> Result<(), String> {
-        match (self.origin, self.snapshot_origin) {
+        match (self.origins.own, self.origins.of_snapshot) {
             (None, _) if self.log.last() > 0 => Err("the log lacks the id of its cluster".into()),
             (Some(own), Some(other)) if other != own && other.version >= own.version => {
                 Err(format!(
@@ -50,6 +67,6 @@ impl RaftNode {
 
     /// The version of the first members that the recovered snapshot names; 1 if it names none.
     pub(in crate::server) fn snapshot_version(&self) -> u64 {
-        self.snapshot_origin.map_or(1, |origin| origin.version)
+        self.origins.of_snapshot.map_or(1, |origin| origin.version)
     }
 }

@@ -36,7 +36,7 @@ pub(super) struct Reads {
     /// The last request, until it is answered.
     open: Option<u64>,
     /// Whether it must be sent, for the first time or again.
-    pub(super) is_due: bool,
+    is_due: bool,
     /// The last answer: the number of the request, and the index.
     answer: Option<(u64, Index)>,
     /// When to repeat an unanswered request: a leader that stepped down has forgotten it.
@@ -46,6 +46,11 @@ pub(super) struct Reads {
 }
 
 impl Reads {
+    /// The open request is sent again: the leader, or the connection to it, is new.
+    pub(super) fn ask_again(&mut self) {
+        self.is_due = true;
+    }
+
     fn answered(&mut self, token: u64, index: Index) {
         self.open.take_if(|open| *open <= token);
         self.answer = Some((token, index));
@@ -95,14 +100,14 @@ impl RaftNode {
     /// Repeats an unanswered request, at most once per election timeout.
     pub(super) fn repeat_read(&mut self, now: Instant) {
         if self.reads.retry_at.is_none_or(|at| now >= at) {
-            self.reads.retry_at = Some(now + self.timing.election_timeout);
+            self.reads.retry_at = Some(now + self.timer.timeout());
             self.reads.is_due = true;
         }
     }
 
     /// Sends the open request to the leader, if it is due and there is one.
     pub(super) fn ask_for_read(&mut self, step: &Step) {
-        let Some(leader) = self.leader_id.clone().filter(|_| self.reads.is_due) else { return };
+        let Some(leader) = self.leader.id().cloned().filter(|_| self.reads.is_due) else { return };
         self.reads.is_due = false;
         let Some(token) = self.reads.open else { return };
         if leader == self.id {

@@ -7,7 +7,6 @@
 
 use std::time::Instant;
 
-use super::bully::RESIGNED;
 use super::{RaftNode, Role, Step};
 use crate::domain::raft_content::TimeoutNow;
 use crate::domain::{MessageType, NodeId};
@@ -27,7 +26,7 @@ impl RaftNode {
     /// in progress, or if `node_id` is no other voter.
     pub fn transfer_leadership(&mut self, node_id: &NodeId, step: &Step) -> bool {
         let is_voter = self.configuration().voters.contains_key(node_id) && *node_id != self.id;
-        let deadline = step.now + self.timing.election_timeout;
+        let deadline = step.now + self.timer.timeout();
         let Role::Leader(leading) = &mut self.role else { return false };
         if !is_voter || leading.transfer.is_some() {
             return false;
@@ -39,7 +38,7 @@ impl RaftNode {
     /// The voter that has most of the log, among those heard recently.
     pub(super) fn best_successor(&self, now: Instant) -> Option<NodeId> {
         let Role::Leader(leading) = &self.role else { return None };
-        let timeout = self.timing.election_timeout;
+        let timeout = self.timer.timeout();
         let voters = self.configuration().voters.keys();
         let others = voters.filter(|node_id| leading.hears(node_id, timeout, now));
         others
@@ -56,19 +55,17 @@ impl RaftNode {
 
     /// Transfers leadership before a clean stop, if this server leads and another can take over.
     pub fn resign(&mut self, step: &Step) {
-        self.successor = self.best_successor(step.now);
-        if let Some(successor) = &self.successor {
+        let successor = self.best_successor(step.now);
+        if let Some(successor) = &successor {
             log::info!("stops, and asks {successor} to lead");
         }
-        self.bully.silent_until = Some(step.now + RESIGNED);
+        self.bully.resign(successor, step.now);
         self.give_up_lead(step);
     }
 
     /// Whether this leader has resigned, and its successor does not lead yet.
     pub fn hands_over(&self) -> bool {
-        let unreachable = &self.bully.unreachable;
-        self.successor.as_ref().is_some_and(|node_id| !unreachable.contains(node_id))
-            && self.leader_id.as_ref().is_none_or(|leader| *leader == self.id)
+        self.bully.has_successor() && self.leader.id().is_none_or(|leader| *leader == self.id)
     }
 
     /// Asks the successor to campaign once it has the whole log.

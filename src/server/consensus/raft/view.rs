@@ -11,7 +11,7 @@ impl RaftNode {
     pub(in crate::server) fn view(&self, now: Instant) -> LogView {
         let last = self.log.last();
         let before = last.saturating_sub(ITEMS_MAX as Index).max(self.log.base());
-        let deadline = self.election_deadline.filter(|_| !self.is_leader());
+        let deadline = self.timer.deadline().filter(|_| !self.is_leader());
         let timeouts = if self.is_bully() { 1 } else { 2 };
         LogView {
             current_term: self.current_term,
@@ -21,7 +21,7 @@ impl RaftNode {
             last_index: last,
             entries: (before + 1..=last).map(|index| self.entry_view(index)).collect(),
             timer_ms: deadline.map(|at| at.saturating_duration_since(now).as_millis() as u64),
-            timer_max_ms: (self.timing.election_timeout * timeouts).as_millis() as u64,
+            timer_max_ms: (self.timer.timeout() * timeouts).as_millis() as u64,
         }
     }
 
@@ -32,7 +32,7 @@ impl RaftNode {
             index,
             term: self.term_number(index).unwrap_or_default(),
             message_type: entry.map(|entry| entry.message_type.as_str()),
-            author: entry.and_then(|entry| (self.machine.public_author)(entry)),
+            author: entry.and_then(|entry| (self.tuning.machine.public_author)(entry)),
         }
     }
 }

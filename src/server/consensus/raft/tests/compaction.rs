@@ -41,7 +41,7 @@ impl Follower {
         let rng = fastrand::Rng::with_seed(1);
         let timing = RaftTiming::default();
         let mut node = RaftNode::new("n2".into(), "n2.1-0000".into(), "d2", rng, timing);
-        node.entries_kept = ENTRIES_KEPT;
+        node.tuning.entries_kept = ENTRIES_KEPT;
         let log = MemoryLog::new();
         if let Some(file) = file {
             node.recover_snapshot(file)?;

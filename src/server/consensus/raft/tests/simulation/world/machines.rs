@@ -6,8 +6,8 @@ impl World {
     pub(super) fn start(&mut self, host: usize) -> Result<(), String> {
         self.start_from_disk(host)?;
         if let Some(node) = &mut self.machines[host].node {
-            (node.batch_bytes, node.chunk_bytes) = (self.batch_bytes, 64);
-            node.unpacked_bytes = 700;
+            (node.tuning.batch_bytes, node.tuning.chunk_bytes) = (self.batch_bytes, 64);
+            node.tuning.unpacked_bytes = 700;
         }
         let life = self.machines[host].life;
         let pause = self.rng.u64(0..25 * MS);
@@ -28,7 +28,10 @@ impl World {
         let mut trial = self.rng.clone();
         machine.start(&mut trial, TIMING, 0)?;
         // A snapshot without its journal record was never acknowledged.
-        let end = machine.node.take().filter(|node| !node.marker_due).map(|node| node.log.end());
+        let end = machine
+            .node
+            .take()
+            .and_then(|mut node| node.snapshots.take_to_mark().is_none().then(|| node.log.end()));
         machine.life -= 1;
         if damaged > 0 && machine.start(&mut self.rng, TIMING, damaged).is_ok() {
             if end.is_some_and(|end| machine.node.as_ref().is_some_and(|n| n.log.end() != end)) {
