@@ -172,7 +172,7 @@ year: ## simulate 365 days of raft with faults, and check that memory and disks 
 	$(LABORATORY) -- sim --design raft --days 365 --seeds 4
 
 planted: ## check that the simulator and real servers detect each planted fault
-	cargo test --locked --release --package roundtable-lab --lib sim::planted -- --ignored --nocapture
+	cargo test --locked --release --package roundtable-lab --lib sim::tests -- --ignored --nocapture
 	cargo test --locked --package roundtable-lab --features planted-faults --test processes torture::a_planted
 
 scale: ## traffic of an idle cluster, by the number of servers

@@ -38,6 +38,10 @@
 #[cfg(not(any(feature = "ring", feature = "replicated-log")))]
 compile_error!("a server needs a design: choose the feature `ring`, `replicated-log` or both");
 
+// The name by which `testkit` knows this crate.
+#[cfg(any(test, fuzzing))]
+extern crate self as roundtable;
+
 pub mod cli;
 pub mod client;
 pub mod config;
@@ -60,6 +64,9 @@ pub mod storage;
 pub mod system_limits;
 #[cfg(any(test, fuzzing))]
 mod testing;
+#[cfg(any(test, fuzzing))]
+#[path = "../testkit/mod.rs"]
+mod testkit;
 pub mod threads;
 pub mod trace;
 pub mod visible;

@@ -14,8 +14,8 @@ mod failure_detector;
 mod metadata;
 #[path = "golden/raft.rs"]
 mod raft;
-#[path = "golden/wires.rs"]
-mod wires;
+#[path = "../testkit/mod.rs"]
+mod testkit;
 
 use std::path::Path;
 use std::time::Instant;

@@ -21,5 +21,7 @@ pub mod compare;
 pub mod demo;
 pub mod local_cluster;
 pub mod sim;
+#[path = "../../testkit/mod.rs"]
+mod testkit;
 pub mod torture;
 pub mod trace;

@@ -11,15 +11,13 @@
 
 #![expect(clippy::disallowed_methods, reason = "it waits for processes")]
 
-use std::fs::File;
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Receiver;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use tempfile::TempDir;
 
 use roundtable::client::{AskError, ask_accounts, query_status};
@@ -30,8 +28,8 @@ use roundtable::domain::content::{AccountContent, Status};
 use roundtable::error::StartError;
 use roundtable::network::tls::ClientTls;
 
-/// How often to retry a start if another program has taken a port.
-const STARTS_MAX: usize = 5;
+use crate::testkit::process::{self, PORT_IS_TAKEN, STARTS_MAX, Server};
+
 /// How long the servers may take to find each other.
 const READY_LIMIT: Duration = Duration::from_secs(20);
 /// The free disk space that the folder needs, in bytes.
@@ -78,57 +76,52 @@ impl Place<'_> {
 
     /// The flags with the addresses of the other servers.
     pub fn peers(&self) -> Vec<String> {
-        let peers: Vec<String> = self.addresses.iter().map(ToString::to_string).collect();
-        vec!["--no-discovery".into(), "--peers".into(), peers.join(",")]
+        process::peers(self.addresses)
     }
 }
 
 /// One server of the cluster, running or not.
 #[derive(Debug)]
 pub struct ServerProcess {
-    id: String,
-    address: SocketAddr,
-    flags: Vec<String>,
-    folder: PathBuf,
+    process: Server,
     /// Proves the cluster's key to it, if there is one.
     tls: Option<ClientTls>,
-    child: Option<Child>,
 }
 
 impl ServerProcess {
     /// Its id, such as `n1`.
     pub fn id(&self) -> &str {
-        &self.id
+        &self.process.id
     }
 
     /// Its address.
     pub fn address(&self) -> SocketAddr {
-        self.address
+        self.process.address
     }
 
     /// Whether it runs, unless it has ended by itself.
     pub fn is_running(&self) -> bool {
-        self.child.is_some()
+        self.process.runs()
     }
 
     /// Its process id, while it runs.
     pub fn pid(&self) -> Option<u32> {
-        self.child.as_ref().map(Child::id)
+        self.process.process_id()
     }
 
     /// Its data folder.
     pub fn data(&self) -> PathBuf {
-        self.folder.join(format!("data-{}", self.id))
+        self.process.data.clone()
     }
 
     /// The file with its output, from all its starts.
     pub fn log_path(&self) -> PathBuf {
-        self.folder.join(format!("{}.log", self.id))
+        self.process.folder.join(format!("{}.log", self.id()))
     }
 
     /// The path of its trace, if it writes one.
     pub fn trace_path(&self) -> PathBuf {
-        self.folder.join(format!("{}.trace", self.id))
+        self.process.folder.join(format!("{}.trace", self.id()))
     }
 
     /// Starts it without waiting.
@@ -138,93 +131,39 @@ impl ServerProcess {
 
     /// Starts it with additional `flags`. With `file_kib_max` its files cannot grow beyond that, as on a full disk.
     pub fn start_with(&mut self, flags: &[&str], file_kib_max: Option<u64>) -> io::Result<()> {
-        let log = File::options().create(true).append(true).open(self.log_path())?;
-        let program = std::env::current_exe()?;
-        let mut command = match file_kib_max {
-            None => Command::new(program),
-            Some(kib) => {
-                let mut shell = Command::new("bash");
-                // Only bash counts this limit in KiB.
-                shell.args(["-c", &format!("ulimit -f {kib}; exec \"$0\" \"$@\"")]).arg(program);
-                shell
-            }
-        };
-        // The environment variables of this process are not meant for the servers.
-        let own = std::env::vars_os().map(|(name, _)| name);
-        for name in own.filter(|name| name.to_string_lossy().starts_with("ROUNDTABLE_")) {
-            command.env_remove(name);
-        }
-        command.args(["server", "--id", &self.id, "--listen", &self.address.to_string(), "--data"]);
-        // A few test users write as much as many normal ones, so the daily limit is lifted.
-        command.arg(self.data());
-        for limit in ["--bytes-per-day", "--history-memory-max"] {
-            command.args([limit, &NUMBER_MAX.to_string()]);
-        }
-        command.args(&self.flags).args(flags);
-        command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
-        self.child = Some(command.spawn()?);
-        Ok(())
+        self.process.file_kib_max = file_kib_max;
+        self.process.spawn(self.process.command().args(flags), self.log_path())
     }
 
     /// Kills it with SIGKILL, like a crash.
     pub fn kill(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        self.process.kill();
     }
 
     /// Stops it with SIGTERM, and waits for its end.
     pub fn stop(&mut self) {
-        self.signal(Signal::TERM);
-        if let Some(mut child) = self.child.take() {
-            let _ = child.wait();
-        }
+        self.process.send(Signal::TERM);
+        self.process.wait();
     }
 
     /// Pauses it with SIGSTOP, until it is woken or killed.
     pub fn put_to_sleep(&self) {
-        self.signal(Signal::STOP);
+        self.process.send(Signal::STOP);
     }
 
     /// Resumes it with SIGCONT.
     pub fn wake(&self) {
-        self.signal(Signal::CONT);
-    }
-
-    fn signal(&self, signal: Signal) {
-        let pid = self.child.as_ref().and_then(|child| Pid::from_raw(child.id().cast_signed()));
-        if let Some(pid) = pid {
-            // Fails only if the process has ended.
-            let _ = kill_process(pid, signal);
-        }
+        self.process.send(Signal::CONT);
     }
 
     /// Its STATUS; `None` if it does not answer.
     pub fn status(&self) -> Option<Status> {
-        query_status(&self.address.to_string(), "", self.tls.as_ref()).ok()
+        query_status(&self.address().to_string(), "", self.tls.as_ref()).ok()
     }
 
     /// Sends it an operator's request about accounts.
     pub fn ask_accounts(&self, request: &AccountContent) -> Result<AccountContent, AskError> {
-        ask_accounts(&self.address.to_string(), request, self.tls.as_ref())
-    }
-
-    /// Whether it has ended by itself.
-    fn has_ended(&mut self) -> bool {
-        self.child.as_mut().is_some_and(|child| !matches!(child.try_wait(), Ok(None)))
-    }
-
-    /// The last line of its output, which may say why it ended.
-    fn last_words(&self) -> String {
-        let log = std::fs::read_to_string(self.log_path()).unwrap_or_default();
-        log.lines().last().unwrap_or("it printed nothing").into()
-    }
-}
-
-impl Drop for ServerProcess {
-    fn drop(&mut self) {
-        self.kill();
+        ask_accounts(&self.address().to_string(), request, self.tls.as_ref())
     }
 }
 
@@ -282,7 +221,7 @@ impl LocalCluster {
             match cluster.wait_agreed() {
                 Ok(()) => return Ok(cluster),
                 // Another program has taken a port in the meantime. The next attempt uses new ports.
-                Err(reason) if reason.contains("cannot listen on") => failure = reason,
+                Err(reason) if reason.contains(PORT_IS_TAKEN) => failure = reason,
                 Err(reason) => return Err(StartError::Other(reason)),
             }
         }
@@ -295,13 +234,11 @@ impl LocalCluster {
         flags_of: impl Fn(Place) -> Vec<String>,
     ) -> io::Result<Self> {
         let folder = folder_with_room()?;
-        // Binds all ports before it releases the first one, so that they differ.
-        let listeners = (0..settings.servers).map(|_| TcpListener::bind("127.0.0.1:0"));
-        let listeners = listeners.collect::<io::Result<Vec<_>>>();
-        let listeners = listeners
+        let program = std::env::current_exe()?;
+        let addresses: io::Result<Vec<_>> =
+            (0..settings.servers).map(|_| process::free_address()).collect();
+        let addresses = addresses
             .map_err(|error| io::Error::other(format!("no port of 127.0.0.1 is free: {error}")))?;
-        let addresses: Vec<SocketAddr> =
-            listeners.iter().map(TcpListener::local_addr).collect::<io::Result<_>>()?;
         let cluster = folder.path().file_name().unwrap_or_default().to_string_lossy().to_string();
         let key_file = settings.has_key.then(|| folder.path().join("cluster.key"));
         let key =
@@ -310,13 +247,18 @@ impl LocalCluster {
         let tls = key.as_ref().map(ClientTls::with_key).transpose()?;
         let servers = addresses.iter().enumerate().map(|(place, address)| {
             let place = Place { place, addresses: &addresses, folder: folder.path() };
+            // A few test users write as much as many normal ones, so the daily limit is lifted.
+            let most = NUMBER_MAX.to_string();
+            let limits = ["--bytes-per-day", &most, "--history-memory-max", &most];
             let common = ["--design", &settings.design, "--cluster", &cluster];
-            let mut flags: Vec<String> = common.map(String::from).into();
+            let mut flags: Vec<String> =
+                limits.into_iter().chain(common).map(String::from).collect();
             flags.extend(settings.flags.iter().cloned());
             flags.extend(key_file.iter().map(|file| format!("--key-file={}", file.display())));
             flags.extend(flags_of(place));
-            let (folder, tls) = (folder.path().into(), tls.clone());
-            ServerProcess { id: place.id(), address: *address, flags, folder, tls, child: None }
+            let process =
+                Server::prepare(program.clone(), folder.path().into(), place.id(), *address, flags);
+            ServerProcess { process, tls: tls.clone() }
         });
         let servers = servers.collect();
         Ok(Self { name: cluster, key, servers, stop, folder })
@@ -339,9 +281,16 @@ impl LocalCluster {
 
     /// A server that has ended by itself, with the last line of its output.
     pub fn ended(&mut self) -> Option<String> {
-        let ended =
-            self.servers.iter_mut().find_map(|server| server.has_ended().then_some(&*server))?;
-        Some(format!("{} ended: {}", ended.id, ended.last_words()))
+        let ended = self
+            .servers
+            .iter_mut()
+            .find_map(|server| server.process.has_ended().then_some(&*server))?;
+        let log = ended.process.log();
+        Some(format!(
+            "{} ended: {}",
+            ended.id(),
+            log.lines().last().unwrap_or("it printed nothing")
+        ))
     }
 
     /// The server with the index `place`, to be killed or started.
@@ -353,11 +302,11 @@ impl LocalCluster {
     pub fn stop_all(&mut self, limit: Duration) {
         for server in &self.servers {
             server.wake();
-            server.signal(Signal::TERM);
+            server.process.send(Signal::TERM);
         }
         let end = Instant::now() + limit;
         for server in &mut self.servers {
-            while server.is_running() && !server.has_ended() && Instant::now() < end {
+            while server.is_running() && !server.process.has_ended() && Instant::now() < end {
                 std::thread::sleep(ASK_EVERY);
             }
             server.kill();
@@ -396,15 +345,9 @@ impl LocalCluster {
 
     /// The index of the leader that all running servers agree on, if they do.
     pub fn agreed_leader(&self) -> Option<usize> {
-        let mut leader = None;
-        for server in self.servers.iter().filter(|server| server.is_running()) {
-            let named = server.status()?.leader?;
-            if leader.get_or_insert(named.clone()) != &named {
-                return None;
-            }
-        }
-        let leader = leader?;
-        let place = self.servers.iter().position(|server| server.id == leader.as_str())?;
+        let running = self.servers.iter().filter(|server| server.is_running());
+        let leader = process::agreed_leader(running.map(|server| server.status()?.leader))?;
+        let place = self.servers.iter().position(|server| server.id() == leader.as_str())?;
         self.servers[place].is_running().then_some(place)
     }
 

@@ -17,6 +17,7 @@ use crate::server::settings::{
 use crate::server::{Flow, ServerNode, Step};
 use crate::storage::{MemoryLog, Storage};
 use crate::testing::{processor_time, start};
+use crate::testkit::links::Cuts;
 
 mod clients;
 pub(crate) mod fuzzing;
@@ -46,9 +47,9 @@ pub(super) struct TestCluster {
     /// Servers that are down. Dials to them are refused.
     down: BTreeSet<NodeId>,
     /// Messages between these pairs are held back, in order, until the pair is reconnected.
-    stalled: BTreeSet<(NodeId, NodeId)>,
-    /// Pairs, the lower id first, that are completely cut off from each other. New connections fail too.
-    cut: BTreeSet<(NodeId, NodeId)>,
+    stalled: Cuts<NodeId>,
+    /// Pairs that are completely cut off from each other. New connections fail too.
+    cuts: Cuts<NodeId>,
     /// Servers that are suspended: they get neither ticks nor messages.
     pub(super) asleep: BTreeSet<NodeId>,
     /// Whether password checks are paused, as if the hashers were busy.
@@ -201,30 +202,23 @@ impl TestCluster {
 
     /// Holds back the messages from `from` to `to`, or releases them.
     pub(super) fn stall(&mut self, from: &str, to: &str, stalled: bool) {
-        let pair = (NodeId::from(from), NodeId::from(to));
         if stalled {
-            self.stalled.insert(pair);
+            self.stalled.cut(from.into(), to.into());
         } else {
-            self.stalled.remove(&pair);
+            self.stalled.heal(from.into(), to.into());
             self.run();
         }
     }
 
     /// Cuts `a` and `b` off from each other: messages wait, and dials time out.
     pub(super) fn cut(&mut self, a: &str, b: &str) {
-        let (a, b) = (NodeId::from(a), NodeId::from(b));
-        self.cut.insert(if a < b { (a, b) } else { (b, a) });
+        self.cuts.separate(a.into(), b.into());
     }
 
     /// Heals the network.
     pub(super) fn heal(&mut self) {
-        self.cut.clear();
+        self.cuts.heal_all();
         self.run();
-    }
-
-    fn is_cut(&self, a: &NodeId, b: &NodeId) -> bool {
-        let pair = if a < b { (a, b) } else { (b, a) };
-        self.cut.iter().any(|(a, b)| (a, b) == pair)
     }
 
     /// Resumes the server. It gets its tick first, then all messages that arrived meanwhile.
@@ -366,7 +360,7 @@ impl TestCluster {
         // As with TLS: a server that has a key connects only to those that have the same.
         let key = |id| &self.nodes[id].node.config.key;
         let (is_keyed, is_same) = (key(id).is_some(), key(id) == key(&to));
-        if self.is_cut(id, &to) || (is_keyed && !is_same) {
+        if self.cuts.is_cut(id, &to) || (is_keyed && !is_same) {
             self.step(id, |node, step| node.dial_failed(address, false, step));
             return;
         }
@@ -393,7 +387,7 @@ impl TestCluster {
                 let from = self.ends.get(&(to.clone(), *conn)).map(|(from, _)| from.clone());
                 !self.asleep.contains(to)
                     && from.is_none_or(|from| {
-                        !self.is_cut(&from, to) && !self.stalled.contains(&(from, to.clone()))
+                        !self.cuts.is_cut(&from, to) && !self.stalled.is_cut(&from, to)
                     })
             });
             let Some((end, msg)) = next.and_then(|at| self.queue.remove(at)) else { return };

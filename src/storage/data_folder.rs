@@ -397,5 +397,4 @@ pub(super) fn not_writable(path: &Path, source: io::Error) -> StartError {
 }
 
 #[cfg(test)]
-#[path = "data_folder_tests.rs"]
 mod tests;

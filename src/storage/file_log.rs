@@ -480,5 +480,4 @@ impl Storage for FileLog {
 }
 
 #[cfg(test)]
-#[path = "file_log_tests.rs"]
 pub(in crate::storage) mod tests;

@@ -143,5 +143,4 @@ impl Picker {
 }
 
 #[cfg(test)]
-#[path = "log_reader_tests.rs"]
 mod tests;

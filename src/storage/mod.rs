@@ -47,9 +47,7 @@ pub mod backup;
 pub mod stored;
 
 #[cfg(test)]
-mod crash_tests;
-#[cfg(test)]
-mod test_disk;
+mod tests;
 
 pub use backup::{Reader, Verified, back_up, verify};
 pub use data_folder::DataFolder;

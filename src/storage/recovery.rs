@@ -316,5 +316,4 @@ pub(super) fn unusable(path: &Path, tried: &str, source: io::Error) -> StartErro
 }
 
 #[cfg(test)]
-#[path = "recovery_tests.rs"]
 mod tests;

@@ -13,7 +13,7 @@ use roundtable::server::ServerState;
 use roundtable::server::election::bully::{BullyMessage, Stage};
 use roundtable::server::election::{BullyElection, Election, ElectionModule, ElectionTiming};
 
-use crate::wires::{Flight, Wires, id_of};
+use crate::testkit::links::{Flight, Wires, id_of};
 
 /// The commands of a script.
 #[derive(Command)]

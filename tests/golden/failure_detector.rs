@@ -13,7 +13,7 @@ use roundtable::server::core::failure_detector::{
     DetectorEvent, DetectorTiming, FailureDetector, TimerType,
 };
 
-use crate::wires::id_of;
+use crate::testkit::links::id_of;
 
 /// How often n1 checks its timers, in ms.
 const TICK: u64 = 50;

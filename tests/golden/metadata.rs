@@ -10,7 +10,7 @@ use roundtable::domain::{Incarnation, Message, NodeId, Term};
 use roundtable::network::transport::Outbox;
 use roundtable::server::ring::metadata::{MetadataStore, View};
 
-use crate::wires::{Flight, Wires, id_of};
+use crate::testkit::links::{Flight, Wires, id_of};
 
 /// The commands of a script.
 #[derive(Command)]

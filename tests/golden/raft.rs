@@ -1,6 +1,5 @@
 //! Runs scripts about Raft: elections, replication, commits, snapshots and membership.
 
-use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::fmt::Write as _;
@@ -15,10 +14,10 @@ use roundtable::network::transport::Outbox;
 use roundtable::server::Step;
 use roundtable::server::consensus::raft::{LeaderPolicy, MembershipChange, RaftNode, RaftTiming};
 use roundtable::server::settings::AckRule;
-use roundtable::storage::snapshot::Contents;
-use roundtable::storage::{LogEvent, LogIndex, PackedBytes, Storage};
+use roundtable::storage::{LogEvent, PackedBytes, Storage};
 
-use crate::wires::{Flight, Wires, id_of};
+use crate::testkit::disk::Disk;
+use crate::testkit::links::{Flight, Wires, id_of};
 
 #[path = "raft/server.rs"]
 mod server;
@@ -27,7 +26,7 @@ mod telling;
 #[path = "raft/verb.rs"]
 mod verb;
 
-use server::{Disk, Server};
+use server::Server;
 
 use telling::{describe, entry_text, told};
 use verb::Verb;
@@ -73,29 +72,22 @@ impl Play {
         let server = self.servers.entry(id.clone()).or_insert_with(|| Server::new(&id, rules));
         let Some(node) = &mut server.node else { return };
         let outbox = Outbox::new();
-        let step =
-            Step { now: self.now + after, wall_ms: 0, cm: &outbox, log: &server.disk, trace: None };
+        let now = self.now + after;
         let before = told(node);
+        let step = Step { now, wall_ms: 0, cm: &outbox, log: &server.disk, trace: None };
         act(node, &step);
         node.settle(&step);
-        let mut saved = None;
-        loop {
-            let appended = server.disk.records.borrow().len();
-            let is_idle = server.disk.synced.get() == appended;
-            if server.disk.slow || is_idle && server.disk.saving.borrow().is_none() {
-                break;
+        while !server.is_slow
+            && let Some(index) = server.disk.sync()
+        {
+            node.on_synced(index);
+            for event in server.disk.take_events() {
+                node.on_log_event(&event);
+                if let LogEvent::SnapshotSaved(seq) = event {
+                    _ = writeln!(self.output, "{id} has a snapshot up to {seq} on its disk");
+                }
             }
-            server.disk.synced.set(appended);
-            node.on_synced(appended as LogIndex);
-            if let Some((seq, contents)) = server.disk.saving.take() {
-                saved = Some((seq, contents));
-                node.on_log_event(&LogEvent::SnapshotSaved(seq));
-            }
-            node.settle(&step);
-        }
-        if let Some((seq, contents)) = saved {
-            _ = writeln!(self.output, "{id} has a snapshot up to {seq} on its disk");
-            server.disk.snapshot = Some(contents);
+            node.settle(&Step { now, wall_ms: 0, cm: &outbox, log: &server.disk, trace: None });
         }
         let after = told(node);
         if before != after {
@@ -139,7 +131,7 @@ impl Play {
             let id = id_of(name);
             self.servers.insert(id.clone(), Server::new(&id, self.rules()));
         }
-        let disks = |(id, server): (&NodeId, &Server)| (id.clone(), server.disk_id.clone());
+        let disks = |(id, server): (&NodeId, &Server)| (id.clone(), server.disk.id.clone());
         let voters: BTreeMap<_, _> = self.servers.iter().map(disks).collect();
         for name in names {
             self.step(name, |node, step| _ = node.set_first_members(&voters, step));
@@ -150,8 +142,8 @@ impl Play {
         let (name, terms) = words.split_first().ok_or("whose log?")?;
         let id = id_of(name);
         let server = self.servers.get_mut(&id).ok_or("no such server")?;
-        let records = server.disk.records.get_mut();
-        records.truncate(1);
+        let disk = Disk::new(server.disk.id.clone(), 1);
+        disk.append(&server.disk.records()[0]);
         for (seq, term) in (2..).zip(terms) {
             let counter = term.trim_end_matches("-long").parse()?;
             let mut entry = Message::new(MessageType::Chat, "alice").with_id(format!("{counter}"));
@@ -161,12 +153,13 @@ impl Play {
             entry.seq = Some(seq);
             entry.term =
                 Some(Term { counter, leader: format!("leader{counter}.1-0000").parse().unwrap() });
-            records.push(entry);
+            disk.append(&entry);
         }
         let term = terms.last().map_or(Ok(0), |term| term.trim_end_matches("-long").parse())?;
         let voted = RequestVote::Voted { term, voted_for: None };
-        records.push(Message::new(MessageType::RequestVote, name).with_content(&voted));
-        server.disk.synced.set(records.len());
+        disk.append(&Message::new(MessageType::RequestVote, name).with_content(&voted));
+        server.disk = disk;
+        server.disk.sync();
         server.start(&id);
         Ok(())
     }
@@ -235,12 +228,10 @@ impl Play {
     fn crash(&mut self, name: &str) -> Result<(), Box<dyn Error>> {
         let server = self.servers.get_mut(&id_of(name)).ok_or("no such server")?;
         server.node = None;
-        let synced = server.disk.synced.get();
-        let lost = server.disk.records.get_mut().split_off(synced);
-        if server.disk.saving.take().is_some() {
+        if server.disk.has_tasks() {
             _ = writeln!(self.output, "{name} loses the snapshot that it was writing");
         }
-        for record in lost {
+        for record in server.disk.crash_after(0, || false) {
             let what = record.seq.map_or_else(|| "a vote".into(), |_| entry_text(&record));
             _ = writeln!(self.output, "{name} loses {what}");
         }
@@ -254,8 +245,7 @@ impl Play {
         let id = id_of(name);
         let server = self.servers.get_mut(&id).ok_or("no such server")?;
         if wiped {
-            server.disk = Disk::default();
-            server.disk_id.push('\'');
+            (server.disk, server.is_slow) = (Disk::new(format!("{}'", server.disk.id), 1), false);
         }
         server.start(&id);
         self.step(name, |_, _| {});
@@ -304,7 +294,7 @@ impl Play {
         let (node_id, rules) = (id_of(name), self.rules());
         let server =
             self.servers.entry(node_id.clone()).or_insert_with(|| Server::new(&node_id, rules));
-        let disk = server.disk_id.clone();
+        let disk = server.disk.id.clone();
         self.change(leader, MembershipChange::AddLearner { node_id, disk, promote });
     }
 
@@ -371,11 +361,11 @@ impl Runner for Play {
             Verb::Wipe(name) => self.restart(name, true)?,
             Verb::SlowDisk(name) => {
                 let id = id_of(name);
-                self.servers.get_mut(&id).ok_or("no such server")?.disk.slow = true;
+                self.servers.get_mut(&id).ok_or("no such server")?.is_slow = true;
             }
             Verb::Sync(name) => {
                 let id = id_of(name);
-                self.servers.get_mut(&id).ok_or("no such server")?.disk.slow = false;
+                self.servers.get_mut(&id).ok_or("no such server")?.is_slow = false;
                 self.step(name, |_, _| {});
             }
             Verb::Heartbeat(names) => {

@@ -1,100 +1,49 @@
 //! Real servers: processes with their own data folders, logs and ports. All are killed when the test ends. If the test fails, their logs
 //! are printed.
 
-use std::collections::BTreeSet;
-use std::fs::{self, File};
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use roundtable::domain::NodeId;
 use roundtable::domain::content::Status;
 use tempfile::TempDir;
 
+pub(crate) use super::testkit::process::Server;
+use super::testkit::process::{self, PORT_IS_TAKEN, STARTS_MAX, agreed_leader, peers};
 use super::wire::{RawClient, ask_status};
-use super::{DEADLINE, PROGRAM, clean, wait_until, wait_within};
-
-/// How often to retry a start if another program has taken a port.
-const STARTS_MAX: usize = 5;
+use super::{DEADLINE, PROGRAM, wait_until, wait_within};
 
 /// A port of this machine that is free now, and was not given to another test of this process.
 pub(crate) fn free_address() -> SocketAddr {
-    static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
-    loop {
-        let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-        if GIVEN.lock().insert(address.port()) {
-            return address;
-        }
-    }
+    process::free_address().unwrap()
 }
 
-/// A server process, running or not.
-pub(crate) struct Server {
-    pub(crate) id: String,
-    pub(crate) address: SocketAddr,
-    pub(crate) data: PathBuf,
-    /// Its flags, besides the id, the address and the data folder.
-    pub(crate) args: Vec<String>,
-    /// The program that it runs.
-    pub(crate) program: String,
-    /// The limit of its files' size, in KiB.
-    pub(crate) file_kib_max: Option<u32>,
-    /// The folder of its logs, one for each start.
-    folder: PathBuf,
-    starts: u32,
-    child: Option<Child>,
-}
-
+/// What only tests do with a server.
 impl Server {
     /// A server `id` that is not started yet, with all its files in `folder`.
     pub(crate) fn new(folder: &Path, id: &str, address: SocketAddr, args: &[&str]) -> Self {
-        Self {
-            id: id.into(),
-            address,
-            data: folder.join(format!("data-{id}-{}", address.port())),
-            args: args.iter().map(ToString::to_string).collect(),
-            program: PROGRAM.into(),
-            file_kib_max: None,
-            folder: folder.into(),
-            starts: 0,
-            child: None,
-        }
+        let args = args.iter().map(ToString::to_string).collect();
+        let mut server = Self::prepare(PROGRAM.into(), folder.into(), id.into(), address, args);
+        server.data = folder.join(format!("data-{id}-{}", address.port()));
+        server
     }
 
-    /// Starts it without waiting.
+    /// Starts it without waiting, with a new log.
     pub(crate) fn start(&mut self) {
-        assert!(self.child.is_none(), "{} runs already", self.id);
-        self.starts += 1;
-        let mut command = match self.file_kib_max {
-            None => Command::new(&self.program),
-            Some(kib) => {
-                let mut shell = Command::new("bash");
-                shell.args(["-c", &format!("ulimit -f {kib}; exec \"$0\" \"$@\""), &self.program]);
-                shell
-            }
-        };
-        command.args(["server", "--id", &self.id, "--listen", &self.address.to_string(), "--data"]);
-        command.arg(&self.data).args(&self.args);
-        let log = File::create(self.log_path()).unwrap();
-        command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
-        self.child = Some(clean(command).spawn().unwrap());
-    }
-
-    fn log_path(&self) -> PathBuf {
-        self.folder.join(format!("{}-{}.{}.log", self.id, self.address.port(), self.starts))
-    }
-
-    /// Its log since the last start.
-    pub(crate) fn log(&self) -> String {
-        String::from_utf8_lossy(&fs::read(self.log_path()).unwrap_or_default()).into_owned()
+        assert!(!self.runs(), "{} runs already", self.id);
+        let log = format!("{}-{}.{}.log", self.id, self.address.port(), self.starts() + 1);
+        let log = self.folder.join(log);
+        // An earlier server with the same id and address may have left one.
+        let _ = std::fs::remove_file(&log);
+        self.spawn(self.command().env_remove("RUST_LOG"), log).unwrap();
     }
 
     /// Its process id.
     pub(crate) fn pid(&self) -> u32 {
-        self.child.as_ref().unwrap_or_else(|| panic!("{} does not run", self.id)).id()
+        self.process_id().unwrap_or_else(|| panic!("{} does not run", self.id))
     }
 
     /// Sends the signal `name`, such as `INT`.
@@ -104,20 +53,9 @@ impl Server {
         assert!(sent.success(), "kill -s {name} {pid}");
     }
 
-    /// Kills it with SIGKILL, like a crash.
-    pub(crate) fn kill(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
-    }
-
     /// Waits for its end; `None` if it still runs after `limit`.
     pub(crate) fn wait_exit(&mut self, limit: Duration) -> Option<ExitStatus> {
-        let child = self.child.as_mut()?;
-        let status = wait_within(limit, || child.try_wait().unwrap())?;
-        self.child = None;
-        Some(status)
+        wait_within(limit, || (!self.runs() || self.has_ended()).then(|| self.wait()))?
     }
 
     /// Starts it with an invalid configuration. Returns its exit code and its output.
@@ -131,16 +69,7 @@ impl Server {
 
     /// Whether it ended because another program has its port.
     fn lost_its_port(&mut self) -> bool {
-        let ended = self.child.as_mut().is_some_and(|child| child.try_wait().unwrap().is_some());
-        if !ended || !self.log().contains("cannot listen on") {
-            return false;
-        }
-        self.child = None;
-        true
-    }
-
-    pub(crate) fn runs(&self) -> bool {
-        self.child.is_some()
+        self.has_ended() && self.log().contains(PORT_IS_TAKEN) && self.wait().is_some()
     }
 
     pub(crate) fn status(&self) -> Option<Status> {
@@ -150,18 +79,6 @@ impl Server {
     /// The path of its log records.
     pub(crate) fn log_file(&self) -> PathBuf {
         self.data.join("log").join("00000001.jsonl")
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        self.kill();
-        if std::thread::panicking() {
-            for start in 1..=self.starts {
-                self.starts = start;
-                eprintln!("---- log of {}, start {start}:\n{}", self.id, self.log());
-            }
-        }
     }
 }
 
@@ -176,10 +93,7 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts servers `n1`, `n2`, … that know each other by `--peers`, and waits until they accept clients.
     pub(crate) fn start(count: usize, args: &[&str]) -> Self {
-        Self::start_by(count, args, |_, addresses| {
-            let peers: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-            vec!["--no-discovery".into(), "--peers".into(), peers.join(",")]
-        })
+        Self::start_by(count, args, |_, addresses| peers(addresses))
     }
 
     /// The same, but the servers find each other over UDP on the discovery port `port`.
@@ -247,21 +161,19 @@ impl Cluster {
     pub(crate) fn agrees(&self) -> bool {
         let running: Vec<&Server> = self.servers.iter().filter(|server| server.runs()).collect();
         let ring: Vec<&str> = running.iter().map(|server| server.id.as_str()).collect();
-        let mut leaders = BTreeSet::new();
-        let all_ready = running.iter().all(|server| {
-            server.log().contains("ready, accepts clients")
-                && server.status().is_some_and(|status| {
-                    leaders.insert(status.leader);
-                    status.ring.iter().map(NodeId::as_str).eq(ring.iter().copied())
-                })
-        });
-        let Some(Some(leader)) = leaders.pop_last() else { return false };
-        let may_lead = if self.has_design("raft") {
+        let leader_of = |server: &&Server| {
+            let status =
+                server.log().contains("ready, accepts clients").then(|| server.status())??;
+            status
+                .leader
+                .filter(|_| status.ring.iter().map(NodeId::as_str).eq(ring.iter().copied()))
+        };
+        let Some(leader) = agreed_leader(running.iter().map(leader_of)) else { return false };
+        if self.has_design("raft") {
             ring.contains(&leader.as_str())
         } else {
             ring.last() == Some(&leader.as_str())
-        };
-        all_ready && leaders.is_empty() && may_lead
+        }
     }
 
     /// The index of the leader, according to the first running server.

@@ -15,6 +15,8 @@ use std::time::{Duration, Instant};
 
 pub(crate) mod cluster;
 pub(crate) mod disks;
+#[path = "../../testkit/mod.rs"]
+mod testkit;
 pub(crate) mod wire;
 
 /// The limit for everything that should happen at once; it is long, since the machine may be busy.
@@ -79,11 +81,7 @@ pub(crate) fn output_of(words: &[&str]) -> String {
 
 /// `command` without the variables that set the program's options.
 pub(crate) fn clean(mut command: std::process::Command) -> std::process::Command {
-    for (name, _) in std::env::vars_os() {
-        let text = name.to_string_lossy();
-        if text.starts_with("ROUNDTABLE_") || text == "RUST_LOG" {
-            command.env_remove(&name);
-        }
-    }
+    testkit::process::hide_options(&mut command);
+    command.env_remove("RUST_LOG");
     command
 }

@@ -8,6 +8,8 @@ mod cluster;
 mod moves;
 mod raft;
 mod search;
+#[path = "../../../testkit/mod.rs"]
+mod testkit;
 
 use std::process::ExitCode;
 

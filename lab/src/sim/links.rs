@@ -11,6 +11,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::agenda::{Host, Micros};
+use crate::testkit::links::Cuts;
 use roundtable::domain::Frame;
 use roundtable::network::ConnId;
 
@@ -57,13 +58,11 @@ pub(super) struct Link {
 }
 
 /// All connections and all cuts.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Links {
-    hosts: usize,
     all: BTreeMap<u64, Link>,
     count: u64,
-    /// How many active faults cut each direction: `from * hosts + to`.
-    cuts: Vec<u16>,
+    pub(super) cuts: Cuts<Host>,
 }
 
 /// The server's id for an end of a connection.
@@ -77,11 +76,6 @@ pub(super) fn end_of(conn: ConnId) -> (u64, usize) {
 }
 
 impl Links {
-    /// Starts without connections, for `hosts` machines.
-    pub(super) fn new(hosts: usize) -> Self {
-        Self { hosts, all: BTreeMap::new(), count: 0, cuts: vec![0; hosts * hosts] }
-    }
-
     /// Adds a connection that is being dialled.
     pub(super) fn dial(&mut self, from: (Host, u64), to: (Host, u64), address: &str) -> u64 {
         self.count += 1;
@@ -127,19 +121,7 @@ impl Links {
 
     /// Whether the direction from `from` to `to` is cut.
     pub(super) fn is_cut(&self, from: Host, to: Host) -> bool {
-        self.cuts[from * self.hosts + to] > 0
-    }
-
-    /// Adds a cut of the direction from `from` to `to`.
-    pub(super) fn cut(&mut self, from: Host, to: Host) {
-        self.cuts[from * self.hosts + to] += 1;
-    }
-
-    /// Removes one cut. Returns true if no other cut is left.
-    pub(super) fn heal(&mut self, from: Host, to: Host) -> bool {
-        let cuts = &mut self.cuts[from * self.hosts + to];
-        *cuts = cuts.saturating_sub(1);
-        *cuts == 0
+        self.cuts.is_cut(&from, &to)
     }
 
     /// The ends with packets in flight from `from` to `to`.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use super::agenda::{Event, Micros};
+use crate::testkit::disk::Disk;
 use roundtable::domain::{Address, Frame, Message, NodeId, Term};
 use roundtable::network::ConnId;
 use roundtable::network::transport::{Network, Transport};
@@ -12,9 +13,13 @@ use roundtable::server::ServerNode;
 use roundtable::server::replicated_log::SnapshotCounts;
 use roundtable::trace::Tracer;
 
-mod disk;
+/// How many records a disk discards at a time.
+const SEGMENT_RECORDS: u64 = 16;
 
-pub(super) use disk::Disk;
+/// An empty disk with a random name.
+pub(super) fn new_disk(rng: &mut fastrand::Rng) -> Disk {
+    Disk::new(format!("{:016x}", rng.u64(..)), SEGMENT_RECORDS)
+}
 
 /// A call of a step to the network.
 #[derive(Clone, Debug)]
@@ -190,105 +195,4 @@ impl Machine {
 /// `span` times `millionths`. Does not overflow for hours.
 fn scale(span: Micros, millionths: i64) -> Micros {
     span * millionths.unsigned_abs() / 1_000_000
-}
-
-#[cfg(test)]
-mod tests {
-    use roundtable::storage::snapshot::Contents;
-    use roundtable::storage::{LogEvent, LogIndex, Storage};
-
-    use super::*;
-    use roundtable::domain::MessageType;
-
-    fn record(number: u64) -> Message {
-        let mut record = Message::new(MessageType::Chat, "alice");
-        record.seq = Some(number);
-        record
-    }
-
-    fn disk_with(records: u64) -> Disk {
-        let disk = Disk::default();
-        for number in 1..=records {
-            assert_eq!(disk.append(&record(number)), number);
-        }
-        disk
-    }
-
-    fn sync(disk: &mut Disk) {
-        let index = disk.begin_sync().expect("something to sync");
-        disk.end_sync(index);
-    }
-
-    fn read(disk: &Disk, from: LogIndex, bytes_max: usize) -> Vec<u64> {
-        disk.request_records(7, (from..from + 50).collect(), bytes_max);
-        match disk.take_events().pop() {
-            Some(LogEvent::ReadRecords { token: 7, records }) => {
-                records.iter().filter_map(|(_, record)| record.seq).collect()
-            }
-            other => panic!("{other:?}"),
-        }
-    }
-
-    #[test]
-    fn only_what_is_synced_is_read_and_whole_segments_are_forgotten() {
-        let mut disk = disk_with(40);
-        assert_eq!(read(&disk, 1, usize::MAX), [0; 0]);
-        sync(&mut disk);
-        disk.append(&record(41));
-        assert_eq!(read(&disk, 39, usize::MAX), [39, 40]);
-        assert_eq!(read(&disk, 3, 1), [3]);
-        assert_eq!(read(&disk, 42, usize::MAX), [0; 0]);
-        disk.forget_before(40);
-        assert_eq!(read(&disk, 1, 1), [1], "nothing goes before all is synced");
-        sync(&mut disk);
-        assert_eq!(read(&disk, 1, 1), [33]);
-        assert_eq!(disk.append(&record(42)), 42);
-    }
-
-    #[test]
-    fn a_snapshot_is_saved_behind_the_records_and_may_be_lost_before() {
-        let mut disk = disk_with(1);
-        disk.save_snapshot(1, Contents::new("head", b"one"));
-        assert!(!disk.has_events());
-        sync(&mut disk);
-        assert_eq!(disk.take_events(), [LogEvent::SnapshotSaved(1)]);
-        let mut found = [false; 2];
-        for seed in 0..20 {
-            let mut disk = disk_with(1);
-            sync(&mut disk);
-            disk.save_snapshot(1, Contents::new("head", b"one"));
-            assert_eq!(disk.crash(&mut fastrand::Rng::with_seed(seed)), 0);
-            assert!(!disk.has_events(), "nobody is left to be told");
-            found[usize::from(disk.snapshot().is_some())] = true;
-        }
-        assert_eq!(found, [true, true]);
-    }
-
-    #[test]
-    fn a_full_disk_keeps_records_waiting_and_gives_snapshots_up() {
-        use LogEvent::{Full, SnapshotNotSaved, Writable};
-        let mut disk = disk_with(1);
-        disk.set_full(true);
-        disk.save_snapshot(1, Contents::new("head", b"one"));
-        assert_eq!((disk.begin_sync(), disk.fault().is_some()), (None, true));
-        disk.set_full(false);
-        sync(&mut disk);
-        assert_eq!((disk.synced, disk.snapshot(), disk.fault()), (1, None, None));
-        assert!(matches!(
-            disk.take_events()[..],
-            [Full(_), SnapshotNotSaved { seq: 1, .. }, Writable]
-        ));
-    }
-
-    #[test]
-    fn a_start_after_a_crash_counts_from_one_again() {
-        let mut disk = disk_with(40);
-        sync(&mut disk);
-        disk.forget_before(20);
-        sync(&mut disk);
-        disk.crash(&mut fastrand::Rng::with_seed(1));
-        assert_eq!(disk.kept(), 24);
-        assert_eq!(disk.append(&record(41)), 25);
-        assert_eq!(read(&disk, 24, usize::MAX), [40]);
-    }
 }

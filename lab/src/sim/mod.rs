@@ -104,7 +104,7 @@ pub mod year;
 pub mod command;
 
 #[cfg(test)]
-mod planted_tests;
+mod tests;
 
 use std::collections::BTreeMap;
 

@@ -22,7 +22,7 @@ use super::checker::Violation;
 use super::heard::Heard;
 use super::history::{Act, History};
 use super::links::Links;
-use super::machine::{Disk, Machine};
+use super::machine::{Machine, new_disk};
 use super::person::Person;
 use super::plan::{Plan, stream};
 use super::trace::Trace;
@@ -124,7 +124,7 @@ impl World {
         Self {
             seed,
             agenda: Agenda::default(),
-            links: Links::new(hosts),
+            links: Links::default(),
             heard: Heard::new(nodes),
             machines,
             people,
@@ -291,7 +291,7 @@ fn machine(seed: u64, plan: &Plan, host: Host, address: &str) -> Machine {
         id: format!("n{}", host + 1).parse().expect("it is one"),
         address: address.parse().expect("it is one"),
         running: None,
-        disk: Disk::new(&mut rng),
+        disk: new_disk(&mut rng),
         life: 0,
         woke_at: None,
         asleep: None,

@@ -8,9 +8,9 @@ use roundtable::domain::{Incarnation, MessageType, NodeId, ServerState};
 use roundtable::network::transport::Outbox;
 use roundtable::server::Step;
 use roundtable::server::consensus::raft::{RaftNode, RaftTiming};
-use roundtable::storage::{MemoryLog, Storage};
 
 use crate::moves::{Host, id};
+use crate::testkit::disk::Disk;
 
 /// A server whose disk syncs after each step, unless it is stalled.
 pub(super) struct Server {
@@ -22,9 +22,7 @@ pub(super) struct Server {
     pub(super) on_disk: Vec<u64>,
     id: NodeId,
     starts: u64,
-    disk: MemoryLog,
-    /// How many records are synced.
-    synced: u64,
+    disk: Disk,
 }
 
 fn start(id: &NodeId, starts: u64) -> RaftNode {
@@ -42,8 +40,7 @@ impl Server {
             on_disk: Vec::new(),
             id: id(host),
             starts: 1,
-            disk: MemoryLog::new(),
-            synced: 0,
+            disk: Disk::new(id(host).to_string(), 1),
         };
         let voters = (0..count).map(|host| (id(host), id(host).to_string())).collect();
         server.step(now, &Outbox::new(), |node, step| _ = node.set_first_members(&voters, step));
@@ -60,11 +57,12 @@ impl Server {
         let step = Step { now, wall_ms: 0, cm, log: &self.disk, trace: None };
         act(&mut self.node, &step);
         self.node.settle(&step);
-        while !self.is_stalled && self.synced < self.disk.appended() {
-            self.synced = self.disk.appended();
+        while !self.is_stalled
+            && let Some(index) = self.disk.sync()
+        {
             self.on_disk = self.terms();
-            self.node.on_synced(self.synced);
-            self.node.settle(&step);
+            self.node.on_synced(index);
+            self.node.settle(&Step { now, wall_ms: 0, cm, log: &self.disk, trace: None });
         }
     }
 
@@ -72,13 +70,10 @@ impl Server {
     pub(super) fn restart(&mut self) {
         self.starts += 1;
         self.node = start(&self.id, self.starts);
-        let records = std::mem::replace(&mut self.disk, MemoryLog::new()).records();
-        for record in records.into_iter().take(self.synced as usize) {
-            self.disk.append(&record);
-            self.node.recover(record);
-        }
-        self.node.recovered().expect("the disk loses nothing that it has synced");
-        self.node.on_synced(self.synced);
+        self.disk.crash_after(0, || false);
+        self.disk
+            .recover_raft(&mut self.node, 0)
+            .expect("the disk loses nothing that it has synced");
         (self.is_stalled, self.hears_leader) = (false, false);
     }
 
@@ -100,7 +95,7 @@ impl Server {
 
     /// The term and the vote that a restart would find.
     pub(super) fn vote_on_disk(&self) -> Option<(u64, NodeId)> {
-        let synced = self.disk.records().into_iter().take(self.synced as usize);
+        let synced = self.disk.records().into_iter().take(self.disk.synced() as usize);
         let last = synced.rev().find(|record| record.message_type == MessageType::RequestVote)?;
         let Ok(RequestVote::Voted { term, voted_for }) = last.content.parse() else { return None };
         Some((term, voted_for?))

@@ -402,7 +402,7 @@ impl World {
     pub(super) fn cut(&mut self, from: Host, to: Host) {
         self.let_word_around();
         self.note(from, Kind::Cut, Some(to), || format!("n{} receives nothing any more", to + 1));
-        self.links.cut(from, to);
+        self.links.cuts.cut(from, to);
         for (conn, side) in self.links.between(from, to) {
             let patience = self.rng.u64(2..20) * SECOND;
             self.agenda.after(patience, Event::GaveUp { conn, side });
@@ -422,7 +422,7 @@ impl World {
     /// Removes a cut. Waiting packets are retransmitted.
     pub(super) fn heal(&mut self, from: Host, to: Host) {
         self.let_word_around();
-        if !self.links.heal(from, to) {
+        if !self.links.cuts.heal_one(from, to) {
             return;
         }
         self.note(from, Kind::Heal, Some(to), || format!("n{} receives everything again", to + 1));

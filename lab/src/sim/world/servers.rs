@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::super::agenda::{Event, Host, MS, Micros, SECOND};
 use super::super::checker::{Order, order_of};
 use super::super::links::end_of;
-use super::super::machine::{Disk, Effect, Running, Wires};
+use super::super::machine::{Effect, Running, Wires, new_disk};
 use super::super::plan::{Class, chance};
 use super::{World, instant};
 use roundtable::domain::{Incarnation, NodeId};
@@ -372,7 +372,9 @@ impl World {
         let machine = &mut self.machines[host];
         let begun = instant(machine.clock(now));
         let mut node = ServerNode::new(config.clone(), begun);
-        let mut damaged = usize::from(machine.disk.is_newest_damaged(&mut machine.rng));
+        // Sometimes the later of two snapshots is damaged.
+        let mut damaged =
+            usize::from(machine.disk.snapshots().len() == 2 && machine.rng.u8(0..4) == 0);
         let mut lost = machine.disk.recover(&mut node, damaged).err();
         if lost.is_some() && damaged > 0 {
             // The leader's snapshot has replaced entries that the older snapshot needs. The server would notice that and count as wiped,
@@ -431,7 +433,7 @@ impl World {
         machine.life += 1;
         let lost = machine.disk.crash(&mut machine.rng);
         if wipe {
-            machine.disk = Disk::new(&mut machine.rng);
+            machine.disk = new_disk(&mut machine.rng);
         }
         let how = if wipe { "loses its disk" } else { "crashes" };
         self.tell(|| format!("n{} {how}; {lost} records were not synced and are lost", host + 1));

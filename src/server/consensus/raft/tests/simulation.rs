@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::*;
 use crate::server::planted::{Planted, plant};
-use crate::storage::{LogEvent, LogIndex};
+use crate::storage::LogEvent;
 use world::World;
 
 /// The result of a seed: how often each event happened, or which property was violated.

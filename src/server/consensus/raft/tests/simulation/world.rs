@@ -5,11 +5,13 @@ use std::collections::{BTreeSet, BinaryHeap};
 use std::time::Duration;
 
 use super::checker::Checker;
-use super::machine::{Disk, Machine, State};
+use super::machine::{Machine, SEGMENT_RECORDS, State};
 use super::*;
 use crate::domain::Frame;
 use crate::network::transport::Outbox;
 use crate::testing::start;
+use crate::testkit::disk::Disk;
+use crate::testkit::links::Cuts;
 
 mod faults;
 mod machines;
@@ -114,7 +116,7 @@ pub(super) struct World {
     machines: Vec<Machine>,
     /// The epoch of each direction of a connection: messages of an earlier epoch are lost.
     epochs: BTreeMap<(usize, usize), u64>,
-    cut: BTreeSet<(usize, usize)>,
+    cuts: Cuts<usize>,
     last_at: BTreeMap<(usize, usize), u64>,
     checker: Checker,
     /// (machine, incarnation, token) to the commit index at the time of the request.
@@ -162,7 +164,8 @@ impl World {
         let machines = (1..=voters + spares).map(|at| Machine {
             policy,
             id: format!("n{at}").into(),
-            disk: Disk::new(format!("{at}a")),
+            disk: Disk::new(format!("{at}a"), SEGMENT_RECORDS),
+            is_repaired: false,
             node: None,
             state: State::default(),
             life: 0,
@@ -178,7 +181,7 @@ impl World {
             planned: 0,
             weather,
             epochs: BTreeMap::new(),
-            cut: BTreeSet::new(),
+            cuts: Cuts::default(),
             last_at: BTreeMap::new(),
             checker: Checker::default(),
             reads: BTreeMap::new(),
@@ -196,7 +199,7 @@ impl World {
     fn bootstrap(&mut self, voters: usize) {
         let first = self.machines.iter().take(voters);
         let first: BTreeMap<NodeId, String> =
-            first.map(|m| (m.id.clone(), m.disk.name.clone())).collect();
+            first.map(|m| (m.id.clone(), m.disk.id.clone())).collect();
         for host in 0..self.machines.len() {
             self.start(host).expect("nothing happened yet");
             if host < voters {
@@ -206,7 +209,7 @@ impl World {
                 };
                 self.step(host, members).expect("nothing happened yet");
                 if let Some(index) = self.machines[host].disk.syncing() {
-                    self.machines[host].disk.end_sync(index, &mut self.rng);
+                    self.machines[host].end_sync(index, &mut self.rng);
                     self.step(host, |node, _| node.on_synced(index)).expect("nothing happened yet");
                 }
             }
@@ -274,7 +277,7 @@ impl World {
                 if self.machines[host].life == life
                     && self.machines[host].disk.syncing() == Some(index) =>
             {
-                let said = self.machines[host].disk.end_sync(index, &mut self.rng);
+                let said = self.machines[host].end_sync(index, &mut self.rng);
                 self.step(host, |node, _| node.on_synced(index))?;
                 for event in said {
                     let what = match event {
@@ -388,7 +391,7 @@ impl World {
             self.crash(host);
             if let Some(candidate) = self.forgotten.take().filter(|_| self.now < FAULTS_END) {
                 self.plan(400 * MS, Event::Heal { everything: false });
-                self.cut.extend([(candidate, host), (host, candidate)]);
+                self.cuts.separate(candidate, host);
                 self.count("vote lost");
             }
         }
@@ -397,7 +400,7 @@ impl World {
 
     fn send(&mut self, from: usize, to: &NodeId, msg: &Message) {
         let Some(to) = self.machines.iter().position(|machine| machine.id == *to) else { return };
-        if self.cut.contains(&(from, to)) {
+        if self.cuts.is_cut(&from, &to) {
             return;
         }
         let healthy = self.now >= FAULTS_END;

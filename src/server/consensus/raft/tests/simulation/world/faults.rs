@@ -16,7 +16,7 @@ impl World {
             3 => self.wipe(host),
             4 | 5 => self.split(),
             6 => {
-                self.cut.insert((host, other));
+                self.cuts.cut(host, other);
                 self.plan(400 * MS, Event::Heal { everything: false });
                 self.count("one-way cut");
             }
@@ -55,7 +55,7 @@ impl World {
         if self.machines[host].node.take().is_none() {
             return;
         }
-        let lost = self.machines[host].disk.crash(&mut self.rng);
+        let lost = self.machines[host].lose_power(&mut self.rng);
         for peer in (0..self.machines.len()).filter(|peer| *peer != host) {
             let (epoch, pause) = (self.epoch(peer, host), self.rng.u64(0..10 * MS));
             self.plan(pause, Event::LinkDown { host: peer, peer: host, epoch });
@@ -77,7 +77,7 @@ impl World {
                 let mut machines = self.machines.iter().enumerate();
                 machines.any(|(at, machine)| {
                     let disk = configuration.voters.get(node_id);
-                    machine.id == *node_id && disk == Some(&machine.disk.name) && Some(at) != except
+                    machine.id == *node_id && disk == Some(&machine.disk.id) && Some(at) != except
                 })
             })
     }
@@ -104,7 +104,7 @@ impl World {
             let grants = |node_id: &NodeId| {
                 let disk = one.configuration.voters.get(node_id);
                 left().any(|(_, other)| {
-                    other.id == *node_id && disk == Some(&other.disk.name) && other.end <= one.end
+                    other.id == *node_id && disk == Some(&other.disk.id) && other.end <= one.end
                 })
             };
             grants(&one.id) && one.configuration.is_majority(grants)
@@ -121,7 +121,8 @@ impl World {
 
     pub(super) fn forget_disk(&mut self, host: usize) {
         let machine = &mut self.machines[host];
-        machine.disk = Disk::new(format!("{}-{}", machine.id, machine.life));
+        machine.disk = Disk::new(format!("{}-{}", machine.id, machine.life), SEGMENT_RECORDS);
+        machine.is_repaired = false;
         machine.configuration = Configuration::default();
         machine.end = (None, 0);
     }
@@ -132,7 +133,7 @@ impl World {
         for a in 0..self.machines.len() {
             for b in 0..self.machines.len() {
                 if of(a) != of(b) {
-                    self.cut.insert((a, b));
+                    self.cuts.cut(a, b);
                 }
             }
         }
@@ -142,13 +143,13 @@ impl World {
     }
 
     pub(super) fn heal(&mut self, everything: bool) -> Result<(), String> {
-        for (a, b) in std::mem::take(&mut self.cut) {
+        for (a, b) in self.cuts.heal_all() {
             self.connect_anew(a, b);
         }
         if everything {
             for host in 0..self.machines.len() {
                 self.machines[host].asleep_until = 0;
-                self.machines[host].disk.is_repaired = true;
+                self.machines[host].is_repaired = true;
                 if self.machines[host].node.is_none() {
                     self.start(host)?;
                 }
@@ -193,7 +194,7 @@ impl World {
 
     pub(super) fn change(&mut self, other: usize) -> Result<(), String> {
         let (node_id, disk) =
-            (self.machines[other].id.clone(), self.machines[other].disk.name.clone());
+            (self.machines[other].id.clone(), self.machines[other].disk.id.clone());
         for host in 0..self.machines.len() {
             let configuration = self.machines[host].configuration.clone();
             let (change, what) = if configuration.disk_of(&node_id).is_none() {

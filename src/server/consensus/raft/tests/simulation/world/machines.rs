@@ -23,7 +23,7 @@ impl World {
     /// the server must detect the loss and start as a wiped one, if Raft tolerates that.
     pub(super) fn start_from_disk(&mut self, host: usize) -> Result<(), String> {
         let machine = &mut self.machines[host];
-        let all = machine.disk.snapshots.len();
+        let all = machine.disk.snapshots().len();
         let damaged = if self.rng.u8(0..4) == 0 { self.rng.usize(0..=all) } else { 0 };
         let mut trial = self.rng.clone();
         machine.start(&mut trial, TIMING, 0)?;
@@ -103,7 +103,7 @@ impl World {
         let configuration = leader.configuration();
         let rest = configuration.learners.is_empty()
             && configuration.voters.iter().all(|(node_id, disk)| {
-                let of = |m: &&Machine| m.id == *node_id && m.disk.name == *disk;
+                let of = |m: &&Machine| m.id == *node_id && m.disk.id == *disk;
                 self.machines.iter().find(of).is_some_and(|m| m.state.seq > committed)
             });
         if rest {

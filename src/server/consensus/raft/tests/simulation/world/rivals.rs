@@ -28,7 +28,7 @@ impl World {
     /// writes. It may have lost its vote for the first one, which it does not hear when it is back.
     pub(super) fn ambush(&mut self, host: usize, other: usize) -> Result<(), String> {
         self.count("rivals");
-        self.cut.extend([(host, other), (other, host)]);
+        self.cuts.separate(host, other);
         self.plan(400 * MS, Event::Heal { everything: false });
         let voter = self.rng.usize(0..self.machines.len());
         self.doomed = Some(voter).filter(|voter| *voter != host && *voter != other);
@@ -44,12 +44,12 @@ impl World {
             return self.heal(false);
         }
         self.count("see-saw");
-        self.cut.clear();
+        self.cuts.heal_all();
         for other in 0..self.machines.len() {
             self.connect_anew(up, other);
             if other != down {
                 self.connect_anew(down, other);
-                self.cut.extend([(down, other), (other, down)]);
+                self.cuts.separate(down, other);
             }
         }
         let pause = self.rng.u64(0..=6 * self.weather.delay_max + 2 * self.weather.sync_max);
@@ -59,7 +59,7 @@ impl World {
 
     pub(super) fn cut_off(&mut self, host: usize) {
         for other in (0..self.machines.len()).filter(|other| *other != host) {
-            self.cut.extend([(host, other), (other, host)]);
+            self.cuts.separate(host, other);
         }
         let pause = self.rng.u64(200 * MS..900 * MS);
         self.plan(pause, Event::Heal { everything: false });
@@ -76,7 +76,7 @@ impl World {
         self.count("turn");
         let pause = self.rng.u64(0..=8 * self.weather.delay_max + 4 * self.weather.sync_max);
         self.plan(pause + 2 * MS, Event::Turn);
-        for (a, b) in std::mem::take(&mut self.cut) {
+        for (a, b) in self.cuts.heal_all() {
             self.connect_anew(a, b);
         }
         if let Some(last) = self.turn.take().filter(|_| self.rng.bool()) {
@@ -100,7 +100,7 @@ impl World {
             return;
         };
         let others = (0..self.machines.len()).filter(|other| !turn.hearers.contains(other));
-        self.cut.extend(others.map(|other| (host, other)));
+        others.for_each(|other| self.cuts.cut(host, other));
         if self.weather.meddlers {
             let pause = self.rng.u64(0..=self.weather.delay_max);
             self.plan(pause, Event::Meddle);

@@ -6,9 +6,12 @@ use std::sync::Arc;
 
 use super::file_log::tests::{chat, chats, contents, fill, names, reopen, small};
 use super::snapshot::{self, Contents, Snapshot};
-use super::test_disk::{CrashDisk, Keeps};
 use super::{FileLog, LogEvent, LogIndex, LogOptions, OnDamage, Storage, segment};
 use crate::domain::Message;
+
+mod disk;
+
+use disk::{CrashDisk, Keeps};
 
 /// What the log had confirmed before the crash.
 #[derive(Debug, Default)]

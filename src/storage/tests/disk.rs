@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 
-use super::segment::{Disk, SystemDisk};
+use crate::storage::segment::{Disk, SystemDisk};
 
 /// See the module documentation.
 #[derive(Debug)]
