@@ -38,6 +38,8 @@ TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
 # Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 BROWSER_TEST = python3 -B -m unittest discover --start-directory tests/browser --verbose
+# A target that `test` makes while the tests in the browser run, which mostly wait.
+BESIDE_BROWSER =
 # The laboratory: it shows, breaks, simulates and measures clusters.
 LABORATORY = cargo run --release --quiet --locked --package roundtable-lab
 TEXTBOOK = cargo run --quiet --locked --package textbook --
@@ -128,7 +130,7 @@ install: ## build roundtable and roundtable-lab with optimisation, and put them 
 
 test: build-tests ## run all tests
 	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) test-units test-processes
-	@$(MAKE) --no-print-directory test-browser
+	@$(MAKE) --no-print-directory -j 2 test-browser $(BESIDE_BROWSER)
 
 check: build-tests ## run all tests, and lint
 	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) lint-last test-processes
@@ -145,6 +147,11 @@ test-processes:
 test-units:
 	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide
 	$(TEST) --doc
+
+# Most of `build`, with the processor time that others leave. It does not replace the program, which tests may be running.
+.PHONY: build-library
+build-library:
+	@nice -n 19 cargo build --locked --quiet --lib
 
 .PHONY: test-browser browser-test
 # Alone, because one of them measures a failover. They are skipped without Debian's chromium-driver and libnss3-tools.
