@@ -127,7 +127,7 @@ fn a_new_type_of_entry_waits_until_all_servers_know_it() {
     wait_until("n3 has the new type", || has_erase().then_some(()));
     old.kill();
     let log = fs::read(old.log_file()).unwrap();
-    old.program = previous;
+    old.program = previous.into();
     let (code, told) = old.start_in_vain();
     assert!(code == Some(1) && told.contains("a later version"), "{told}");
     assert_eq!(fs::read(old.log_file()).unwrap(), log, "it is no damage");

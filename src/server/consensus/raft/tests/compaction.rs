@@ -92,7 +92,7 @@ impl Follower {
         self.said.extend(outbox.take_to_nodes().into_iter().map(|(_, msg)| msg));
     }
 
-    fn hear(&mut self, message_type: MessageType, content: &impl serde::Serialize) {
+    fn hear(&mut self, message_type: MessageType, content: &impl Serialize) {
         let msg = Message::new(message_type, "n1").with_content(content);
         self.step(|node, step| node.handle_message(&"n1".into(), &msg, step).unwrap());
     }
