@@ -9,6 +9,7 @@
 //! An engine is responsible for names, order, storage and positions. It receives the [`Core`], does all I/O through the
 //! [`Step`], and calls nothing above itself.
 
+use std::any::Any;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -95,7 +96,7 @@ pub(super) struct Settled {
 }
 
 /// The replication protocol of a design.
-pub(super) trait Engine: Debug + Recovery + Send {
+pub(super) trait Engine: Any + Debug + Recovery + Send {
     /// The leader, term and role.
     fn leadership<'a>(&'a self, core: &'a Core) -> Leadership<'a>;
 

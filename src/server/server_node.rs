@@ -34,9 +34,8 @@ use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::connections::{Blocked, Role};
 use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
-use crate::server::engine::CoreEvent;
+use crate::server::engine::{CoreEvent, Engine};
 use crate::server::step::{Flow, Step};
-pub(super) use designs::AnyEngine;
 use inbound::log_message;
 
 mod chats;
@@ -64,7 +63,7 @@ pub struct ServerNode {
     /// Connections, sessions and other servers.
     pub core: Core,
     /// The design of this server.
-    pub(super) engine: AnyEngine,
+    pub(super) engine: Box<dyn Engine>,
 }
 
 impl Deref for ServerNode {
@@ -84,7 +83,7 @@ impl DerefMut for ServerNode {
 impl ServerNode {
     /// A server that knows no others yet, started at `now`.
     pub fn new(config: NodeConfig, now: Instant) -> Self {
-        let engine = AnyEngine::new(&config, now);
+        let engine = designs::engine_of(&config, now);
         Self { core: Core::new(config, now), engine }
     }
 

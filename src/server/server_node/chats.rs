@@ -126,7 +126,9 @@ mod tests {
 
     impl Sink for Sender<Entry> {
         fn put(&self, entries: Vec<Entry>) {
-            entries.into_iter().try_for_each(|entry| self.send(entry)).unwrap();
+            for entry in entries {
+                self.send(entry).unwrap();
+            }
         }
     }
 

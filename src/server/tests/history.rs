@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::domain::content::{JoinRoom, Joined, Position};
 use crate::domain::{Message, MessageType, NodeId, VectorClock};
+use crate::server::ring::Ring;
 use crate::server::test_cluster::{TestCluster, codes, config, got};
 
 type End = (NodeId, crate::network::ConnId);
@@ -147,7 +148,7 @@ fn members_are_shown_what_a_start_found_before_anything_new_and_before_acks() {
     chat.content = "at last".into();
     cluster.step(&alice.0, |node, step| {
         // Simulate that another server confirms only now that it holds the history.
-        let known = node.ring_parts().0.causal_multicast_handler.replication("lobby");
+        let known = node.parts::<Ring>().unwrap().0.causal_multicast_handler.replication("lobby");
         (known.shown, known.shown_clock) = (0, VectorClock::new());
         node.process_message(alice.1, &chat, step)
     });

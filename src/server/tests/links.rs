@@ -8,6 +8,7 @@ use crate::domain::content::{
 use crate::domain::{Incarnation, Message, MessageType, NodeId, Term};
 use crate::network::ConnId;
 use crate::server::ServerState;
+use crate::server::ring::Ring;
 use crate::server::test_cluster::{TestCluster, config};
 
 fn ids(names: &[&str]) -> Vec<NodeId> {
@@ -76,7 +77,7 @@ fn a_map_that_is_here_before_its_makers_announcement_tells_of_the_election() {
     };
     let msg = Message::new(MessageType::MetadataUpdate, "n3").with_content(&update);
     cluster.step(&"n1".into(), |node, step| {
-        let (ring, core) = node.ring_parts();
+        let (ring, core) = node.parts::<Ring>().unwrap();
         ring.handle_metadata(core, &msg, step);
     });
     assert_eq!(cluster.node("n1").election_module.term(), Some(&term));

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::domain::content::{JoinRoom, RoomClock, SyncContent};
 use crate::domain::{Incarnation, Message, MessageType, VectorClock};
 use crate::network::transport::Outbox;
+use crate::server::ring::Ring;
 use crate::server::ring::presence::PART_BYTES;
 use crate::server::step::Step;
 use crate::server::test_cluster::{TestCluster, config, got};
@@ -26,7 +27,7 @@ fn what_servers_tell_each_other_when_they_meet_comes_in_small_messages() {
             node.presence.enter(&session, &room);
         }
         let step = Step { cm: &outbox, ..*step };
-        let (ring, core) = node.ring_parts();
+        let (ring, core) = node.parts::<Ring>().unwrap();
         ring.send_clocks(core, &n2, &step);
         node.send_presence(&n2, &step);
     });
@@ -65,7 +66,8 @@ fn a_room_opens_although_the_server_that_it_was_copied_from_died() {
     let mut only_there = VectorClock::new();
     only_there.raise(&"n3.1-0000".into(), 1000);
     cluster.step(&"n1".into(), |node, _| {
-        let replication = node.ring_parts().0.causal_multicast_handler.replication("lobby");
+        let replication =
+            node.parts::<Ring>().unwrap().0.causal_multicast_handler.replication("lobby");
         (replication.caught_up, replication.target) = (false, Some(only_there));
     });
     cluster.crash("n3");
@@ -233,7 +235,7 @@ fn a_server_that_asks_again_is_sent_no_more_until_it_has_the_last_batch() {
         };
         let rooms = BTreeMap::from([("lobby".to_string(), clock)]);
         cluster.step(&"n1".into(), |node, step| {
-            let (ring, core) = node.ring_parts();
+            let (ring, core) = node.parts::<Ring>().unwrap();
             ring.handle_clocks(core, &"n2".into(), rooms, false, &Step { cm: &cm, ..*step });
         });
         let sent = cm.take_to_nodes().into_iter().filter_map(|(_, msg)| msg.content.parse().ok());

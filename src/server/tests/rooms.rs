@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::domain::content::{JoinRoom, Joined, Position, RoomClock, SyncContent};
 use crate::domain::{Message, MessageType};
 use crate::network::ConnId;
+use crate::server::ring::Ring;
 use crate::server::test_cluster::{TestCluster, codes, got};
 
 /// Three servers, alice on n1 and bob on n2, both in the lobby.
@@ -374,7 +375,7 @@ fn a_chat_from_a_stranger_in_peers_clothes_is_ignored() {
     let mut forged = Message::new(MessageType::Chat, "mallory").with_id("x").in_room("lobby");
     forged.content = "boo".into();
     cluster.step(&"n2".into(), |node, step| {
-        let (ring, core) = node.ring_parts();
+        let (ring, core) = node.parts::<Ring>().unwrap();
         ring.handle_peer_chat(core, &"n1".into(), &forged, step);
     });
     assert!(got(&mut cluster, &bob).is_empty(), "it carries no stamp");

@@ -14,7 +14,6 @@ use crate::network::Batch;
 use crate::network::listener::bind_listener;
 use crate::server::core::health_checks::{Failover, HealthTiming};
 use crate::server::core::neighbours::ServerInfo;
-use crate::server::server_node::AnyEngine;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Flow;
 use crate::server::test_cluster::{add_account, config};
@@ -185,7 +184,7 @@ fn chatter(
 fn passwords_are_checked_by_threads_of_their_own() {
     let (server, _folder) = server(|node| {
         node.config.design = "sequencer".into();
-        node.engine = AnyEngine::new(&node.config, crate::testing::start());
+        node.engine = ServerNode::new(node.config.clone(), crate::testing::start()).engine;
     });
     let add = |name: &str, password| {
         let add = add_account(name, password, Role::Member);

@@ -5,6 +5,7 @@ use crate::domain::{MessageType, NodeId, Secret};
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::replays::{STEP_BYTES, STEP_MESSAGES};
+use crate::server::ring::Ring;
 use crate::server::test_cluster::{TestCluster, codes};
 
 /// Two sessions, in the order of their turns, which follows the ids of their sessions.
@@ -46,7 +47,7 @@ fn left(node: &ServerNode) -> [usize; 2] {
 fn join(cluster: &mut TestCluster) -> Vec<[usize; 2]> {
     cluster.step(&"n1".into(), |node, step| {
         for session in sessions() {
-            let (ring, core) = node.ring_parts();
+            let (ring, core) = node.parts::<Ring>().unwrap();
             ring.start_replay(core, &session, "lobby", 5000, None);
         }
         let mut sent = Vec::new();
@@ -87,7 +88,7 @@ fn acknowledgements_wait_for_the_past_and_cost_nothing_meanwhile() {
     cluster.step(&alice.0, |node, step| {
         // Its rate limit is used up for a second.
         node.charge(alice.1, 600_000, step);
-        let (ring, core) = node.ring_parts();
+        let (ring, core) = node.parts::<Ring>().unwrap();
         ring.start_replay(core, &Secret::named("alice").session_id(), "lobby", 5000, None);
         ring.replays.values_mut().for_each(|replay| replay.is_long = true);
     });
