@@ -51,6 +51,7 @@ pub use hold_back::HoldBackQueue;
 pub use ids::{Incarnation, NodeId, Term};
 pub use key::Key;
 pub use message::{Content, Frame, Message, MessageType};
+pub(crate) use request_error::RequestError;
 pub use room::Room;
 pub use secret::Secret;
 pub use server_state::ServerState;

@@ -17,12 +17,10 @@ use std::time::Instant;
 
 use crate::domain::content::{ClientJoin, Hello, JoinRoom, Status, Welcome};
 use crate::domain::ids::{Name, Named};
-use crate::domain::{Address, Chat, ClusterId, Message, MessageType, NodeId, Term};
-use crate::error::RequestError;
+use crate::domain::{Address, Chat, ClusterId, Message, MessageType, NodeId, RequestError, Term};
 use crate::network::ConnId;
 use crate::server::ServerState;
-use crate::server::core::Core;
-use crate::server::core::connections::Blocked;
+use crate::server::core::{Core, Handled, Request};
 use crate::server::step::Step;
 use crate::storage::LogEvent;
 use crate::trace::view::DesignView;
@@ -105,19 +103,12 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
         None
     }
 
-    /// Connects `session` to this server, if its client may join. Returns true if it has logged in, and false
+    /// Connects the session to this server, if its client may join. Returns true if it has logged in, and false
     /// if it is a guest.
-    fn admit(
-        &mut self,
-        core: &mut Core,
-        conn: ConnId,
-        msg: &Message,
-        join: &ClientJoin,
-        session: &str,
-        step: &Step,
-    ) -> Result<bool, Blocked> {
+    fn admit(&mut self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled<bool> {
+        let Request { msg, .. } = request;
         let has_password = core.check_shared_password(msg, join)?;
-        core.admit_session(conn, msg, join, session, step).map(|()| has_password)
+        core.admit_session(request, join).map(|()| has_password)
     }
 
     /// Accepts `session`, and adds to `welcome` what the design knows.
@@ -131,15 +122,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
     }
 
     /// Handles JOIN_ROOM: the client becomes a member and is sent the history that it asked for, or the request waits.
-    fn join_room(
-        &mut self,
-        core: &mut Core,
-        conn: ConnId,
-        session: &str,
-        msg: &Message,
-        join: &JoinRoom,
-        step: &Step,
-    ) -> Result<(), Blocked>;
+    fn join_room(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled;
 
     /// The number of rooms whose history `session` is still being sent. With `room_id`, counts only that room.
     fn count_replays(&self, session: &str, room_id: Option<&str>) -> usize;
@@ -152,23 +135,15 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
         session: &Arc<str>,
         chats: &[Chat],
         step: &Step,
-    ) -> Result<usize, Blocked>;
+    ) -> Handled<usize>;
 
     /// Handles a client's question or command, or waits for the latest entries for its HEARTBEAT. Handles MEMBER or ACCOUNT of an
-    /// operator, who has no session and may only list the members unless `trusted`.
-    fn request(
-        &mut self,
-        core: &mut Core,
-        conn: ConnId,
-        session: &str,
-        msg: &Message,
-        _trusted: bool,
-        step: &Step,
-    ) -> Result<(), Blocked> {
-        match msg.message_type {
+    /// operator, who has no session and may only list the members unless it is trusted.
+    fn request(&mut self, core: &mut Core, request: Request) -> Handled {
+        match request.msg.message_type {
             MessageType::Heartbeat => Ok(()),
-            MessageType::Users => Ok(core.answer_users(conn, session, msg, step, |_, _| {})?),
-            other => Err(core.unsupported(msg, other.rules().feature).into()),
+            MessageType::Users => core.answer_users(request, |_, _| {}),
+            other => Err(core.unsupported(request.msg, other.rules().feature).into()),
         }
     }
 

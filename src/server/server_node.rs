@@ -31,9 +31,9 @@ use crate::domain::request_checks::{check_name, parse};
 use crate::domain::sealed::{opened, sealed};
 use crate::domain::{Chat, Message, NodeId, ServerState, Term};
 use crate::network::ConnId;
-use crate::server::core::Core;
-use crate::server::core::connections::{Blocked, Role};
+use crate::server::core::connections::Role;
 use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
+use crate::server::core::{Core, Handled, Request};
 use crate::server::engine::{CoreEvent, Engine};
 use crate::server::step::{Flow, Step};
 use inbound::log_message;
@@ -121,11 +121,11 @@ impl ServerNode {
         log_message(sender, msg.message_type, &msg.room_id, &msg.message_id);
         let flow = match role {
             None => Flow::Close,
-            Some(Role::New) => self.process_request(conn, None, msg, step),
+            Some(Role::New) => self.process_request(conn, "", msg, step),
             Some(Role::Peer(node_id)) => self.process_peer_message(conn, &node_id, msg, step),
             Some(Role::Client(session)) => match Chat::of(msg) {
                 Some(chat) => self.handle_chats(conn, &session, &[chat], step).1,
-                None => self.process_request(conn, Some(&session), msg, step),
+                None => self.process_request(conn, &session, msg, step),
             },
         };
         if let Some(trace) = step.trace {
@@ -136,22 +136,17 @@ impl ServerNode {
 
     /// Handles JOIN_ROOM. Once the room has a host and its history is here, the client becomes a member, and receives
     /// the ACK and the history that it asked for.
-    pub(crate) fn handle_join_room(
-        &mut self,
-        conn: ConnId,
-        session: &str,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), Blocked> {
+    pub(crate) fn handle_join_room(&mut self, request: Request) -> Handled {
+        let Request { session, msg, .. } = request;
         let join: JoinRoom = parse(msg)?;
         check_name(msg, "room name", &msg.room_id)?;
         let (exists, rooms) = (self.engine.has_room(&self.core, &msg.room_id), self.count_rooms());
-        self.core.may_enter(session, msg, exists, rooms)?;
+        self.core.may_enter(request, exists, rooms)?;
         if self.engine.count_replays(session, None) >= REPLAYS_MAX {
             let reason = "the history of other rooms is still being sent";
             return Err(self.core.must_read_first(session, &msg.message_id, reason));
         }
-        self.engine.join_room(&mut self.core, conn, session, msg, &join, step)
+        self.engine.join_room(&mut self.core, request, &join)
     }
 
     /// Recomputes the neighbours after a server joined or left, and informs the engine.

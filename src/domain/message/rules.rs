@@ -9,7 +9,7 @@ pub(crate) const EFFORT_MAX: usize = 64;
 
 /// What happens to a message of a client that has joined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Request {
+pub(crate) enum Handling {
     /// It is refused.
     Never,
     /// The server handles it in every design.
@@ -34,7 +34,7 @@ pub(crate) enum Forwarded {
 /// A row of the table.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Rules {
-    pub(crate) request: Request,
+    pub(crate) request: Handling,
     pub(crate) forwarded: Forwarded,
     /// Whether the entry is part of a room's history. Its sender is answered after it has received that.
     pub(crate) in_history: bool,
@@ -50,7 +50,7 @@ pub(crate) struct Rules {
 
 /// Only servers send it.
 const INTERNAL: Rules = Rules {
-    request: Request::Never,
+    request: Handling::Never,
     forwarded: Forwarded::Never,
     in_history: false,
     is_timely: false,
@@ -58,10 +58,10 @@ const INTERNAL: Rules = Rules {
     effort: 0,
     feature: "",
 };
-const BASIC: Rules = Rules { request: Request::Basic, ..INTERNAL };
+const BASIC: Rules = Rules { request: Handling::Basic, ..INTERNAL };
 const BASIC_ENTRY: Rules = Rules { forwarded: Forwarded::ForUser, ..BASIC };
-const QUESTION: Rules = Rules { request: Request::Question, ..INTERNAL };
-const COMMAND: Rules = Rules { request: Request::Command, ..BASIC_ENTRY };
+const QUESTION: Rules = Rules { request: Handling::Question, ..INTERNAL };
+const COMMAND: Rules = Rules { request: Handling::Command, ..BASIC_ENTRY };
 const NOTE: Rules =
     Rules { is_note: true, feature: "topics, moderators, absence and read markers", ..COMMAND };
 
@@ -83,7 +83,7 @@ impl MessageType {
             T::Chat => Rules { in_history: true, ..BASIC_ENTRY },
             T::JoinRoom | T::LeaveRoom => Rules { effort: ONE_ROOM, ..BASIC_ENTRY },
             // It opens a session. It seldom notifies more than one room, with another real name.
-            T::ClientJoin => Rules { request: Request::Never, effort: ONE_ROOM, ..BASIC_ENTRY },
+            T::ClientJoin => Rules { request: Handling::Never, effort: ONE_ROOM, ..BASIC_ENTRY },
             // Others are notified in later steps.
             T::ClientLeave => BASIC_ENTRY,
             T::Heartbeat | T::Status | T::Discovery => BASIC,

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::{Message, MessageType};
-use crate::error::RequestError;
+use crate::domain::{Message, MessageType, RequestError};
 use crate::network::ConnId;
-use crate::server::core::Core;
-use crate::server::core::connections::{Blocked, LocalClient, Role};
+use crate::server::core::connections::{LocalClient, Role};
+use crate::server::core::{Blocked, Core, not_ready};
 use crate::server::step::Step;
 
 /// How many messages of the history a joining client receives by default.
@@ -27,7 +26,7 @@ impl Core {
         } else {
             self.agenda.resumed.remove(session);
         }
-        if let Some(old) = self.clients.get(session).map(|client| client.conn) {
+        if let Some(old) = self.conn_of(session) {
             self.move_session(session, old, &self.server_id.to_string(), step);
         }
     }
@@ -75,7 +74,7 @@ impl Core {
 
     /// Whether `session` is connected here by `conn`. No other connection may act for it.
     pub(crate) fn is_connection_of(&self, conn: ConnId, session: &str) -> bool {
-        self.clients.get(session).is_some_and(|client| client.conn == conn)
+        self.conn_of(session) == Some(conn)
     }
 
     pub(crate) fn is_member_here(&self, session: &str, room_id: &str) -> bool {
@@ -99,7 +98,7 @@ impl Core {
         message_id: &str,
         reason: &str,
     ) -> Blocked {
-        let conn = self.clients.get(session).map(|client| client.conn);
+        let conn = self.conn_of(session);
         if let Some(conn) = conn.and_then(|conn| self.conns.get_mut(&conn)) {
             conn.waiting = None;
         }
@@ -120,9 +119,4 @@ impl Core {
         let (message_id, design) = (msg.message_id.clone(), self.config.design.to_string());
         RequestError::Unsupported { message_id, what, design }
     }
-}
-
-/// The error for a request that cannot be handled yet. It is retried.
-pub(crate) fn not_ready(message_id: &str, reason: &str) -> Blocked {
-    Blocked::Wait(RequestError::NotReady { message_id: message_id.into(), reason: reason.into() })
 }

@@ -10,15 +10,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::domain::{Message, MessageType, NodeId, VectorClock};
-use crate::error::RequestError;
+use crate::domain::{Message, MessageType, NodeId, RequestError, VectorClock};
 use crate::fairness::Bucket;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
-use crate::server::core::Core;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::sessions::NAME_WAIT_MAX;
+use crate::server::core::{Blocked, Core, Handled};
 use crate::server::step::{Flow, Step};
 
 /// How long a new connection may be silent before it sends CLIENT_JOIN or HELLO.
@@ -111,23 +110,6 @@ impl Waiting {
     }
 }
 
-/// Why a request was not completed: it has to wait, or it is refused.
-#[derive(Clone, Debug)]
-pub(crate) enum Blocked {
-    /// It has to wait. The error is for a client that has waited too long.
-    Wait(RequestError),
-    /// It has to wait for a specific answer, which resumes the connection, but no longer than the duration.
-    WaitForAnswer(RequestError, Duration),
-    /// It is refused.
-    Refuse(RequestError),
-}
-
-impl From<RequestError> for Blocked {
-    fn from(error: RequestError) -> Self {
-        Self::Refuse(error)
-    }
-}
-
 /// A client that is connected here, and its user.
 #[derive(Clone, Debug)]
 pub(crate) struct LocalClient {
@@ -186,12 +168,7 @@ impl Core {
     }
 
     /// Completes a request: it is done, has to wait, or is refused with an error.
-    pub(crate) fn finish_request(
-        &mut self,
-        id: ConnId,
-        done: Result<(), Blocked>,
-        step: &Step,
-    ) -> Flow {
+    pub(crate) fn finish_request(&mut self, id: ConnId, done: Handled, step: &Step) -> Flow {
         let Some(conn) = self.conns.get_mut(&id) else { return Flow::Close };
         let (error, limit, is_answered) = match done {
             Ok(()) => {

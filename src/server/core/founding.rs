@@ -22,8 +22,7 @@ use std::net::SocketAddr;
 use std::time::Instant;
 
 use crate::domain::content::{ClusterIds, Hello};
-use crate::domain::{ClusterId, Message, MessageType};
-use crate::error::RequestError;
+use crate::domain::{ClusterId, Message, MessageType, RequestError};
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::dials::Dials;
@@ -100,13 +99,6 @@ impl Core {
     /// Whether this server has yet to learn its cluster from its `--peers`.
     pub(crate) fn waits_for_peers(&self) -> bool {
         self.cluster_id().is_none() && self.cluster.dials.has_peers()
-    }
-
-    /// Fills in the fields of a HELLO about the cluster. `dialled` is the receiver's address, if this server dialled.
-    pub(crate) fn introduce_cluster(&self, hello: &mut Hello, dialled: Option<&str>) {
-        hello.cluster_id = self.cluster_id();
-        hello.merged = self.cluster.ids.iter().skip(1).copied().collect();
-        hello.named = dialled.is_some_and(|address| self.cluster.dials.is_named(address));
     }
 
     /// Whether the sender of `hello` has to retry later, because this server has yet to learn its cluster from its

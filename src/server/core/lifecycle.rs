@@ -6,7 +6,7 @@
 
 use std::time::Instant;
 
-use crate::domain::NodeId;
+use crate::domain::{NodeId, Term};
 use crate::server::core::Core;
 use crate::server::engine::Settled;
 use crate::server::step::Step;
@@ -100,6 +100,22 @@ impl Core {
         self.has_waited(step)
             || (self.cluster.dials.all_reached()
                 && self.servers.values().all(|info| info.incarnation.is_some()))
+    }
+
+    /// Acts on a new `leader` or `term`, whichever design has elected it.
+    pub(crate) fn follow_leader(
+        &mut self,
+        term: Option<&Term>,
+        leader: Option<&NodeId>,
+        step: &Step,
+    ) {
+        if let Some(leader) = leader {
+            let who = if *leader == self.server_id { "this server" } else { leader.as_str() };
+            log::info!("{who} leads in term {}", term.map_or(0, |term| term.counter));
+        }
+        self.heartbeat_stats.follow(term, leader);
+        self.watch_near_servers(leader, step);
+        self.agenda.note_progress();
     }
 
     /// Accepts clients once there is a `leader`, if it `can_serve` them. Unless this server `is_alone`, others have time to

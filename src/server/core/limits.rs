@@ -15,10 +15,9 @@ use std::collections::BTreeSet;
 use crate::domain::content::Limit;
 use crate::domain::{Chat, NodeId};
 use crate::network::ConnId;
-use crate::server::core::Core;
-use crate::server::core::clients::{WAITING_BYTES_MAX, not_ready};
-use crate::server::core::connections::Blocked;
+use crate::server::core::clients::WAITING_BYTES_MAX;
 use crate::server::core::neighbours::SERVERS_MAX;
+use crate::server::core::{Core, Handled, not_ready};
 use crate::server::step::Step;
 
 mod guests;
@@ -59,7 +58,7 @@ impl Core {
         session: &str,
         chats: &'a [Chat<'text>],
         step: &Step,
-    ) -> Result<&'a [Chat<'text>], Blocked> {
+    ) -> Handled<&'a [Chat<'text>]> {
         let message_id = chats[0].message_id;
         self.may_store(session, message_id)?;
         self.may_write(session, message_id, step)?;

@@ -30,11 +30,8 @@ impl Core {
         if self.presence.has_other_session(user, room_id, except) {
             return;
         }
-        let frame = notice.to_frame();
         let others = room.client_ids.iter().filter(|session| *session != except);
-        let conns =
-            others.filter_map(|session| self.clients.get(session).map(|client| client.conn));
-        step.cm.send_deferred(&conns.collect::<Vec<_>>(), &frame);
+        step.cm.send_deferred(&self.conns_of(others), &notice.to_frame());
     }
 
     /// Tells the other members of `room_id` here that `user` has entered it with `session`.
@@ -50,10 +47,25 @@ impl Core {
         self.notify_members(&notice, session, step);
     }
 
+    /// The connection of `session`, if its client is connected here.
+    pub(crate) fn conn_of(&self, session: &str) -> Option<ConnId> {
+        self.clients.get(session).map(|client| client.conn)
+    }
+
+    /// The connections of those `sessions` that are connected here.
+    pub(crate) fn conns_of<'a>(
+        &self,
+        sessions: impl IntoIterator<Item = &'a String>,
+    ) -> Vec<ConnId> {
+        sessions.into_iter().filter_map(|session| self.conn_of(session)).collect()
+    }
+
     /// The connections of the members of `room_id` here.
     pub(crate) fn conns_in(&self, room_id: &str) -> Vec<ConnId> {
-        let sessions = self.managed_rooms.get(room_id).map_or(&[][..], |room| &room.client_ids);
-        sessions.iter().filter_map(|id| self.clients.get(id)).map(|client| client.conn).collect()
+        self.managed_rooms
+            .get(room_id)
+            .map(|room| self.conns_of(&room.client_ids))
+            .unwrap_or_default()
     }
 
     /// Sends `frame` to all members of `room_id` here.

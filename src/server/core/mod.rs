@@ -13,8 +13,7 @@ use std::time::Instant;
 
 use indexmap::IndexMap;
 
-use crate::domain::{NodeId, Room};
-use crate::error::RequestError;
+use crate::domain::{NodeId, RequestError, Room};
 use crate::network::ConnId;
 use crate::server::core::agenda::Agenda;
 use crate::server::core::connections::{Conn, LocalClient, Role};
@@ -48,11 +47,14 @@ pub mod neighbours;
 pub mod peers;
 pub mod presence;
 pub(crate) mod replays;
+mod request;
 pub(crate) mod sessions;
 pub(crate) mod status;
 pub mod time_sync;
 pub(crate) mod users;
 pub mod watchers;
+
+pub(crate) use request::{Blocked, Handled, Request, not_ready};
 
 /// The state that all designs share. It has the attributes of the class diagram's `ServerNode`.
 #[derive(Debug)]

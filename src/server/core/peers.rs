@@ -16,18 +16,16 @@
 //! A stranger who holds the address of a stopped server can relay dials to another one, and then delay their traffic. So a connection by an
 //! *alias*, an address that its server does not advertise, gives way to one by the advertised address, and replaces no established one.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use crate::domain::content::{Coordinator, ErrorContent, Hello, Liveness};
 use crate::domain::ids::{Name, partners};
 use crate::domain::message::rules::Forwarded;
-use crate::domain::{Message, MessageType, NodeId};
-use crate::error::RequestError;
+use crate::domain::{Message, MessageType, NodeId, RequestError};
 use crate::network::ConnId;
-use crate::server::core::Core;
 use crate::server::core::lifecycle::Stop;
+use crate::server::core::{Core, Request};
 use crate::server::settings::Admission;
 use crate::server::step::Step;
 
@@ -51,7 +49,7 @@ impl Core {
     fn hello_from(&self, conn: ConnId, reached_at: Option<SocketAddr>) -> Message {
         let conn = self.conns.get(&conn);
         let dialled = conn.and_then(|conn| conn.dialled.as_deref());
-        let mut hello = Hello {
+        let hello = Hello {
             cluster: self.config.cluster.clone(),
             design: self.config.design.to_string(),
             election: self.config.election.to_string(),
@@ -63,15 +61,14 @@ impl Core {
             term: self.election_module.term().cloned(),
             synced: self.lifecycle.log_at_start.map(|(synced, _)| synced),
             log_end: self.lifecycle.log_at_start.map(|(_, end)| end),
-            cluster_id: None,
-            merged: BTreeSet::new(),
-            named: false,
+            cluster_id: self.cluster_id(),
+            merged: self.cluster.ids().iter().skip(1).copied().collect(),
+            named: dialled.is_some_and(|address| self.cluster.dials.is_named(address)),
             seen_at: conn.filter(|_| dialled.is_none()).map(|conn| conn.addr),
             reached_at,
             dialled: dialled.map(String::from),
             refuses_guests: self.config.admission != Admission::Everyone,
         };
-        self.introduce_cluster(&mut hello, dialled);
         Message::new(MessageType::Hello, self.server_id.as_str()).with_content(&hello)
     }
 
@@ -80,23 +77,19 @@ impl Core {
         let Hello { cluster, design, election, id, .. } = hello;
         let (my_cluster, my_design) = (&self.config.cluster, self.config.design.name());
         let me = &self.server_id;
-        if cluster != my_cluster {
-            let reason =
-                format!("{id} belongs to the cluster \"{cluster}\", {me} to \"{my_cluster}\"");
-            return Err(RequestError::WrongCluster { reason });
-        }
-        if design != my_design {
-            let reason = format!("{id} runs the design {design:?}, {me} runs {my_design:?}");
-            return Err(RequestError::WrongCluster { reason });
-        }
         let my_election = self.config.election.to_string();
-        if !election.is_empty() && *election != my_election {
-            let reason = format!(
+        let reason = if cluster != my_cluster {
+            format!("{id} belongs to the cluster \"{cluster}\", {me} to \"{my_cluster}\"")
+        } else if design != my_design {
+            format!("{id} runs the design {design:?}, {me} runs {my_design:?}")
+        } else if !election.is_empty() && *election != my_election {
+            format!(
                 "{id} uses the election {election:?}, {me} uses {my_election:?}; give both the same --election"
-            );
-            return Err(RequestError::WrongCluster { reason });
-        }
-        Ok(())
+            )
+        } else {
+            return Ok(());
+        };
+        Err(RequestError::WrongCluster { reason })
     }
 
     /// Whether `hello` is a later start of a disk whose earlier start is still heard. Then it runs on a copy of the folder, and must not
@@ -181,21 +174,16 @@ impl Core {
         self.election_module.handle_message(msg, step.now, step.cm);
     }
 
-    /// Handles the refusal of this connection by the other side. Only a `trusted` one can report that this server's id
+    /// Handles the refusal of this connection by the other side. Only a trusted one can report that this server's id
     /// is taken.
-    pub(crate) fn handle_refusal(
-        &mut self,
-        conn: ConnId,
-        msg: &Message,
-        trusted: bool,
-        step: &Step,
-    ) {
+    pub(crate) fn handle_refusal(&mut self, request: Request) {
+        let Request { conn, msg, step, .. } = request;
         let Some(known) = self.conns.get(&conn) else { return };
         if let (Ok(error), Some(address)) =
             (msg.content.parse::<ErrorContent>(), known.dialled.clone())
         {
             log::warn!("{address} refuses this server: {} ({})", error.reason, error.code);
-            if trusted {
+            if request.is_trusted(self) {
                 self.heed_refusal(&error, Some(&address));
             }
         }

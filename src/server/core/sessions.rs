@@ -17,13 +17,12 @@ use std::time::{Duration, Instant};
 use crate::domain::content::{ClientJoin, Leave, Presence, Profile};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::invalid;
-use crate::domain::{Message, MessageType, NodeId};
-use crate::error::RequestError;
+use crate::domain::{Message, MessageType, NodeId, RequestError};
 use crate::network::ConnId;
-use crate::server::core::Core;
-use crate::server::core::connections::{Blocked, Conn};
+use crate::server::core::connections::Conn;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::presence::GRACE;
+use crate::server::core::{Blocked, Core, Handled, Request};
 use crate::server::engine::CoreEvent;
 use crate::server::step::Step;
 
@@ -122,38 +121,26 @@ impl Core {
     }
 
     /// A design without accounts that refuses guests asks for one password, with each connection. Returns whether it was checked.
-    pub(crate) fn check_shared_password(
-        &self,
-        msg: &Message,
-        join: &ClientJoin,
-    ) -> Result<bool, RequestError> {
+    pub(crate) fn check_shared_password(&self, msg: &Message, join: &ClientJoin) -> Handled<bool> {
         let message_id = msg.message_id.clone();
-        match (&self.config.key, &join.password) {
-            (Some(key), Some(password)) if key.is_shared_password(password) => Ok(true),
-            _ if self.takes_guests() => Ok(false),
-            (_, Some(_)) => Err(RequestError::WrongPassword { message_id }),
-            (_, None) => {
-                Err(RequestError::PasswordNeeded { message_id, name: msg.sender_id.clone() })
-            }
-        }
+        let error = match (&self.config.key, &join.password) {
+            (Some(key), Some(password)) if key.is_shared_password(password) => return Ok(true),
+            _ if self.takes_guests() => return Ok(false),
+            (_, Some(_)) => RequestError::WrongPassword { message_id },
+            (_, None) => RequestError::PasswordNeeded { message_id, name: msg.sender_id.clone() },
+        };
+        Err(error.into())
     }
 
     /// Gives `session` of the client that joins with `msg` its name, unless another client uses it, and makes this server the
     /// one that it is connected to.
-    pub(crate) fn admit_session(
-        &mut self,
-        conn: ConnId,
-        msg: &Message,
-        join: &ClientJoin,
-        session: &str,
-        step: &Step,
-    ) -> Result<(), Blocked> {
-        let user = &msg.sender_id;
+    pub(crate) fn admit_session(&mut self, request: Request, join: &ClientJoin) -> Handled {
+        let Request { session, user, step, .. } = request;
         if let Some((holder, info)) = self.presence.holder_of_name(user, session, step.now) {
             let (holder, node) = (holder.to_string(), info.node.clone());
-            return Err(self.await_name(conn, msg, &holder, &node, step));
+            return Err(self.await_name(request, &holder, &node));
         }
-        self.check_session(session, msg, join.connection)?;
+        self.check_session(request, join.connection)?;
         let epoch = self.presence.next_epoch(session, join.connection);
         if !self.presence.join(session, user, &self.server_id.clone(), epoch) {
             // Both servers have reached the greatest epoch. Accepting the session here too would leave it on two
@@ -169,20 +156,15 @@ impl Core {
 
     /// Checks that `session` belongs to the user that joins with `msg`, and that its client has no later connection.
     /// `connection` is the client's own count.
-    pub(crate) fn check_session(
-        &self,
-        session: &str,
-        msg: &Message,
-        connection: Option<u64>,
-    ) -> Result<(), RequestError> {
-        let user = msg.sender_id.as_str();
+    pub(crate) fn check_session(&self, request: Request, connection: Option<u64>) -> Handled {
+        let Request { session, user, msg, .. } = request;
         let known = self.presence.get(session);
         if known.is_some_and(|info| info.user != user) {
-            return Err(invalid(msg, "this session belongs to another user name"));
+            return Err(invalid(msg, "this session belongs to another user name").into());
         }
         if let Some(later) = known.filter(|info| info.is_after(connection)) {
             // The client has since moved on. The network was slow, or this server was suspended.
-            return Err(RequestError::SessionMoved { node: later.node.to_string() });
+            return Err(RequestError::SessionMoved { node: later.node.to_string() }.into());
         }
         Ok(())
     }
@@ -308,14 +290,8 @@ impl Core {
     /// A client wants a name that the session `holder` on `node` is using. The holder is asked for a sign of life. The
     /// client waits until the holder answers, fails to answer, or leaves. If the name is still taken then, the request
     /// is refused. A holder that is away keeps the name for its grace time.
-    pub(crate) fn await_name(
-        &mut self,
-        conn: ConnId,
-        msg: &Message,
-        holder: &str,
-        node: &NodeId,
-        step: &Step,
-    ) -> Blocked {
+    pub(crate) fn await_name(&mut self, request: Request, holder: &str, node: &NodeId) -> Blocked {
+        let Request { conn, msg, step, .. } = request;
         let (message_id, name) = (msg.message_id.clone(), msg.sender_id.clone());
         let is_away = self.presence.get(holder).is_some_and(|info| info.away_since.is_some());
         let waiting = self.conns.get_mut(&conn).and_then(|conn| conn.waiting.as_mut());
@@ -338,7 +314,7 @@ impl Core {
 
     /// Another client wants the name of `session`. Its client has [`ANSWER_MAX`] to give a sign of life.
     pub(crate) fn doubt_client(&mut self, session: &str, step: &Step) {
-        let id = self.clients.get(session).map(|client| client.conn);
+        let id = self.conn_of(session);
         let conn = id.and_then(|id| self.conns.get_mut(&id));
         // A client whose request waits is not being read. It was active a moment ago. So was an IRC client that was just
         // heard: such clients may answer late.

@@ -2,8 +2,7 @@
 
 use crate::domain::content::{HeldBack, Liveness, RoomStatus, ServerStatus, StatusRequest};
 use crate::domain::request_checks::parse;
-use crate::domain::{Content, Message, Room};
-use crate::error::RequestError;
+use crate::domain::{Content, Message, RequestError, Room};
 use crate::server::core::Core;
 use crate::server::step::Step;
 
@@ -54,6 +53,12 @@ impl Core {
         servers.sort_by(|a, b| a.id.cmp(&b.id));
         servers
     }
+}
+
+/// The first `most` of `all`, and whether there are more.
+pub(crate) fn first_page<T>(all: impl IntoIterator<Item = T>, most: usize) -> (Vec<T>, bool) {
+    let mut all = all.into_iter();
+    (all.by_ref().take(most).collect(), all.next().is_some())
 }
 
 /// The name after which `msg` wants the list of rooms to start.

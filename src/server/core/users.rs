@@ -6,11 +6,11 @@ use crate::domain::content::{Profile, UserStatus, Users, UsersRequest};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::parse;
 use crate::domain::{Frame, Message, MessageType};
-use crate::error::RequestError;
 use crate::network::ConnId;
-use crate::server::core::Core;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
+use crate::server::core::status::first_page;
+use crate::server::core::{Core, Handled, Request};
 use crate::server::step::Step;
 
 /// The most users in one answer. Others wait while it is made.
@@ -23,17 +23,12 @@ impl Core {
     /// and adds what only the engine knows.
     pub(crate) fn answer_users(
         &mut self,
-        conn: ConnId,
-        session: &str,
-        msg: &Message,
-        step: &Step,
+        request: Request,
         complete: impl Fn(&Self, &mut UserStatus),
-    ) -> Result<(), RequestError> {
+    ) -> Handled {
+        let Request { conn, session, user, msg, step } = request;
         let UsersRequest { names, after, watch, former, profile } = parse(msg)?;
-        let user = self.clients.get(session).map(|client| client.user.clone());
-        if let Some(profile) = profile
-            && user.is_some_and(|user| profile.is_valid_for(&user))
-        {
+        if let Some(profile) = profile.filter(|profile| profile.is_valid_for(user)) {
             self.change_profile(conn, session, profile, step);
         }
         let names = names.map(|names| {
@@ -44,12 +39,10 @@ impl Core {
             self.presence.watchers.watch(session, names.clone());
         }
         let presence = &self.presence;
-        let mut found: Vec<String> = match &names {
-            Some(names) => names.iter().cloned().collect(),
-            None => presence.users_after(&after.unwrap_or_default()).take(USERS_TOLD + 1).collect(),
+        let (found, has_more) = match &names {
+            Some(names) => (names.iter().cloned().collect(), false),
+            None => first_page(presence.users_after(&after.unwrap_or_default()), USERS_TOLD),
         };
-        let has_more = found.len() > USERS_TOLD;
-        found.truncate(USERS_TOLD);
         let next = found.last().filter(|_| has_more).cloned();
         let users = if former {
             let former = found.iter().flat_map(|name| presence.watchers.former(name));
@@ -62,10 +55,7 @@ impl Core {
         };
         let count = presence.count_users() as u64;
         let users = Users { users, count, next, changed: false };
-        let answer = Message::new(MessageType::Users, self.server_id.as_str())
-            .with_id(&msg.message_id)
-            .with_content(&users);
-        step.cm.send_to_conn(conn, &answer.to_frame());
+        request.reply(self, &users);
         self.charge_told(conn, users.users.iter().map(|user| 1 + user.rooms.len()).sum(), step);
         Ok(())
     }
@@ -130,14 +120,9 @@ impl Core {
                 self.presence.sessions_of(&name).iter().find_map(|id| self.presence.get(id));
             let users = latest.map(SessionInfo::status).into_iter().collect();
             let count = self.presence.count_users() as u64;
-            let notice = Message::new(MessageType::Users, name).with_content(&Users {
-                users,
-                count,
-                ..Users::default()
-            });
-            let clients = sessions.iter().filter_map(|session| self.clients.get(session.as_str()));
-            let conns: Vec<ConnId> = clients.map(|client| client.conn).collect();
-            step.cm.send_deferred(&conns, &notice.to_frame());
+            let users = Users { users, count, ..Users::default() };
+            let notice = Message::new(MessageType::Users, name).with_content(&users);
+            step.cm.send_deferred(&self.conns_of(&sessions), &notice.to_frame());
         }
     }
 
@@ -158,12 +143,11 @@ impl Core {
         to_watchers: bool,
         step: &Step,
     ) {
-        let conn_of = |session: &String| self.clients.get(session).map(|client| client.conn);
         let watchers = self.presence.watchers.of(user).filter(|_| to_watchers);
-        let mut conns: BTreeSet<ConnId> = watchers.filter_map(conn_of).collect();
-        conns.extend(self.presence.sessions_of(user).iter().filter_map(conn_of));
+        let mut conns: BTreeSet<ConnId> = self.conns_of(watchers).into_iter().collect();
+        conns.extend(self.conns_of(self.presence.sessions_of(user)));
         for room in self.rooms_of(user).into_iter().filter_map(|id| self.managed_rooms.get(id)) {
-            conns.extend(room.client_ids.iter().filter_map(conn_of));
+            conns.extend(self.conns_of(&room.client_ids));
         }
         step.cm.send_deferred(&conns.into_iter().collect::<Vec<_>>(), frame);
     }

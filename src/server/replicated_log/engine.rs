@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use super::LogEngine;
 use super::commands::account::operator_session;
-use super::commands::{Request, handler_of};
+use super::commands::handler_of;
 use super::pipeline::{is_forwarded, is_late};
 use crate::domain::content::{
     ClientJoin, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit, Position, Presence,
@@ -16,15 +16,12 @@ use crate::domain::content::{
 use crate::domain::ids::{Name, Named, partners};
 use crate::domain::message::rules;
 use crate::domain::request_checks::parse;
-use crate::domain::{Chat, Message, MessageType, NodeId};
-use crate::error::RequestError;
-use crate::network::ConnId;
+use crate::domain::{Chat, Message, MessageType, NodeId, RequestError};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::core::Core;
-use crate::server::core::connections::Blocked;
 use crate::server::core::lifecycle::Stop;
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::replays::count_of;
+use crate::server::core::{Core, Handled, Request};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
 use crate::server::step::Step;
 use crate::storage::LogEvent;
@@ -43,19 +40,12 @@ impl Engine for LogEngine {
         self.log.waits_for()
     }
 
-    fn admit(
-        &mut self,
-        core: &mut Core,
-        conn: ConnId,
-        msg: &Message,
-        join: &ClientJoin,
-        session: &str,
-        step: &Step,
-    ) -> Result<bool, Blocked> {
+    fn admit(&mut self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled<bool> {
+        let Request { session, msg, step, .. } = request;
         if self.has_outlived_token(session, step) {
             return Err(RequestError::SessionExpired { message_id: msg.message_id.clone() }.into());
         }
-        self.check_login(core, conn, msg, join, session, &self.clocks.corrected(step))
+        self.check_login(core, Request { step: &self.clocks.corrected(step), ..request }, join)
     }
 
     fn welcome(&mut self, core: &Core, session: &str, join: &ClientJoin, welcome: &mut Welcome) {
@@ -71,17 +61,8 @@ impl Engine for LogEngine {
         }
     }
 
-    fn join_room(
-        &mut self,
-        core: &mut Core,
-        conn: ConnId,
-        session: &str,
-        msg: &Message,
-        join: &JoinRoom,
-        step: &Step,
-    ) -> Result<(), Blocked> {
-        let user = &core.user_of(session);
-        self.enter(core, Request { conn, session, user, msg, trusted: false, step }, join)
+    fn join_room(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled {
+        self.enter(core, request, join)
     }
 
     fn count_replays(&self, session: &str, room_id: Option<&str>) -> usize {
@@ -95,7 +76,7 @@ impl Engine for LogEngine {
         session: &Arc<str>,
         chats: &[Chat],
         step: &Step,
-    ) -> Result<usize, Blocked> {
+    ) -> Handled<usize> {
         for (at, chat) in chats.iter().enumerate() {
             if let Err(hindrance) = self.submit_chat(core, session, chat, step) {
                 return if at == 0 { Err(hindrance) } else { Ok(at) };
@@ -104,22 +85,13 @@ impl Engine for LogEngine {
         Ok(chats.len())
     }
 
-    fn request(
-        &mut self,
-        core: &mut Core,
-        conn: ConnId,
-        session: &str,
-        msg: &Message,
-        trusted: bool,
-        step: &Step,
-    ) -> Result<(), Blocked> {
-        let only_asks = msg.message_type.rules().request == rules::Request::Question;
+    fn request(&mut self, core: &mut Core, request: Request) -> Handled {
+        let Request { session, msg, .. } = request;
+        let only_asks = msg.message_type.rules().request == rules::Handling::Question;
         if !only_asks && self.count_replays(session, None) > 0 {
             let reason = "the history of a room is still being sent";
             return Err(core.must_read_first(session, &msg.message_id, reason));
         }
-        let user = &core.user_of(session);
-        let request = Request { conn, session, user, msg, trusted, step };
         (handler_of(msg.message_type).request)(self, core, request)
     }
 
@@ -350,12 +322,5 @@ fn mark_of(hello: &Hello) -> DiskMark {
         log_end: hello.log_end,
         release: Release::of(&hello.version),
         voting: None,
-    }
-}
-
-impl Core {
-    /// The user of `session` if it is connected here, or else no name.
-    fn user_of(&self, session: &str) -> Arc<str> {
-        self.clients.get(session).map(|client| client.user.clone()).unwrap_or_default()
     }
 }

@@ -22,8 +22,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::domain::RequestError;
 use crate::domain::ids::partners;
-use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::chat_state::Applied;
 use crate::server::consensus::raft::LeaderPolicy;

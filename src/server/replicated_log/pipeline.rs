@@ -11,17 +11,15 @@
 use std::borrow::Cow;
 
 use super::LogEngine;
-use super::commands::{Request, handler_of};
+use super::commands::handler_of;
 use super::forwarding::{ForwardReceiver, Outgoing};
 use crate::domain::message::rules::Forwarded;
 use crate::domain::timestamp::not_before;
-use crate::domain::{Entry, Index, Message, NodeId};
-use crate::error::RequestError;
+use crate::domain::{Entry, Index, Message, NodeId, RequestError};
 use crate::network::{ConnId, Frames};
 use crate::server::chat_state::{Applied, SESSION_IDS_MAX};
-use crate::server::core::Core;
-use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES, not_ready};
-use crate::server::core::connections::Blocked;
+use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
+use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::step::Step;
 
 mod answers;
@@ -103,7 +101,7 @@ impl LogEngine {
         request: Request,
         entry: Message,
         bytes: usize,
-    ) -> Result<(), Blocked> {
+    ) -> Handled {
         let Request { conn, session, step, .. } = request;
         core.may_write(session, &entry.message_id, step)?;
         self.may_forward(session, &entry.message_id)?;
@@ -113,7 +111,7 @@ impl LogEngine {
     }
 
     /// Checks that there is a leader to forward to, and that `session` [may](Self::may_queue) forward more.
-    pub(super) fn may_forward(&self, session: &str, message_id: &str) -> Result<(), Blocked> {
+    pub(super) fn may_forward(&self, session: &str, message_id: &str) -> Handled {
         if self.log.leader().is_none() {
             return Err(not_ready(message_id, "the request cannot be committed now"));
         }
@@ -121,7 +119,7 @@ impl LogEngine {
     }
 
     /// Checks that `session` has not too many messages that wait for the leader or for their acknowledgement.
-    pub(super) fn may_queue(&self, session: &str, message_id: &str) -> Result<(), Blocked> {
+    pub(super) fn may_queue(&self, session: &str, message_id: &str) -> Handled {
         let (count, bytes) = self.forwards.waiting_of(session);
         let count = count + self.feeds.count_answers(session);
         if bytes + count * WAITING_MESSAGE_BYTES >= WAITING_BYTES_MAX {

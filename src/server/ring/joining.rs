@@ -3,15 +3,11 @@
 
 use crate::domain::content::{JoinRoom, Joined, Position};
 use crate::domain::request_checks::invalid;
-use crate::domain::{Message, NodeId, VectorClock};
-use crate::error::RequestError;
-use crate::network::ConnId;
-use crate::server::core::Core;
-use crate::server::core::clients::{HISTORY_DEFAULT, not_ready};
-use crate::server::core::connections::Blocked;
+use crate::domain::{NodeId, RequestError, VectorClock};
+use crate::server::core::clients::HISTORY_DEFAULT;
 use crate::server::core::neighbours::ServerInfo;
+use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
 use crate::server::ring::Ring;
-use crate::server::step::Step;
 
 /// Upper limit for the incarnations in a client's gap. Each message to that client carries all of them.
 const GAP_MAX: usize = 64;
@@ -24,14 +20,12 @@ impl Ring {
     pub(crate) fn join_causal_room(
         &mut self,
         core: &mut Core,
-        conn: ConnId,
-        session: &str,
-        msg: &Message,
+        request: Request,
         join: &JoinRoom,
-        step: &Step,
-    ) -> Result<(), Blocked> {
+    ) -> Handled {
+        let Request { conn, session, msg, step, .. } = request;
         let room_id = &msg.room_id;
-        self.room_must_be_here(core, msg, step)?;
+        self.room_must_be_here(core, request)?;
         if self.is_replaying(session, room_id) {
             return Err(core.must_read_room(session, &msg.message_id));
         }
@@ -43,7 +37,7 @@ impl Ring {
                 return Err(invalid(msg, "content.after is of another design").into());
             }
         };
-        let gap = self.gap_to(core, session, msg, after, join.accept_gap, step)?;
+        let gap = self.gap_to(core, request, after, join.accept_gap)?;
 
         self.wanted_rooms.remove(room_id);
         let newly = !core.is_member_here(session, room_id);
@@ -68,7 +62,7 @@ impl Ring {
         };
         let mut ack = core.ack(msg).in_room(room_id).with_content(&joined);
         ack.position = self.position_of(session, room_id).map(Position::Clock);
-        step.cm.send_to_conn(conn, &ack.to_frame());
+        request.send(&ack);
         core.tell_joined(session, room_id, newly, entered, step);
         core.charge_told(conn, past, step);
         core.charge_notices(conn, room_id, step);
@@ -76,12 +70,8 @@ impl Ring {
     }
 
     /// Waits until `msg.room_id` has a live host and this copy has caught up with another replica.
-    fn room_must_be_here(
-        &mut self,
-        core: &mut Core,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), Blocked> {
+    fn room_must_be_here(&mut self, core: &mut Core, request: Request) -> Handled {
+        let Request { msg, step, .. } = request;
         let room_id = &msg.room_id;
         let host = self.metadata_store.host(room_id).cloned();
         let hosted = host.as_ref().is_some_and(|host| {
@@ -117,12 +107,11 @@ impl Ring {
     fn gap_to(
         &mut self,
         core: &mut Core,
-        session: &str,
-        msg: &Message,
+        request: Request,
         after: Option<&VectorClock>,
         accept_gap: bool,
-        step: &Step,
-    ) -> Result<Option<VectorClock>, Blocked> {
+    ) -> Handled<Option<VectorClock>> {
+        let Request { session, msg, step, .. } = request;
         let Some(after) = after else { return Ok(None) };
         let live = core.live_others();
         let replication = self.causal_multicast_handler.replication(&msg.room_id);

@@ -129,14 +129,8 @@ impl Ring {
             return;
         }
         self.acted_term = now;
-        core.heartbeat_stats.follow(self.acted_term.0.as_ref(), leader.as_ref());
-        core.watch_near_servers(leader.as_ref(), step);
+        core.follow_leader(self.acted_term.0.as_ref(), leader.as_ref(), step);
         let leads = leader.as_ref() == Some(&core.server_id);
-        if let Some(leader) = &leader {
-            let counter = core.election_module.term().map_or(0, |term| term.counter);
-            let who = if leads { "this server".into() } else { leader.to_string() };
-            log::info!("{who} leads in term {counter}");
-        }
         if leads && let Some(term) = core.election_module.term().cloned() {
             self.rehome_at = Some(step.now + REPORT_PATIENCE);
             self.change_hosts(core, step, |store, view| store.become_leader(&term, view, step.cm));
@@ -145,7 +139,6 @@ impl Ring {
             self.rehome_at = None;
         }
         self.check_ready(core, step);
-        core.agenda.note_progress();
     }
 
     /// Handles a METADATA_UPDATE from another server.

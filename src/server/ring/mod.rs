@@ -18,12 +18,9 @@ use crate::domain::content::{ClusterIds, Held, JoinRoom, Presence, Status, SyncC
 use crate::domain::history::INDEX_BYTES;
 use crate::domain::ids::partners;
 use crate::domain::request_checks::parse;
-use crate::domain::{Chat, Message, MessageType, NodeId, Room, Term, VectorClock};
-use crate::error::RequestError;
-use crate::network::ConnId;
-use crate::server::core::Core;
-use crate::server::core::connections::Blocked;
+use crate::domain::{Chat, Message, MessageType, NodeId, RequestError, Room, Term, VectorClock};
 use crate::server::core::replays::{ReplayKey, RoundRobin, count_of};
+use crate::server::core::{Core, Handled, Request};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
 use crate::server::ring::candidates::{Candidates, RingHeartbeat};
 use crate::server::ring::log_reads::LogReads;
@@ -132,16 +129,8 @@ impl Engine for Ring {
         Leadership { leader: election.leader(), term: election.term(), state: election.state() }
     }
 
-    fn join_room(
-        &mut self,
-        core: &mut Core,
-        conn: ConnId,
-        session: &str,
-        msg: &Message,
-        join: &JoinRoom,
-        step: &Step,
-    ) -> Result<(), Blocked> {
-        self.join_causal_room(core, conn, session, msg, join, step)
+    fn join_room(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled {
+        self.join_causal_room(core, request, join)
     }
 
     fn count_replays(&self, session: &str, room_id: Option<&str>) -> usize {
@@ -154,7 +143,7 @@ impl Engine for Ring {
         session: &Arc<str>,
         chats: &[Chat],
         step: &Step,
-    ) -> Result<usize, Blocked> {
+    ) -> Handled<usize> {
         if let Some(chat) = chats.first().filter(|chat| partners(chat.room_id).is_some()) {
             return Err(core.unsupported(&chat.to_message(), "private messages").into());
         }

@@ -7,8 +7,7 @@
 use std::collections::BTreeMap;
 
 use crate::domain::content::{Presence, SessionPresence, SyncContent};
-use crate::domain::{Message, MessageType, NodeId};
-use crate::error::RequestError;
+use crate::domain::{Message, MessageType, NodeId, RequestError};
 use crate::server::core::Core;
 use crate::server::step::Step;
 

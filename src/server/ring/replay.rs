@@ -217,7 +217,7 @@ impl Ring {
     ) -> bool {
         let shown =
             self.causal_multicast_handler.replication_of(room_id).map_or(0, |known| known.shown);
-        let Some(conn) = core.clients.get(session).map(|client| client.conn) else { return true };
+        let Some(conn) = core.conn_of(session) else { return true };
         let may_be_told = core.may_be_told(conn, replay.is_long, step);
         let Some(room) = core.managed_rooms.get_mut(room_id) else { return true };
         let mut spare = if may_be_told { step.cm.spare_bytes(conn) } else { 0 };

@@ -12,11 +12,11 @@ use std::sync::Arc;
 use super::inbound::{has_capitals, log_message};
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_name, invalid};
-use crate::domain::{Chat, ChatText, MessageType, TextKind};
-use crate::error::RequestError;
+use crate::domain::{Chat, ChatText, MessageType, RequestError, TextKind};
 use crate::network::ConnId;
 use crate::server::ServerNode;
-use crate::server::core::connections::{Blocked, Role};
+use crate::server::core::Handled;
+use crate::server::core::connections::Role;
 use crate::server::step::{Flow, Step};
 
 impl ServerNode {
@@ -71,7 +71,7 @@ impl ServerNode {
         session: &Arc<str>,
         chats: &[Chat],
         step: &Step,
-    ) -> Result<usize, Blocked> {
+    ) -> Handled<usize> {
         self.core.may_go_on(conn, chats[0].message_id, step)?;
         if !self.core.is_connection_of(conn, session) {
             self.core.close(conn, "the client left", step);
@@ -86,7 +86,7 @@ impl ServerNode {
     }
 
     /// Whether `session` may send messages to the room of `chat` now.
-    fn check_chat(&mut self, session: &str, chat: &Chat, step: &Step) -> Result<(), Blocked> {
+    fn check_chat(&mut self, session: &str, chat: &Chat, step: &Step) -> Handled {
         if self.engine.count_replays(session, Some(chat.room_id)) > 0 {
             return Err(self.core.must_read_room(session, chat.message_id));
         }

@@ -4,27 +4,19 @@
 //! later. So each handler checks everything before it changes anything.
 
 use crate::domain::content::{ClientHeartbeat, ClientJoin, Leave, Welcome};
-use crate::domain::message::rules::Request;
+use crate::domain::message::rules::Handling;
 use crate::domain::request_checks::{check_name, missing, parse};
-use crate::domain::{Content, Message, MessageType, Secret};
-use crate::error::RequestError;
-use crate::network::ConnId;
+use crate::domain::{Content, MessageType, RequestError, Secret};
 use crate::server::ServerNode;
-use crate::server::core::clients::not_ready;
-use crate::server::core::connections::Blocked;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
+use crate::server::core::{Handled, Request, not_ready};
 use crate::server::engine::{CoreEvent, Reader};
-use crate::server::step::Step;
 
 impl ServerNode {
     /// Handles CLIENT_JOIN on a new connection.
-    pub(super) fn handle_client_join(
-        &mut self,
-        conn: ConnId,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), Blocked> {
+    pub(super) fn handle_client_join(&mut self, request: Request) -> Handled {
+        let Request { conn, msg, step, .. } = request;
         let join: ClientJoin = parse(msg)?;
         check_name(msg, "user name", &msg.sender_id)?;
         if !self.core.is_ready() {
@@ -39,11 +31,12 @@ impl ServerNode {
             Secret::id_without(&format!("{} {}", self.core.config.incarnation, conn.0))
         });
         let (session, user) = (session.as_str(), msg.sender_id.as_str());
+        let request = Request { session, user, ..request };
         if let Some(reason) = step.cm.why_no_client(conn, session) {
             let message_id = msg.message_id.clone();
             return Err(RequestError::TooManyConnections { message_id, reason }.into());
         }
-        let logged_in = self.engine.admit(&mut self.core, conn, msg, &join, session, step)?;
+        let logged_in = self.engine.admit(&mut self.core, request, &join)?;
         self.core.take_session(session, step);
         // Events about earlier connections of the session must not end what begins now.
         self.handle_events(step);
@@ -67,18 +60,13 @@ impl ServerNode {
             missed_since: None,
         };
         self.engine.welcome(&self.core, session, &join, &mut welcome);
-        step.cm.send_to_conn(conn, &self.core.ack(msg).with_content(&welcome).to_frame());
+        request.send(&self.core.ack(msg).with_content(&welcome));
         Ok(())
     }
 
     /// Handles a message of a client that has joined.
-    pub(super) fn process_client_message(
-        &mut self,
-        conn: ConnId,
-        session: &str,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), Blocked> {
+    pub(super) fn process_client_message(&mut self, request: Request) -> Handled {
+        let Request { conn, session, msg, step, .. } = request;
         let has_session = self.core.is_connection_of(conn, session);
         match msg.message_type {
             MessageType::ClientLeave => {
@@ -91,7 +79,7 @@ impl ServerNode {
                 if self.core.presence.get(session).is_some() {
                     return Err(not_ready(&msg.message_id, "others do not know it yet"));
                 }
-                step.cm.send_to_conn(conn, &self.core.ack(msg).to_frame());
+                request.send(&self.core.ack(msg));
                 self.core.close(conn, "the client left", step);
             }
             // Its CLIENT_LEAVE got an error. Another connection may have the session by now.
@@ -101,29 +89,29 @@ impl ServerNode {
                 let field = if msg.message_id.is_empty() { "message_id" } else { "content" };
                 return Err(missing(msg, field).into());
             }
-            MessageType::JoinRoom => self.handle_join_room(conn, session, msg, step)?,
-            MessageType::LeaveRoom => self.handle_leave_room(conn, session, msg, step)?,
+            MessageType::JoinRoom => self.handle_join_room(request)?,
+            MessageType::LeaveRoom => self.handle_leave_room(request)?,
             MessageType::Status => {
-                self.answer_status(conn, msg, Some(Reader::Session(session)), step)?;
+                self.answer_status(request, Some(Reader::Session(session)))?;
             }
             MessageType::Discovery => {
-                self.answer_discovery(conn, msg, Some(Reader::Session(session)), step);
+                self.answer_discovery(request, Some(Reader::Session(session)));
             }
             MessageType::Heartbeat => {
                 if msg.content != Content::Empty && parse::<ClientHeartbeat>(msg)?.latest {
-                    self.engine.request(&mut self.core, conn, session, msg, false, step)?;
+                    self.engine.request(&mut self.core, request)?;
                 }
                 // A HEARTBEAT without an id is itself an answer.
                 if !msg.message_id.is_empty() {
-                    step.cm.send_to_conn(conn, &self.core.ack(msg).to_frame());
+                    request.send(&self.core.ack(msg));
                 }
                 self.core.charge(conn, REQUEST_WORK, step);
             }
             message_type => match message_type.rules().request {
-                Request::Question | Request::Command => {
-                    self.engine.request(&mut self.core, conn, session, msg, false, step)?;
+                Handling::Question | Handling::Command => {
+                    self.engine.request(&mut self.core, request)?;
                 }
-                Request::Never | Request::Basic => {
+                Handling::Never | Handling::Basic => {
                     let message_id = msg.message_id.clone();
                     return Err(RequestError::UnexpectedType { message_id, message_type }.into());
                 }
@@ -133,13 +121,8 @@ impl ServerNode {
     }
 
     /// Handles LEAVE_ROOM.
-    fn handle_leave_room(
-        &mut self,
-        conn: ConnId,
-        session: &str,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), Blocked> {
+    fn handle_leave_room(&mut self, request: Request) -> Handled {
+        let Request { conn, session, msg, step, .. } = request;
         check_name(msg, "room name", &msg.room_id)?;
         let leave: Leave = parse(msg)?;
         let room_id = Some(msg.room_id.clone());
@@ -154,7 +137,7 @@ impl ServerNode {
             let (message_id, room_id) = (msg.message_id.clone(), msg.room_id.clone());
             return Err(RequestError::NotAMember { message_id, room_id }.into());
         }
-        step.cm.send_to_conn(conn, &self.core.ack(msg).in_room(&msg.room_id).to_frame());
+        request.send(&self.core.ack(msg).in_room(&msg.room_id));
         self.core.charge_notices(conn, &msg.room_id, step);
         // Anybody may leave, but the reason is a text in the log like any other.
         let may_write = self.core.may_write(session, &msg.message_id, step).is_ok();

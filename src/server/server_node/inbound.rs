@@ -4,11 +4,10 @@ use std::borrow::Cow;
 use std::fmt::Display;
 
 use crate::domain::ids::partners;
-use crate::domain::{Message, MessageType};
-use crate::error::RequestError;
+use crate::domain::{Message, MessageType, RequestError};
 use crate::network::{Batch, ConnId, Inbound};
 use crate::server::ServerNode;
-use crate::server::core::connections::Blocked;
+use crate::server::core::{Blocked, Handled, Request};
 use crate::server::engine::Reader;
 use crate::server::step::{Flow, Step};
 
@@ -44,32 +43,27 @@ impl ServerNode {
         }
     }
 
-    /// Handles a request of the client of `session`, or of a stranger.
+    /// Handles a request of the client of `session`, or of a stranger if that is empty.
     pub(super) fn process_request(
         &mut self,
         conn: ConnId,
-        session: Option<&str>,
+        session: &str,
         msg: &Message,
         step: &Step,
     ) -> Flow {
-        let done = self.core.may_ask(conn, session.is_none(), msg, step).and_then(|()| {
-            let msg = with_small_names(msg);
-            match session {
-                Some(session) => self.process_client_message(conn, session, &msg, step),
-                None => self.process_first_message(conn, &msg, step),
-            }
+        let user =
+            self.core.clients.get(session).map(|client| client.user.clone()).unwrap_or_default();
+        let request = Request { conn, session, user: &user, msg: &with_small_names(msg), step };
+        let done = self.core.may_ask(request).and_then(|()| match session {
+            "" => self.process_first_message(request),
+            _ => self.process_client_message(request),
         });
         self.finish_request(conn, done, step)
     }
 
     /// Completes a request: it is done, has to wait, or is refused with an error. If there is no leader, the error
     /// explains why.
-    pub(super) fn finish_request(
-        &mut self,
-        conn: ConnId,
-        mut done: Result<(), Blocked>,
-        step: &Step,
-    ) -> Flow {
+    pub(super) fn finish_request(&mut self, conn: ConnId, mut done: Handled, step: &Step) -> Flow {
         if let Err(
             Blocked::Wait(RequestError::NotReady { reason, .. })
             | Blocked::WaitForAnswer(RequestError::NotReady { reason, .. }, _),
@@ -85,14 +79,9 @@ impl ServerNode {
     }
 
     /// Handles the first message of a connection, which determines its role.
-    fn process_first_message(
-        &mut self,
-        conn: ConnId,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), Blocked> {
-        // Only servers and operators have the key.
-        let trusted = self.core.config.key.is_none() || step.cm.has_key(conn);
+    fn process_first_message(&mut self, request: Request) -> Handled {
+        let msg = request.msg;
+        let trusted = request.is_trusted(&self.core);
         // Without a key nobody can prove to be an operator.
         let reader = match self.core.config.key {
             Some(_) => trusted.then_some(Reader::Operator),
@@ -100,16 +89,15 @@ impl ServerNode {
         };
         match msg.message_type {
             MessageType::Hello if !trusted => return Err(RequestError::KeyNeeded.into()),
-            MessageType::Hello => self.handle_hello(conn, msg, step)?,
-            MessageType::ClientJoin => return self.handle_client_join(conn, msg, step),
-            MessageType::Status => self.answer_status(conn, msg, reader, step)?,
+            MessageType::Hello => self.handle_hello(request)?,
+            MessageType::ClientJoin => return self.handle_client_join(request),
+            MessageType::Status => self.answer_status(request, reader)?,
             MessageType::Member | MessageType::Account => {
-                let core = &mut self.core;
-                return self.engine.request(core, conn, "", msg, trusted, step);
+                return self.engine.request(&mut self.core, request);
             }
-            MessageType::Discovery => self.answer_discovery(conn, msg, reader, step),
+            MessageType::Discovery => self.answer_discovery(request, reader),
             // The other side of a dialled connection explains why it refuses it.
-            MessageType::Error => self.core.handle_refusal(conn, msg, trusted, step),
+            MessageType::Error => self.core.handle_refusal(request),
             message_type => {
                 let message_id = msg.message_id.clone();
                 return Err(RequestError::JoinFirst { message_id, message_type }.into());

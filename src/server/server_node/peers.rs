@@ -4,10 +4,10 @@
 
 use crate::domain::content::{ErrorContent, Heartbeat, Hello, Liveness};
 use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Message, MessageType, NodeId};
-use crate::error::RequestError;
+use crate::domain::{Message, MessageType, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::ServerNode;
+use crate::server::core::Request;
 use crate::server::core::connections::Role;
 use crate::server::core::failure_detector::{DetectorEvent, TimerType};
 use crate::server::core::neighbours::SERVERS_MAX;
@@ -18,12 +18,8 @@ use crate::server::terms::{check_terms, term_limit};
 
 impl ServerNode {
     /// Handles HELLO: verifies the sender, and keeps the connection or refuses it.
-    pub(super) fn handle_hello(
-        &mut self,
-        conn: ConnId,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), RequestError> {
+    pub(super) fn handle_hello(&mut self, request: Request) -> Result<(), RequestError> {
+        let Request { conn, msg, step, .. } = request;
         let hello: Hello = parse(msg)?;
         let dialled = self.core.conns.get(&conn).and_then(|conn| conn.dialled.clone());
         self.core.check_cluster(&hello)?;

@@ -8,13 +8,12 @@ use std::time::Instant;
 
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{DiscoveryContent, Limit, Limits, RoomStatus, Status};
-use crate::domain::{Message, MessageType};
-use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::connections::Role;
 use crate::server::core::limits::SHORT_BYTES;
-use crate::server::core::status::{ROOMS_TOLD, rooms_after};
+use crate::server::core::status::{ROOMS_TOLD, first_page, rooms_after};
+use crate::server::core::{Handled, Request};
 use crate::server::engine::Reader;
 use crate::server::step::Step;
 use crate::trace::Standing;
@@ -76,13 +75,8 @@ impl ServerNode {
     }
 
     /// Answers STATUS. With a `room_id`, the answer has only that room. Without a `reader`, it has no rooms.
-    pub(super) fn answer_status(
-        &mut self,
-        conn: ConnId,
-        msg: &Message,
-        reader: Option<Reader>,
-        step: &Step,
-    ) -> Result<(), RequestError> {
+    pub(super) fn answer_status(&mut self, request: Request, reader: Option<Reader>) -> Handled {
+        let Request { conn, msg, step, .. } = request;
         let after = rooms_after(msg)?;
         let mut status = match (reader, msg.room_id.as_str()) {
             (None, _) => self.status_without_rooms(step),
@@ -92,11 +86,7 @@ impl ServerNode {
         if matches!(reader, Some(Reader::Session(_))) {
             hide_digest(&mut status);
         }
-        let answer = Message::new(MessageType::Status, self.core.server_id.as_str())
-            .with_id(&msg.message_id)
-            .in_room(&msg.room_id)
-            .with_content(&status);
-        let frame = answer.to_frame();
+        let frame = request.answer(&self.core, &status).in_room(&msg.room_id).to_frame();
         step.cm.send_to_conn(conn, &frame);
         let told = status.rooms.iter().map(|room| 1 + room.members.len()).sum();
         self.core.charge_told(conn, told, step);
@@ -106,21 +96,15 @@ impl ServerNode {
     }
 
     /// Answers a client's DISCOVERY over TCP, with the rooms that the `reader` may know of.
-    pub(super) fn answer_discovery(
-        &mut self,
-        conn: ConnId,
-        msg: &Message,
-        reader: Option<Reader>,
-        step: &Step,
-    ) {
+    pub(super) fn answer_discovery(&mut self, request: Request, reader: Option<Reader>) {
+        let Request { conn, step, .. } = request;
         let content = DiscoveryContent::Found {
             cluster: self.core.config.cluster.clone(),
             servers: self.core.live_addresses(),
             leader: self.leader_id(),
             rooms: reader.map(|reader| self.room_names(reader, "").0).unwrap_or_default(),
         };
-        let answer = self.core.discovery().with_id(&msg.message_id).with_content(&content);
-        step.cm.send_to_conn(conn, &answer.to_frame());
+        request.reply(&self.core, &content);
         self.core.charge_told(conn, ROOMS_TOLD, step);
     }
 
@@ -229,8 +213,7 @@ impl ServerNode {
     /// listed.
     fn room_names(&self, reader: Reader, after: &str) -> (Vec<String>, Option<String>) {
         let names = self.engine.room_names(&self.core, reader, after, ROOMS_TOLD + 1);
-        let has_more = names.len() > ROOMS_TOLD;
-        let names: Vec<String> = names.into_iter().take(ROOMS_TOLD).collect();
+        let (names, has_more) = first_page(names, ROOMS_TOLD);
         let next = names.last().filter(|_| has_more).cloned();
         (names, next)
     }

@@ -3,8 +3,8 @@
 //! A server refuses guests as long as any server refused them when the two last met. That server may since have stopped, or been removed.
 //! The shell keeps the list [on disk](crate::storage::refusers). A rolling restart still changes the setting, in both directions.
 
+use crate::domain::RequestError;
 use crate::domain::content::Hello;
-use crate::error::RequestError;
 use crate::server::core::Core;
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::settings::Admission;

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::domain::Message;
-use crate::error::RequestError;
-use crate::server::core::Core;
+use crate::domain::{Message, RequestError};
 use crate::server::core::limits::{ClientLimits, Writer};
+use crate::server::core::{Core, Handled, Request};
 
 /// How many rooms each user may always create while `rooms_max` is not reached. Users with more rooms leave the last
 /// free ones to others.
@@ -17,13 +16,8 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(60);
 impl Core {
     /// Whether `session` may join the room in `msg`, which either `exists` or may be created. The cluster has
     /// `rooms` rooms. Two servers may create the last allowed room at the same time.
-    pub(crate) fn may_enter(
-        &mut self,
-        session: &str,
-        msg: &Message,
-        exists: bool,
-        rooms: usize,
-    ) -> Result<(), RequestError> {
+    pub(crate) fn may_enter(&mut self, request: Request, exists: bool, rooms: usize) -> Handled {
+        let Request { session, msg, .. } = request;
         let room_id = msg.room_id.as_str();
         let ClientLimits { rooms_max, rooms_per_user, .. } = self.config.limits;
         // When it leaves, all members of its rooms are notified in one step.
@@ -32,14 +26,14 @@ impl Core {
             info.rooms.len() >= rooms_per_user && !is_in
         });
         if is_in_enough {
-            return Err(self.too_many_rooms(msg, "--rooms-per-user", rooms_per_user));
+            return self.too_many_rooms(msg, "--rooms-per-user", rooms_per_user);
         }
         if exists {
             return Ok(());
         }
         let free = rooms_max.saturating_sub(rooms);
         if free == 0 {
-            return Err(self.too_many_rooms(msg, "--rooms-max", rooms_max));
+            return self.too_many_rooms(msg, "--rooms-max", rooms_max);
         }
         // The limit shrinks with the free rooms, so a person with many names cannot take all of them.
         self.may_make(session, msg, ROOMS_FEW.max(free / 4))
@@ -47,12 +41,7 @@ impl Core {
 
     /// Whether `session` may make the room or begin the conversation in `msg`. Both use memory on all servers. `few` is a
     /// limit besides `rooms_per_user`.
-    pub(crate) fn may_make(
-        &mut self,
-        session: &str,
-        msg: &Message,
-        few: usize,
-    ) -> Result<(), RequestError> {
+    pub(crate) fn may_make(&mut self, session: &str, msg: &Message, few: usize) -> Handled {
         if self.limits.rooms_made.makers.contains_key(&msg.room_id) {
             // It waits for its host, or for its first message.
             return Ok(());
@@ -61,23 +50,19 @@ impl Core {
         let makers: Vec<Writer> = self.writers(session).collect();
         let made = makers.iter().filter_map(|maker| self.limits.rooms_made.counts.get(maker)).max();
         if made.is_some_and(|made| *made >= most) {
-            return Err(self.too_many_rooms(msg, "--rooms-per-user", most));
+            return self.too_many_rooms(msg, "--rooms-per-user", most);
         }
         if made.is_some_and(|made| *made >= few) {
-            return Err(self.too_many_rooms(msg, "--rooms-max", few));
+            return self.too_many_rooms(msg, "--rooms-max", few);
         }
         self.limits.rooms_made.note(&msg.room_id, makers);
         Ok(())
     }
 
-    fn too_many_rooms(
-        &mut self,
-        msg: &Message,
-        setting: &'static str,
-        rooms: usize,
-    ) -> RequestError {
+    fn too_many_rooms(&mut self, msg: &Message, setting: &'static str, rooms: usize) -> Handled {
         self.limits.rooms_made.refused += 1;
-        RequestError::TooManyRooms { message_id: msg.message_id.clone(), setting, rooms }
+        Err(RequestError::TooManyRooms { message_id: msg.message_id.clone(), setting, rooms }
+            .into())
     }
 }
 

@@ -28,12 +28,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::domain::{Chat, Content, Message, MessageType};
-use crate::error::RequestError;
+use crate::domain::request_checks::invalid;
+use crate::domain::{Chat, Content, MessageType};
 use crate::fairness::{Bucket, Buckets, Drain, remote_source};
 use crate::network::ConnId;
-use crate::server::core::Core;
-use crate::server::core::connections::{Blocked, Conn, Role};
+use crate::server::core::connections::{Conn, Role};
+use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::step::Step;
 
 /// The longest content of a request other than CHAT, in bytes. It is parsed while others wait. A room position with
@@ -189,45 +189,35 @@ impl Core {
 
     /// Whether `msg` of a client or a stranger may be handled now, considering its length and the work that `conn`
     /// requested.
-    pub(crate) fn may_ask(
-        &mut self,
-        id: ConnId,
-        is_stranger: bool,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), Blocked> {
+    pub(crate) fn may_ask(&mut self, request: Request) -> Handled {
+        let Request { conn, session, msg, step, .. } = request;
         let bytes = if let Content::Object(raw) = &msg.content { raw.get().len() } else { 0 };
         let is_goodbye = msg.message_type == MessageType::ClientLeave && bytes <= SHORT_BYTES;
         if is_goodbye {
             return Ok(());
         }
-        self.may_go_on(id, &msg.message_id, step)?;
+        self.may_go_on(conn, &msg.message_id, step)?;
         if bytes > SHORT_BYTES {
             // It was read, and is parsed under the node's lock.
-            self.charge(id, (bytes - SHORT_BYTES) as u64 / TEXT_BYTES, step);
+            self.charge(conn, (bytes - SHORT_BYTES) as u64 / TEXT_BYTES, step);
         }
-        let bytes_max = if is_stranger { STRANGER_BYTES_MAX } else { REQUEST_BYTES_MAX };
+        let bytes_max = if session.is_empty() { STRANGER_BYTES_MAX } else { REQUEST_BYTES_MAX };
         if bytes > bytes_max {
             let reason = format!("content has {bytes} bytes, the limit is {bytes_max}");
-            let message_id = msg.message_id.clone();
-            return Err(RequestError::InvalidField { message_id, reason }.into());
+            return Err(invalid(msg, &reason).into());
         }
         Ok(())
     }
 
     /// Whether the next message of `conn` may be handled now, considering the work that it requested before.
-    pub(crate) fn may_go_on(
-        &mut self,
-        id: ConnId,
-        message_id: &str,
-        step: &Step,
-    ) -> Result<(), Blocked> {
+    pub(crate) fn may_go_on(&mut self, id: ConnId, message_id: &str, step: &Step) -> Handled {
         let drain = self.drain(step);
         let Some(conn) = self.conns.get_mut(&id) else { return Ok(()) };
         if self.limits.work.hold_up(conn, drain) {
-            let message_id = message_id.into();
-            let reason = "this connection exceeds its share of the server's time".into();
-            return Err(Blocked::Wait(RequestError::NotReady { message_id, reason }));
+            return Err(not_ready(
+                message_id,
+                "this connection exceeds its share of the server's time",
+            ));
         }
         Ok(())
     }

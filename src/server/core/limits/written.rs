@@ -18,11 +18,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
+use crate::domain::RequestError;
 use crate::domain::content::Limit;
-use crate::error::RequestError;
 use crate::fairness::{Buckets, Drain, remote_source};
 use crate::network::ConnId;
-use crate::server::core::Core;
+use crate::server::core::{Core, Handled};
 use crate::server::settings::ClientLimits;
 use crate::server::step::Step;
 
@@ -155,11 +155,7 @@ impl Core {
     }
 
     /// Whether the server has the memory to store the message `message_id` of `session`.
-    pub(super) fn may_store(
-        &mut self,
-        session: &str,
-        message_id: &str,
-    ) -> Result<(), RequestError> {
+    pub(super) fn may_store(&mut self, session: &str, message_id: &str) -> Handled {
         let (memory, most) = (self.limits.written.memory, self.config.limits.history_memory_max);
         if memory < most / 2 || memory < most && self.has_logged_in(session) {
             return Ok(());
@@ -172,16 +168,11 @@ impl Core {
             log::warn!("{reason}; {MEMORY_REMEDY}");
         }
         let reason = format!("{reason} (--history-memory-max)");
-        Err(RequestError::LimitReached { message_id: message_id.into(), reason })
+        Err(RequestError::LimitReached { message_id: message_id.into(), reason }.into())
     }
 
     /// Whether the user of `session` may write more.
-    pub(crate) fn may_write(
-        &mut self,
-        session: &str,
-        message_id: &str,
-        step: &Step,
-    ) -> Result<(), RequestError> {
+    pub(crate) fn may_write(&mut self, session: &str, message_id: &str, step: &Step) -> Handled {
         let mut writers = self.writers(session);
         let Some(writer) = writers.find(|writer| self.limits.written.is_over(writer, step.now))
         else {
@@ -189,7 +180,7 @@ impl Core {
             let reason = "this session can only read, because a limit was reached when it logged in; connect again";
             let unseen =
                 || RequestError::NotReady { message_id: message_id.into(), reason: reason.into() };
-            return self.presence.get(session).map(drop).ok_or_else(unseen);
+            return Ok(self.presence.get(session).map(drop).ok_or_else(unseen)?);
         };
         let bytes = self.limits.written.allowance(&writer, &self.config.limits);
         let setting = if bytes < self.config.limits.bytes_per_day {
@@ -207,7 +198,7 @@ impl Core {
         if self.limits.written.refused.is_power_of_two() {
             log::warn!("{reason}");
         }
-        Err(RequestError::LimitReached { message_id: message_id.into(), reason })
+        Err(RequestError::LimitReached { message_id: message_id.into(), reason }.into())
     }
 
     /// Counts `messages` messages of `session`, whose texts have `bytes` bytes in total.

@@ -13,19 +13,16 @@
 
 use std::borrow::Cow;
 
-use super::{Answer, Applied, Committed, Handler, LogEngine, PLAIN, Request};
-use crate::domain::content::{
-    AccessChange, AccountContent, AccountStatus, NewLogin, OUTDATED, Position,
-};
+use super::{Answer, Applied, Committed, Handler, LogEngine, PLAIN};
+use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, Position};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::timestamp::not_before;
-use crate::domain::{Content, Entry, Message, MessageType, Secret};
-use crate::error::RequestError;
+use crate::domain::{Content, Entry, Message, MessageType, RequestError, Secret};
 use crate::network::ConnId;
-use crate::server::core::Core;
-use crate::server::core::connections::Blocked;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
+use crate::server::core::status::first_page;
+use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::login::password::is_verifier;
 use crate::server::replicated_log::pipeline::not_allowed;
 use crate::server::step::Step;
@@ -35,14 +32,14 @@ const ACCOUNTS_TOLD: usize = 100;
 
 pub(super) const HANDLER: Handler = Handler { request, append, tell, answer, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, user, msg, step, .. } = request;
     if let Ok(asked) = msg.content.parse() {
         return engine.handle_own_login(core, request, asked);
     }
     let asked: AccountContent = parse(msg)?;
     let session = match request.session {
-        "" if core.is_operator(conn, request.trusted) => &operator_session(core, conn),
+        "" if core.is_operator(request) => &operator_session(core, conn),
         "" => return Err(RequestError::KeyNeeded.into()),
         session if engine.storage.may_request(session, &asked) => session,
         _ => return Err(not_allowed(msg.message_id.clone()).into()),
@@ -101,7 +98,7 @@ impl LogEngine {
         request: Request,
         author: &str,
         entry: Message,
-    ) -> Result<(), Blocked> {
+    ) -> Handled {
         let Request { conn, session, msg, step, .. } = request;
         self.may_forward(author, &msg.message_id)?;
         core.note_written(session, 1, 0, step);
@@ -175,10 +172,8 @@ impl LogEngine {
 
     fn list_accounts(&self, core: &mut Core, request: Request, after: &str) {
         let found = self.storage.accounts_after(after, ACCOUNTS_TOLD + 1);
-        let mut accounts: Vec<AccountStatus> =
-            found.map(|(name, account)| account.status(name)).collect();
-        let has_more = accounts.len() > ACCOUNTS_TOLD;
-        accounts.truncate(ACCOUNTS_TOLD);
+        let (accounts, has_more) =
+            first_page(found.map(|(name, it)| it.status(name)), ACCOUNTS_TOLD);
         let last = accounts.last().filter(|_| has_more);
         let next = last.and_then(|account| account.name.parse::<Name>().ok());
         core.charge_told(request.conn, accounts.len(), request.step);
@@ -187,11 +182,11 @@ impl LogEngine {
 }
 
 impl Core {
-    /// Whether the sender of the first message on `conn` may manage accounts. `trusted` says that it has proven the
-    /// cluster's key, or that there is none.
-    fn is_operator(&self, conn: ConnId, trusted: bool) -> bool {
-        let addr = self.conns.get(&conn).map(|conn| conn.addr.ip().to_canonical());
-        trusted && (self.config.key.is_some() || addr.is_some_and(|addr| addr.is_loopback()))
+    /// Whether the sender of `request`, a first message, may manage accounts.
+    fn is_operator(&self, request: Request) -> bool {
+        let addr = self.conns.get(&request.conn).map(|conn| conn.addr.ip().to_canonical());
+        request.is_trusted(self)
+            && (self.config.key.is_some() || addr.is_some_and(|addr| addr.is_loopback()))
     }
 }
 

@@ -1,13 +1,14 @@
 //! AWAY: a user is away, or is back. Everybody who shares a room with the user is told.
 
-use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Request, Step};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step};
 use crate::domain::content::Away;
 use crate::domain::request_checks::check_id;
 use crate::domain::{Content, Message, MessageType};
+use crate::server::core::Request;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     check_id(request.msg)?;
     let away = request.parse(|it: &Away| &it.text, REASON_BYTES_MAX)?;
     let told = core.count_acquaintances(request.session);

@@ -1,10 +1,9 @@
 //! CHAT: a message to a room, or a private message. The core has checked it already.
 
-use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, Step};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step};
 use crate::domain::ids::{partner, partners};
 use crate::domain::stamped_chat::push_entry;
-use crate::domain::{Chat, Content, Message, MessageType};
-use crate::error::RequestError;
+use crate::domain::{Chat, Content, Message, MessageType, RequestError};
 use crate::server::chat_state::Applied;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::planted;
@@ -21,7 +20,7 @@ impl LogEngine {
         session: &str,
         chat: &Chat,
         step: &Step,
-    ) -> Result<(), Blocked> {
+    ) -> Handled {
         let Chat { message_id, room_id, .. } = *chat;
         let Some(client) = core.clients.get(session) else { return Ok(()) };
         let conn = client.conn;
@@ -55,12 +54,7 @@ impl LogEngine {
     }
 
     /// Refuses the private message `msg` unless its sender is one of the two users, and the other one exists.
-    fn check_private(
-        &mut self,
-        core: &mut Core,
-        session: &str,
-        msg: &Message,
-    ) -> Result<(), Blocked> {
+    fn check_private(&mut self, core: &mut Core, session: &str, msg: &Message) -> Handled {
         let (message_id, room_id) = (msg.message_id.clone(), &msg.room_id);
         let Some(other) = partner(room_id, &msg.sender_id) else {
             return Err(RequestError::NotAMember { message_id, room_id: room_id.clone() }.into());

@@ -1,6 +1,6 @@
 //! DELETE: a user deletes a message. Whether the user may is decided when the entry is applied.
 
-use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, Request};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::Content;
 use crate::domain::checked::message_id_fault;
 use crate::domain::content::Deletion;
@@ -8,11 +8,12 @@ use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::deleted;
 use crate::server::chat_state::Applied;
+use crate::server::core::Request;
 use crate::server::core::limits::REWRITE_WORK;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let msg = request.msg;
     check_id(msg)?;
     if partners(&msg.room_id).is_none() {

@@ -9,15 +9,15 @@
 //! A client that resumes from a position also gets the deletions of messages that it has. A new client only gets the
 //! messages that are left. The entry is a change of [`presence`].
 
-use super::{Answer, Applied, Blocked, Core, Handler, LogEngine, Request, Step, presence};
+use super::{Answer, Applied, Blocked, Core, Handled, Handler, LogEngine, Step, presence};
 use crate::domain::content::{Entrance, JoinRoom, Joined, Position, RULE_BYTES_MAX};
 use crate::domain::request_checks::invalid;
-use crate::domain::{Index, Message, MessageType};
-use crate::error::RequestError;
+use crate::domain::{Index, Message, MessageType, RequestError};
 use crate::server::chat_state::Refusal;
 use crate::server::chat_state::store::{MessageStore, Seek};
-use crate::server::core::clients::{HISTORY_DEFAULT, not_ready};
+use crate::server::core::clients::HISTORY_DEFAULT;
 use crate::server::core::connections::WAIT_MAX;
+use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::pipeline::refused;
 use crate::server::replicated_log::queries::replay::OrderedReplay;
 
@@ -33,12 +33,7 @@ pub(super) fn resume(engine: &mut LogEngine, _: &mut Core, answer: &Answer, step
 impl LogEngine {
     /// Waits until this server has applied everything that the client has seen. Then the client becomes a
     /// member, gets the answer, and is sent the history that it asked for.
-    pub(crate) fn enter(
-        &mut self,
-        core: &mut Core,
-        request: Request,
-        join: &JoinRoom,
-    ) -> Result<(), Blocked> {
+    pub(crate) fn enter(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled {
         let Request { conn, session, user, msg, step, .. } = request;
         let room_id = &msg.room_id;
         if self.feeds.is_replaying(session, room_id) {
@@ -81,7 +76,7 @@ impl LogEngine {
         };
         let mut ack = core.ack(msg).in_room(room_id).with_content(&joined);
         ack.position = Some(Position::Sequence(before));
-        step.cm.send_to_conn(conn, &ack.to_frame());
+        request.send(&ack);
         core.charge_told(conn, looked_at, step);
         core.charge_notices(conn, room_id, step);
         Ok(())
@@ -89,12 +84,7 @@ impl LogEngine {
 
     /// Makes `request` wait until all servers know that its session is in the room. Then this server has also applied
     /// everything that was committed when the request arrived.
-    fn must_enter(
-        &mut self,
-        core: &mut Core,
-        request: Request,
-        join: &JoinRoom,
-    ) -> Result<(), Blocked> {
+    fn must_enter(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled {
         let Request { conn, session, user, msg, step, .. } = request;
         let (message_id, room_id) = (msg.message_id.clone(), &msg.room_id);
         let key = (session.to_string(), room_id.clone());

@@ -1,15 +1,15 @@
 //! KICK: a moderator removes a user from a room.
 
-use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Request, Step};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step};
 use crate::domain::content::Kick;
-use crate::domain::{Index, Message, MessageType};
-use crate::error::RequestError;
+use crate::domain::{Index, Message, MessageType, RequestError};
+use crate::server::core::Request;
 use crate::server::engine::CoreEvent;
 use crate::server::replicated_log::pipeline::not_allowed;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     request.must_be_of_member(core)?;
     let kick = request.parse(|it: &Kick| &it.reason, REASON_BYTES_MAX)?;
     let (message_id, room_id) = (request.msg.message_id.clone(), &request.msg.room_id);

@@ -10,22 +10,20 @@
 //! The answer only says that the change has begun. The client then polls the list until the change is complete. So no
 //! server has to remember an operator, and a change continues if the leader changes.
 
-use super::{LogEngine, Request};
+use super::LogEngine;
 use crate::domain::content::{
     Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, Position, UNANSWERED,
 };
 use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Address, Message, MessageType, NodeId};
-use crate::error::RequestError;
+use crate::domain::{Address, Message, MessageType, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::consensus::MemberView;
 use crate::server::consensus::raft::{ChangeRefused, MembershipChange};
-use crate::server::core::Core;
-use crate::server::core::clients::not_ready;
-use crate::server::core::connections::{Blocked, WAIT_MAX};
+use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::neighbours::ServerInfo;
+use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
 use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
 
@@ -98,18 +96,14 @@ impl Core {
 }
 
 /// Handles MEMBER on a connection that sent nothing else. The leader answers, wherever it is. Anyone may read the
-/// list, which names no more than STATUS; a change has to be `trusted`.
-pub(super) fn request(
-    engine: &mut LogEngine,
-    core: &mut Core,
-    request: Request,
-) -> Result<(), Blocked> {
-    let Request { conn, msg, trusted, step, .. } = request;
+/// list, which names no more than STATUS; a change has to be trusted.
+pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, msg, step, .. } = request;
     let asked: MemberContent = parse(msg)?;
     if matches!(asked, MemberContent::Listed(_) | MemberContent::Refused { .. }) {
         return Err(invalid(msg, "this is an answer, and nothing was asked").into());
     }
-    if !trusted && asked != MemberContent::List {
+    if !request.is_trusted(core) && asked != MemberContent::List {
         return Err(RequestError::KeyNeeded.into());
     }
     let leader = engine.log.leader();
@@ -145,8 +139,12 @@ impl LogEngine {
             return;
         }
         log::warn!("this server was removed from the cluster; its clients are sent to others");
-        let conns: Vec<ConnId> = core.clients.values().map(|client| client.conn).collect();
-        refuse_all(core, conns, "this server was removed from the cluster", step);
+        refuse_all(
+            core,
+            core.conns_of(core.clients.keys()),
+            "this server was removed from the cluster",
+            step,
+        );
     }
 
     /// Marks the known servers that were removed, by the disk that they had when they connected. Those that are also

@@ -13,14 +13,11 @@ use super::upkeep::retention;
 use super::{LogEngine, queries};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Content, Entry, Message, MessageType};
-use crate::error::RequestError;
-use crate::network::ConnId;
+use crate::domain::{Content, Entry, Message, MessageType, RequestError};
 use crate::server::chat_state::Applied;
 use crate::server::chat_state::rooms::RoomRules;
-use crate::server::core::Core;
-use crate::server::core::connections::Blocked;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
+use crate::server::core::{Blocked, Core, Handled, Request};
 use crate::server::step::Step;
 
 pub(super) mod account;
@@ -43,7 +40,7 @@ const REASON_BYTES_MAX: usize = 500;
 /// What the engine does with one type of message, in the order of the pipeline.
 pub(super) struct Handler {
     /// At the client's server: checks the request, and answers it or submits an entry.
-    pub(super) request: fn(&mut LogEngine, &mut Core, Request) -> Result<(), Blocked>,
+    pub(super) request: fn(&mut LogEngine, &mut Core, Request) -> Handled,
     /// At the leader: whether to append the entry, which it may change.
     pub(super) append: fn(&LogEngine, &mut Cow<Message>) -> bool,
     /// Whether the entry of a known session is never refused, so that `--ack leader` can answer before it is applied.
@@ -70,6 +67,7 @@ const PLAIN: Handler = Handler {
 };
 
 /// The handler of a type. There is no default, so a new type does not compile without one.
+#[expect(clippy::match_same_arms, reason = "the rows are grouped by topic")]
 pub(super) fn handler_of(message_type: MessageType) -> &'static Handler {
     use MessageType as T;
     match message_type {
@@ -97,27 +95,11 @@ pub(super) fn handler_of(message_type: MessageType) -> &'static Handler {
             &Handler { prepare: retention::prepare, tell: delete::tell, ..PLAIN }
         }
 
-        T::Status | T::Discovery | T::Hello | T::Ack | T::Error | T::Sync | T::MetadataUpdate => {
-            &PLAIN
-        }
-        T::Join | T::Members | T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => {
-            &PLAIN
-        }
-        T::AppendEntries | T::InstallSnapshot | T::TimeoutNow | T::ReadIndex => &PLAIN,
+        T::Status | T::Discovery | T::Hello | T::Ack | T::Error | T::Sync => &PLAIN,
+        T::Join | T::Members | T::Election | T::ElectionOk | T::Coordinator => &PLAIN,
+        T::MetadataUpdate | T::RequestVote | T::AppendEntries | T::InstallSnapshot => &PLAIN,
+        T::TimeoutNow | T::ReadIndex => &PLAIN,
     }
-}
-
-/// A request of a client or an operator.
-#[derive(Clone, Copy)]
-pub(crate) struct Request<'a> {
-    pub(super) conn: ConnId,
-    /// Empty for an operator, like `user`.
-    pub(super) session: &'a str,
-    pub(super) user: &'a str,
-    pub(super) msg: &'a Message,
-    /// Whether an operator has proven the cluster's key, or there is none.
-    pub(super) trusted: bool,
-    pub(super) step: &'a Step<'a>,
 }
 
 impl Request<'_> {
@@ -146,13 +128,6 @@ impl Request<'_> {
         check_name(self.msg, "room name", &self.msg.room_id)?;
         core.must_be_member(self.session, self.msg)
     }
-
-    /// Answers with a message of the request's own type.
-    pub(super) fn reply(&self, core: &Core, content: &impl Serialize) {
-        let reply = Message::new(self.msg.message_type, core.server_id.as_str());
-        let reply = reply.with_id(&self.msg.message_id).with_content(content);
-        self.step.cm.send_to_conn(self.conn, &reply.to_frame());
-    }
 }
 
 impl LogEngine {
@@ -163,7 +138,7 @@ impl LogEngine {
         request: Request,
         entry: Message,
         told: usize,
-    ) -> Result<(), Blocked> {
+    ) -> Handled {
         let Request { conn, step, .. } = request;
         let bytes = entry.serialize().len();
         self.submit(core, request, entry, bytes)?;
@@ -178,7 +153,7 @@ impl LogEngine {
         core: &mut Core,
         request: Request,
         change: &impl Serialize,
-    ) -> Result<(), Blocked> {
+    ) -> Handled {
         let room_id = &request.msg.room_id;
         // After a change, each server compares the masks again.
         let rules = self.storage.rules(room_id).map_or(0, RoomRules::count);

@@ -1,10 +1,11 @@
 //! MODE: a moderator changes the rules of a room.
 
-use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, Request};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::Content;
 use crate::domain::content::{Mode, ModeChange, Rule};
 use crate::domain::request_checks::{invalid, parse};
 use crate::server::chat_state::Refusal;
+use crate::server::core::Request;
 use crate::server::core::limits::SHORT_BYTES;
 use crate::server::replicated_log::pipeline::refused;
 
@@ -13,7 +14,7 @@ const MODERATORS_MAX: usize = 50;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let msg = request.msg;
     request.must_be_of_member(core)?;
     let mode: Mode = parse(msg)?;

@@ -14,16 +14,14 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::LogEngine;
 use super::account::operator_session;
-use super::{LogEngine, Request};
 use crate::domain::content::{AccountContent, NewToken, Position, Release, Role};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::check_id;
-use crate::domain::{Message, MessageType, TokenId};
-use crate::error::RequestError;
+use crate::domain::{Message, MessageType, RequestError, TokenId};
 use crate::server::chat_state::Account;
-use crate::server::core::Core;
-use crate::server::core::connections::Blocked;
+use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::pipeline::not_allowed;
 
 /// The first release that ends these tokens with the password.
@@ -62,7 +60,7 @@ impl LogEngine {
         core: &mut Core,
         request: Request,
         asked: OwnLogin,
-    ) -> Result<(), Blocked> {
+    ) -> Handled {
         let Request { conn, session, msg, step, .. } = request;
         check_id(msg)?;
         let refused = || not_allowed(msg.message_id.clone());

@@ -145,7 +145,7 @@ impl LogEngine {
                 {
                     // Nobody could see this member, or remove it.
                     self.remove_from_room(core, session, &entry.room_id);
-                    let conn = core.clients.get(session).map(|client| client.conn);
+                    let conn = core.conn_of(session);
                     let reason = "others do not see you in one of your rooms; connect again";
                     refuse_all(core, conn, reason, step);
                 }
@@ -228,7 +228,7 @@ impl LogEngine {
 
     /// Ends `session` for good. A client that is still connected here was taken for lost. It returns by itself.
     fn end_session(core: &mut Core, session: &str, step: &Step) {
-        let conn = core.clients.get(session).map(|client| client.conn);
+        let conn = core.conn_of(session);
         core.remove_session(session);
         refuse_all(core, conn, "the other servers have ended this session", step);
     }

@@ -1,13 +1,14 @@
 //! READ: a user has read a room up to a time. All sessions of the user are told.
 
-use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, Request};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::Content;
 use crate::domain::content::ReadMarker;
 use crate::domain::request_checks::{check_id, parse};
+use crate::server::core::Request;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     check_id(request.msg)?;
     engine.must_be_in(core, request)?;
     let entry = request.entry(Content::object(&parse::<ReadMarker>(request.msg)?));
@@ -21,7 +22,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     // The requested time may be in the future.
     let until = engine.storage.read_until(user, &notice.room_id).unwrap_or_default();
     let frame = notice.with_content(&ReadMarker { until }).to_frame();
-    for client in core.presence.sessions_of(user).iter().filter_map(|it| core.clients.get(it)) {
-        done.step.cm.send_to_conn(client.conn, &frame);
+    for conn in core.conns_of(core.presence.sessions_of(user)) {
+        done.step.cm.send_to_conn(conn, &frame);
     }
 }

@@ -12,18 +12,15 @@
 //! the right to moderate a room. The name of an account never changes.
 
 use super::join::resume;
-use super::{Committed, Handler, LogEngine, PLAIN, Request};
+use super::{Committed, Handler, LogEngine, PLAIN};
 use crate::domain::content::{NewName, Rename};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, parse};
-use crate::domain::{Content, Message, MessageType};
-use crate::error::RequestError;
+use crate::domain::{Content, Message, MessageType, RequestError};
 use crate::server::chat_state::Applied;
-use crate::server::core::Core;
-use crate::server::core::clients::not_ready;
-use crate::server::core::connections::Blocked;
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
+use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::step::Step;
 
 /// A RENAME has no room. Under this name its progress is kept in [`own_entries`](LogEngine::own_entries).
@@ -32,7 +29,7 @@ const NO_ROOM: &str = "";
 pub(super) const HANDLER: Handler = Handler { request, tell, answer: resume, ..PLAIN };
 
 /// The request waits until its entry is applied, and is then handled again.
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
     check_id(msg)?;
     let waits = not_ready(&msg.message_id, "the new name is not committed yet");
@@ -43,7 +40,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<
         if applied.refusal().is_some() {
             return Err(taken(msg).into());
         }
-        step.cm.send_to_conn(conn, &core.ack(msg).to_frame());
+        request.send(&core.ack(msg));
         return Ok(());
     }
     let Rename { name } = parse(msg)?;

@@ -1,14 +1,15 @@
 //! TOPIC: a member sets the topic of a room.
 
-use super::{Blocked, Committed, Core, Handler, LogEngine, PLAIN, Request};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::content::{Position, TopicChange};
+use crate::server::core::Request;
 
 /// The longest topic, in bytes.
 const TOPIC_BYTES_MAX: usize = 1000;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Result<(), Blocked> {
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     request.must_be_of_member(core)?;
     let change = request.parse(|it: &TopicChange| &it.text, TOPIC_BYTES_MAX)?;
     engine.change_room(core, request, &change)

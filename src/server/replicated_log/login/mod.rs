@@ -34,17 +34,15 @@ use super::LogEngine;
 use crate::domain::content::{ClientJoin, LoginStatus, Profile};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
-use crate::domain::{Message, MessageType, Token, TokenId};
-use crate::error::RequestError;
+use crate::domain::{Message, MessageType, RequestError, Token, TokenId};
 use crate::fairness::source_of;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
 use crate::server::chat_state::{Account, Refusal};
-use crate::server::core::Core;
-use crate::server::core::clients::not_ready;
-use crate::server::core::connections::{Blocked, HASH_WAIT_MAX, WAIT_MAX};
+use crate::server::core::connections::{HASH_WAIT_MAX, WAIT_MAX};
 use crate::server::core::limits::Writer;
 use crate::server::core::presence::SESSIONS_MAX;
+use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
 use crate::server::step::Step;
 
 pub mod password;
@@ -155,19 +153,17 @@ impl LogEngine {
     pub(crate) fn check_login(
         &mut self,
         core: &mut Core,
-        conn: ConnId,
-        msg: &Message,
+        request: Request,
         join: &ClientJoin,
-        session: &str,
-        step: &Step,
-    ) -> Result<bool, Blocked> {
-        let (message_id, user) = (msg.message_id.clone(), &msg.sender_id);
+    ) -> Handled<bool> {
+        let Request { conn, session, user, msg, step } = request;
+        let message_id = msg.message_id.clone();
         let reason = "the login is not committed yet".into();
         let waits = RequestError::NotReady { message_id: message_id.clone(), reason };
-        match self.attempt(core, conn, [&message_id, session, user], step) {
+        match self.attempt(core, request) {
             Login::Placed { .. } => return Err(Blocked::WaitForAnswer(waits, WAIT_MAX)),
             &mut Login::Applied { outcome: Ok(()), epoch } => {
-                let is_known = self.check_applied_login(core, msg, session, epoch)?;
+                let is_known = self.check_applied_login(core, request, epoch)?;
                 self.logins.by_conn.remove(&conn);
                 return Ok(is_known);
             }
@@ -182,18 +178,18 @@ impl LogEngine {
             join.secret.is_some() || core.first_client(conn).is_some_and(FirstClient::has_token);
         let is_known = is_own && self.storage.is_logged_in(session, user);
         let proof = if !is_known && join.password.is_some() {
-            Some(self.check_password(core, conn, msg, join, step)?)
+            Some(self.check_password(core, request, join)?)
         } else {
             None
         };
         if !is_known && proof.is_none() {
-            self.check_guest(core, conn, msg, join, session, step)?;
+            self.check_guest(core, request, join)?;
         }
         let is_new = self.storage.session(session).is_none();
         let writer = Writer::new(session, user, is_known || proof.is_some());
         if step.log.fault().is_some() || is_new && !core.may_log_in(conn, writer, step) {
             if is_new
-                && core.clients.values().filter(|it| *it.user == **user).count() >= SESSIONS_MAX
+                && core.clients.values().filter(|it| *it.user == *user).count() >= SESSIONS_MAX
             {
                 return Err(self.logins.refuse(msg, MANY_SESSIONS, TRY_AGAIN).into());
             }
@@ -208,7 +204,7 @@ impl LogEngine {
             self.logins.has_unseen = true;
             return Ok(is_known || proof.is_some());
         }
-        core.check_session(session, msg, join.connection)?;
+        core.check_session(request, join.connection)?;
         // Only who has logged in learns this. Without the check an entry would be written for each attempt.
         if core.presence.is_one_too_many(session, user) {
             return Err(self.logins.refuse(msg, MANY_SESSIONS, TRY_AGAIN).into());
@@ -220,18 +216,14 @@ impl LogEngine {
         if (is_known || proof.is_some()) && !core.may_pay_login(user, told, step) {
             return Err(self.logins.refuse(msg, BUSY_USER, Duration::from_secs(1)).into());
         }
-        self.place_login(core, conn, msg, (session, join), proof, step);
+        self.place_login(core, request, join, proof);
         Err(Blocked::WaitForAnswer(waits, WAIT_MAX))
     }
 
     /// The progress of the login that `conn` requests: message id, session and user. Ends another one of the same connection.
-    fn attempt(
-        &mut self,
-        core: &mut Core,
-        conn: ConnId,
-        request: [&str; 3],
-        step: &Step,
-    ) -> &mut Login {
+    fn attempt(&mut self, core: &mut Core, request: Request) -> &mut Login {
+        let Request { conn, session, user, msg, step } = request;
+        let request = [&msg.message_id, session, user];
         if self.logins.by_conn.get(&conn).is_none_or(|known| known.request != request) {
             self.forget_login(core, conn, step);
             self.logins.last += 1;
@@ -242,16 +234,9 @@ impl LogEngine {
     }
 
     /// Whether a client without a password may join as `session`, which has not logged in as far as this server knows.
-    fn check_guest(
-        &self,
-        core: &mut Core,
-        conn: ConnId,
-        msg: &Message,
-        join: &ClientJoin,
-        session: &str,
-        step: &Step,
-    ) -> Result<(), Blocked> {
-        let (message_id, user) = (msg.message_id.clone(), &msg.sender_id);
+    fn check_guest(&self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled {
+        let Request { session, user, msg, step, .. } = request;
+        let message_id = msg.message_id.clone();
         if self.storage.is_erasing(user) && core.takes_guests() {
             return Err(not_ready(&message_id, "this name is not free yet"));
         }
@@ -263,11 +248,11 @@ impl LogEngine {
             }
             let holder = core.presence.holder_of_name(user, session, step.now);
             return match holder.map(|(holder, info)| (holder.to_string(), info.node.clone())) {
-                Some((holder, node)) => Err(core.await_name(conn, msg, &holder, &node, step)),
+                Some((holder, node)) => Err(core.await_name(request, &holder, &node)),
                 None => Ok(()),
             };
         }
-        let error = RequestError::PasswordNeeded { message_id, name: user.clone() };
+        let error = RequestError::PasswordNeeded { message_id, name: user.into() };
         // The session may have logged in on another server, and that entry may not be applied here yet.
         let may_follow = known.is_none() && join.since.is_some();
         Err(if may_follow { Blocked::Wait(error) } else { error.into() })
@@ -277,11 +262,10 @@ impl LogEngine {
     fn check_password(
         &mut self,
         core: &mut Core,
-        conn: ConnId,
-        msg: &Message,
+        request: Request,
         join: &ClientJoin,
-        step: &Step,
-    ) -> Result<Proof, Blocked> {
+    ) -> Handled<Proof> {
+        let Request { conn, msg, step, .. } = request;
         let message_id = msg.message_id.clone();
         let busy = Blocked::WaitForAnswer(too_many(msg, CROWDED, TRY_AGAIN), HASH_WAIT_MAX);
         let Some(attempt) = self.logins.by_conn.get_mut(&conn) else { return Err(busy) };
@@ -296,7 +280,7 @@ impl LogEngine {
                 if let Some(proof) = self.proof_of_token(msg, join, step) {
                     return Ok(proof);
                 }
-                self.queue_password(core, conn, msg, join, step)?;
+                self.queue_password(core, request, join)?;
             }
         }
         Err(busy)
@@ -321,11 +305,10 @@ impl LogEngine {
     fn queue_password(
         &mut self,
         core: &Core,
-        conn: ConnId,
-        msg: &Message,
+        request: Request,
         join: &ClientJoin,
-        step: &Step,
     ) -> Result<(), RequestError> {
+        let Request { conn, msg, step, .. } = request;
         let (message_id, name) = (msg.message_id.clone(), &msg.sender_id);
         let invitation = self.token_of(msg, join, step).map(|(id, _)| id);
         if invitation.is_none() && join.password.as_deref().and_then(Token::parse).is_some() {
@@ -349,7 +332,7 @@ impl LogEngine {
         let Some(attempt) = self.logins.by_conn.get(&conn).map(|known| known.number) else {
             return Ok(());
         };
-        let registers = self.registers(core, conn, msg, password)?;
+        let registers = self.registers(core, request, password)?;
         let (source, logins) = (source_of(address), &mut self.logins);
         // Nobody can guess an invitation.
         if invitation.is_none()

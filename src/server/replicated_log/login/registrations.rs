@@ -8,12 +8,10 @@ use crate::domain::content::{ClientJoin, Connection, Registration};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
 use crate::domain::timestamp::not_before;
-use crate::domain::{Message, MessageType};
-use crate::error::RequestError;
-use crate::network::ConnId;
+use crate::domain::{Message, MessageType, RequestError};
 use crate::server::chat_state::SESSION_KEPT_MS;
-use crate::server::core::Core;
 use crate::server::core::limits::Writer;
+use crate::server::core::{Core, Request};
 use crate::server::replicated_log::forwarding::Outgoing;
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::step::Step;
@@ -26,13 +24,11 @@ impl LogEngine {
     pub(super) fn place_login(
         &mut self,
         core: &mut Core,
-        conn: ConnId,
-        msg: &Message,
-        (session, join): (&str, &ClientJoin),
+        request: Request,
+        join: &ClientJoin,
         proof: Option<Proof>,
-        step: &Step,
     ) {
-        let user = &msg.sender_id;
+        let Request { conn, session, user, step, .. } = request;
         if self.storage.session(session).is_none() {
             core.note_login(conn, Writer::new(session, user, proof.is_some()), step);
         }
@@ -52,7 +48,7 @@ impl LogEngine {
             free_at: if authenticated { 0 } else { self.storage.applied() },
             connection: Some(Connection { epoch, profile: profile.map(Arc::new) }),
         };
-        let entry = Message::new(MessageType::ClientJoin, &**user).with_content(&content);
+        let entry = Message::new(MessageType::ClientJoin, user).with_content(&content);
         let id = self.change_presence(core, conn, session, entry, step);
         self.logins.set(conn, Login::Placed { id, epoch });
     }
@@ -77,10 +73,10 @@ impl LogEngine {
     pub(crate) fn check_applied_login(
         &self,
         core: &Core,
-        msg: &Message,
-        session: &str,
+        request: Request,
         epoch: u64,
     ) -> Result<bool, RequestError> {
+        let Request { session, msg, .. } = request;
         let (message_id, name) = (msg.message_id.clone(), msg.sender_id.clone());
         let online = core.presence.get(session);
         if let Some(later) = online.filter(|it| it.epoch > epoch) {
@@ -109,10 +105,10 @@ impl LogEngine {
     pub(crate) fn registers(
         &self,
         core: &Core,
-        conn: ConnId,
-        msg: &Message,
+        request: Request,
         password: &str,
     ) -> Result<bool, RequestError> {
+        let Request { conn, msg, .. } = request;
         let registers = core.limits.is_registration_open
             && self.storage.account(&msg.sender_id).is_none()
             && !self.storage.is_erasing(&msg.sender_id)

@@ -5,7 +5,7 @@
 //! NOOP within a second after the expiry.
 
 use super::LogEngine;
-use crate::error::RequestError;
+use crate::domain::RequestError;
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::replicated_log::refuse_all;
@@ -58,9 +58,8 @@ impl LogEngine {
         if !std::mem::take(&mut self.logins.has_unseen) {
             return;
         }
-        let is_unseen = |session: &String| core.presence.get(session).is_none();
-        let clients = core.clients.iter().filter(|(session, _)| is_unseen(session));
-        let unseen: Vec<ConnId> = clients.map(|(_, client)| client.conn).collect();
+        let unseen =
+            core.conns_of(core.clients.keys().filter(|it| core.presence.get(it).is_none()));
         refuse_all(
             core,
             unseen,

@@ -2,8 +2,7 @@
 
 use super::{LogEngine, handler_of};
 use crate::domain::content::{Deletion, Position};
-use crate::domain::{Entry, Message};
-use crate::error::RequestError;
+use crate::domain::{Entry, Message, RequestError};
 use crate::network::ConnId;
 use crate::server::chat_state::{Applied, Refusal};
 use crate::server::core::Core;

@@ -9,7 +9,6 @@ use super::private::{PRIVATE, replay_of};
 use super::replay::{Entries, OrderedReplay};
 use super::{Core, LogEngine};
 use crate::domain::{Index, Message};
-use crate::network::ConnId;
 use crate::server::chat_state::Applied;
 use crate::server::chat_state::store::{MessageStore, Seek};
 use crate::server::core::limits::{TELL_WORK, Told};
@@ -94,7 +93,7 @@ impl LogEngine {
             }
             let taken = self.feeds.turns.take(&mut self.feeds.replays);
             let Some(((session, room_id), mut replay)) = taken else { break };
-            let Some(conn) = core.clients.get(&session).map(|client| client.conn) else {
+            let Some(conn) = core.conn_of(&session) else {
                 self.feeds.ended.push((session, room_id));
                 continue;
             };
@@ -166,8 +165,7 @@ impl LogEngine {
                 && rooms.any(|room_id| self.storage.history().seek(room_id, lost).is_some())
         };
         let behind = self.feeds.replays.iter().filter(loses);
-        let behind = behind.filter_map(|((session, _), _)| Some(core.clients.get(session)?.conn));
-        let behind: Vec<ConnId> = behind.collect();
+        let behind = core.conns_of(behind.map(|((session, _), _)| session));
         self.snapshots.forgot += 1;
         refuse_all(core, behind, DROPPED, step);
     }
@@ -187,8 +185,7 @@ impl LogEngine {
             self.replay_private(session, shown);
         }
         if self.history_start(self.storage.rooms(), shown).is_some() {
-            let conns: Vec<ConnId> = core.clients.values().map(|client| client.conn).collect();
-            refuse_all(core, conns, DROPPED, step);
+            refuse_all(core, core.conns_of(core.clients.keys()), DROPPED, step);
         }
         self.ack_replaced();
     }

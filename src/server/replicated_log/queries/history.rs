@@ -1,11 +1,11 @@
 //! HISTORY: a page of a room's messages, since a time or between two indexes.
 
-use super::{Blocked, Core, LogEngine, Request};
+use super::{Core, Handled, LogEngine, Request};
+use crate::domain::Index;
 use crate::domain::content::{HistoryPage, HistoryRequest};
 use crate::domain::ids::{Name, partners};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Index, Message, MessageType};
 use crate::network::ConnId;
 use crate::server::chat_state::store::{End, MessageStore, Seek};
 
@@ -19,11 +19,7 @@ const UNPACK_WORK: u64 = 100;
 const PAGE_ENTRY_BYTES: usize = 200;
 
 /// Waits like JOIN_ROOM, for the same reason.
-pub(crate) fn request(
-    engine: &mut LogEngine,
-    core: &mut Core,
-    request: Request,
-) -> Result<(), Blocked> {
+pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
     // A member that is still sent the room's history is not in the list yet. This says nothing about conversations.
     let is_known = || {
@@ -62,11 +58,7 @@ pub(crate) fn request(
     });
     let start = engine.history_start([&msg.room_id], since);
     page.starts = start.filter(|start| asked.after.is_none() && start.until >= asked.since);
-    let answer = Message::new(MessageType::History, core.server_id.as_str())
-        .with_id(&msg.message_id)
-        .in_room(&msg.room_id)
-        .with_content(&page);
-    step.cm.send_to_conn(conn, &answer.to_frame());
+    request.send(&request.answer(core, &page).in_room(&msg.room_id));
     core.charge_bytes(conn, bytes.max(read).saturating_sub(PAGE_BYTES), step);
     // Reading deleted messages costs work as well, and so does decompressing old ones.
     core.charge_told(conn, places, step);

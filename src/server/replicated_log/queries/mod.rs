@@ -3,14 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::LogEngine;
-use super::commands::Request;
 use crate::domain::content::{RoomStatus, UserStatus, UsersRequest};
 use crate::domain::request_checks::parse;
 use crate::domain::{Index, Message};
 use crate::server::consensus::LogReplica;
-use crate::server::core::Core;
-use crate::server::core::clients::not_ready;
-use crate::server::core::connections::Blocked;
+use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::engine::{Engine, Reader};
 
 pub(super) mod feeds;
@@ -44,11 +41,7 @@ impl Reads {
 }
 
 /// HEARTBEAT with `latest`: waits until this server has applied all earlier requests, of all clients.
-pub(super) fn latest(
-    engine: &mut LogEngine,
-    core: &mut Core,
-    request: Request,
-) -> Result<(), Blocked> {
+pub(super) fn latest(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { session, msg, .. } = request;
     // Its requests may have changed what others see of it. Others may have left in the entries that were applied last.
     if engine.forwards.waiting_of(session).0 > 0 || core.agenda.count_departures() > 0 {
@@ -58,12 +51,8 @@ pub(super) fn latest(
 }
 
 /// USERS: who is connected, in which rooms that the client may know of, and who is away.
-pub(super) fn users(
-    engine: &mut LogEngine,
-    core: &mut Core,
-    request: Request,
-) -> Result<(), Blocked> {
-    let Request { conn, session, msg, step, .. } = request;
+pub(super) fn users(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { session, msg, .. } = request;
     if parse::<UsersRequest>(msg)?.profile.is_some() {
         // It becomes an entry.
         engine.may_queue(session, &msg.message_id)?;
@@ -73,13 +62,13 @@ pub(super) fn users(
         let away = engine.storage.user_notes(&user.name).map(|notes| notes.away.clone());
         user.away = away.filter(|text| !text.is_empty());
     };
-    Ok(core.answer_users(conn, session, msg, step, complete)?)
+    core.answer_users(request, complete)
 }
 
 impl LogEngine {
     /// Waits until this server has applied everything that was committed when `msg` arrived, so that its answer is
     /// linearizable.
-    pub(crate) fn must_be_current(&mut self, session: &str, msg: &Message) -> Result<(), Blocked> {
+    pub(crate) fn must_be_current(&mut self, session: &str, msg: &Message) -> Handled {
         let key = (session.to_string(), msg.room_id.clone());
         if self.log.leader().is_some() || self.log.reads_alone() {
             match self.reads.waiting.get(&key) {

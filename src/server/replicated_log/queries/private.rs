@@ -17,10 +17,9 @@ use std::iter;
 
 use super::replay::OrderedReplay;
 use super::{LogEngine, Request};
-use crate::domain::Index;
 use crate::domain::content::HistoryStart;
 use crate::domain::ids::{partner, partners};
-use crate::error::RequestError;
+use crate::domain::{Index, RequestError};
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::replicated_log::pipeline::not_allowed;
@@ -47,7 +46,7 @@ impl LogEngine {
             sessions.filter(move |session| self.storage.has_name(session, user))
         });
         let ready = sessions.filter(|session| !self.feeds.is_replaying(session, PRIVATE));
-        ready.filter_map(|session| core.clients.get(session)).map(|client| client.conn).collect()
+        core.conns_of(ready)
     }
 
     /// Sends `session` the private messages after the index `after`, as far as it may read them. Returns where they begin,

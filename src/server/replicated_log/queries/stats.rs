@@ -3,16 +3,12 @@
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 
-use super::{Blocked, Core, LogEngine, Request};
+use super::{Core, Handled, LogEngine, Request};
 use crate::domain::content::{RoomStatistics, Statistics};
 use crate::server::chat_state::store::{MessageStore, Seek};
-use crate::server::core::status::{ROOMS_TOLD, rooms_after};
+use crate::server::core::status::{ROOMS_TOLD, first_page, rooms_after};
 
-pub(crate) fn request(
-    engine: &mut LogEngine,
-    core: &mut Core,
-    request: Request,
-) -> Result<(), Blocked> {
+pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, user, msg, step, .. } = request;
     let after = rooms_after(msg)?;
     let entered = core.presence.get(session).map_or(&[] as &[String], |info| info.rooms.as_slice());
@@ -31,10 +27,7 @@ pub(crate) fn request(
     let is_kept = |room_id: &&String| history.seek(room_id, Seek::Entry { after: since }).is_some();
     let names: BTreeSet<&String> = entered.chain(conversations.filter(is_kept)).collect();
     let behind = names.range::<String, _>((Excluded(&after), Unbounded));
-    let mut rooms: Vec<RoomStatistics> =
-        behind.take(ROOMS_TOLD + 1).map(|room_id| in_numbers(room_id)).collect();
-    let has_more = rooms.len() > ROOMS_TOLD;
-    rooms.truncate(ROOMS_TOLD);
+    let (rooms, has_more) = first_page(behind.copied().map(in_numbers), ROOMS_TOLD);
     let next = rooms.last().filter(|_| has_more).map(|room| room.room_id.clone());
     let statistics = Statistics { rooms, next, ..engine.storage.statistics() };
     request.reply(core, &statistics);

@@ -125,17 +125,11 @@ impl LogEngine {
         if now == self.upkeep.acted_term {
             return;
         }
-        if let (Some(term), Some(leader)) = &now {
-            let who = if *leader == core.server_id { "this server" } else { leader.as_str() };
-            log::info!("{who} leads in term {}", term.counter);
-        }
-        core.heartbeat_stats.follow(now.0.as_ref(), now.1.as_ref());
+        core.follow_leader(now.0.as_ref(), now.1.as_ref(), step);
         self.upkeep.acted_term = now;
         // Entries of the former term may be lost.
         self.upkeep.erased = Erased::default();
-        core.watch_near_servers(self.upkeep.acted_term.1.as_ref(), step);
         self.check_ready(core, step);
-        core.agenda.note_progress();
         // Operators' requests to the former leader.
         self.passed_on.keys().for_each(|conn| step.cm.resume(*conn));
         // Clients' messages that waited for a leader.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::domain::content::Role;
-use crate::domain::message::rules::{Forwarded, Request};
+use crate::domain::message::rules::{Forwarded, Handling};
 use crate::server::test_cluster::add_account;
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
@@ -59,7 +59,7 @@ fn client_of_follower(design: &str, kind: MessageType) -> (TestCluster, String, 
 
 #[test]
 fn every_type_of_request_is_answered_and_its_entry_reaches_the_leader() {
-    let requests = MessageType::ALL.iter().filter(|kind| kind.rules().request != Request::Never);
+    let requests = MessageType::ALL.iter().filter(|kind| kind.rules().request != Handling::Never);
     for (design, &kind) in requests.flat_map(|kind| [("sequencer", kind), ("raft", kind)]) {
         let (mut cluster, leader, alice) = client_of_follower(design, kind);
         let before = entries(&cluster, &leader).len();

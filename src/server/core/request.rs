@@ -1,0 +1,69 @@
+//! A request on its way from the node to the part that handles it, and how it can end.
+
+use std::time::Duration;
+
+use serde::Serialize;
+
+use crate::domain::{Message, RequestError};
+use crate::network::ConnId;
+use crate::server::core::Core;
+use crate::server::step::Step;
+
+/// A message of a client, an operator or a stranger.
+#[derive(Clone, Copy)]
+pub(crate) struct Request<'a> {
+    pub(crate) conn: ConnId,
+    /// The client's session, or the one that a CLIENT_JOIN asks for. Otherwise empty, like `user`.
+    pub(crate) session: &'a str,
+    pub(crate) user: &'a str,
+    pub(crate) msg: &'a Message,
+    pub(crate) step: &'a Step<'a>,
+}
+
+impl Request<'_> {
+    /// Sends `answer` to the sender.
+    pub(crate) fn send(&self, answer: &Message) {
+        self.step.cm.send_to_conn(self.conn, &answer.to_frame());
+    }
+
+    /// An answer of the request's own type.
+    pub(crate) fn answer(&self, core: &Core, content: &impl Serialize) -> Message {
+        let answer = Message::new(self.msg.message_type, core.server_id.as_str());
+        answer.with_id(&self.msg.message_id).with_content(content)
+    }
+
+    /// Sends such an [answer](Self::answer).
+    pub(crate) fn reply(&self, core: &Core, content: &impl Serialize) {
+        self.send(&self.answer(core, content));
+    }
+
+    /// Whether the sender has proven the cluster's key, or there is none. Only servers and operators have it.
+    pub(crate) fn is_trusted(&self, core: &Core) -> bool {
+        core.config.key.is_none() || self.step.cm.has_key(self.conn)
+    }
+}
+
+/// The end of a request, for now.
+pub(crate) type Handled<T = ()> = Result<T, Blocked>;
+
+/// Why a request was not completed: it has to wait, or it is refused.
+#[derive(Clone, Debug)]
+pub(crate) enum Blocked {
+    /// It has to wait. The error is for a client that has waited too long.
+    Wait(RequestError),
+    /// It has to wait for a specific answer, which resumes the connection, but no longer than the duration.
+    WaitForAnswer(RequestError, Duration),
+    /// It is refused.
+    Refuse(RequestError),
+}
+
+impl From<RequestError> for Blocked {
+    fn from(error: RequestError) -> Self {
+        Self::Refuse(error)
+    }
+}
+
+/// The error for a request that cannot be handled yet. It is retried.
+pub(crate) fn not_ready(message_id: &str, reason: &str) -> Blocked {
+    Blocked::Wait(RequestError::NotReady { message_id: message_id.into(), reason: reason.into() })
+}
