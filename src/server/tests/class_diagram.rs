@@ -11,13 +11,13 @@ use crate::domain::content::DiscoveryContent;
 use crate::domain::{Incarnation, Message, NodeId, Room, StampedChat};
 use crate::network::{ConnId, ConnectionManager, TCPConnection, UDPHandler};
 use crate::server::core::failure_detector::{ClientTimer, ServerTimer};
-use crate::server::core::{Blocked, Core};
+use crate::server::core::{Core, Handled, Request};
 use crate::server::election::ElectionModule;
 use crate::server::ring::multicast::CausalMulticastHandler;
 use crate::server::{FailureDetector, ServerNode, Step};
 
 type Connections<K> = Mutex<BTreeMap<K, Arc<TCPConnection>>>;
-type HandleJoinRoom = fn(&mut ServerNode, ConnId, &str, &Message, &Step<'_>) -> Result<(), Blocked>;
+type HandleJoinRoom = fn(&mut ServerNode, Request<'_>) -> Handled;
 type Deliver = fn(&mut CausalMulticastHandler, &StampedChat, &mut Room, &Step<'_>) -> Option<usize>;
 type ServerDiscovery = fn(&mut Core, &DiscoveryContent, Option<&NodeId>, &Step<'_>);
 type ClientDiscovery = fn(&mut Core, &str, usize, &Message, SocketAddr, &Step<'_>);
