@@ -89,6 +89,14 @@ impl Content {
         }
     }
 
+    /// The text, or the JSON of an object; empty if there is neither.
+    pub(crate) fn text_or_json(&self) -> &str {
+        match self {
+            Self::Object(raw) => raw.get(),
+            content => content.text(),
+        }
+    }
+
     /// Parses the object as a `T`; an absent content is parsed as `{}`.
     pub fn parse<T: DeserializeOwned>(&self) -> Result<T, serde_json::Error> {
         match self {

@@ -10,7 +10,7 @@ use super::live::for_strangers;
 use super::tracer::Standing;
 use super::words::words;
 use crate::domain::ids::partners;
-use crate::domain::{Content, Frame, Message, MessageType, NodeId};
+use crate::domain::{Frame, Message, MessageType, NodeId};
 use crate::storage::LogIndex;
 
 /// The party at the other end of a connection, as far as the trace knows.
@@ -101,17 +101,12 @@ impl Entry {
 
     /// The approximate memory that the entry uses, in bytes.
     pub fn weight(&self) -> usize {
-        let content = |content: &Content| match content {
-            Content::Empty => 0,
-            Content::Text(text) => text.len(),
-            Content::Object(raw) => raw.get().len(),
-        };
         256 + match &self.what {
             What::Sent { frame, .. } => frame.len(),
             What::Received { msg, .. } => {
                 let clocks = msg.vector_clock.iter().map(|clock| clock.timestamps.len());
                 // An entry of a clock takes about a hundred bytes.
-                content(&msg.content)
+                msg.content.text_or_json().len()
                     + msg.sender_id.len()
                     + msg.room_id.len()
                     + 100 * clocks.sum::<usize>()

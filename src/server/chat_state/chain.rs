@@ -25,7 +25,7 @@ use blake2::{Blake2b256, Digest};
 use serde::{Deserialize, Serialize};
 
 use crate::domain::content::TermStart;
-use crate::domain::{ChainHead, Content, Index, Message, MessageType};
+use crate::domain::{ChainHead, Index, Message, MessageType};
 
 /// The end of the chain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,11 +64,7 @@ impl Chain {
 
     /// Adds `entry`, which has this `index`.
     pub(super) fn add(&mut self, index: Index, entry: &Message) {
-        let text = match &entry.content {
-            Content::Empty => "",
-            Content::Text(text) => text,
-            Content::Object(raw) => raw.get(),
-        };
+        let text = entry.content.text_or_json();
         let (kind, session) = (entry.message_type.as_str(), entry.session.as_deref());
         self.fields.clear();
         self.fields.extend_from_slice(&index.to_le_bytes());

@@ -233,12 +233,7 @@ impl EntryLog {
 /// The approximate size of an entry on the wire, in bytes.
 pub fn size_of_entry(entry: &Message) -> usize {
     let texts = [&entry.message_id, &entry.sender_id, &entry.room_id];
-    let content = match &entry.content {
-        crate::domain::Content::Empty => 0,
-        crate::domain::Content::Text(text) => text.len(),
-        crate::domain::Content::Object(raw) => raw.get().len(),
-    };
-    150 + texts.map(String::len).iter().sum::<usize>() + content
+    150 + texts.map(String::len).iter().sum::<usize>() + entry.content.text_or_json().len()
 }
 
 #[cfg(test)]

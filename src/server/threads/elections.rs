@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::{ELECTION_BYTES_MAX, Shell};
-use crate::domain::{Content, MessageType};
+use crate::domain::MessageType;
 use crate::network::{ConnId, Inbound};
 use crate::server::server_node::ServerNode;
 
@@ -27,11 +27,7 @@ impl Shell {
     ) -> bool {
         match frame {
             Inbound::Message(msg) if is_of_election(msg.message_type) && node.is_peer(conn) => {
-                let bytes = match &msg.content {
-                    Content::Object(json) => json.get().len(),
-                    content => content.text().len(),
-                };
-                if bytes <= ELECTION_BYTES_MAX {
+                if msg.content.text_or_json().len() <= ELECTION_BYTES_MAX {
                     let _ = self.elections.0.try_send((conn, (*msg).clone()));
                 }
                 true
