@@ -63,7 +63,7 @@ pub struct Run {
     pub version: String,
     /// Whether the run began in an earlier file, which was full. Then this line continues the run in a new file, and
     /// has the number of the event before it.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub continues: bool,
 }
 
@@ -140,11 +140,6 @@ impl TraceEvent {
         // Cannot fail: it has only strings, numbers and maps with string keys.
         serde_json::to_string(self).expect("an event serialises")
     }
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it so")]
-fn is_false(value: &bool) -> bool {
-    !value
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it so")]

@@ -13,7 +13,6 @@
 //! The format is JSON lines, so that standard tools can read a snapshot. Indexes and counts are not saved, but rebuilt.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::io::{BufRead, Read, Write};
 use std::sync::Arc;
 
@@ -38,21 +37,14 @@ const VERSION: u32 = 4;
 const LINE_BYTES_MAX: u64 = 512 << 20;
 
 /// Why a snapshot cannot be read: it was truncated, changed, or has another version.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("line {line} of the snapshot: {reason}; fetch it again")]
 pub struct SnapshotError {
     /// The line with the error, from 1.
     pub line: usize,
     /// What is wrong in that line.
     pub reason: String,
 }
-
-impl fmt::Display for SnapshotError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {} of the snapshot: {}; fetch it again", self.line, self.reason)
-    }
-}
-
-impl std::error::Error for SnapshotError {}
 
 /// The first line.
 #[derive(Debug, Serialize, Deserialize)]

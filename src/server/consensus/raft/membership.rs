@@ -15,7 +15,6 @@
 //! rejoin by themselves.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Instant;
 
 use super::{RaftNode, Role, Step};
@@ -55,13 +54,20 @@ pub enum MembershipChange {
 }
 
 /// Why a leader refuses to change the configuration, in words for an operator.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeRefused {
     /// The same request can succeed a moment later without further action.
+    #[error("{0}")]
     Later(String),
     /// The request makes no sense for this configuration.
+    #[error("{0}")]
     Never(String),
     /// The remaining voters would have no majority.
+    #[error(
+        "of {}, who would be left to vote, {} of {} would have to be there; missing: {}; start what is missing, \
+         or remove that first",
+        names(.left), majority_of(.left.len()), .left.len(), names(.missing)
+    )]
     NoMajority {
         /// The remaining voters.
         left: Vec<NodeId>,
@@ -76,25 +82,6 @@ impl ChangeRefused {
         matches!(self, Self::Later(_))
     }
 }
-
-impl fmt::Display for ChangeRefused {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Later(reason) | Self::Never(reason) => f.write_str(reason),
-            Self::NoMajority { left, missing } => write!(
-                f,
-                "of {}, who would be left to vote, {} of {} would have to be there; missing: {}; start what is missing, \
-                 or remove that first",
-                names(left),
-                majority_of(left.len()),
-                left.len(),
-                names(missing)
-            ),
-        }
-    }
-}
-
-impl std::error::Error for ChangeRefused {}
 
 impl RaftNode {
     /// Leader: changes the configuration, with immediate effect. The change is permanent once the returned index is
