@@ -124,11 +124,7 @@ fn scalar(value: &Value) -> Option<String> {
     match value {
         Value::Bool(_) | Value::Number(_) => Some(value.to_string()),
         Value::String(text) => Some(shortened(text)),
-        Value::Object(place) => match (place.get("seq"), place.get("counter")) {
-            (Some(seq), _) => Some(seq.to_string()),
-            (None, Some(counter)) => Some(counter.to_string()),
-            (None, None) => None,
-        },
+        Value::Object(place) => place.get("seq").or(place.get("counter")).map(Value::to_string),
         Value::Null | Value::Array(_) => None,
     }
 }

@@ -261,10 +261,7 @@ impl ReplicatedStorage {
     pub fn from_snapshot(bytes: impl BufRead) -> Result<Self, SnapshotError> {
         let mut lines =
             LineReader { bytes, line: Vec::new(), number: 0, bytes_max: LINE_BYTES_MAX };
-        let head: Head = match lines.read()? {
-            Some(head) => head,
-            None => return Err(lines.fault("it is empty")),
-        };
+        let head: Head = lines.read()?.ok_or_else(|| lines.fault("it is empty"))?;
         if !(1..=VERSION).contains(&head.version) {
             let reason = format!("version {}; this program reads up to {VERSION}", head.version);
             return Err(lines.fault(reason));

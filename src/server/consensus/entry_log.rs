@@ -155,9 +155,7 @@ impl EntryLog {
             self.released = seq;
             self.packed.cut_after(seq);
         }
-        while self.terms.back().is_some_and(|(first, _)| *first > seq) {
-            self.terms.pop_back();
-        }
+        while self.terms.pop_back_if(|(first, _)| *first > seq).is_some() {}
     }
 
     /// Packs the oldest entries, none after `up_to`, until at most about `bytes_max` bytes are left as messages. Packed

@@ -54,9 +54,7 @@ impl RecordIndex {
 
     /// Forgets the entries after `seq`.
     pub(super) fn cut_after(&mut self, seq: Index) {
-        while self.runs.back().is_some_and(|run| run.seq > seq) {
-            self.runs.pop_back();
-        }
+        while self.runs.pop_back_if(|run| run.seq > seq).is_some() {}
         if let Some(run) = self.runs.back_mut() {
             run.entries = run.entries.min(seq - run.seq + 1);
         }
@@ -64,9 +62,7 @@ impl RecordIndex {
 
     /// Forgets entries up to `seq`, as far as no later one is described together with them.
     pub(super) fn forget_up_to(&mut self, seq: Index) {
-        while self.runs.front().is_some_and(|run| run.seq + run.entries <= seq + 1) {
-            self.runs.pop_front();
-        }
+        while self.runs.pop_front_if(|run| run.seq + run.entries <= seq + 1).is_some() {}
     }
 }
 

@@ -72,9 +72,7 @@ impl Ids {
 
     /// Removes the segments that end at or before `seq`.
     pub(super) fn forget_up_to(&mut self, seq: Index) {
-        while self.segments.front().is_some_and(|segment| segment.places.last() <= Some(seq)) {
-            self.segments.pop_front();
-        }
+        while self.segments.pop_front_if(|segment| segment.places.last() <= Some(seq)).is_some() {}
     }
 }
 

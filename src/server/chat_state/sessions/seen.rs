@@ -121,10 +121,7 @@ impl Seen {
             }
             None => None,
         };
-        if self.runs.front().is_some_and(|run| !matches!(run, Run::Numbers(run) if !run.is_empty()))
-        {
-            self.runs.pop_front();
-        }
+        self.runs.pop_front_if(|run| !matches!(run, Run::Numbers(run) if !run.is_empty()));
         self.len -= 1;
         let beyond = oldest.map_or(0, |n| n.saturating_add(1));
         self.forgotten = self.forgotten.max(beyond);

@@ -83,11 +83,8 @@ impl Journal {
 
     /// The next message that may be sent.
     pub(super) fn pop_ready(&mut self) -> Option<(NodeId, Message)> {
-        let (record, ..) = self.waiting.front()?;
-        if *record > self.synced && !planted::vote_before_sync() {
-            return None;
-        }
-        self.waiting.pop_front().map(|(_, to, msg)| (to, msg))
+        let is_ready = |record| record <= self.synced || planted::vote_before_sync();
+        self.waiting.pop_front_if(|(record, ..)| is_ready(*record)).map(|(_, to, msg)| (to, msg))
     }
 }
 

@@ -190,10 +190,9 @@ impl Snapshots {
             self.refused = Some((from.clone(), head));
             return 0;
         }
-        if self.incoming.as_ref().is_none_or(|incoming| incoming.head != head) {
-            self.incoming = Some(Snapshot { head, state: Arc::default() });
-        }
-        let Some(incoming) = &mut self.incoming else { return 0 };
+        self.incoming.take_if(|incoming| incoming.head != head);
+        let incoming =
+            self.incoming.get_or_insert_with(|| Snapshot { head, state: Arc::default() });
         let here = incoming.state.len() as u64;
         if here >= total && total > 0 {
             return total;
