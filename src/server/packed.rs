@@ -39,38 +39,30 @@ struct Block {
     last: Index,
     /// The offsets of the complete rows.
     restarts: Box<[u32]>,
-    text: Text,
-}
-
-#[derive(Debug)]
-enum Text {
-    Plain(Box<[u8]>),
-    Packed { bytes: Box<[u8]>, unpacked: usize },
+    text: Box<[u8]>,
+    /// If `text` is compressed, its length before that.
+    unpacked: Option<usize>,
 }
 
 impl Block {
     fn is_packed(&self) -> bool {
-        matches!(self.text, Text::Packed { .. })
+        self.unpacked.is_some()
     }
 
     /// Its size in memory, in bytes.
     fn bytes(&self) -> usize {
-        let (Text::Plain(bytes) | Text::Packed { bytes, .. }) = &self.text;
-        bytes.len()
+        self.text.len()
     }
 
     /// Returns the block compressed; `None` if it is already, or has a long text.
     fn pack(&self) -> Option<Self> {
-        let Text::Plain(text) = &self.text else { return None };
-        if self.restarts.len() == 1 && text.len() > BLOCK_BYTES + BLOCK_BYTES / 4 {
+        let is_long = self.restarts.len() == 1 && self.bytes() > BLOCK_BYTES + BLOCK_BYTES / 4;
+        if self.is_packed() || is_long {
             return None;
         }
-        let bytes = lz4_flex::block::compress(text).into_boxed_slice();
-        Some(Self {
-            last: self.last,
-            restarts: self.restarts.clone(),
-            text: Text::Packed { bytes, unpacked: text.len() },
-        })
+        let text = lz4_flex::block::compress(&self.text).into_boxed_slice();
+        let (last, restarts) = (self.last, self.restarts.clone());
+        Some(Self { last, restarts, text, unpacked: Some(self.bytes()) })
     }
 }
 
@@ -88,19 +80,11 @@ impl Reader {
         rows::from(self.text_of(block), &block.restarts, first)
     }
 
-    /// The row at `seq` of `block`.
-    fn get<'a>(&'a mut self, block: &'a Arc<Block>, seq: Index) -> Option<Row<'a>> {
-        self.rows_from(block, seq).next().filter(|row| row.seq == seq)
-    }
-
     fn text_of<'a>(&'a mut self, block: &'a Arc<Block>) -> &'a [u8] {
-        let (packed, length) = match &block.text {
-            Text::Plain(text) => return text,
-            Text::Packed { bytes, unpacked } => (bytes, *unpacked),
-        };
+        let Some(length) = block.unpacked else { return &block.text };
         if self.0.as_ref().is_none_or(|(here, _)| !Arc::ptr_eq(here, block)) {
             // The data has not left memory since it was compressed.
-            let text = lz4_flex::block::decompress(packed, length).expect("a block unpacks");
+            let text = lz4_flex::block::decompress(&block.text, length).expect("a block unpacks");
             self.0 = Some((block.clone(), text.into()));
         }
         self.0.as_ref().map_or(&[], |(_, text)| text)
@@ -162,7 +146,8 @@ impl Packed {
         if self.tail.is_from(seq) {
             return self.tail.iter_from(seq).next().filter(|row| row.seq == seq);
         }
-        reader.get(self.blocks.get(self.block_of(seq))?, seq)
+        let block = self.blocks.get(self.block_of(seq))?;
+        reader.rows_from(block, seq).next().filter(|row| row.seq == seq)
     }
 
     /// The position of the block with the index `seq`, or of the next one.
@@ -201,16 +186,13 @@ impl Packed {
 
     /// Removes the rows after `seq`.
     pub(super) fn cut_after(&mut self, seq: Index) {
-        let kept = |row: Row| if row.seq <= seq { row.to_message() } else { None };
         if self.tail.is_from(seq + 1) {
-            self.tail = Arc::new(copy_of(self.tail.iter_from(0), kept));
+            self.tail = Arc::new(copy_up_to(self.tail.iter_from(0), seq));
             return;
         }
         self.blocks.truncate(self.block_of(seq + 1) + 1);
-        if self.blocks.back().is_some_and(|block| block.last > seq)
-            && let Some(cut) = self.blocks.pop_back()
-        {
-            self.tail = Arc::new(copy_of(Reader::default().rows_from(&cut, 0), kept));
+        if let Some(cut) = self.blocks.pop_back_if(|block| block.last > seq) {
+            self.tail = Arc::new(copy_up_to(Reader::default().rows_from(&cut, 0), seq));
         }
         self.block_bytes = self.blocks.iter().map(|block| block.bytes()).sum();
     }
@@ -218,8 +200,8 @@ impl Packed {
     /// Removes the rows up to `seq`.
     pub(super) fn forget_up_to(&mut self, seq: Index) {
         self.forgotten = self.forgotten.max(seq);
-        while self.blocks.front().is_some_and(|block| block.last <= seq) {
-            self.block_bytes -= self.blocks.pop_front().map_or(0, |block| block.bytes());
+        while let Some(block) = self.blocks.pop_front_if(|block| block.last <= seq) {
+            self.block_bytes -= block.bytes();
         }
         if self.tail.last() <= seq && !self.tail.is_empty() {
             self.tail = Arc::default();
@@ -227,14 +209,11 @@ impl Packed {
     }
 }
 
-/// A copy of `rows` with these messages; rows without one are left out.
-fn copy_of<'a>(
-    rows: impl Iterator<Item = Row<'a>>,
-    message: impl Fn(Row<'a>) -> Option<Message>,
-) -> Rows {
+/// A copy of the `rows` up to `seq`; rows that cannot be read are left out.
+fn copy_up_to<'a>(rows: impl Iterator<Item = Row<'a>>, seq: Index) -> Rows {
     let mut copy = Rows::default();
-    for row in rows {
-        if let Some(msg) = message(row) {
+    for row in rows.filter(|row| row.seq <= seq) {
+        if let Some(msg) = row.to_message() {
             copy.push(row.seq, &msg, msg.timestamp);
         }
     }

@@ -184,11 +184,8 @@ impl Rows {
 
     /// Turns the rows into an immutable block.
     pub(super) fn seal(self) -> super::Block {
-        super::Block {
-            last: self.last,
-            restarts: self.restarts.into_boxed_slice(),
-            text: super::Text::Plain(self.bytes.into_boxed_slice()),
-        }
+        let (restarts, text) = (self.restarts.into(), self.bytes.into());
+        super::Block { last: self.last, restarts, text, unpacked: None }
     }
 }
 
@@ -257,9 +254,15 @@ pub(super) fn from<'a>(
     first: Index,
 ) -> impl Iterator<Item = Row<'a>> {
     let restart = restart_before(bytes, restarts, first);
-    let rest = restarts.get(restart).and_then(|at| bytes.get(*at as usize..)).unwrap_or_default();
-    let before = Row { seq: 0, ms: 0, form: 0, term: None, room_id: "", body: &[] };
-    let all = All { rest, rows: restart * RESTART_EVERY, before };
+    let mut rest =
+        restarts.get(restart).and_then(|at| bytes.get(*at as usize..)).unwrap_or_default();
+    let blank = Row { seq: 0, ms: 0, form: 0, term: None, room_id: "", body: &[] };
+    let mut row = blank;
+    let all = (0_usize..).map_while(move |count| {
+        let before = if count.is_multiple_of(RESTART_EVERY) { blank } else { row };
+        row = take_row(&mut rest, before)?;
+        Some(row)
+    });
     all.skip_while(move |row| row.seq < first)
 }
 
@@ -272,40 +275,20 @@ fn restart_before(bytes: &[u8], restarts: &[u32], seq: Index) -> usize {
     restarts.partition_point(is_before).saturating_sub(1)
 }
 
-struct All<'a> {
-    rest: &'a [u8],
-    /// The number of rows before `rest`.
-    rows: usize,
-    before: Row<'a>,
-}
-
-impl<'a> Iterator for All<'a> {
-    type Item = Row<'a>;
-
-    fn next(&mut self) -> Option<Row<'a>> {
-        let (form, rest) = self.rest.split_first()?;
-        self.rest = rest;
-        let rest = &mut self.rest;
-        let restarts = self.rows.is_multiple_of(RESTART_EVERY);
-        self.rows += 1;
-        if restarts {
-            (self.before.seq, self.before.ms) = (0, 0);
-            (self.before.term, self.before.room_id) = (None, "");
-        }
-        let mut row = Row { form: *form, ..self.before };
-        row.seq = row.seq.wrapping_add(take_number(rest)?);
-        if form & TERM != 0 {
-            let counter = take_number(rest)?;
-            row.term = Some((counter, text(take_text(rest)?)?));
-        }
-        if form & ROOM != 0 {
-            row.room_id = text(take_text(rest)?)?;
-        }
-        row.ms = row.ms.wrapping_add(take_number(rest)?);
-        row.body = take_text(rest)?;
-        self.before = row;
-        Some(row)
+/// Takes the next row. What it leaves out is as in the row `before`.
+fn take_row<'a>(rest: &mut &'a [u8], before: Row<'a>) -> Option<Row<'a>> {
+    let mut row = Row { form: *rest.split_off_first()?, ..before };
+    row.seq = row.seq.wrapping_add(take_number(rest)?);
+    if row.form & TERM != 0 {
+        let counter = take_number(rest)?;
+        row.term = Some((counter, text(take_text(rest)?)?));
     }
+    if row.form & ROOM != 0 {
+        row.room_id = text(take_text(rest)?)?;
+    }
+    row.ms = row.ms.wrapping_add(take_number(rest)?);
+    row.body = take_text(rest)?;
+    Some(row)
 }
 
 fn text(bytes: &[u8]) -> Option<&str> {

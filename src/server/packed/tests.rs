@@ -101,10 +101,7 @@ fn old_blocks_are_compressed_and_the_newest_is_not() {
     let is_packed: Vec<bool> = packed.blocks.iter().map(|block| block.is_packed()).collect();
     let (newest, old) = is_packed.split_last().unwrap();
     assert!(!newest && old.iter().all(|packed| *packed));
-    let size = |block: &Block| match &block.text {
-        Text::Plain(bytes) | Text::Packed { bytes, .. } => bytes.len(),
-    };
-    assert!(size(&packed.blocks[0]) < BLOCK_BYTES / 3);
+    assert!(packed.blocks[0].bytes() < BLOCK_BYTES / 3);
     assert!(all(&packed) == messages);
 }
 
