@@ -12,6 +12,7 @@
 //!
 //! The format is JSON lines, so that standard tools can read a snapshot. Indexes and counts are not saved, but rebuilt.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io::{BufRead, Read, Write};
 use std::sync::Arc;
@@ -70,14 +71,16 @@ struct Head {
     lines: usize,
 }
 
-#[derive(Deserialize)]
+/// A line after the first.
+#[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Line {
+enum Line<'a> {
     Session(String, SavedSession),
-    User(String, UserNotes),
-    Rules(String, RoomRules),
+    User(String, Arc<UserNotes>),
+    Rules(String, Arc<RoomRules>),
     Online(String, Online),
-    Place(String, SavedPlace),
+    /// There is one for each message, so the name of the room is borrowed for writing.
+    Place(Cow<'a, str>, SavedPlace),
     Forgotten(String, Index),
 }
 
@@ -93,18 +96,6 @@ pub struct Online {
     pub away: bool,
     /// The user and the rooms.
     pub presence: SessionPresence,
-}
-
-/// A [`Line`] to be written.
-#[derive(Serialize)]
-#[serde(rename_all = "snake_case")]
-enum LineRef<'a> {
-    Session(&'a str, SavedSession),
-    User(&'a str, &'a UserNotes),
-    Rules(&'a str, &'a RoomRules),
-    Online(&'a str, &'a Online),
-    Place(&'a str, SavedPlace),
-    Forgotten(&'a str, Index),
 }
 
 /// A [`RoomEntry`] with its message.
@@ -171,24 +162,24 @@ impl FrozenStorage {
         let mut sessions: Vec<&Session> = self.sessions.iter().map(AsRef::as_ref).collect();
         sessions.sort_unstable_by_key(|session| session.id());
         for session in sessions {
-            lines.write(&LineRef::Session(session.id(), session.to_saved()));
+            lines.write(&Line::Session(session.id().into(), session.to_saved()));
         }
         for (user, notes) in &self.notes.users {
-            lines.write(&LineRef::User(user, notes));
+            lines.write(&Line::User(user.clone(), notes.clone()));
         }
         for (room_id, rules) in &self.notes.rooms {
-            lines.write(&LineRef::Rules(room_id, rules));
+            lines.write(&Line::Rules(room_id.clone(), rules.clone()));
         }
         for (session, online) in &self.online {
-            lines.write(&LineRef::Online(session, online));
+            lines.write(&Line::Online(session.clone(), online.clone()));
         }
         for (room_id, seq) in &self.forgotten {
-            lines.write(&LineRef::Forgotten(room_id, *seq));
+            lines.write(&Line::Forgotten(room_id.clone(), *seq));
         }
         for (room_id, history) in &self.rooms {
             history.visit(|place, msg| {
                 if let Some(place) = SavedPlace::new(place, msg) {
-                    lines.write(&LineRef::Place(room_id, place));
+                    lines.write(&Line::Place(room_id.into(), place));
                 }
             });
         }
@@ -282,8 +273,8 @@ impl ReplicatedStorage {
             let mut seq = 0;
             match line {
                 Line::Session(id, session) => storage.sessions.restore(id, session),
-                Line::User(user, notes) => _ = storage.notes.users.insert(user, notes.into()),
-                Line::Rules(room_id, it) => _ = storage.notes.rooms.insert(room_id, it.into()),
+                Line::User(user, notes) => _ = storage.notes.users.insert(user, notes),
+                Line::Rules(room_id, it) => _ = storage.notes.rooms.insert(room_id, it),
                 Line::Online(session, online) => _ = storage.online.insert(session, online),
                 Line::Forgotten(room_id, up_to) => {
                     storage.messages.restore_forgotten(&room_id, up_to);
