@@ -83,12 +83,6 @@ impl Login {
     pub(crate) fn token(self) -> Option<TokenId> {
         self.token
     }
-
-    /// The login of a registration, if it has one.
-    fn of(registration: &Registration) -> Option<Self> {
-        let Registration { authenticated, checked, token, .. } = *registration;
-        authenticated.then_some(Self { checked, token })
-    }
 }
 
 impl Account {
@@ -159,28 +153,23 @@ impl Account {
     }
 }
 
-/// Whether a session with this login may act under the name `user`. A name with an account needs a login that still
-/// counts; a name without one needs none. A login to an account that was removed does not count either.
-pub(super) fn accepts(
-    accounts: &BTreeMap<String, Account>,
-    user: &str,
-    login: Option<&Login>,
-    now_ms: u64,
-) -> bool {
-    match (accounts.get(user), login) {
-        (Some(account), Some(login)) => account.accepts(login, now_ms),
-        (account, login) => account.is_none() && login.is_none(),
-    }
-}
-
 impl ReplicatedStorage {
-    fn is_valid(&self, session: &Session) -> bool {
-        accepts(&self.accounts, &session.user, session.login.as_ref(), self.log_time_ms)
+    /// Whether a session with this login may act under the name `user`. A name with an account needs a login that still
+    /// counts; a name without one needs none. A login to an account that was removed does not count either.
+    pub(super) fn accepts(&self, user: &str, login: Option<Login>, now_ms: u64) -> bool {
+        match (self.accounts.get(user), login) {
+            (Some(account), Some(login)) => account.accepts(&login, now_ms),
+            (account, login) => account.is_none() && login.is_none(),
+        }
+    }
+
+    pub(super) fn is_valid(&self, session: &Session) -> bool {
+        self.accepts(&session.user, session.login, self.log_time_ms)
     }
 
     /// Whether a login to the account `user` still counts. Its password or `token` was checked at the index `checked`.
     pub fn accepts_login(&self, user: &str, checked: Index, token: Option<TokenId>) -> bool {
-        accepts(&self.accounts, user, Some(&Login { checked, token }), self.log_time_ms)
+        self.accepts(user, Some(Login { checked, token }), self.log_time_ms)
     }
 
     /// Whether `session` may act as `user`, now that it is connected under this name.
@@ -200,7 +189,7 @@ impl ReplicatedStorage {
     /// Whether the login of `session` counts now, but not at the log time `later_ms`.
     pub fn is_logged_out_by(&self, session: &str, later_ms: u64) -> bool {
         let known = self.sessions.get(session).filter(|known| self.is_valid(known));
-        known.is_some_and(|it| !accepts(&self.accounts, &it.user, it.login.as_ref(), later_ms))
+        known.is_some_and(|it| !self.accepts(&it.user, it.login, later_ms))
     }
 
     /// The name and the role of the account of `session`. The role is `None` if it has not logged in.
@@ -228,14 +217,15 @@ impl ReplicatedStorage {
         registration: Registration,
         seq: Index,
     ) -> Result<Option<Login>, Refusal> {
-        let login = Login::of(&registration);
+        let Registration { authenticated, checked, token, .. } = registration;
+        let login = authenticated.then_some(Login { checked, token });
         let Some(verifier) = registration.verifier else { return Ok(login) };
         let now_ms = self.log_time_ms;
-        match (self.accounts.get_mut(user), registration.token) {
+        match (self.accounts.get_mut(user), token) {
             // With `--registration open`, the first password of a name creates its account.
             (None, None) => {
                 // Logins to a removed account of this name must not count. Those of data format 0 were all checked at index 0.
-                let password_since = if registration.checked == 0 { 0 } else { seq };
+                let password_since = if checked == 0 { 0 } else { seq };
                 let login = login.map(|login| Login { checked: password_since, ..login });
                 let account = Account::new(seq, Role::default());
                 let account = Account { verifier: Some(verifier), password_since, ..account };

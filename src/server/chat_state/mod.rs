@@ -26,7 +26,6 @@
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
-use std::sync::Arc;
 
 use crate::domain::content::{Deletion, Registration, Statistics};
 use crate::domain::ids::partners;
@@ -49,7 +48,6 @@ pub(crate) mod store;
 
 pub use access::Access;
 use access::AccessLists;
-use accounts::accepts;
 pub use accounts::{Account, Login};
 use chain::Chain;
 pub use dropped::{Erasure, dropped_by};
@@ -225,8 +223,7 @@ impl ReplicatedStorage {
         let message_id = &entry.message_id;
         let known = self.sessions.get(id).filter(|known| known.user == entry.sender_id);
         let Some(session) = known else { return Applied::Refused(Refusal::Expired) };
-        let login = session.login.as_ref();
-        if !accepts(&self.accounts, &session.user, login, self.log_time_ms) {
+        if !self.is_valid(session) {
             return Applied::Refused(Refusal::NotAuthenticated);
         }
         if session.contains(message_id) && !planted::no_duplicate_check() {
@@ -241,7 +238,7 @@ impl ReplicatedStorage {
             return Applied::Refused(Refusal::NotAllowed);
         }
         if let Some(session) = self.sessions.get_mut(id) {
-            Arc::make_mut(session).remember(message_id, self.log_time_ms);
+            session.remember(message_id, self.log_time_ms);
         }
         // Not the entry's own time: a new leader does not know the timestamps of entries that its predecessor has not
         // committed.
@@ -302,7 +299,7 @@ impl ReplicatedStorage {
             Ok(login) => login.or(former),
             Err(refusal) => return Applied::Refused(refusal),
         };
-        if !accepts(&self.accounts, user, login.as_ref(), self.log_time_ms) {
+        if !self.accepts(user, login, self.log_time_ms) {
             return Applied::Refused(Refusal::NotAuthenticated);
         }
         let is_owner = self.sessions.guest(user).is_some_and(|owner| owner.id() == id);

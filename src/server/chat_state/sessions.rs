@@ -174,8 +174,8 @@ impl Sessions {
     }
 
     /// Like the method above, but mutable.
-    pub(super) fn get_mut(&mut self, id: &str) -> Option<&mut Arc<Session>> {
-        self.by_id.get_mut(id)
+    pub(super) fn get_mut(&mut self, id: &str) -> Option<&mut Session> {
+        self.by_id.get_mut(id).map(Arc::make_mut)
     }
 
     /// How many are remembered.
@@ -210,7 +210,7 @@ impl Sessions {
             self.by_age.insert((now_ms, id.clone()));
             self.by_id.insert(id.clone(), Arc::new(Session::new(&id)));
         }
-        if let Some(session) = self.by_id.get_mut(id).map(Arc::make_mut) {
+        if let Some(session) = self.get_mut(id) {
             session.user = user.into();
             session.login = login;
             session.used_ms = now_ms;
@@ -237,7 +237,7 @@ impl Sessions {
 
     /// The guest session `id` takes another name with the entry `seq`.
     pub(super) fn rename(&mut self, id: &str, user: &str, seq: Index) {
-        let Some(session) = self.by_id.get_mut(id).map(Arc::make_mut) else { return };
+        let Some(session) = self.get_mut(id) else { return };
         let former = std::mem::replace(&mut session.user, user.into());
         if session.since > 0 {
             self.guests.remove(&former);
@@ -319,7 +319,7 @@ mod tests {
                     sessions.register(&id, "alice", None, now_ms);
                     plain.insert(id, now_ms);
                 } else if let Some(session) = sessions.get_mut(&id) {
-                    Arc::make_mut(session).remember("x", now_ms);
+                    session.remember("x", now_ms);
                     plain.insert(id, now_ms);
                 }
                 sessions.forget(now_ms);

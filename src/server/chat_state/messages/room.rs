@@ -86,23 +86,17 @@ impl RoomHistory {
             while let Some((seq, of)) = deletions.next_if(|(seq, _)| *seq < row.seq) {
                 visit(RoomEntry::Deletion { seq, of }, None);
             }
-            visit(self.place_of_message(row.seq), row.to_message());
+            visit(self.place(row.seq), row.to_message());
             true
         });
         deletions.for_each(|(seq, of)| visit(RoomEntry::Deletion { seq, of }, None));
     }
 
-    fn place_of_message(&self, seq: Index) -> RoomEntry {
-        match self.gone.get(&seq) {
-            Some(by) => RoomEntry::Tombstone { seq, by: *by },
-            None => RoomEntry::Message(seq),
-        }
-    }
-
     fn place(&self, seq: Index) -> RoomEntry {
-        match self.deletions.get(&seq) {
-            Some(of) => RoomEntry::Deletion { seq, of: *of },
-            None => self.place_of_message(seq),
+        match (self.deletions.get(&seq), self.gone.get(&seq)) {
+            (Some(of), _) => RoomEntry::Deletion { seq, of: *of },
+            (None, Some(by)) => RoomEntry::Tombstone { seq, by: *by },
+            (None, None) => RoomEntry::Message(seq),
         }
     }
 }
