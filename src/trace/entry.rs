@@ -197,17 +197,16 @@ fn meet(event: &mut TraceEvent, who: &Who) {
 }
 
 fn describe(mut event: TraceEvent, msg: &Message, user: Option<&str>) -> TraceEvent {
+    event.message_type = Some(msg.message_type.as_str().into());
     if partners(&msg.room_id).is_some() {
         // Not even an operator learns who talks with whom.
         event.clients.clear();
         event.session.clear();
         event.say = "a private message".into();
-        event.message_type = Some(msg.message_type.as_str().into());
         return event;
     }
     let said = words(msg, user);
     (event.say, event.about) = (said.say, said.about);
-    event.message_type = Some(msg.message_type.as_str().into());
     event.id.clone_from(&msg.message_id);
     event.room.clone_from(&msg.room_id);
     event.term = msg.term.as_ref().map(ToString::to_string).unwrap_or_default();

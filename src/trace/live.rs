@@ -163,12 +163,6 @@ impl Outputs {
     pub fn close(&self) {
         self.0.sinks.lock().iter().for_each(|output| output.sink.close());
     }
-
-    fn remove(&self, id: u64) {
-        let mut sinks = self.0.sinks.lock();
-        sinks.retain(|output| output.id != id);
-        self.0.note(&sinks);
-    }
 }
 
 impl Sink for Outputs {
@@ -214,7 +208,9 @@ impl Watch {
 
 impl Drop for Watch {
     fn drop(&mut self) {
-        self.outputs.remove(self.id);
+        let mut sinks = self.outputs.0.sinks.lock();
+        sinks.retain(|output| output.id != self.id);
+        self.outputs.0.note(&sinks);
     }
 }
 
