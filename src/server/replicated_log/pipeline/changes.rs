@@ -17,7 +17,7 @@
 //! A dropped change gets no answer from the leader. Its server answers when it applies the first copy, or else sends the client away after
 //! [`WAIT_MAX`]. Nothing here is replicated state: an entry has the same effect in all versions.
 //!
-//! Leaves out: changes that a server of version 0.1 forwards or appends. READ, DELETE and RENAME cannot undo what somebody else did.
+//! Leaves out: changes that a server of version 0.1 forwards or appends. The other commands cannot undo what somebody else did.
 
 use std::collections::BTreeMap;
 use std::mem;
