@@ -138,6 +138,7 @@ fn draw(
 ) -> Result<(), Box<dyn std::error::Error>> {
     let sizes: Vec<f64> = rows.iter().map(|row| row.servers as f64).collect();
     let lowest = 0.8;
+    let marks = panel.marks.iter().copied().filter(|mark| *mark <= panel.highest);
     // The names at the end of lines need room.
     let widest = if panel.names.iter().any(|(_, _, (x, _))| *x >= END) { 260.0 } else { 75.0 };
     let mut chart = ChartBuilder::on(area)
@@ -147,7 +148,7 @@ fn draw(
         .y_label_area_size(52)
         .build_cartesian_2d(
             (2.7..widest).log_scale().with_key_points(sizes),
-            (lowest..panel.highest).log_scale().with_key_points(panel.marks.to_vec()),
+            (lowest..panel.highest).log_scale().with_key_points(marks.collect()),
         )?;
     chart
         .configure_mesh()
