@@ -263,7 +263,7 @@ pub enum MetadataContent {
 }
 
 /// CLIENT_JOIN, CLIENT_LEAVE, JOIN_ROOM and LEAVE_ROOM between servers; `sender_id` is the user.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Presence {
     /// The user's session.
     #[serde(deserialize_with = "session")]

@@ -12,15 +12,14 @@
 use std::any::Any;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
-use std::sync::Arc;
 use std::time::Instant;
 
 use crate::domain::content::{ClientJoin, Hello, JoinRoom, Status, Welcome};
 use crate::domain::ids::{Name, Named};
-use crate::domain::{Address, Chat, ClusterId, Message, MessageType, NodeId, RequestError, Term};
+use crate::domain::{Address, ClusterId, MessageType, NodeId, RequestError, Term};
 use crate::network::ConnId;
 use crate::server::ServerState;
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
 use crate::server::step::Step;
 use crate::storage::LogEvent;
 use crate::trace::view::DesignView;
@@ -112,14 +111,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
     }
 
     /// Accepts `session`, and adds to `welcome` what the design knows.
-    fn welcome(
-        &mut self,
-        _core: &Core,
-        _session: &str,
-        _join: &ClientJoin,
-        _welcome: &mut Welcome,
-    ) {
-    }
+    fn welcome(&mut self, _: &Core, _session: &str, _: &ClientJoin, _: &mut Welcome) {}
 
     /// Handles JOIN_ROOM: the client becomes a member and is sent the history that it asked for, or the request waits.
     fn join_room(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled;
@@ -129,13 +121,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
 
     /// Handles CHATs of a member in one room: the first, and as many others as possible now. Returns the number
     /// handled.
-    fn publish(
-        &mut self,
-        core: &mut Core,
-        session: &Arc<str>,
-        chats: &[Chat],
-        step: &Step,
-    ) -> Handled<usize>;
+    fn publish(&mut self, core: &mut Core, sent: ChatRequest) -> Handled<usize>;
 
     /// Handles a client's question or command, or waits for the latest entries for its HEARTBEAT. Handles MEMBER or ACCOUNT of an
     /// operator, who has no session and may only list the members unless it is trusted.
@@ -148,13 +134,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
     }
 
     /// Handles a message of another server. False if the core has to handle it too.
-    fn peer_message(
-        &mut self,
-        core: &mut Core,
-        from: &NodeId,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<bool, RequestError>;
+    fn peer_message(&mut self, core: &mut Core, peer: PeerMessage) -> Result<bool, RequestError>;
 
     /// Handles an event of a connection, a session or another server.
     fn on_event(&mut self, core: &mut Core, event: CoreEvent, step: &Step);

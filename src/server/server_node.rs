@@ -33,7 +33,7 @@ use crate::domain::{Chat, Message, NodeId, ServerState, Term};
 use crate::network::ConnId;
 use crate::server::core::connections::Role;
 use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
 use crate::server::engine::{CoreEvent, Engine};
 use crate::server::step::{Flow, Step};
 use inbound::log_message;
@@ -122,9 +122,14 @@ impl ServerNode {
         let flow = match role {
             None => Flow::Close,
             Some(Role::New) => self.process_request(conn, "", msg, step),
-            Some(Role::Peer(node_id)) => self.process_peer_message(conn, &node_id, msg, step),
+            Some(Role::Peer(ref from)) => {
+                self.process_peer_message(conn, PeerMessage { from, msg, step })
+            }
             Some(Role::Client(session)) => match Chat::of(msg) {
-                Some(chat) => self.handle_chats(conn, &session, &[chat], step).1,
+                Some(chat) => {
+                    self.handle_chats(ChatRequest { conn, session: &session, chats: &[chat], step })
+                        .1
+                }
                 None => self.process_request(conn, &session, msg, step),
             },
         };

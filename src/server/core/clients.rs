@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::domain::{Message, MessageType, RequestError};
 use crate::network::ConnId;
 use crate::server::core::connections::{LocalClient, Role};
-use crate::server::core::{Blocked, Core, not_ready};
+use crate::server::core::{Blocked, Core, Request, not_ready};
 use crate::server::step::Step;
 
 /// How many messages of the history a joining client receives by default.
@@ -31,14 +31,9 @@ impl Core {
         }
     }
 
-    /// Makes `conn` the connection of `session` and its user, who may have logged in.
-    pub(crate) fn attach_client(
-        &mut self,
-        conn: ConnId,
-        session: &str,
-        (user, logged_in): (&str, bool),
-        may_return: bool,
-    ) {
+    /// Makes the connection of `request` that of its session. Its user may have logged in.
+    pub(crate) fn attach_client(&mut self, request: Request, logged_in: bool, may_return: bool) {
+        let Request { conn, session, user, .. } = request;
         log::info!("{user} connected");
         let client = LocalClient {
             conn,
@@ -52,23 +47,6 @@ impl Core {
             conn.role = Role::Client(session.into());
             conn.login = logged_in.then(|| user.into());
             conn.work = self.limits.work.of_newcomer(conn.addr.ip());
-        }
-    }
-
-    /// Announces the join to the other servers if `newly`, and to the members here if `entered`.
-    pub(crate) fn tell_joined(
-        &mut self,
-        session: &str,
-        room_id: &str,
-        newly: bool,
-        entered: bool,
-        step: &Step,
-    ) {
-        if newly {
-            self.announce(MessageType::JoinRoom, session, room_id, step);
-        }
-        if entered && let Some(client) = self.clients.get(session) {
-            self.tell_entered(&client.user, session, room_id, step);
         }
     }
 

@@ -14,10 +14,9 @@ use std::collections::BTreeSet;
 
 use crate::domain::content::Limit;
 use crate::domain::{Chat, NodeId};
-use crate::network::ConnId;
 use crate::server::core::clients::WAITING_BYTES_MAX;
 use crate::server::core::neighbours::SERVERS_MAX;
-use crate::server::core::{Core, Handled, not_ready};
+use crate::server::core::{ChatRequest, Core, Handled, not_ready};
 use crate::server::step::Step;
 
 mod guests;
@@ -51,18 +50,13 @@ pub(crate) struct Limits {
 }
 
 impl Core {
-    /// The first of `chats` that the limits of `session` allow in this step: at least one, or else the reason.
-    pub(crate) fn admit_chats<'a, 'text>(
-        &mut self,
-        conn: ConnId,
-        session: &str,
-        chats: &'a [Chat<'text>],
-        step: &Step,
-    ) -> Handled<&'a [Chat<'text>]> {
+    /// The first CHATs that the limits of their sender allow in this step: at least one, or else the reason.
+    pub(crate) fn admit_chats<'a>(&mut self, sent: ChatRequest<'a>) -> Handled<&'a [Chat<'a>]> {
+        let ChatRequest { conn, session, chats, step } = sent;
         let message_id = chats[0].message_id;
         self.may_store(session, message_id)?;
         self.may_write(session, message_id, step)?;
-        if self.clients.get(session).is_some_and(|it| it.waiting_bytes >= WAITING_BYTES_MAX) {
+        if self.clients.get(&**session).is_some_and(|it| it.waiting_bytes >= WAITING_BYTES_MAX) {
             return Err(not_ready(message_id, "too many messages wait for their acknowledgement"));
         }
         let chats = if self.is_crowded(conn) { &chats[..1] } else { chats };
@@ -74,14 +68,9 @@ impl Core {
         Ok(last.map_or(chats, |last| &chats[..=last]))
     }
 
-    /// Charges `session` for the `chats` that the engine has taken.
-    pub(crate) fn charge_chats(
-        &mut self,
-        conn: ConnId,
-        session: &str,
-        chats: &[Chat],
-        step: &Step,
-    ) {
+    /// Charges the sender for the CHATs that the engine has taken.
+    pub(crate) fn charge_chats(&mut self, sent: ChatRequest) {
+        let ChatRequest { conn, session, chats, step } = sent;
         let bytes = self.charge_texts(conn, chats, step);
         self.note_written(session, chats.len(), bytes, step);
     }

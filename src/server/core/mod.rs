@@ -54,7 +54,7 @@ pub mod time_sync;
 pub(crate) mod users;
 pub mod watchers;
 
-pub(crate) use request::{Blocked, Handled, Request, not_ready};
+pub(crate) use request::{Blocked, ChatRequest, Handled, PeerMessage, Request, not_ready};
 
 /// The state that all designs share. It has the attributes of the class diagram's `ServerNode`.
 #[derive(Debug)]

@@ -19,6 +19,7 @@ use indexmap::IndexMap;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{self, Profile, SessionPresence, UserStatus};
 use crate::domain::{Incarnation, Message, NodeId};
+use crate::server::core::status::first_page;
 use crate::server::core::watchers::Watchers;
 
 /// How long a lost session may take to reconnect before others are notified that it left.
@@ -59,6 +60,12 @@ pub struct SessionInfo {
 }
 
 impl SessionInfo {
+    /// The session as other servers and snapshots have it.
+    pub(crate) fn told(&self) -> SessionPresence {
+        let Self { user, epoch, logged_in, rooms, profile, .. } = self.clone();
+        SessionPresence { user, epoch, logged_in, rooms, profile }
+    }
+
     /// What others may know of the user, without rooms.
     pub fn status(&self) -> UserStatus {
         UserStatus {
@@ -73,16 +80,9 @@ impl SessionInfo {
 
     /// What servers tell each other of `session`, of which this is known.
     pub fn announced(&self, session: &str) -> content::Presence {
-        content::Presence {
-            session: session.into(),
-            epoch: self.epoch,
-            logged_in: self.logged_in,
-            away: false,
-            doubted: false,
-            reason: self.reason.clone(),
-            profile: None,
-            received: None,
-        }
+        let Self { epoch, logged_in, .. } = *self;
+        let (session, reason) = (session.into(), self.reason.clone());
+        content::Presence { session, epoch, logged_in, reason, ..content::Presence::default() }
     }
 
     /// Whether its user wants to see what was said while no client was connected.
@@ -406,12 +406,7 @@ impl Presence {
     pub fn of_node(&self, node: &NodeId) -> BTreeMap<String, SessionPresence> {
         let here = self.sessions.iter().filter(|(_, info)| info.node == *node);
         let connected = here.filter(|(_, info)| info.away_since.is_none());
-        connected
-            .map(|(session, info)| {
-                let SessionInfo { user, epoch, logged_in, rooms, profile, .. } = info.clone();
-                (session.clone(), SessionPresence { user, epoch, logged_in, rooms, profile })
-            })
-            .collect()
+        connected.map(|(session, info)| (session.clone(), info.told())).collect()
     }
 
     /// The sessions in `room_id`, on all servers.
@@ -431,9 +426,7 @@ impl Presence {
     ) -> (Vec<String>, Option<String>) {
         let behind = (Bound::Excluded(after), Bound::Unbounded);
         let all = self.rooms.get(room_id).into_iter().flat_map(|all| all.range::<str, _>(behind));
-        let mut sessions: Vec<&String> = all.take(sessions_max + 1).collect();
-        let has_more = sessions.len() > sessions_max;
-        sessions.truncate(sessions_max);
+        let (sessions, has_more) = first_page(all, sessions_max);
         let users = sessions.iter().filter_map(|session| {
             let user = &self.get(session)?.user;
             let first = self.sessions_of(user).iter().find(|id| self.is_in(id, room_id));

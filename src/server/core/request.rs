@@ -1,10 +1,11 @@
-//! A request on its way from the node to the part that handles it, and how it can end.
+//! Messages on their way from the node to the part that handles them, and how a request can end.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::domain::{Message, RequestError};
+use crate::domain::{Chat, Message, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -41,6 +42,23 @@ impl Request<'_> {
     pub(crate) fn is_trusted(&self, core: &Core) -> bool {
         core.config.key.is_none() || self.step.cm.has_key(self.conn)
     }
+}
+
+/// CHATs of one client in one room, which are handled together. There is at least one.
+#[derive(Clone, Copy)]
+pub(crate) struct ChatRequest<'a> {
+    pub(crate) conn: ConnId,
+    pub(crate) session: &'a Arc<str>,
+    pub(crate) chats: &'a [Chat<'a>],
+    pub(crate) step: &'a Step<'a>,
+}
+
+/// A message of another server.
+#[derive(Clone, Copy)]
+pub(crate) struct PeerMessage<'a> {
+    pub(crate) from: &'a NodeId,
+    pub(crate) msg: &'a Message,
+    pub(crate) step: &'a Step<'a>,
 }
 
 /// The end of a request, for now.

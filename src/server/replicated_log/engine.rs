@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
-use std::sync::Arc;
 use std::time::Instant;
 
 use super::LogEngine;
@@ -16,12 +15,12 @@ use crate::domain::content::{
 use crate::domain::ids::{Name, Named, partners};
 use crate::domain::message::rules;
 use crate::domain::request_checks::parse;
-use crate::domain::{Chat, Message, MessageType, NodeId, RequestError};
+use crate::domain::{MessageType, NodeId, RequestError};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::lifecycle::Stop;
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::replays::count_of;
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
 use crate::server::step::Step;
 use crate::storage::LogEvent;
@@ -70,13 +69,8 @@ impl Engine for LogEngine {
         joining + self.feeds.count(session, room_id)
     }
 
-    fn publish(
-        &mut self,
-        core: &mut Core,
-        session: &Arc<str>,
-        chats: &[Chat],
-        step: &Step,
-    ) -> Handled<usize> {
+    fn publish(&mut self, core: &mut Core, sent: ChatRequest) -> Handled<usize> {
+        let ChatRequest { session, chats, step, .. } = sent;
         for (at, chat) in chats.iter().enumerate() {
             if let Err(hindrance) = self.submit_chat(core, session, chat, step) {
                 return if at == 0 { Err(hindrance) } else { Ok(at) };
@@ -95,24 +89,20 @@ impl Engine for LogEngine {
         (handler_of(msg.message_type).request)(self, core, request)
     }
 
-    fn peer_message(
-        &mut self,
-        core: &mut Core,
-        from: &NodeId,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<bool, RequestError> {
+    fn peer_message(&mut self, core: &mut Core, peer: PeerMessage) -> Result<bool, RequestError> {
+        let PeerMessage { from, msg, step } = peer;
         let is_late = is_late(msg, step.wall_ms);
         let step = &self.clocks.corrected(step);
+        let peer = PeerMessage { step, ..peer };
         match msg.message_type {
             // Another server may know that this disk is an old copy, and gets a moment to say so before this server
             // votes. Candidates repeat their requests.
             MessageType::RequestVote | MessageType::Election if !core.may_elect(step) => Ok(true),
             // Its server has given up, or will soon.
             MessageType::Member if is_late => Ok(true),
-            MessageType::Member => self.handle_member(core, from, msg, step).map(|()| true),
+            MessageType::Member => self.handle_member(core, peer).map(|()| true),
             _ if is_forwarded(msg) => {
-                self.handle_forwarded(core, from, msg, is_late, step);
+                self.handle_forwarded(core, peer, is_late);
                 Ok(true)
             }
             MessageType::Heartbeat => {

@@ -19,7 +19,7 @@ use crate::domain::{Entry, Index, Message, NodeId, RequestError};
 use crate::network::{ConnId, Frames};
 use crate::server::chat_state::{Applied, SESSION_IDS_MAX};
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
-use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, PeerMessage, Request, not_ready};
 use crate::server::step::Step;
 
 mod answers;
@@ -157,14 +157,8 @@ impl LogEngine {
     }
 
     /// Leader: handles an entry that `from` has forwarded. Drops it if it [`is_late`].
-    pub(super) fn handle_forwarded(
-        &mut self,
-        core: &Core,
-        from: &NodeId,
-        msg: &Message,
-        is_late: bool,
-        step: &Step,
-    ) {
+    pub(super) fn handle_forwarded(&mut self, core: &Core, peer: PeerMessage, is_late: bool) {
+        let PeerMessage { from, msg, step } = peer;
         if self.pipeline.intake.takes(from, msg)
             && !is_late
             && !self.append(from, Cow::Borrowed(msg), step)

@@ -9,7 +9,6 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::sync::Arc;
 
 use serde::Serialize;
 
@@ -19,11 +18,11 @@ use super::replication::{PendingAck, Settled};
 use super::rooms::{count_shown, is_hidden};
 use crate::domain::stamped_chat::{push_delivered, push_json, push_text};
 use crate::domain::timestamp::not_before;
-use crate::domain::{Chat, Message, MessageType, NodeId, Room, VectorClock};
+use crate::domain::{Chat, MessageType, NodeId, Room, VectorClock};
 use crate::network::{ConnId, Frames};
-use crate::server::core::Core;
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
 use crate::server::core::limits::REQUEST_WORK;
+use crate::server::core::{ChatRequest, Core, PeerMessage};
 use crate::server::planted;
 use crate::server::step::Step;
 
@@ -33,19 +32,14 @@ const FRAME_BYTES: usize = 300;
 impl Ring {
     /// Stamps and replicates new messages of one member in one room. Their ACKs follow once enough disks have them.
     /// Returns the number processed.
-    pub(crate) fn stamp_chats(
-        &mut self,
-        core: &mut Core,
-        session: &Arc<str>,
-        chats: &[Chat],
-        step: &Step,
-    ) -> usize {
-        let Some(room_id) = chats.first().map(|chat| chat.room_id) else { return 0 };
+    pub(crate) fn stamp_chats(&mut self, core: &mut Core, sent: ChatRequest) -> usize {
+        let ChatRequest { conn, session, chats, step } = sent;
+        let room_id = chats[0].room_id;
         let client = core.clients.get_mut(&**session);
         let (Some(client), Some(room)) = (client, core.managed_rooms.get_mut(room_id)) else {
             return chats.len();
         };
-        let (handler, conn) = (&mut self.causal_multicast_handler, client.conn);
+        let handler = &mut self.causal_multicast_handler;
         let (mut acks, mut at_once, mut repeats) = (Vec::new(), Vec::new(), 0);
         for chat in chats {
             let known = room.message_history.place_of(session, chat.message_id);
@@ -82,13 +76,8 @@ impl Ring {
     }
 
     /// Handles a CHAT that another server stamped.
-    pub(crate) fn handle_peer_chat(
-        &mut self,
-        core: &mut Core,
-        from: &NodeId,
-        msg: &Message,
-        step: &Step,
-    ) {
+    pub(crate) fn handle_peer_chat(&mut self, core: &mut Core, peer: PeerMessage) {
+        let PeerMessage { from, msg, step } = peer;
         let Some(stamp) = &msg.vector_clock else { return };
         self.copy_of(core, &msg.room_id);
         if self.lacks_room_for(&msg.room_id, step) {

@@ -3,7 +3,7 @@
 
 use crate::domain::content::{JoinRoom, Joined, Position};
 use crate::domain::request_checks::invalid;
-use crate::domain::{NodeId, RequestError, VectorClock};
+use crate::domain::{MessageType, NodeId, RequestError, VectorClock};
 use crate::server::core::clients::HISTORY_DEFAULT;
 use crate::server::core::neighbours::ServerInfo;
 use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
@@ -63,7 +63,12 @@ impl Ring {
         let mut ack = core.ack(msg).in_room(room_id).with_content(&joined);
         ack.position = self.position_of(session, room_id).map(Position::Clock);
         request.send(&ack);
-        core.tell_joined(session, room_id, newly, entered, step);
+        if newly {
+            core.announce(MessageType::JoinRoom, session, room_id, step);
+        }
+        if entered {
+            core.tell_entered(request.user, session, room_id, step);
+        }
         core.charge_told(conn, past, step);
         core.charge_notices(conn, room_id, step);
         Ok(())

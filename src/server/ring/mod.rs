@@ -11,16 +11,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
-use std::sync::Arc;
 use std::time::Instant;
 
-use crate::domain::content::{ClusterIds, Held, JoinRoom, Presence, Status, SyncContent};
+use crate::domain::content::{ClusterIds, Held, JoinRoom, Status, SyncContent};
 use crate::domain::history::INDEX_BYTES;
 use crate::domain::ids::partners;
 use crate::domain::request_checks::parse;
-use crate::domain::{Chat, Message, MessageType, NodeId, RequestError, Room, Term, VectorClock};
+use crate::domain::{MessageType, NodeId, RequestError, Room, Term, VectorClock};
 use crate::server::core::replays::{ReplayKey, RoundRobin, count_of};
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
 use crate::server::ring::candidates::{Candidates, RingHeartbeat};
 use crate::server::ring::log_reads::LogReads;
@@ -137,32 +136,21 @@ impl Engine for Ring {
         count_of(&self.replays, session, room_id)
     }
 
-    fn publish(
-        &mut self,
-        core: &mut Core,
-        session: &Arc<str>,
-        chats: &[Chat],
-        step: &Step,
-    ) -> Handled<usize> {
-        if let Some(chat) = chats.first().filter(|chat| partners(chat.room_id).is_some()) {
-            return Err(core.unsupported(&chat.to_message(), "private messages").into());
+    fn publish(&mut self, core: &mut Core, sent: ChatRequest) -> Handled<usize> {
+        if partners(sent.chats[0].room_id).is_some() {
+            return Err(core.unsupported(&sent.chats[0].to_message(), "private messages").into());
         }
-        Ok(self.stamp_chats(core, session, chats, step))
+        Ok(self.stamp_chats(core, sent))
     }
 
-    fn peer_message(
-        &mut self,
-        core: &mut Core,
-        from: &NodeId,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<bool, RequestError> {
+    fn peer_message(&mut self, core: &mut Core, peer: PeerMessage) -> Result<bool, RequestError> {
+        let PeerMessage { from, msg, step } = peer;
         match msg.message_type {
             // Only the leader changes the map, and no server forwards an update.
             MessageType::MetadataUpdate if msg.sender_id != from.as_str() => {}
             MessageType::MetadataUpdate if self.candidates.is_on_its_own() => {}
             MessageType::MetadataUpdate => self.handle_metadata(core, msg, step),
-            MessageType::Chat => self.handle_peer_chat(core, from, msg, step),
+            MessageType::Chat => self.handle_peer_chat(core, peer),
             MessageType::Sync => match parse(msg)? {
                 SyncContent::Presence { after, sessions, more } => {
                     core.handle_presence_snapshot(from, &after, sessions, more, step);
@@ -177,10 +165,7 @@ impl Engine for Ring {
             MessageType::ClientJoin
             | MessageType::ClientLeave
             | MessageType::JoinRoom
-            | MessageType::LeaveRoom => {
-                let presence: Presence = parse(msg)?;
-                core.handle_presence(from, msg, &presence, step);
-            }
+            | MessageType::LeaveRoom => core.handle_presence(peer, &parse(msg)?),
             MessageType::Ack => {
                 self.causal_multicast_handler.handle_held(from, &parse::<Held>(msg)?);
             }

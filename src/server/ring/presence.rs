@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use crate::domain::content::{Presence, SessionPresence, SyncContent};
 use crate::domain::{Message, MessageType, NodeId, RequestError};
-use crate::server::core::Core;
+use crate::server::core::{Core, PeerMessage};
 use crate::server::step::Step;
 
 /// The approximate limit for clocks or sessions in one message, in bytes. Their number grows with the number of rooms,
@@ -19,13 +19,8 @@ pub(crate) const ENTRY_BYTES: usize = 100;
 
 impl Core {
     /// Handles CLIENT_JOIN, CLIENT_LEAVE, JOIN_ROOM or LEAVE_ROOM for a session of `from`.
-    pub(crate) fn handle_presence(
-        &mut self,
-        from: &NodeId,
-        msg: &Message,
-        presence: &Presence,
-        step: &Step,
-    ) {
+    pub(crate) fn handle_presence(&mut self, peer: PeerMessage, presence: &Presence) {
+        let PeerMessage { from, msg, step } = peer;
         let Presence { session, epoch, logged_in, away, doubted, reason, profile, .. } = presence;
         if matches!(msg.message_type, MessageType::ClientLeave | MessageType::LeaveRoom) {
             self.presence.set_reason(session, reason.clone());

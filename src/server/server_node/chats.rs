@@ -7,16 +7,14 @@
 //! Under load one read contains dozens of CHATs for one room. The checks of the client and the room are done once for
 //! all of them, and no [`Message`](crate::domain::Message) is allocated for any.
 
-use std::sync::Arc;
-
 use super::inbound::{has_capitals, log_message};
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_name, invalid};
 use crate::domain::{Chat, ChatText, MessageType, RequestError, TextKind};
 use crate::network::ConnId;
 use crate::server::ServerNode;
-use crate::server::core::Handled;
 use crate::server::core::connections::Role;
+use crate::server::core::{ChatRequest, Handled};
 use crate::server::step::{Flow, Step};
 
 impl ServerNode {
@@ -34,7 +32,7 @@ impl ServerNode {
         if let Some(trace) = step.trace {
             trace.received_chat(conn, &chats[0]);
         }
-        let (count, flow) = self.handle_chats(conn, &session, chats, step);
+        let (count, flow) = self.handle_chats(ChatRequest { conn, session: &session, chats, step });
         for chat in &chats[..count] {
             log_message(&conn, MessageType::Chat, chat.room_id, chat.message_id);
         }
@@ -45,43 +43,33 @@ impl ServerNode {
         (count, flow)
     }
 
-    /// Handles one or more `chats` of `session` in one room, and returns how many. If the first one is refused, only that
+    /// Handles the CHATs, and returns how many. If the first one is refused, only that
     /// one counts, because the reason may not apply to the others.
-    pub(super) fn handle_chats(
-        &mut self,
-        conn: ConnId,
-        session: &Arc<str>,
-        chats: &[Chat],
-        step: &Step,
-    ) -> (usize, Flow) {
+    pub(super) fn handle_chats(&mut self, sent: ChatRequest) -> (usize, Flow) {
+        let ChatRequest { conn, chats, step, .. } = sent;
         if has_capitals(chats[0].room_id) {
             let room_id = &chats[0].room_id.to_ascii_lowercase();
             let chats: Vec<Chat> = chats.iter().map(|chat| Chat { room_id, ..*chat }).collect();
-            return self.handle_chats(conn, session, &chats, step);
+            return self.handle_chats(ChatRequest { chats: &chats, ..sent });
         }
-        let taken = self.publish(conn, session, chats, step);
+        let taken = self.publish(sent);
         let count = *taken.as_ref().unwrap_or(&1);
         (count, self.finish_request(conn, taken.map(drop), step))
     }
 
-    /// Passes the first of `chats` to the engine, and as many others as possible now. Returns their number.
-    fn publish(
-        &mut self,
-        conn: ConnId,
-        session: &Arc<str>,
-        chats: &[Chat],
-        step: &Step,
-    ) -> Handled<usize> {
+    /// Passes the first CHAT to the engine, and as many others as possible now. Returns their number.
+    fn publish(&mut self, sent: ChatRequest) -> Handled<usize> {
+        let ChatRequest { conn, session, chats, step } = sent;
         self.core.may_go_on(conn, chats[0].message_id, step)?;
         if !self.core.is_connection_of(conn, session) {
             self.core.close(conn, "the client left", step);
             return Ok(1);
         }
         self.check_chat(session, &chats[0], step)?;
-        let chats = self.core.admit_chats(conn, session, chats, step)?;
+        let chats = self.core.admit_chats(sent)?;
         let chats = &chats[..chats.iter().position(is_topic).unwrap_or(chats.len())];
-        let count = self.engine.publish(&mut self.core, session, chats, step)?;
-        self.core.charge_chats(conn, session, &chats[..count], step);
+        let count = self.engine.publish(&mut self.core, ChatRequest { chats, ..sent })?;
+        self.core.charge_chats(ChatRequest { chats: &chats[..count], ..sent });
         Ok(count)
     }
 

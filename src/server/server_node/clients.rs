@@ -40,7 +40,7 @@ impl ServerNode {
         self.core.take_session(session, step);
         // Events about earlier connections of the session must not end what begins now.
         self.handle_events(step);
-        self.core.attach_client(conn, session, (user, logged_in), may_return);
+        self.core.attach_client(request, logged_in, may_return);
         if !logged_in && !self.core.takes_guests() {
             // Guests were allowed when its login began.
             self.core.end_guests(step);

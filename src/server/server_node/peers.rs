@@ -4,14 +4,14 @@
 
 use crate::domain::content::{ErrorContent, Heartbeat, Hello, Liveness};
 use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Message, MessageType, NodeId, RequestError};
+use crate::domain::{MessageType, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::ServerNode;
-use crate::server::core::Request;
 use crate::server::core::connections::Role;
 use crate::server::core::failure_detector::{DetectorEvent, TimerType};
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::core::peers::has_valid_names;
+use crate::server::core::{PeerMessage, Request};
 use crate::server::engine::CoreEvent;
 use crate::server::step::{Flow, Step};
 use crate::server::terms::{check_terms, term_limit};
@@ -36,7 +36,8 @@ impl ServerNode {
             self.core.close(conn, "an earlier start of this server still runs", step);
             return Ok(());
         }
-        self.check_identity(&hello, msg, step)?;
+        self.check_identity(&hello)?;
+        self.engine.peer_message(&mut self.core, PeerMessage { from: &hello.id, msg, step })?;
         if !self.core.servers.contains_key(&hello.id) && !self.core.has_room_for_server() {
             let reason =
                 format!("the cluster has reached its limit of {SERVERS_MAX} other servers");
@@ -72,24 +73,15 @@ impl ServerNode {
     }
 
     /// Refuses a server whose id is in use by another connected server.
-    fn check_identity(
-        &mut self,
-        hello: &Hello,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), RequestError> {
-        let in_use = |address: &str| {
-            Err(RequestError::NodeIdInUse { id: hello.id.to_string(), address: address.into() })
-        };
-        if hello.id == self.core.server_id {
-            return in_use(&self.core.config.address);
-        }
-        match self.core.servers.get(&hello.id) {
+    fn check_identity(&self, hello: &Hello) -> Result<(), RequestError> {
+        let address = match self.core.servers.get(&hello.id) {
+            _ if hello.id == self.core.server_id => &self.core.config.address,
             Some(info) if info.conn.is_some() && info.disk_id.as_ref() != Some(&hello.disk_id) => {
-                in_use(&info.address)
+                &info.address
             }
-            _ => self.engine.peer_message(&mut self.core, &hello.id, msg, step).map(drop),
-        }
+            _ => return Ok(()),
+        };
+        Err(RequestError::NodeIdInUse { id: hello.id.to_string(), address: address.to_string() })
     }
 
     /// Sets up a verified connection to a server: marks it as alive, and sends it what it may have missed.
@@ -126,13 +118,8 @@ impl ServerNode {
     }
 
     /// Handles a message from another server on its current connection.
-    pub(super) fn process_peer_message(
-        &mut self,
-        conn: ConnId,
-        node_id: &NodeId,
-        msg: &Message,
-        step: &Step,
-    ) -> Flow {
+    pub(super) fn process_peer_message(&mut self, conn: ConnId, peer: PeerMessage) -> Flow {
+        let PeerMessage { from: node_id, msg, step } = peer;
         if self.core.servers.get(node_id).and_then(|info| info.conn) != Some(conn) {
             self.handle_events(step);
             return Flow::Close;
@@ -140,7 +127,7 @@ impl ServerNode {
         if self.core.failure_detector.heard_server(node_id, step.now).is_some() {
             self.core.set_liveness(node_id, Liveness::Alive);
         }
-        if let Err(error) = self.dispatch_peer_message(node_id, msg, step) {
+        if let Err(error) = self.dispatch_peer_message(peer) {
             log::warn!("{node_id} sent a {} that is ignored: {error}", msg.message_type);
         }
         let flow = if self.core.conns.contains_key(&conn) { Flow::Done } else { Flow::Close };
@@ -148,17 +135,13 @@ impl ServerNode {
         flow
     }
 
-    fn dispatch_peer_message(
-        &mut self,
-        from: &NodeId,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), RequestError> {
+    fn dispatch_peer_message(&mut self, peer: PeerMessage) -> Result<(), RequestError> {
+        let PeerMessage { from, msg, step } = peer;
         check_terms(msg, step.wall_ms)?;
         if !has_valid_names(msg) {
             return Err(invalid(msg, "it has an invalid user or room name"));
         }
-        if self.engine.peer_message(&mut self.core, from, msg, step)? {
+        if self.engine.peer_message(&mut self.core, peer)? {
             return Ok(());
         }
         match msg.message_type {

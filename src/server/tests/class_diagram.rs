@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use crate::domain::content::DiscoveryContent;
 use crate::domain::{Incarnation, Message, NodeId, Room, StampedChat};
-use crate::network::{ConnId, ConnectionManager, TCPConnection, UDPHandler};
+use crate::network::{ConnectionManager, TCPConnection, UDPHandler};
 use crate::server::core::failure_detector::{ClientTimer, ServerTimer};
 use crate::server::core::{Core, Handled, Request};
 use crate::server::election::ElectionModule;

@@ -7,6 +7,7 @@ use crate::domain::content::{
 };
 use crate::domain::{Content, Message, MessageType, Secret, VectorClock};
 use crate::error::RequestError;
+use crate::server::core::PeerMessage;
 use crate::server::test_cluster::{End, TestCluster, codes, config, got};
 
 fn chat(id: &str, room_id: &str) -> Message {
@@ -357,7 +358,7 @@ fn a_name_clash_after_a_partition_is_settled_for_the_lower_server() {
     });
     cluster.step(&"n2".into(), |node, step| {
         let presence: Presence = join.content.parse().unwrap();
-        node.handle_presence(&"n1".into(), &join, &presence, step);
+        node.handle_presence(PeerMessage { from: &"n1".into(), msg: &join, step }, &presence);
     });
     assert_eq!(got(&mut cluster, &alice), ["ERROR NAME_IN_USE"]);
     assert!(cluster.is_closed(&alice));

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::domain::content::{JoinRoom, Joined, Position, RoomClock, SyncContent};
 use crate::domain::{Message, MessageType};
 use crate::network::ConnId;
+use crate::server::core::PeerMessage;
 use crate::server::ring::Ring;
 use crate::server::test_cluster::{TestCluster, codes, got};
 
@@ -376,7 +377,7 @@ fn a_chat_from_a_stranger_in_peers_clothes_is_ignored() {
     forged.content = "boo".into();
     cluster.step(&"n2".into(), |node, step| {
         let (ring, core) = node.parts::<Ring>().unwrap();
-        ring.handle_peer_chat(core, &"n1".into(), &forged, step);
+        ring.handle_peer_chat(core, PeerMessage { from: &"n1".into(), msg: &forged, step });
     });
     assert!(got(&mut cluster, &bob).is_empty(), "it carries no stamp");
 }

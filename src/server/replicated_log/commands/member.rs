@@ -23,7 +23,7 @@ use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::neighbours::ServerInfo;
-use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
+use crate::server::core::{Blocked, Core, Handled, PeerMessage, Request, not_ready};
 use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
 
@@ -138,13 +138,9 @@ impl LogEngine {
         if !self.log.is_removed() || !core.lifecycle.end_readiness() {
             return;
         }
-        log::warn!("this server was removed from the cluster; its clients are sent to others");
-        refuse_all(
-            core,
-            core.conns_of(core.clients.keys()),
-            "this server was removed from the cluster",
-            step,
-        );
+        let reason = "this server was removed from the cluster";
+        log::warn!("{reason}; its clients are sent to others");
+        refuse_all(core, core.conns_of(core.clients.keys()), reason, step);
     }
 
     /// Marks the known servers that were removed, by the disk that they had when they connected. Those that are also
@@ -170,10 +166,9 @@ impl LogEngine {
     pub(crate) fn handle_member(
         &mut self,
         core: &mut Core,
-        from: &NodeId,
-        msg: &Message,
-        step: &Step,
+        peer: PeerMessage,
     ) -> Result<(), RequestError> {
+        let PeerMessage { from, msg, step } = peer;
         let content: MemberContent = parse(msg)?;
         if matches!(content, MemberContent::Listed(_) | MemberContent::Refused { .. }) {
             let Ok(conn) = msg.message_id.parse().map(ConnId) else { return Ok(()) };
@@ -216,40 +211,20 @@ impl LogEngine {
         asked: &MemberContent,
         step: &Step,
     ) -> MemberContent {
-        let done = match asked {
-            MemberContent::List | MemberContent::Listed(_) | MemberContent::Refused { .. } => {
-                Ok(())
+        let mut change = || {
+            if let MemberContent::Add { id, address } = asked {
+                let disk = core.disk_to_add(id, address.as_ref(), step)?;
+                let seq = self.log.add_member(id, &disk, step).map_err(refused)?;
+                log::info!("an operator adds {id} (entry {seq}): it votes when it has caught up");
+            } else if let MemberContent::Remove { id } = asked {
+                self.can_do_without(core, id).map_err(refused)?;
+                let change = MembershipChange::Remove { node_id: id.clone() };
+                let seq = self.log.change_membership(&change, step).map_err(refused)?;
+                log::info!("an operator removes {id} (entry {seq})");
             }
-            MemberContent::Add { id, address } => self.add_member(core, id, address.as_ref(), step),
-            MemberContent::Remove { id } => self.remove_member(core, id, step).map_err(refused),
+            Ok(())
         };
-        done.map_or_else(|refused| refused, |()| MemberContent::Listed(self.member_list(core)))
-    }
-
-    fn add_member(
-        &mut self,
-        core: &mut Core,
-        id: &NodeId,
-        address: Option<&Address>,
-        step: &Step,
-    ) -> Result<(), MemberContent> {
-        let disk = core.disk_to_add(id, address, step)?;
-        let seq = self.log.add_member(id, &disk, step).map_err(refused)?;
-        log::info!("an operator adds {id} (entry {seq}): it votes when it has caught up");
-        Ok(())
-    }
-
-    fn remove_member(
-        &mut self,
-        core: &mut Core,
-        id: &NodeId,
-        step: &Step,
-    ) -> Result<(), ChangeRefused> {
-        self.can_do_without(core, id)?;
-        let change = MembershipChange::Remove { node_id: id.clone() };
-        let seq = self.log.change_membership(&change, step)?;
-        log::info!("an operator removes {id} (entry {seq})");
-        Ok(())
+        change().err().unwrap_or_else(|| MemberContent::Listed(self.member_list(core)))
     }
 
     /// Checks that a majority of the voters without `id` is connected to this leader. The log would only notice silent

@@ -275,11 +275,9 @@ impl LogEngine {
     /// The state of presence, for a snapshot.
     pub(crate) fn online(core: &Core) -> BTreeMap<String, Online> {
         let online = |(session, info): (&String, &SessionInfo)| {
-            let info = info.clone();
             let away = info.away_since.is_some() && !info.has_lost_server;
-            let SessionInfo { user, epoch, logged_in, rooms, profile, server, change, .. } = info;
-            let presence = SessionPresence { user, epoch, logged_in, rooms, profile };
-            Some((session.clone(), Online { server: server?, change, away, presence }))
+            let (server, change) = (info.server.clone()?, info.change);
+            Some((session.clone(), Online { server, change, away, presence: info.told() }))
         };
         core.presence.all().filter_map(online).collect()
     }
