@@ -7,16 +7,16 @@ use crate::domain::content::{Limit, Liveness, Status};
 /// All numbers that a status has.
 pub(super) fn text(status: &Status) -> String {
     let mut page = Page(String::new());
-    let design = [("node", status.node.as_str()), ("design", &status.design)];
-    let labels = [design[0], design[1], ("version", env!("CARGO_PKG_VERSION"))];
-    page.add("info", "gauge", "Which server this is.", &labels, 1);
+    let (node, version) = (status.node.as_str(), env!("CARGO_PKG_VERSION"));
+    page.head("info", "gauge", "Which server this is.");
+    page.line("info", &[("node", node), ("design", &status.design), ("version", version)], 1);
     let ready = u8::from(status.not_ready.is_none());
-    page.add("ready", "gauge", "Whether this server takes clients.", &[], ready);
+    page.gauge("ready", "Whether this server takes clients.", ready);
     let leads = u8::from(status.leader.as_ref() == Some(&status.node));
-    page.add("leader", "gauge", "Whether this server leads the cluster.", &[], leads);
-    page.add("term", "gauge", "Number of the last election that ended.", &[], status.term);
+    page.gauge("leader", "Whether this server leads the cluster.", leads);
+    page.gauge("term", "Number of the last election that ended.", status.term);
     if let Some(changes) = status.leader_changes {
-        page.add("leader_changes_total", "counter", "Changes of the leader.", &[], changes);
+        page.counter("leader_changes_total", "Changes of the leader.", changes);
     }
     page.head("known_servers", "gauge", "Servers of the cluster, by what is heard of them.");
     for (name, state) in
@@ -28,38 +28,20 @@ pub(super) fn text(status: &Status) -> String {
     page.add_log(status);
     if let Some(lateness) = status.heartbeat_lateness {
         let help = "How late a heartbeat was at most in the last minute.";
-        page.add(
-            "heartbeat_lateness_seconds",
-            "gauge",
-            help,
-            &[],
-            seconds(lateness.last_minute_ms),
-        );
+        page.gauge("heartbeat_lateness_seconds", help, seconds(lateness.last_minute_ms));
     }
     if let Some(step) = status.longest_step {
         let help = "How long a step of the server took at most in the last minute.";
-        page.add("longest_step_seconds", "gauge", help, &[], seconds(step.last_minute_ms));
+        page.gauge("longest_step_seconds", help, seconds(step.last_minute_ms));
     }
     if let Some(expires_ms) = status.certificate_expires_ms {
         let help = "When the certificate that browsers see expires, since 1970.";
-        page.add("certificate_expiry_timestamp_seconds", "gauge", help, &[], expires_ms / 1000);
+        page.gauge("certificate_expiry_timestamp_seconds", help, expires_ms / 1000);
     }
     if let Some(logins) = status.logins {
-        page.add(
-            "logins_waiting",
-            "gauge",
-            "Passwords that wait for their check.",
-            &[],
-            logins.waiting,
-        );
-        page.add(
-            "logins_refused_total",
-            "counter",
-            "Passwords that were not checked.",
-            &[],
-            logins.refused,
-        );
-        page.add("logins_wrong_total", "counter", "Wrong passwords.", &[], logins.wrong);
+        page.gauge("logins_waiting", "Passwords that wait for their check.", logins.waiting);
+        page.counter("logins_refused_total", "Passwords that were not checked.", logins.refused);
+        page.counter("logins_wrong_total", "Wrong passwords.", logins.wrong);
     }
     for (name, limit) in &status.limits {
         page.add_limit(name, limit);
@@ -74,17 +56,16 @@ fn seconds(ms: u64) -> f64 {
 struct Page(String);
 
 impl Page {
-    /// A metric with one value.
-    fn add(
-        &mut self,
-        name: &str,
-        kind: &str,
-        help: &str,
-        labels: &[(&str, &str)],
-        value: impl Display,
-    ) {
-        self.head(name, kind, help);
-        self.line(name, labels, value);
+    /// A metric with one value that goes up and down.
+    fn gauge(&mut self, name: &str, help: &str, value: impl Display) {
+        self.head(name, "gauge", help);
+        self.line(name, &[], value);
+    }
+
+    /// A metric with one value that only goes up.
+    fn counter(&mut self, name: &str, help: &str, value: impl Display) {
+        self.head(name, "counter", help);
+        self.line(name, &[], value);
     }
 
     fn head(&mut self, name: &str, kind: &str, help: &str) {
@@ -104,16 +85,16 @@ impl Page {
     /// The state of the log on disk, and the indexes of the replicated log if the design has one.
     fn add_log(&mut self, status: &Status) {
         let writable = u8::from(status.disk_fault.is_none());
-        self.add("log_writable", "gauge", "Whether the log can be written.", &[], writable);
-        self.add("log_syncs_total", "counter", "Syncs of the log to disk.", &[], status.syncs);
+        self.gauge("log_writable", "Whether the log can be written.", writable);
+        self.counter("log_syncs_total", "Syncs of the log to disk.", status.syncs);
         if let Some(storage) = &status.storage {
             let help = "Index of the last log entry that was applied.";
-            self.add("log_applied_index", "gauge", help, &[], storage.applied);
+            self.gauge("log_applied_index", help, storage.applied);
         }
         if let Some(order) = &status.order {
             let help = "Index of the last log entry that is known to be committed.";
-            self.add("log_committed_index", "gauge", help, &[], order.committed);
-            self.add("log_last_index", "gauge", "Index of the last log entry.", &[], order.last);
+            self.gauge("log_committed_index", help, order.committed);
+            self.gauge("log_last_index", "Index of the last log entry.", order.last);
         }
     }
 
@@ -126,10 +107,10 @@ impl Page {
             _ => name.strip_suffix("_bytes").map_or((name, ""), |stem| (stem, "_bytes")),
         };
         let used = format!("Use of the limit {name} in STATUS.");
-        self.add(&format!("{stem}{unit}"), "gauge", &used, &[], limit.now);
+        self.gauge(&format!("{stem}{unit}"), &used, limit.now);
         let most = format!("The limit {name} in STATUS.");
-        self.add(&format!("{stem}_limit{unit}"), "gauge", &most, &[], limit.most);
+        self.gauge(&format!("{stem}_limit{unit}"), &most, limit.most);
         let refused = format!("What was refused, dropped or closed because of the limit {name}.");
-        self.add(&format!("{stem}_refused_total"), "counter", &refused, &[], limit.refused);
+        self.counter(&format!("{stem}_refused_total"), &refused, limit.refused);
     }
 }
