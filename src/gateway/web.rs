@@ -148,12 +148,8 @@ impl WebGateway {
         look: impl Fn() -> Status,
         watch: impl Fn(bool) -> Option<Watch>,
     ) -> Served {
-        self.serve_with(
-            conn,
-            if is_for_irc { Access::Irc } else { Access::Everything },
-            look,
-            watch,
-        )
+        let access = if is_for_irc { Access::Irc } else { Access::Everything };
+        self.serve_with(conn, access, look, watch)
     }
 
     /// [`serve`](Self::serve) for a connection that has this `access`.
@@ -196,8 +192,7 @@ impl WebGateway {
             let goes_on = request.is_some_and(|request| request.keeps_alive);
             if let (Ok(head), true) = (&head, response.is_upgrade()) {
                 self.find_client(conn, head);
-            }
-            if !response.is_upgrade() {
+            } else {
                 let _ = socket2::SockRef::from(conn.socket()).set_send_buffer_size(UNSENT_BYTES);
             }
             conn.write_raw(&response.to_bytes(is_head, goes_on), REQUEST_TIMEOUT)?;

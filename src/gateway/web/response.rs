@@ -84,15 +84,13 @@ impl Response {
         if is_fixed {
             response.headers = response.headers.replace("no-cache", "max-age=31536000, immutable");
         }
-        let _ = write!(response.headers, "ETag: {tag}\r\n");
         // Scripts and styles come from this server alone. The page may connect to the other servers of the cluster.
-        let _ = write!(
-            response.headers,
-            "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
-             manifest-src 'self'; connect-src 'self'{}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n",
+        let policy = format!(
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
+             manifest-src 'self'; connect-src 'self'{}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
             hosts.web_sockets()
         );
-        response
+        response.with_header("ETag", &tag).with_header("Content-Security-Policy", &policy)
     }
 
     /// Upgrades the connection to WebSocket, if the request asks for that.
