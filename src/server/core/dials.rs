@@ -187,14 +187,14 @@ impl Dials {
     /// The addresses to dial now. Skips those that led to a server in `connected`.
     pub fn due(&mut self, now: Instant, connected: &[&NodeId]) -> Vec<String> {
         let Self { wanted, known, own, seeds, .. } = self;
-        wanted.retain(|address, dial| {
-            let reached = known.get(address).is_some_and(|id| connected.contains(&id));
-            let is_seed = seeds.contains(address);
-            let is_over = !is_seed && dial.until.is_some_and(|until| now >= until);
-            dial.under_way || (!own.contains(address) && (!reached || is_seed) && !is_over)
-        });
         let is_reached =
             |address: &String| known.get(address).is_some_and(|id| connected.contains(&id));
+        wanted.retain(|address, dial| {
+            let is_seed = seeds.contains(address);
+            let is_over = !is_seed && dial.until.is_some_and(|until| now >= until);
+            dial.under_way
+                || (!own.contains(address) && (!is_reached(address) || is_seed) && !is_over)
+        });
         // An address that led to a connected server stays marked as under way.
         let dialling =
             wanted.iter().filter(|(address, dial)| dial.under_way && !is_reached(address));

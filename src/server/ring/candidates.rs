@@ -54,7 +54,7 @@ pub(crate) struct LinkReport {
 }
 
 /// Finds the candidates from the reports of the live servers.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Candidates {
     /// The last report of each live server.
     reports: BTreeMap<NodeId, LinkReport>,
@@ -71,13 +71,7 @@ pub(crate) struct Candidates {
 impl Candidates {
     /// The server `node` knows no others yet.
     pub(crate) fn new(node: &NodeId) -> Self {
-        Self {
-            reports: BTreeMap::new(),
-            unheard: BTreeMap::new(),
-            misses: BTreeSet::new(),
-            ids: BTreeSet::from([node.clone()]),
-            is_on_its_own: false,
-        }
+        Self { ids: BTreeSet::from([node.clone()]), ..Self::default() }
     }
 
     /// The servers that may lead and host rooms.

@@ -19,6 +19,7 @@
 //! Reports of all live servers. It stops waiting when the caller's timeout ends ([`rehome`](MetadataStore::rehome)), or
 //! when a client wants the room now.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -241,15 +242,13 @@ impl MetadataStore {
         view: View,
         cm: &dyn Transport,
     ) -> Vec<String> {
-        if self.leading.is_none() || !Name::is_valid(room_id) {
+        let Some(leading) = self.leading.as_ref().filter(|_| Name::is_valid(room_id)) else {
             return Vec::new(); // The asker repeats it, to the leader that it knows by then.
-        }
-        if self.host(room_id).is_some_and(|host| view.live.contains(host)) {
+        };
+        if self.live_host(room_id, view).is_some() {
             // The sender missed an Update. Collect and merge its map before replacing it.
-            if let Some(leading) = &self.leading {
-                let collect = MetadataContent::Collect { term: leading.term.clone() };
-                cm.send_to_node(from, &self.message(&collect));
-            }
+            let collect = MetadataContent::Collect { term: leading.term.clone() };
+            cm.send_to_node(from, &self.message(&collect));
             return Vec::new();
         }
         let host = self.find_host(room_id, view);
@@ -313,12 +312,8 @@ impl MetadataStore {
         }
         self.leading = None; // Only a later leader's version can be higher than a leader's own.
         update.retain(|room_id, _| Name::is_valid(room_id));
-        let mut changed: Vec<String> = Vec::new();
-        for (room_id, host) in &update {
-            if self.host(room_id) != Some(host) {
-                changed.push(room_id.clone());
-            }
-        }
+        let moved = update.iter().filter(|(room_id, host)| self.host(room_id) != Some(host));
+        let mut changed: Vec<String> = moved.map(|(room_id, _)| room_id.clone()).collect();
         if base.is_none() {
             changed
                 .extend(self.room_locations.keys().filter(|r| !update.contains_key(*r)).cloned());
@@ -338,14 +333,11 @@ impl MetadataStore {
             return Vec::new();
         }
         let held = view.held.all();
-        let known = leading.holders.values().flat_map(BTreeMap::keys);
+        let reports = self.leading.iter().flat_map(|leading| leading.holders.values());
+        let known = reports.flat_map(BTreeMap::keys);
         let known = known.chain(held.keys()).chain(self.room_locations.keys());
-        let orphans: BTreeSet<String> = known
-            .filter(|room_id| {
-                !self.room_locations.get(*room_id).is_some_and(|host| view.live.contains(host))
-            })
-            .cloned()
-            .collect();
+        let orphans: BTreeSet<String> =
+            known.filter(|room_id| self.live_host(room_id, view).is_none()).cloned().collect();
         let mut changes = BTreeMap::new();
         let mut load = self.load(view.live);
         for room_id in orphans {
@@ -357,9 +349,14 @@ impl MetadataStore {
         self.publish(changes, None, cm)
     }
 
+    /// The host of `room_id`, if it is live.
+    fn live_host(&self, room_id: &str, view: View) -> Option<&NodeId> {
+        self.host(room_id).filter(|host| view.live.contains(*host))
+    }
+
     /// Leader: the live host of `room_id`, or the best new host.
     fn find_host(&self, room_id: &str, view: View) -> Option<NodeId> {
-        let host = self.host(room_id).filter(|host| view.live.contains(*host)).cloned();
+        let host = self.live_host(room_id, view).cloned();
         host.or_else(|| self.best_holder(room_id, view))
             .or_else(|| least_loaded(&self.load(view.live)))
     }
@@ -368,15 +365,10 @@ impl MetadataStore {
     fn best_holder(&self, room_id: &str, view: View) -> Option<NodeId> {
         let reported = self.leading.iter().flat_map(|leading| &leading.holders);
         let reported = reported.filter(|(id, _)| **id != self.node && view.live.contains(*id));
-        let mut best: Option<(u64, &NodeId)> = None;
         let reported = reported.filter_map(|(id, held)| Some((id, *held.get(room_id)?)));
         let here = Some((&self.node, view.held.messages(room_id))).filter(|(_, held)| *held > 0);
-        for (id, messages) in reported.chain(here) {
-            if best.is_none_or(|(most, by)| messages > most || (messages == most && id < by)) {
-                best = Some((messages, id));
-            }
-        }
-        best.map(|(_, id)| id.clone())
+        let best = reported.chain(here).min_by_key(|&(id, messages)| (Reverse(messages), id));
+        best.map(|(id, _)| id.clone())
     }
 
     /// The number of rooms that each live server hosts.
