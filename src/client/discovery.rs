@@ -49,19 +49,12 @@ pub fn discover(
             ask_next = now + ASK_INTERVAL;
         }
         let wait = ask_next.min(deadline).saturating_duration_since(now);
-        match udp.receive(wait) {
-            Ok(Some((answer, _))) => {
-                if let Some(servers) = found(&answer, &question_id, cluster, key)
-                    && callback(&servers).is_break()
-                {
-                    return;
-                }
-            }
-            Ok(None) => {}
-            Err(error) => {
-                debug!("no answers over UDP: {error}");
-                return;
-            }
+        let received =
+            udp.receive(wait).inspect_err(|error| debug!("no answers over UDP: {error}"));
+        let Ok(received) = received else { return };
+        let servers = received.and_then(|(answer, _)| found(&answer, &question_id, cluster, key));
+        if servers.is_some_and(|servers| callback(&servers).is_break()) {
+            return;
         }
     }
 }
@@ -73,16 +66,10 @@ fn found(
     cluster: &str,
     key: Option<&Key>,
 ) -> Option<Vec<ServerAddress>> {
-    match opened(key, answer)? {
-        (msg, DiscoveryContent::Found { cluster: name, servers, .. }, is_proven)
-            if *name == *cluster
-                && msg.message_id == question_id
-                && (is_proven || key.is_none()) =>
-        {
-            Some(servers)
-        }
-        _ => None,
-    }
+    let (msg, content, is_proven) = opened(key, answer)?;
+    let DiscoveryContent::Found { cluster: name, servers, .. } = content else { return None };
+    let is_reply = *name == *cluster && msg.message_id == question_id;
+    (is_reply && (is_proven || key.is_none())).then_some(servers)
 }
 
 #[cfg(test)]

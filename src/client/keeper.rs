@@ -119,13 +119,8 @@ fn start(inner: &Arc<Inner>, backoff: &mut Backoff) -> Result<(), StartError> {
 
 /// Tries the addresses in turn until a server accepts the client. False when the session is over.
 fn reconnect(inner: &Arc<Inner>, backoff: &mut Backoff) -> bool {
-    loop {
-        if !pause(inner, backoff) {
-            return false;
-        }
-        let Some(address) = inner.state.lock().session.addresses().take_turn() else {
-            return false;
-        };
+    while pause(inner, backoff) {
+        let Some(address) = inner.state.lock().session.addresses().take_turn() else { break };
         match attempt(inner, &address) {
             Attempt::Online => return true,
             Attempt::Over(_) => return false,
@@ -134,6 +129,7 @@ fn reconnect(inner: &Arc<Inner>, backoff: &mut Backoff) -> bool {
             }
         }
     }
+    false
 }
 
 /// Waits for the back-off, or longer if the last server asked for that. False if the session ends meanwhile.

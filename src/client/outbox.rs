@@ -273,8 +273,7 @@ impl Outbox {
             return Ok(());
         }
         self.life = life;
-        let line = self.life_line();
-        self.append(&line, true)
+        self.append(&self.life_line(), true)
     }
 }
 

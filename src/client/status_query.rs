@@ -140,18 +140,15 @@ impl Operator {
         let mut tries = 0;
         loop {
             tries += 1;
-            match connected(address, tls, |conn| self.try_change(conn, &mut question)) {
-                Err(AskError::Refused(it))
-                    if it.reason.contains(OUTDATED) && self.is_in_doubt() =>
-                {
-                    return Err(refused(
-                        "CHANGE_REFUSED",
-                        "the first try got no answer, and there was a change since",
-                    ));
-                }
-                Err(AskError::Refused(it))
-                    if it.reason.contains(OUTDATED) && tries < OUTDATED_MAX => {}
-                answer => return answer,
+            let answer = connected(address, tls, |conn| self.try_change(conn, &mut question));
+            let is_outdated =
+                matches!(&answer, Err(AskError::Refused(it)) if it.reason.contains(OUTDATED));
+            if is_outdated && self.is_in_doubt() {
+                let reason = "the first try got no answer, and there was a change since";
+                return Err(refused("CHANGE_REFUSED", reason));
+            }
+            if !is_outdated || tries >= OUTDATED_MAX {
+                return answer;
             }
         }
     }
@@ -239,7 +236,9 @@ fn wait_for(conn: &TCPConnection, wanted: MessageType) -> Result<Message, AskErr
     loop {
         match conn.receive() {
             Ok(Some(msg)) if msg.message_type == wanted => return Ok(msg),
-            Ok(Some(msg)) if msg.message_type == MessageType::Error => return Err(refusal(&msg)),
+            Ok(Some(msg)) if msg.message_type == MessageType::Error => {
+                return Err(AskError::Refused(msg.content.parse().map_err(io::Error::other)?));
+            }
             // A server that waits for something sends heartbeats.
             Ok(Some(_)) => {}
             Ok(None) => {
@@ -249,12 +248,6 @@ fn wait_for(conn: &TCPConnection, wanted: MessageType) -> Result<Message, AskErr
             Err(ReceiveError::Request(error)) => return Err(io::Error::other(error).into()),
         }
     }
-}
-
-/// The contents of an ERROR message.
-fn refusal(msg: &Message) -> AskError {
-    let refusal = msg.content.parse();
-    refusal.map_or_else(|error| AskError::Io(io::Error::other(error)), AskError::Refused)
 }
 
 #[cfg(test)]

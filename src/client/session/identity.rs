@@ -139,15 +139,13 @@ impl Session {
         self.identity.renew();
         let doubtful = self.outstanding.take_doubtful();
         let mut step = self.move_on(&error.reason);
-        step.events.extend(doubtful.into_iter().map(|chat| {
-            Event::Refused {
-                message_id: chat.message_id,
-                code: error.code.clone(),
-                reason:
-                    "this message may have been delivered already; check, and send it again if not"
-                        .into(),
-                retryable: false,
-            }
+        let reason =
+            "this message may have been delivered already; check, and send it again if not";
+        step.events.extend(doubtful.into_iter().map(|chat| Event::Refused {
+            message_id: chat.message_id,
+            code: error.code.clone(),
+            reason: reason.into(),
+            retryable: false,
         }));
         step
     }

@@ -95,12 +95,10 @@ impl Outstanding {
 
     /// Removes and returns the messages that the servers may have accepted on an earlier connection.
     pub fn take_doubtful(&mut self) -> Vec<Unacked> {
-        let (doubtful, others) =
-            std::mem::take(&mut self.chats).into_iter().partition(|(_, chat)| chat.doubtful);
-        let doubtful: BTreeMap<u64, Unacked> = doubtful;
-        self.chats = others;
+        let doubtful = self.chats.extract_if(.., |_, chat| chat.doubtful);
+        let doubtful = doubtful.map(|(_, chat)| chat).collect();
         self.bytes = self.chats.values().map(|chat| chat.text.len()).sum();
-        doubtful.into_values().collect()
+        doubtful
     }
 
     /// Removes a message that was acknowledged or refused. `None` if it is not from this session, or was removed before.
