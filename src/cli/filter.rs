@@ -235,12 +235,10 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
 
     /// Handles `event` and all queued ones, then flushes the output. Returns whether the session is over.
     fn take_in_all(&mut self, event: Event) -> io::Result<bool> {
-        let mut next = Some(event);
         let mut over = false;
-        while let Some(event) = next {
+        for event in std::iter::once(event).chain(self.client.events().try_iter()) {
             over |= matches!(event, Event::Ended { .. });
             self.take_in(event)?;
-            next = self.client.events().try_recv().ok();
         }
         self.output.flush()?;
         Ok(over)

@@ -1,7 +1,5 @@
 //! `roundtable invite`: prints a command that another person pastes into a terminal to join the chat.
 
-use std::fmt;
-
 use super::Outcome;
 use super::args::ConnectArgs;
 use super::connect::Servers;
@@ -26,12 +24,6 @@ pub struct InviteArgs {
     connect: ConnectArgs,
 }
 
-/// What a client needs to find the servers of a cluster, and to recognise them.
-struct Invitation {
-    servers: Vec<String>,
-    fingerprint: Fingerprint,
-}
-
 /// Asks a server for the addresses of all of them, and prints the invitation.
 pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
     let args = &invite.connect;
@@ -50,10 +42,9 @@ pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
     let failed = |error| StartError::Other(format!("cannot use the key: {error}"));
     let fingerprint = Authority::new(&key).map_err(failed)?.fingerprint();
     let status = Servers::find(args)?.ask(|address, tls| query_status(address, "", tls))?;
-    let servers = status.servers.iter().map(|server| server.address.to_string());
-    let invitation = Invitation { servers: servers.collect(), fingerprint };
-    say!("{}", visible(&invitation.to_string()));
-    if let Some(address) = invitation.servers.first().filter(|_| cfg!(feature = "web")) {
+    let servers: Vec<&str> = status.servers.iter().map(|server| &*server.address).collect();
+    say!("{}", visible(&invitation(&servers, fingerprint)));
+    if let Some(address) = servers.first().filter(|_| cfg!(feature = "web")) {
         note!("In a browser: {}", visible(&super::page_link::page_of(address, true)));
     }
     if status.design == Design::Ring.name() {
@@ -62,11 +53,9 @@ pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
     Ok(Outcome::Done)
 }
 
-impl fmt::Display for Invitation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let servers = self.servers.join(",");
-        write!(f, "roundtable client --connect {servers} --tls {}", self.fingerprint)
-    }
+/// The command with which a client finds the `servers` of a cluster, and recognises them.
+fn invitation(servers: &[&str], fingerprint: Fingerprint) -> String {
+    format!("roundtable client --connect {} --tls {fingerprint}", servers.join(","))
 }
 
 #[cfg(test)]
@@ -80,13 +69,12 @@ mod tests {
     #[test]
     fn the_printed_line_is_a_command_that_trusts_the_cluster() {
         let fingerprint = "3f".repeat(32).parse().unwrap();
-        let invitation =
-            Invitation { servers: vec!["10.0.0.1:7001".into(), "[::1]:7002".into()], fingerprint };
-        let line = invitation.to_string();
+        let servers = ["10.0.0.1:7001", "[::1]:7002"];
+        let line = invitation(&servers, fingerprint);
         let Subcommand::Client(args) = Cli::parse_from(line.split(' ')).command else {
             panic!("{line}")
         };
-        assert_eq!(args.connect.addresses().unwrap(), invitation.servers);
+        assert_eq!(args.connect.addresses().unwrap(), servers);
         assert_eq!(args.connect.tls, Some(Trust::Cluster(fingerprint)));
     }
 }

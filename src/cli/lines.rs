@@ -25,17 +25,12 @@ pub fn read_line(input: &mut impl BufRead, bytes_max: usize) -> io::Result<Line>
     if input.by_ref().take(limit).read_until(b'\n', &mut bytes)? == 0 {
         return Ok(Line::End);
     }
-    let ended = bytes.last() == Some(&b'\n');
+    let ended = bytes.pop_if(|last| *last == b'\n').is_some();
     if !ended && bytes.len() as u64 == limit {
         input.skip_until(b'\n')?;
         return Ok(Line::TooLong);
     }
-    if ended {
-        bytes.pop();
-        if bytes.last() == Some(&b'\r') {
-            bytes.pop();
-        }
-    }
+    bytes.pop_if(|last| ended && *last == b'\r');
     if bytes.len() > bytes_max {
         return Ok(Line::TooLong);
     }

@@ -32,7 +32,8 @@ pub fn run(command: MemberCommand, args: &MemberArgs) -> Result<Outcome, StartEr
         MemberCommand::List => MemberContent::List,
     };
     let mut servers = Servers::find(&args.connect)?;
-    let mut waiting = Waiting::new(args.wait_ms);
+    let deadline = Instant::now() + Duration::from_millis(args.wait_ms);
+    let mut waiting = Waiting { deadline, told: String::new() };
     let mut operator = operator(&args.connect);
     let mut list = loop {
         let waited = match ask(&mut servers, &mut operator, &request) {
@@ -75,10 +76,6 @@ struct Waiting {
 }
 
 impl Waiting {
-    fn new(wait_ms: u64) -> Self {
-        Self { deadline: Instant::now() + Duration::from_millis(wait_ms), told: String::new() }
-    }
-
     /// Waits briefly for `what`, which is printed once. Fails when the deadline has passed.
     fn wait_for(&mut self, what: &str) -> Result<(), StartError> {
         if Instant::now() >= self.deadline {
@@ -119,17 +116,15 @@ fn awaited(request: &MemberContent, list: &MemberList) -> String {
 }
 
 fn print(request: &MemberContent, list: &MemberList, format: Format) {
-    let text = match format {
-        Format::Json => json_line(list),
-        Format::Text => match request {
-            MemberContent::Add { id, .. } if is_done(request, list) => {
-                format!("{id} is a voter; the voters are {}\n", names(&voters(list)))
-            }
-            MemberContent::Remove { id } if is_done(request, list) => {
-                format!("{id} is no longer a member; the voters are {}\n", names(&voters(list)))
-            }
-            _ => table(list),
-        },
+    let text = match (format, request) {
+        (Format::Json, _) => json_line(list),
+        (Format::Text, MemberContent::Add { id, .. }) if is_done(request, list) => {
+            format!("{id} is a voter; the voters are {}\n", names(&voters(list)))
+        }
+        (Format::Text, MemberContent::Remove { id }) if is_done(request, list) => {
+            format!("{id} is no longer a member; the voters are {}\n", names(&voters(list)))
+        }
+        (Format::Text, _) => table(list),
     };
     // Escaped, because the ids of servers come from another server.
     show!("{}", visible_lines(&text));

@@ -1,19 +1,11 @@
 //! Links to the chat page, for invitations.
 
-use std::net::IpAddr;
-
 use crate::domain::Token;
 
 /// The address of the page of the server at `address`, a `host:port`.
 pub(super) fn page_of(address: &str, has_tls: bool) -> String {
     let (scheme, usual_port) = if has_tls { ("https", ":443") } else { ("http", ":80") };
     format!("{scheme}://{}/", address.strip_suffix(usual_port).unwrap_or(address))
-}
-
-/// Whether `address` leads to this machine, so that a link with it is useless for others.
-pub(super) fn is_local(address: &str) -> bool {
-    let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
-    host.parse().map_or(host.eq_ignore_ascii_case("localhost"), |ip: IpAddr| ip.is_loopback())
 }
 
 /// Parses `--page-url`: an address as a browser shows it. Without a scheme it is `https`.
@@ -38,12 +30,14 @@ pub(super) fn invitation(page: &str, name: &str, code: &Token) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::is_loopback;
 
     #[test]
     fn a_link_names_a_port_only_if_it_must() {
         assert_eq!(page_of("chat.example:443", true), "https://chat.example/");
         assert_eq!(page_of("[::1]:443", false), "http://[::1]:443/");
-        assert!(is_local("[::1]:443") && is_local("localhost:1") && !is_local("chat.example:443"));
+        assert!(is_loopback("[::1]:443") && is_loopback("localhost:1"));
+        assert!(!is_loopback("chat.example:443"));
     }
 
     #[test]

@@ -181,7 +181,7 @@ fn servers_table(status: &Status) -> String {
 
 /// The rooms as a table.
 pub fn rooms_table(rooms: &[RoomStatus]) -> String {
-    let titles = ["ROOM", "HOST", "REPLICAS", "MESSAGES", "MEMBERS"].map(String::from);
+    let titles = ["ROOM", "HOST", "REPLICAS", "MESSAGES", "MEMBERS", "TOPIC"].map(String::from);
     let mut lines = vec![titles];
     for room in rooms {
         let replicas: Vec<&str> = room.replicas.iter().map(NodeId::as_str).collect();
@@ -191,15 +191,11 @@ pub fn rooms_table(rooms: &[RoomStatus]) -> String {
             replicas.join(" "),
             room.messages.to_string(),
             members(&room.members, room.more_members),
+            room.topic.as_ref().map_or("", |topic| &topic.text).into(),
         ]);
     }
-    if rooms.iter().all(|room| room.topic.is_none()) {
-        return columns(&lines);
-    }
-    let topics = rooms.iter().map(|room| room.topic.as_ref().map_or("", |topic| &topic.text));
-    let topics = std::iter::once("TOPIC").chain(topics);
-    let with_topic = |([a, b, c, d, e], topic): ([String; 5], &str)| [a, b, c, d, e, topic.into()];
-    columns(&lines.into_iter().zip(topics).map(with_topic).collect::<Vec<_>>())
+    let shown = if rooms.iter().any(|room| room.topic.is_some()) { 6 } else { 5 };
+    columns(&lines.iter().map(|line| &line[..shown]).collect::<Vec<_>>())
 }
 
 /// The statistics as a table.

@@ -227,14 +227,10 @@ impl Window {
         let begun = typed[start..].to_lowercase();
         let all: Vec<String> = match (typed.starts_with('/'), start) {
             (true, 0) => command::words(&self.design).map(|word| format!("{word} ")).collect(),
-            (true, _) => self
-                .rooms
-                .iter()
-                .chain(&self.listed)
-                .cloned()
-                .collect::<BTreeSet<_>>()
-                .into_iter()
-                .collect(),
+            (true, _) => {
+                let rooms: BTreeSet<&String> = self.rooms.iter().chain(&self.listed).collect();
+                rooms.into_iter().cloned().collect()
+            }
             (false, 0) => self.people.iter().map(|name| format!("{name}: ")).collect(),
             (false, _) => self.people.iter().map(|name| format!("{name} ")).collect(),
         };
