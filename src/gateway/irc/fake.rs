@@ -8,7 +8,7 @@ use super::Link;
 use super::capabilities::Capabilities;
 use super::client::Client;
 use super::render::Names;
-use super::session::{Ended, Session};
+use super::session::{Halt, Session};
 use crate::domain::content::StatusRequest;
 use crate::domain::{Message, MessageType};
 use crate::network::Batch;
@@ -38,7 +38,7 @@ impl Fake {
         let mut session = fake.session();
         let lines = lines.split_inclusive(|byte| *byte == b'\n');
         let mut played = lines.map(|line| session.take_line(line));
-        let ended = played.find(|done| *done == Err(Ended));
+        let ended = played.find(|done| *done == Err(Halt::Ended));
         drop(played);
         if ended.is_none() {
             session.pass_on_chats();

@@ -9,10 +9,9 @@ use std::borrow::Cow;
 use super::Line;
 use super::registration::word;
 use super::reply::{Reply, parse_time, time_text};
-use super::session::{Ended, Session};
+use super::session::{Halt, Session, content_of};
 use crate::domain::content::{
-    Deletion, ErrorContent, HistoryPage, HistoryRequest, ReadMarker, RoomStatistics, Statistics,
-    StatusRequest,
+    Deletion, HistoryPage, HistoryRequest, ReadMarker, RoomStatistics, Statistics, StatusRequest,
 };
 use crate::domain::ids::partner;
 use crate::domain::{ChatText, Content, Message, MessageType, TextKind};
@@ -56,66 +55,67 @@ struct Range {
 }
 
 /// Why there is no answer.
-type Fault = (&'static str, String);
+enum Fault {
+    /// The reason why the target cannot be read.
+    Target(String),
+    Halt(Halt),
+}
+
+impl From<Halt> for Fault {
+    fn from(halt: Halt) -> Self {
+        Self::Halt(halt)
+    }
+}
 
 /// The lines of one message. The limit of CHATHISTORY counts messages, not lines.
 type Lines = Vec<Reply>;
 
-fn no_target() -> Fault {
-    ("INVALID_TARGET", "There is no such target".into())
-}
+/// Messages, the oldest first.
+type Found = Result<Vec<Lines>, Fault>;
+
+const NO_TARGET: &str = "There is no such target";
 
 impl Session<'_> {
     /// Adds a failure of `command`, with its code and what it is about.
-    pub(super) fn fail(&mut self, command: &str, code: &str, about: &str, text: &str) {
-        let space = if about.is_empty() { "" } else { " " };
-        self.add(format_args!(
-            ":{} FAIL {command} {code}{space}{about} :{text}",
-            self.names.server
-        ));
+    pub(super) fn fail(&mut self, command: &str, code: &str, about: &str, text: &str) -> Halt {
+        let (server, space) = (&self.names.server, if about.is_empty() { "" } else { " " });
+        self.add(format!(":{server} FAIL {command} {code}{space}{about} :{text}"));
+        Halt::Refused
     }
 
-    pub(super) fn chat_history(&mut self, line: &Line) -> Result<(), Ended> {
+    fn fail_for(&mut self, command: &str, about: &str, fault: Fault) -> Halt {
+        match fault {
+            Fault::Target(reason) => self.fail(command, "INVALID_TARGET", about, &reason),
+            Fault::Halt(halt) => halt,
+        }
+    }
+
+    pub(super) fn chat_history(&mut self, line: &Line) -> Result<(), Halt> {
         let subcommand = line.param(0).to_ascii_uppercase();
         if subcommand == "TARGETS" {
             return self.history_targets(line);
         }
-        let (target, about) =
-            (word(line.param(1)), format!("{subcommand} {}", word(line.param(1))));
-        let places: Option<Vec<Place>> = line
-            .params
-            .iter()
-            .skip(2)
-            .filter(|text| text.parse::<u64>().is_err())
-            .map(|text| Place::parse(text))
-            .collect();
+        let target = word(line.param(1));
+        let places = line.params.iter().skip(2).filter(|text| text.parse::<u64>().is_err());
+        let places: Option<Vec<Place>> = places.map(|text| Place::parse(text)).collect();
         let limit = line.params.last().and_then(|text| text.parse::<usize>().ok());
+        let mut invalid = |text| self.fail("CHATHISTORY", "INVALID_PARAMS", &subcommand, text);
         let (Some(places), Some(limit)) = (places, limit) else {
-            self.fail("CHATHISTORY", "INVALID_PARAMS", &subcommand, "The parameters are invalid");
-            return Ok(());
+            return Err(invalid("The parameters are invalid"));
         };
         let limit = limit.clamp(1, MESSAGES_MAX);
         let range = |from, to, is_latest| Range { from, to, is_latest, is_missed: false };
         let found = match (subcommand.as_str(), &places[..]) {
-            ("LATEST", [from]) => self.messages(target, range(*from, Place::Open, true), limit)?,
-            ("BEFORE", [to]) => self.messages(target, range(Place::Open, *to, true), limit)?,
-            ("AFTER", [from]) => self.messages(target, range(*from, Place::Open, false), limit)?,
-            ("BETWEEN", [from, to]) => self.messages_between(target, *from, *to, limit)?,
-            ("AROUND", [place]) => self.messages_around(target, *place, limit)?,
-            _ => {
-                self.fail(
-                    "CHATHISTORY",
-                    "INVALID_PARAMS",
-                    &subcommand,
-                    "There is no such subcommand",
-                );
-                return Ok(());
-            }
+            ("LATEST", [from]) => self.messages(target, range(*from, Place::Open, true), limit),
+            ("BEFORE", [to]) => self.messages(target, range(Place::Open, *to, true), limit),
+            ("AFTER", [from]) => self.messages(target, range(*from, Place::Open, false), limit),
+            ("BETWEEN", [from, to]) => self.messages_between(target, *from, *to, limit),
+            ("AROUND", [place]) => self.messages_around(target, *place, limit),
+            _ => return Err(invalid("There is no such subcommand")),
         };
-        match found {
-            Ok(messages) => self.add_history(target, messages),
-            Err((code, reason)) => self.fail("CHATHISTORY", code, &about, &reason),
-        }
+        let about = format!("{subcommand} {target}");
+        let messages = found.map_err(|fault| self.fail_for("CHATHISTORY", &about, fault))?;
+        self.add_history(target, messages);
         Ok(())
     }
 
@@ -137,30 +137,22 @@ impl Session<'_> {
         first: Place,
         second: Place,
         limit: usize,
-    ) -> Result<Result<Vec<Lines>, Fault>, Ended> {
+    ) -> Found {
         // A time and a message cannot be compared. But between them there are messages in one direction only.
         let forwards = Range { from: first, to: second, is_latest: false, is_missed: false };
         let found = self.messages(target, forwards, limit)?;
-        if !found.as_ref().is_ok_and(Vec::is_empty) || [first, second].contains(&Place::Open) {
+        if !found.is_empty() || [first, second].contains(&Place::Open) {
             return Ok(found);
         }
         self.messages(target, Range { from: second, to: first, is_latest: true, ..forwards }, limit)
     }
 
     /// The messages around `place`, with the one at the place.
-    fn messages_around(
-        &mut self,
-        target: &str,
-        place: Place,
-        limit: usize,
-    ) -> Result<Result<Vec<Lines>, Fault>, Ended> {
+    fn messages_around(&mut self, target: &str, place: Place, limit: usize) -> Found {
         let before = Range { from: Place::Open, to: place, is_latest: true, is_missed: false };
         let mut messages = match limit / 2 {
             0 => Vec::new(),
-            half => match self.messages(target, before, half)? {
-                Ok(messages) => messages,
-                fault => return Ok(fault),
-            },
+            half => self.messages(target, before, half)?,
         };
         let from = match place {
             Place::Message(index) => Place::Message(index.saturating_sub(1)),
@@ -168,20 +160,13 @@ impl Session<'_> {
             Place::Open => Place::Open,
         };
         let after = Range { from, to: Place::Open, is_latest: false, is_missed: false };
-        Ok(self.messages(target, after, limit - messages.len())?.map(|later| {
-            messages.extend(later);
-            messages
-        }))
+        messages.extend(self.messages(target, after, limit - messages.len())?);
+        Ok(messages)
     }
 
     /// At most `limit` messages of `target`, the oldest first.
-    fn messages(
-        &mut self,
-        target: &str,
-        range: Range,
-        limit: usize,
-    ) -> Result<Result<Vec<Lines>, Fault>, Ended> {
-        let Some(room_id) = self.room_of(target) else { return Ok(Err(no_target())) };
+    fn messages(&mut self, target: &str, range: Range, limit: usize) -> Found {
+        let room_id = self.room_of(target).ok_or_else(|| Fault::Target(NO_TARGET.into()))?;
         let mut asked = HistoryRequest::default();
         match range.from {
             Place::Open => {}
@@ -193,10 +178,8 @@ impl Session<'_> {
             Place::Message(index) => asked.before = Some(index),
             Place::Time(ms) => {
                 let first = HistoryRequest { since: ms, ..HistoryRequest::default() };
-                match self.history_page(&room_id, &first)? {
-                    Ok(page) => asked.before = page.messages.first().and_then(|msg| msg.seq),
-                    Err(fault) => return Ok(Err(fault)),
-                }
+                let page = self.history_page(&room_id, &first)?;
+                asked.before = page.messages.first().and_then(|msg| msg.seq);
             }
         }
         if range.is_latest {
@@ -211,10 +194,7 @@ impl Session<'_> {
                 );
                 break;
             }
-            let page = match self.history_page(&room_id, &asked)? {
-                Ok(page) => page,
-                Err(fault) => return Ok(Err(fault)),
-            };
+            let page = self.history_page(&room_id, &asked)?;
             let lines = |msg| {
                 if range.is_missed {
                     self.missed_lines(msg)
@@ -233,35 +213,35 @@ impl Session<'_> {
             }
         }
         messages.truncate(limit);
-        Ok(Ok(messages))
+        Ok(messages)
     }
 
     fn history_page(
         &mut self,
         room_id: &str,
         asked: &HistoryRequest,
-    ) -> Result<Result<HistoryPage, Fault>, Ended> {
-        let request = Message::new(MessageType::History, "").in_room(room_id).with_content(asked);
-        Ok(match self.ask(request)? {
-            Ok((answer, _)) => Ok(answer.content.parse().unwrap_or_default()),
-            Err(ErrorContent { reason, .. }) => Err(("INVALID_TARGET", reason)),
-        })
+    ) -> Result<HistoryPage, Fault> {
+        let answer = self.request(MessageType::History, room_id, asked)?;
+        let (answer, _) = answer.map_err(|error| Fault::Target(error.reason))?;
+        Ok(answer.content.parse().unwrap_or_default())
     }
 
     /// The client's rooms and conversations.
-    fn statistics(&mut self) -> Result<Vec<RoomStatistics>, Ended> {
+    fn statistics(&mut self) -> Result<Vec<RoomStatistics>, Halt> {
         let (mut rooms, mut after) = (Vec::new(), None);
         loop {
-            let request = StatusRequest { after: after.take() };
-            let request = Message::new(MessageType::Stats, "").with_content(&request);
-            let Ok((answer, _)) = self.ask(request)? else { return Ok(rooms) };
-            let page: Statistics = answer.content.parse().unwrap_or_default();
+            let answer = self.request(MessageType::Stats, "", &StatusRequest { after })?;
+            let page: Statistics = content_of(answer).unwrap_or_default();
             rooms.extend(page.rooms);
             match page.next {
                 Some(next) => after = Some(next),
                 None => return Ok(rooms),
             }
         }
+    }
+
+    fn room_or_fail(&mut self, command: &str, target: &str) -> Result<String, Halt> {
+        self.room_of(target).ok_or_else(|| self.fail(command, "INVALID_TARGET", target, NO_TARGET))
     }
 
     /// The channel or the user of a room.
@@ -271,11 +251,15 @@ impl Session<'_> {
     }
 
     /// CHATHISTORY TARGETS: the rooms and conversations whose last message is between two times, counted from the first time.
-    fn history_targets(&mut self, line: &Line) -> Result<(), Ended> {
+    fn history_targets(&mut self, line: &Line) -> Result<(), Halt> {
         let (from, to) = (Place::parse(line.param(1)), Place::parse(line.param(2)));
         let (Some(Place::Time(from)), Some(Place::Time(to))) = (from, to) else {
-            self.fail("CHATHISTORY", "INVALID_PARAMS", "TARGETS", "Two times are needed");
-            return Ok(());
+            return Err(self.fail(
+                "CHATHISTORY",
+                "INVALID_PARAMS",
+                "TARGETS",
+                "Two times are needed",
+            ));
         };
         let limit = line.param(3).parse().unwrap_or(MESSAGES_MAX).min(MESSAGES_MAX);
         let (is_latest, from, to) = (from > to, from.min(to), from.max(to));
@@ -296,23 +280,16 @@ impl Session<'_> {
     }
 
     /// MARKREAD: up to when the user has read a target.
-    pub(super) fn mark_read(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn mark_read(&mut self, line: &Line) -> Result<(), Halt> {
         let Some(target) = line.params.first().map(|target| word(target)) else {
-            self.fail("MARKREAD", "NEED_MORE_PARAMS", "", "Name a target");
-            return Ok(());
+            return Err(self.fail("MARKREAD", "NEED_MORE_PARAMS", "", "Name a target"));
         };
-        let Some(room_id) = self.room_of(target) else {
-            let (code, reason) = no_target();
-            self.fail("MARKREAD", code, target, &reason);
-            return Ok(());
-        };
+        let room_id = self.room_or_fail("MARKREAD", target)?;
         if let Some(place) = line.params.get(1) {
             let Some(Place::Time(until)) = Place::parse(place) else {
-                self.fail("MARKREAD", "INVALID_PARAMS", target, "The time is invalid");
-                return Ok(());
+                return Err(self.fail("MARKREAD", "INVALID_PARAMS", target, "The time is invalid"));
             };
-            let request = Message::new(MessageType::Read, "").in_room(&*room_id);
-            match self.ask(request.with_content(&ReadMarker { until }))? {
+            match self.request(MessageType::Read, &room_id, &ReadMarker { until })? {
                 Ok((_, notices)) if !notices.is_empty() => {
                     // The server lists no conversations without messages.
                     self.last_read = Some((room_id, until));
@@ -322,8 +299,7 @@ impl Session<'_> {
                 // The marker is later already.
                 Ok(_) => {}
                 Err(error) => {
-                    self.fail("MARKREAD", "INTERNAL_ERROR", target, &error.reason);
-                    return Ok(());
+                    return Err(self.fail("MARKREAD", "INTERNAL_ERROR", target, &error.reason));
                 }
             }
         }
@@ -340,7 +316,7 @@ impl Session<'_> {
     }
 
     /// REDACT: deletes a message. The server tells everyone, also this client.
-    pub(super) fn redact(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn redact(&mut self, line: &Line) -> Result<(), Halt> {
         let (target, name) = (word(line.param(0)), word(line.param(1)));
         let about = format!("{target} {name}");
         let index = name.parse::<u64>().unwrap_or_default();
@@ -349,30 +325,16 @@ impl Session<'_> {
             before: index.checked_add(1),
             ..HistoryRequest::default()
         };
-        let room_id = self.room_of(target);
-        let page = match &room_id {
-            Some(room_id) => self.history_page(room_id, &asked)?,
-            None => Err(no_target()),
-        };
-        let mut page = match page {
-            Ok(page) => page,
-            Err((code, reason)) => {
-                self.fail("REDACT", code, target, &reason);
-                return Ok(());
-            }
-        };
-        let found = page.messages.pop();
+        let room_id = self.room_or_fail("REDACT", target)?;
+        let page = self.history_page(&room_id, &asked);
+        let found = page.map_err(|fault| self.fail_for("REDACT", target, fault))?.messages.pop();
         let Some(found) = found.filter(|msg| msg.seq == Some(index)) else {
-            self.fail("REDACT", "UNKNOWN_MSGID", &about, "There is no such message");
-            return Ok(());
+            return Err(self.fail("REDACT", "UNKNOWN_MSGID", &about, "There is no such message"));
         };
         let deletion =
             Deletion { target: found.message_id, index: Some(index), ..Deletion::default() };
-        let request = Message::new(MessageType::Delete, "")
-            .in_room(room_id.unwrap_or_default())
-            .with_content(&deletion);
-        if let Err(error) = self.ask(request)? {
-            self.fail("REDACT", "REDACT_FORBIDDEN", &about, &error.reason);
+        if let Err(error) = self.request(MessageType::Delete, &room_id, &deletion)? {
+            return Err(self.fail("REDACT", "REDACT_FORBIDDEN", &about, &error.reason));
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::mem;
 
 use super::Line;
 use super::registration::word;
-use super::session::{Ended, Session};
+use super::session::{Halt, Session};
 use crate::domain::ids::{Name, conversation};
 use crate::domain::{Chat, ChatText, Message, MessageType, TextKind};
 
@@ -51,18 +51,15 @@ impl Session<'_> {
     }
 
     /// PRIVMSG and NOTICE with a label, to a user, or to several targets.
-    pub(super) fn say(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn say(&mut self, line: &Line) -> Result<(), Halt> {
         let is_notice = line.command != "PRIVMSG";
         let text = chat_text(line, line.param(1));
         if line.params.is_empty() || text.is_empty() {
-            if !is_notice {
-                let (number, text) = match line.params.len() {
-                    0 => ("411", ":No recipient given"),
-                    _ => ("412", ":No text to send"),
-                };
-                self.reply(number, text);
-            }
-            return Ok(());
+            return match line.params.len() {
+                _ if is_notice => Ok(()),
+                0 => Err(self.refuse("411", ":No recipient given")),
+                _ => Err(self.refuse("412", ":No text to send")),
+            };
         }
         for target in line.param(0).split(',').filter(|target| !target.is_empty()) {
             let number = if target.starts_with('#') { "404" } else { "401" };

@@ -8,10 +8,10 @@
 
 use super::Line;
 use super::registration::word;
-use super::session::{Ended, Session};
+use super::session::{Halt, Session};
+use crate::domain::MessageType;
 use crate::domain::content::{Mode, ModeChange, RoomStatus, Rule};
 use crate::domain::ids::Name;
-use crate::domain::{Message, MessageType};
 
 /// The modes of a channel, as the server lists them for clients: lists, with a parameter, with one when set, without.
 pub(super) const CHANNEL_MODES: &str = "Ibe,k,l,imnst";
@@ -19,19 +19,17 @@ pub(super) const CHANNEL_MODES: &str = "Ibe,k,l,imnst";
 pub(super) const MODES_MAX: usize = 20;
 
 impl Session<'_> {
-    pub(super) fn mode(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn mode(&mut self, line: &Line) -> Result<(), Halt> {
         let target = word(line.param(0));
         if !target.starts_with('#') {
             if target.eq_ignore_ascii_case(&self.nick) {
                 return self.user_mode(line);
             }
-            self.reply("502", ":You can see and change only your own modes");
-            return Ok(());
+            return Err(self.refuse("502", ":You can see and change only your own modes"));
         }
         let Some(room_id) = self.room(target) else { return Ok(()) };
         let Some(status) = self.status_of(&room_id)? else {
-            self.reply("403", format_args!("{target} :No such channel"));
-            return Ok(());
+            return Err(self.refuse("403", format_args!("{target} :No such channel")));
         };
         let Some(changes) = line.params.get(1) else {
             self.reply("324", format!("{target} {}", rules_text(&status)));
@@ -75,13 +73,8 @@ impl Session<'_> {
             'e' => ("348", "349"),
             _ => ("346", "347"),
         };
-        for rule in &status.rules {
-            if let ('b', Rule::Ban(mask))
-            | ('e', Rule::BanException(mask))
-            | ('I', Rule::InviteException(mask)) = (mode, rule)
-            {
-                self.reply(number, format_args!("{channel} {mask}!*@*"));
-            }
+        for (_, mask) in status.rules.iter().filter_map(mode_of).filter(|(it, _)| *it == mode) {
+            self.reply(number, format_args!("{channel}{mask}"));
         }
         self.reply(end, format_args!("{channel} :End of the list"));
     }
@@ -92,7 +85,7 @@ impl Session<'_> {
         status: &RoomStatus,
         (mode, adds): (char, bool),
         param: &str,
-    ) -> Result<(), Ended> {
+    ) -> Result<(), Halt> {
         let channel = format!("#{room_id}");
         let user = param.parse::<Name>();
         if let ('o' | 'v', Ok(name)) = (mode, &user)
@@ -103,34 +96,31 @@ impl Session<'_> {
             self.reply("441", format_args!("{name} {channel} :is not in this channel"));
             return Ok(());
         }
-        let rule = match (mode, user) {
+        let of_rule = if adds { ModeChange::Rule } else { ModeChange::NoRule };
+        let change = match (mode, user) {
             ('o' | 'v', Err(_)) => {
                 self.reply("401", format_args!("{} :No such nick", word(param)));
                 return Ok(());
             }
-            ('t', _) => Err(if adds { ModeChange::FixedTopic } else { ModeChange::OpenTopic }),
-            ('o', Ok(name)) if adds => Err(ModeChange::Moderator(name)),
-            ('o', Ok(name)) => Err(ModeChange::Member(name)),
-            ('v', Ok(name)) => Ok(Rule::Voice(name)),
-            ('i', _) => Ok(Rule::InviteOnly),
-            ('m', _) => Ok(Rule::Moderated),
-            ('s', _) => Ok(Rule::Secret),
-            ('k', _) => Ok(Rule::Key(param.into())),
-            ('l', _) => Ok(Rule::Limit(param.parse::<u32>().map_or(0, u64::from))),
-            ('b', _) => Ok(Rule::Ban(name_mask(param))),
-            ('e', _) => Ok(Rule::BanException(name_mask(param))),
-            ('I', _) => Ok(Rule::InviteException(name_mask(param))),
+            ('t', _) if adds => ModeChange::FixedTopic,
+            ('t', _) => ModeChange::OpenTopic,
+            ('o', Ok(name)) if adds => ModeChange::Moderator(name),
+            ('o', Ok(name)) => ModeChange::Member(name),
+            ('v', Ok(name)) => of_rule(Rule::Voice(name)),
+            ('i', _) => of_rule(Rule::InviteOnly),
+            ('m', _) => of_rule(Rule::Moderated),
+            ('s', _) => of_rule(Rule::Secret),
+            ('k', _) => of_rule(Rule::Key(param.into())),
+            ('l', _) => of_rule(Rule::Limit(param.parse::<u32>().map_or(0, u64::from))),
+            ('b', _) => of_rule(Rule::Ban(name_mask(param))),
+            ('e', _) => of_rule(Rule::BanException(name_mask(param))),
+            ('I', _) => of_rule(Rule::InviteException(name_mask(param))),
             _ => {
                 self.reply("472", format_args!("{mode} :is an unknown mode"));
                 return Ok(());
             }
         };
-        let change = rule.map_or_else(
-            |change| change,
-            |rule| if adds { ModeChange::Rule(rule) } else { ModeChange::NoRule(rule) },
-        );
-        let request = Message::new(MessageType::Mode, "").in_room(&**room_id);
-        match self.ask(request.with_content(&Mode { change }))? {
+        match self.request(MessageType::Mode, room_id, &Mode { change })? {
             Ok((_, notices)) => self.add_notices(&notices),
             Err(error) if error.code == "INVALID_FIELD" => {
                 let param = if mode == 'k' { "*" } else { word(param) };
@@ -152,24 +142,9 @@ fn name_mask(mask: &str) -> String {
 
 /// The modes of a channel, with their parameters.
 fn rules_text(status: &RoomStatus) -> String {
-    let (mut modes, mut params) = ("+n".to_string(), String::new());
-    for rule in &status.rules {
-        match rule {
-            Rule::InviteOnly => modes.push('i'),
-            Rule::Moderated => modes.push('m'),
-            Rule::Secret => modes.push('s'),
-            Rule::Key(_) => {
-                modes.push('k');
-                params.push_str(" *");
-            }
-            Rule::Limit(most) => {
-                modes.push('l');
-                params.extend([" ", &most.to_string()]);
-            }
-            _ => {}
-        }
-    }
-    modes + &params
+    let for_all = status.rules.iter().filter(|rule| !rule.is_personal());
+    let (modes, params): (String, String) = for_all.filter_map(mode_of).unzip();
+    format!("+n{modes}{params}")
 }
 
 /// A change of a mode, as others see it. Empty if it is none in IRC.
@@ -179,20 +154,25 @@ pub(super) fn change_text(change: &ModeChange) -> String {
         ModeChange::Member(user) => return format!("-o {user}"),
         ModeChange::OpenTopic => return "-t".into(),
         ModeChange::FixedTopic => return "+t".into(),
+        ModeChange::NoRule(Rule::Limit(_)) => return "-l".into(),
         ModeChange::Rule(rule) => ('+', rule),
         ModeChange::NoRule(rule) => ('-', rule),
     };
-    match rule {
-        Rule::InviteOnly => format!("{sign}i"),
-        Rule::Moderated => format!("{sign}m"),
-        Rule::Secret => format!("{sign}s"),
-        Rule::Key(_) => format!("{sign}k *"),
-        Rule::Limit(most) if sign == '+' => format!("+l {most}"),
-        Rule::Limit(_) => "-l".into(),
-        Rule::Ban(mask) => format!("{sign}b {mask}!*@*"),
-        Rule::BanException(mask) => format!("{sign}e {mask}!*@*"),
-        Rule::InviteException(mask) => format!("{sign}I {mask}!*@*"),
-        Rule::Voice(user) => format!("{sign}v {user}"),
-        Rule::Invited(_) => String::new(),
-    }
+    mode_of(rule).map(|(mode, param)| format!("{sign}{mode}{param}")).unwrap_or_default()
+}
+
+/// The letter of a rule, if IRC has one, and its parameter after a space. A key is not shown.
+fn mode_of(rule: &Rule) -> Option<(char, String)> {
+    Some(match rule {
+        Rule::InviteOnly => ('i', String::new()),
+        Rule::Moderated => ('m', String::new()),
+        Rule::Secret => ('s', String::new()),
+        Rule::Key(_) => ('k', " *".into()),
+        Rule::Limit(most) => ('l', format!(" {most}")),
+        Rule::Ban(mask) => ('b', format!(" {mask}!*@*")),
+        Rule::BanException(mask) => ('e', format!(" {mask}!*@*")),
+        Rule::InviteException(mask) => ('I', format!(" {mask}!*@*")),
+        Rule::Voice(user) => ('v', format!(" {user}")),
+        Rule::Invited(_) => return None,
+    })
 }

@@ -14,7 +14,7 @@ use data_encoding::BASE64;
 use super::history::{MESSAGES_MAX, Missed};
 use super::modes::{CHANNEL_MODES, MODES_MAX};
 use super::render::Names;
-use super::session::{Ended, Session};
+use super::session::{Halt, Session};
 use super::users::MONITORED_MAX;
 use super::{Line, VERSION};
 use crate::domain::content::{ClientJoin, ErrorContent, Profile, Rename, Welcome};
@@ -53,7 +53,7 @@ pub(super) struct Registration {
 
 impl Session<'_> {
     /// Counts a line. A client that sends too many before it registers is disconnected.
-    pub(super) fn count_line(&mut self) -> Result<(), Ended> {
+    pub(super) fn count_line(&mut self) -> Result<(), Halt> {
         let Some(registration) = self.registration.as_deref_mut() else { return Ok(()) };
         registration.lines += 1;
         if registration.lines <= LINES_MAX {
@@ -61,16 +61,15 @@ impl Session<'_> {
         }
         self.add("ERROR :Too many lines before the registration");
         self.finish(None);
-        Err(Ended)
+        Err(Halt::Ended)
     }
 
     /// Call after a line was refused. If the client has not registered, it would wait for its welcome in vain: the connection ends.
-    pub(super) fn end_registration(&mut self, reason: &str) -> Result<(), Ended> {
+    pub(super) fn end_registration(&mut self, reason: &str) -> Result<(), Halt> {
         if self.is_registered() {
             return Ok(());
         }
-        self.add(format_args!("ERROR :Registration failed: {reason}"));
-        Err(Ended)
+        Err(self.end(format_args!("Registration failed: {reason}")))
     }
 
     /// Tells a client that has not registered in time what is missing.
@@ -85,7 +84,7 @@ impl Session<'_> {
         self.finish(None);
     }
 
-    pub(super) fn cap(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn cap(&mut self, line: &Line) -> Result<(), Halt> {
         let (subcommand, rest) = (line.param(0).to_ascii_uppercase(), line.param(1));
         let start = format!(":{} CAP {}", self.names.server, self.nick);
         let begins = matches!(subcommand.as_str(), "LS" | "REQ");
@@ -119,22 +118,18 @@ impl Session<'_> {
         Ok(())
     }
 
-    pub(super) fn register(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn register(&mut self, line: &Line) -> Result<(), Halt> {
         let command = line.command.as_str();
         let Some(registration) = self.registration.as_deref_mut() else {
             if command == "NICK" {
                 return self.rename(line);
             }
-            self.reply("462", ":You have registered; connect again to log in");
-            return Ok(());
+            return Err(self.refuse("462", ":You have registered; connect again to log in"));
         };
         match command {
-            "NICK" if line.param(0).is_empty() => self.reply("431", ":No nickname given"),
-            "NICK" => match line.param(0).parse::<Name>() {
+            "NICK" => match name_of(line.param(0)) {
                 Ok(_) => registration.nick = Some(line.param(0).into()),
-                Err(fault) => {
-                    self.reply("432", format_args!("{} :The name {fault}", word(line.param(0))));
-                }
+                Err((number, text)) => self.reply(number, text),
             },
             "USER" if line.params.len() < 4 || line.param(3).is_empty() => {
                 self.too_few("USER");
@@ -156,7 +151,7 @@ impl Session<'_> {
     }
 
     /// Registers the client once it has said everything.
-    fn try_register(&mut self) -> Result<(), Ended> {
+    fn try_register(&mut self) -> Result<(), Halt> {
         let Some(registration) = self.registration.as_deref_mut() else { return Ok(()) };
         if registration.negotiates || registration.user.is_none() {
             return Ok(());
@@ -174,8 +169,7 @@ impl Session<'_> {
             self.reply("906", ":The login was aborted");
         }
         if self.link.is_in_use(&nick.to_ascii_lowercase()) && password.is_none() {
-            self.refuse_nick("433", &nick, "The name is in use");
-            return Ok(());
+            return Err(self.refuse_nick("433", &nick, "The name is in use"));
         }
         let has_password = password.is_some();
         match self.log_in(&nick, password)? {
@@ -188,33 +182,23 @@ impl Session<'_> {
                 }
                 Ok(())
             }
-            Err(error) => match error.code.as_str() {
-                "NAME_IN_USE" => {
-                    self.refuse_nick("433", &nick, &error.reason);
-                    Ok(())
-                }
-                "INVALID_NAME" => {
-                    self.refuse_nick("432", &nick, &error.reason);
-                    Ok(())
-                }
+            Err(error) => Err(match error.code.as_str() {
+                "NAME_IN_USE" => self.refuse_nick("433", &nick, &error.reason),
+                "INVALID_NAME" => self.refuse_nick("432", &nick, &error.reason),
                 "PASSWORD_NEEDED" | "WRONG_PASSWORD" | "CHOOSE_PASSWORD" => {
                     self.reply("464", format_args!(":{}", error.reason));
-                    self.add(format_args!("ERROR :{}", error.reason));
-                    Err(Ended)
+                    self.end(error.reason)
                 }
-                _ => {
-                    self.add(format_args!("ERROR :{}", error.reason));
-                    Err(Ended)
-                }
-            },
+                _ => self.end(error.reason),
+            }),
         }
     }
 
-    fn refuse_nick(&mut self, number: &str, nick: &str, reason: &str) {
+    fn refuse_nick(&mut self, number: &str, nick: &str, reason: &str) -> Halt {
         if let Some(registration) = self.registration.as_deref_mut() {
             registration.nick = None;
         }
-        self.reply(number, format_args!("{nick} :{reason}"));
+        self.refuse(number, format_args!("{nick} :{reason}"))
     }
 
     /// What the client has said about its user, who is shown as `nick`.
@@ -236,7 +220,7 @@ impl Session<'_> {
         &mut self,
         user: &str,
         password: Option<String>,
-    ) -> Result<Result<bool, ErrorContent>, Ended> {
+    ) -> Result<Result<bool, ErrorContent>, Halt> {
         self.link.open();
         let profile = Some(self.profile(user));
         let join = ClientJoin { password, profile, ..ClientJoin::default() };
@@ -249,16 +233,14 @@ impl Session<'_> {
     }
 
     /// AUTHENTICATE: the mechanism, then the answer in one or several lines.
-    fn authenticate(&mut self, text: &str) -> Result<(), Ended> {
+    fn authenticate(&mut self, text: &str) -> Result<(), Halt> {
         let Some(registration) = self.registration.as_deref_mut() else { return Ok(()) };
         if registration.account.is_some() {
-            self.reply("907", ":You have logged in already");
-            return Ok(());
+            return Err(self.refuse("907", ":You have logged in already"));
         }
         if text == "*" {
             registration.sasl = None;
-            self.reply("906", ":The login was aborted");
-            return Ok(());
+            return Err(self.refuse("906", ":The login was aborted"));
         }
         let Some(answer) = &mut registration.sasl else {
             if text.eq_ignore_ascii_case("PLAIN") {
@@ -273,8 +255,7 @@ impl Session<'_> {
         if text.len() > SASL_LINE_BYTES || answer.len() + text.len() > SASL_BYTES_MAX {
             registration.sasl = None;
             let number = if text.len() > SASL_LINE_BYTES { "905" } else { "904" };
-            self.reply(number, ":The SASL message is too long");
-            return Ok(());
+            return Err(self.refuse(number, ":The SASL message is too long"));
         }
         answer.push_str(if text == "+" { "" } else { text });
         if text.len() == SASL_LINE_BYTES {
@@ -282,8 +263,7 @@ impl Session<'_> {
         }
         let answer = registration.sasl.take().unwrap_or_default();
         let Some((user, password)) = plain_login(&answer) else {
-            self.reply("904", ":This is no answer to PLAIN");
-            return Ok(());
+            return Err(self.refuse("904", ":This is no answer to PLAIN"));
         };
         match self.log_in(&user, Some(password))? {
             Ok(false) => {
@@ -311,7 +291,7 @@ impl Session<'_> {
     }
 
     /// The client is a session of the server.
-    fn welcome(&mut self, nick: String) -> Result<(), Ended> {
+    fn welcome(&mut self, nick: String) -> Result<(), Halt> {
         self.registration = None;
         self.nick = nick;
         let Names { server, network } = self.names;
@@ -345,34 +325,30 @@ impl Session<'_> {
     }
 
     /// NICK of a registered client.
-    fn rename(&mut self, line: &Line) -> Result<(), Ended> {
+    fn rename(&mut self, line: &Line) -> Result<(), Halt> {
         let nick = line.param(0);
-        if nick.is_empty() {
-            self.reply("431", ":No nickname given");
-            return Ok(());
-        }
-        let name: Name = match nick.parse() {
-            Ok(name) => name,
-            Err(fault) => {
-                self.reply("432", format_args!("{} :The name {fault}", word(nick)));
-                return Ok(());
-            }
-        };
+        let name = name_of(nick).map_err(|(number, text)| self.refuse(number, text))?;
         if nick == self.nick {
             return Ok(());
         }
-        if !nick.eq_ignore_ascii_case(&self.nick) {
-            let request = Message::new(MessageType::Rename, "").with_content(&Rename { name });
-            if let Err(error) = self.ask(request)? {
-                self.reply("433", format_args!("{nick} :{}", error.reason));
-                return Ok(());
-            }
+        if !nick.eq_ignore_ascii_case(&self.nick)
+            && let Err(error) = self.request(MessageType::Rename, "", &Rename { name })?
+        {
+            return Err(self.refuse("433", format_args!("{nick} :{}", error.reason)));
         }
         self.add(format_args!(":{} NICK {nick}", self.names.source(&self.nick)));
         self.nick = nick.into();
         self.client.set_user(nick);
         Ok(())
     }
+}
+
+/// The name for a nick, or else the number and the text of the refusal.
+pub(super) fn name_of(nick: &str) -> Result<Name, (&'static str, String)> {
+    if nick.is_empty() {
+        return Err(("431", ":No nickname given".into()));
+    }
+    nick.parse().map_err(|fault| ("432", format!("{} :The name {fault}", word(nick))))
 }
 
 /// As much of `text` as a [`Profile`] may have. The server would drop the whole of an invalid one.

@@ -185,9 +185,8 @@ fn tagged(line: String, msg: &Message, capabilities: Capabilities, is_named: boo
 
 /// The name of a message for IRC clients: its index in the log, or in the design `ring` its id.
 pub(super) fn message_name(msg: &Message) -> String {
-    match (msg.seq, &msg.position) {
-        (Some(seq), _) => seq.to_string(),
-        (None, Some(Position::Sequence(seq))) => seq.to_string(),
+    match (&msg.seq, &msg.position) {
+        (Some(seq), _) | (None, Some(Position::Sequence(seq))) => seq.to_string(),
         _ => msg.message_id.replace([';', ' ', '\\'], "-"),
     }
 }

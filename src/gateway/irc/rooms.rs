@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::Line;
 use super::registration::word;
-use super::session::{Ended, Session};
+use super::session::{Halt, Session, content_of};
 use crate::domain::content::{
     Entrant, ErrorContent, JoinRoom, Joined, Kick, Leave, Mode, ModeChange, RoomStatus, Rule,
     Status, StatusRequest, Topic, TopicChange, matches_mask,
@@ -26,11 +26,9 @@ impl Session<'_> {
     }
 
     /// The state of a room. `None` if it does not exist, or the client may not know it.
-    pub(super) fn status_of(&mut self, room_id: &Name) -> Result<Option<RoomStatus>, Ended> {
+    pub(super) fn status_of(&mut self, room_id: &Name) -> Result<Option<RoomStatus>, Halt> {
         let request = Message::new(MessageType::Status, "").in_room(&**room_id);
-        let Ok((answer, _)) = self.ask(request)? else { return Ok(None) };
-        let status = answer.content.parse::<Status>();
-        Ok(status.ok().and_then(|mut status| status.rooms.pop()))
+        Ok(content_of(self.ask(request)?).and_then(|mut status: Status| status.rooms.pop()))
     }
 
     /// Passes the state of the room `room_id` to `tell`, once for each part of its members. With an empty name, passes each
@@ -38,15 +36,12 @@ impl Session<'_> {
     pub(super) fn each_status(
         &mut self,
         room_id: &str,
-        mut tell: impl FnMut(&mut Self, &RoomStatus) -> Result<(), Ended>,
-    ) -> Result<(), Ended> {
+        mut tell: impl FnMut(&mut Self, &RoomStatus) -> Result<(), Halt>,
+    ) -> Result<(), Halt> {
         let mut after = None;
         loop {
-            let request = StatusRequest { after };
-            let request =
-                Message::new(MessageType::Status, "").in_room(room_id).with_content(&request);
-            let Ok((answer, _)) = self.ask(request)? else { return Ok(()) };
-            let Ok(status) = answer.content.parse::<Status>() else { return Ok(()) };
+            let answer = self.request(MessageType::Status, room_id, &StatusRequest { after })?;
+            let Some(status) = content_of::<Status>(answer) else { return Ok(()) };
             status.rooms.iter().try_for_each(|room| tell(self, room))?;
             after = self.next_part(status.next);
             if after.is_none() {
@@ -56,7 +51,7 @@ impl Session<'_> {
     }
 
     /// Adds the answer to a request of somebody who is no moderator or no member.
-    pub(super) fn refused_in(&mut self, error: &ErrorContent, room_id: &Name) -> Result<(), Ended> {
+    pub(super) fn refused_in(&mut self, error: &ErrorContent, room_id: &Name) -> Result<(), Halt> {
         if error.code == "NOT_A_MEMBER" && self.status_of(room_id)?.is_none() {
             self.reply("403", format_args!("#{room_id} :No such channel"));
         } else {
@@ -65,7 +60,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    pub(super) fn join(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn join(&mut self, line: &Line) -> Result<(), Halt> {
         self.client.hold();
         let mut keys = line.param(1).split(',').filter(|key| !key.is_empty());
         let mut rooms = BTreeSet::new();
@@ -83,9 +78,7 @@ impl Session<'_> {
                 continue;
             }
             let join = JoinRoom { history: Some(0), key, ..JoinRoom::default() };
-            let request =
-                Message::new(MessageType::JoinRoom, "").in_room(&*room_id).with_content(&join);
-            let answer = match self.ask(request)? {
+            let answer = match self.request(MessageType::JoinRoom, &room_id, &join)? {
                 Ok((answer, _)) => answer,
                 Err(error) => {
                     self.refused(&error, "473", channel);
@@ -108,7 +101,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    pub(super) fn part(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn part(&mut self, line: &Line) -> Result<(), Halt> {
         for channel in line.param(0).split(',') {
             let Some(room_id) = self.room(channel) else { continue };
             let leave = Leave { reason: line.param(1).into(), quits: false };
@@ -123,14 +116,12 @@ impl Session<'_> {
         Ok(())
     }
 
-    pub(super) fn topic(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn topic(&mut self, line: &Line) -> Result<(), Halt> {
         let channel = line.param(0);
         let Some(room_id) = self.room(channel) else { return Ok(()) };
         if let Some(text) = line.params.get(1) {
             let change = TopicChange { text: (*text).into() };
-            let request =
-                Message::new(MessageType::Topic, "").in_room(&*room_id).with_content(&change);
-            match self.ask(request)? {
+            match self.request(MessageType::Topic, &room_id, &change)? {
                 Ok((_, notices)) => self.add_notices(&notices),
                 Err(error) => self.refused_in(&error, &room_id)?,
             }
@@ -149,7 +140,7 @@ impl Session<'_> {
         self.reply("333", format_args!("{channel} {} {}", topic.by, topic.at_ms / 1000));
     }
 
-    pub(super) fn names(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn names(&mut self, line: &Line) -> Result<(), Halt> {
         let channels = if line.param(0).is_empty() { "*" } else { line.param(0) };
         let rooms = line.param(0).split(',').filter_map(|channel| channel.strip_prefix('#'));
         // Each room once: a short line could name a large room many times.
@@ -161,7 +152,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    fn add_names(&mut self, room_id: &Name) -> Result<(), Ended> {
+    fn add_names(&mut self, room_id: &Name) -> Result<(), Halt> {
         let gets_both = self.capabilities.has("multi-prefix");
         let has_hosts = self.capabilities.has("userhost-in-names");
         self.each_status(room_id, |session, status| {
@@ -176,7 +167,7 @@ impl Session<'_> {
         })
     }
 
-    pub(super) fn list(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn list(&mut self, line: &Line) -> Result<(), Halt> {
         let wanted = line.param(0).to_ascii_lowercase();
         // Conditions are connected by "and", but names by "or".
         let (conditions, names): (Vec<&str>, Vec<&str>) = wanted
@@ -205,7 +196,7 @@ impl Session<'_> {
     }
 
     /// INVITE: sends the user a private message with the channel. A private room admits the user from then on.
-    pub(super) fn invite(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn invite(&mut self, line: &Line) -> Result<(), Halt> {
         if line.params.is_empty() {
             self.reply("337", ":End of /INVITE list");
             return Ok(());
@@ -213,30 +204,25 @@ impl Session<'_> {
         let (nick, channel) = (word(line.param(0)), word(line.param(1)));
         let Some(room_id) = self.room(channel) else { return Ok(()) };
         let Some(user) = self.user(nick)? else {
-            self.reply("401", format_args!("{nick} :No such nick"));
-            return Ok(());
+            return Err(self.refuse("401", format_args!("{nick} :No such nick")));
         };
         let status = self.status_of(&room_id)?.unwrap_or_default();
         let own = self.nick.to_ascii_lowercase();
         if !status.members.contains(&own) && status.more_members == 0 {
-            self.reply("442", format_args!("{channel} :You are not in this channel"));
-            return Ok(());
+            return Err(self.refuse("442", format_args!("{channel} :You are not in this channel")));
         }
         let is_moderator = status.moderators.contains(&own);
         if status.rules.contains(&Rule::InviteOnly) && !is_moderator {
-            self.reply("482", format_args!("{channel} :Only moderators may invite"));
-            return Ok(());
+            return Err(self.refuse("482", format_args!("{channel} :Only moderators may invite")));
         }
         if status.members.contains(&user.name) {
-            self.reply("443", format_args!("{nick} {channel} :is in this channel already"));
-            return Ok(());
+            return Err(self.refuse("443", format!("{nick} {channel} :is in this channel already")));
         }
         if let Some(name) =
             user.name.parse().ok().filter(|_| is_moderator && !status.rules.is_empty())
         {
             let change = ModeChange::Rule(Rule::Invited(name));
-            let request = Message::new(MessageType::Mode, "").in_room(&*room_id);
-            if let Err(error) = self.ask(request.with_content(&Mode { change }))? {
+            if let Err(error) = self.request(MessageType::Mode, &room_id, &Mode { change })? {
                 self.refused(&error, "482", channel);
                 return Ok(());
             }
@@ -251,7 +237,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    pub(super) fn kick(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn kick(&mut self, line: &Line) -> Result<(), Halt> {
         let channel = line.param(0).split(',').next().unwrap_or_default();
         let Some(room_id) = self.room(channel) else { return Ok(()) };
         for user in line.param(1).split(',') {
@@ -260,9 +246,7 @@ impl Session<'_> {
                 continue;
             };
             let kick = Kick { user: name, reason: line.param(2).into() };
-            let request =
-                Message::new(MessageType::Kick, "").in_room(&*room_id).with_content(&kick);
-            match self.ask(request)? {
+            match self.request(MessageType::Kick, &room_id, &kick)? {
                 Ok((_, notices)) => self.add_notices(&notices),
                 Err(error) if error.code == "UNKNOWN_USER" => {
                     self.reply("441", format_args!("{user} {channel} :{}", error.reason));

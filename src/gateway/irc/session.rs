@@ -1,8 +1,12 @@
 //! Carries out the commands of one client.
 
 use std::borrow::Cow;
+use std::fmt::Display;
 use std::mem;
 use std::time::{Duration, Instant};
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::capabilities::Capabilities;
 use super::client::{Answer, Client};
@@ -13,6 +17,7 @@ use super::reply::{Reply, list};
 use super::{LINE_BYTES_MAX, Line, Link, is_too_long};
 use crate::domain::content::{ClientHeartbeat, ErrorContent, Leave};
 use crate::domain::{Message, MessageType};
+use crate::error::RequestError;
 use crate::network::Batch;
 
 /// How long an answer may take. Then the client should try another server.
@@ -25,9 +30,15 @@ const LIST_LINES_MAX: usize = 20_000;
 /// The server charges a client for requests, and pauses it. The gateway answers some lines alone, so it sends one for this many.
 const LINES_PER_REQUEST: u8 = 8;
 
-/// The connection ends.
+/// Why a command is not carried out to its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Ended;
+#[must_use]
+pub(super) enum Halt {
+    /// The replies say why. The client's next line is read.
+    Refused,
+    /// The connection ends.
+    Ended,
+}
 
 /// The client of one connection, as the thread sees it that reads the connection.
 pub(super) struct Session<'a> {
@@ -102,7 +113,7 @@ impl<'a> Session<'a> {
     }
 
     /// Carries out one line of the client.
-    pub(super) fn take_line(&mut self, line: &[u8]) -> Result<(), Ended> {
+    pub(super) fn take_line(&mut self, line: &[u8]) -> Result<(), Halt> {
         self.count_line()?;
         self.unpaid_lines += 1;
         if self.unpaid_lines >= LINES_PER_REQUEST {
@@ -135,23 +146,22 @@ impl<'a> Session<'a> {
             self.carry_out_latin1(&line)
         };
         self.finish(label);
-        done
+        if done == Err(Halt::Refused) { Ok(()) } else { done }
     }
 
     /// A line that is not UTF-8 is refused, so that the user can say it again. But clients send some lines only once, by themselves, and
     /// would wait in vain: those are carried out.
-    fn carry_out_latin1(&mut self, line: &Line) -> Result<(), Ended> {
+    fn carry_out_latin1(&mut self, line: &Line) -> Result<(), Halt> {
         let command = word(&line.command);
         if self.is_registered() && !matches!(command, "PART" | "PING" | "PONG" | "QUIT") {
-            self.fail(command, "INVALID_UTF8", "", "Only UTF-8 is accepted");
-            return Ok(());
+            return Err(self.fail(command, "INVALID_UTF8", "", "Only UTF-8 is accepted"));
         }
         let text = "This line was read as Latin-1; set your client to UTF-8";
         self.add(format_args!(":{} WARN {command} INVALID_UTF8 :{text}", self.names.server));
         self.carry_out(line)
     }
 
-    fn carry_out(&mut self, line: &Line) -> Result<(), Ended> {
+    fn carry_out(&mut self, line: &Line) -> Result<(), Halt> {
         let missing = |count| line.params.len() < count || line.param(0).is_empty();
         let params_min = match line.command.as_str() {
             "JOIN" | "PART" | "TOPIC" | "MODE" | "WHOIS" | "USERHOST" | "ISON" | "SETNAME" => 1,
@@ -173,8 +183,7 @@ impl<'a> Session<'a> {
             "CAP" => self.cap(line),
             "NICK" | "USER" | "PASS" | "AUTHENTICATE" | "WEBIRC" => self.register(line),
             command if !self.is_registered() => {
-                self.reply("451", format_args!("{command} :Register first, with NICK and USER"));
-                Ok(())
+                Err(self.refuse("451", format!("{command} :Register first, with NICK and USER")))
             }
             "PRIVMSG" | "NOTICE" | "TAGMSG" => self.say(line),
             "JOIN" => self.join(line),
@@ -198,17 +207,14 @@ impl<'a> Session<'a> {
             "MARKREAD" => self.mark_read(line),
             "REDACT" => self.redact(line),
             _ if self.inform(line) => Ok(()),
-            command => {
-                self.reply("421", format_args!("{command} :Unknown command"));
-                Ok(())
-            }
+            command => Err(self.refuse("421", format_args!("{command} :Unknown command"))),
         }
     }
 
     // ------------------------------------------------------------ answers
 
     /// Adds a line to the answer.
-    pub(super) fn add(&mut self, line: impl std::fmt::Display) {
+    pub(super) fn add(&mut self, line: impl Display) {
         self.replies.push(Reply::new(line));
     }
 
@@ -218,9 +224,21 @@ impl<'a> Session<'a> {
     }
 
     /// Adds a line with a number to the answer.
-    pub(super) fn reply(&mut self, number: &str, text: impl std::fmt::Display) {
+    pub(super) fn reply(&mut self, number: &str, text: impl Display) {
         let line = format!(":{} {number} {} {text}", self.names.server, self.nick);
         self.add(line);
+    }
+
+    /// Adds the [`reply`](Self::reply) that ends a command.
+    pub(super) fn refuse(&mut self, number: &str, text: impl Display) -> Halt {
+        self.reply(number, text);
+        Halt::Refused
+    }
+
+    /// Adds the line that ends the connection.
+    pub(super) fn end(&mut self, reason: impl Display) -> Halt {
+        self.add(format_args!("ERROR :{reason}"));
+        Halt::Ended
     }
 
     /// Adds as many lines with a number as `items` need. In each, they follow `start`.
@@ -298,15 +316,13 @@ impl<'a> Session<'a> {
     }
 
     /// Sends `request` and waits for the answer.
-    pub(super) fn ask(&mut self, request: Message) -> Result<Answer, Ended> {
+    pub(super) fn ask(&mut self, request: Message) -> Result<Answer, Halt> {
         let is_login = request.message_type == MessageType::ClientJoin;
         let deadline = now() + if is_login { LOGIN_TIMEOUT } else { ANSWER_TIMEOUT };
         let id = self.next_id();
         self.client.expect_answer(&id);
-        let mut batch = Batch::default();
         // The server relies on the checks that the requests of other clients pass when they are parsed.
-        batch.push(Message::receive(&request.with_id(id).to_frame()));
-        self.link.pass_on(&batch);
+        self.pass_on(Message::receive(&request.with_id(id).to_frame()));
         loop {
             if let Some(answer) = self.client.take_answer() {
                 return Ok(answer);
@@ -315,7 +331,23 @@ impl<'a> Session<'a> {
         }
     }
 
-    fn wait_for_echoes(&mut self) -> Result<(), Ended> {
+    /// [`ask`](Self::ask) for a request with a content. `room_id` is empty if it is about no room.
+    pub(super) fn request(
+        &mut self,
+        message_type: MessageType,
+        room_id: &str,
+        content: &impl Serialize,
+    ) -> Result<Answer, Halt> {
+        self.ask(Message::new(message_type, "").in_room(room_id).with_content(content))
+    }
+
+    fn pass_on(&self, request: Result<Message, RequestError>) {
+        let mut batch = Batch::default();
+        batch.push(request);
+        self.link.pass_on(&batch);
+    }
+
+    fn wait_for_echoes(&mut self) -> Result<(), Halt> {
         let deadline = now() + ANSWER_TIMEOUT;
         while !self.client.has_said_all() {
             self.wait(deadline)?;
@@ -324,14 +356,14 @@ impl<'a> Session<'a> {
     }
 
     /// Waits for the next message of the server.
-    fn wait(&mut self, deadline: Instant) -> Result<(), Ended> {
+    fn wait(&mut self, deadline: Instant) -> Result<(), Halt> {
         if !self.link.wait(deadline) {
-            return Err(Ended);
+            return Err(Halt::Ended);
         }
         if now() >= deadline {
             self.add("ERROR :This server has no connection to a majority of the servers; try another one");
             self.finish(None);
-            return Err(Ended);
+            return Err(Halt::Ended);
         }
         Ok(())
     }
@@ -352,18 +384,14 @@ impl<'a> Session<'a> {
     }
 
     /// PING: waits until this server has sent everything that was committed when the line arrived.
-    fn ping(&mut self, line: &Line) -> Result<(), Ended> {
+    fn ping(&mut self, line: &Line) -> Result<(), Halt> {
         let Some(token) = line.params.first() else {
-            self.reply("409", ":No origin specified");
-            return Ok(());
+            return Err(self.refuse("409", ":No origin specified"));
         };
         if self.is_registered() {
             let current = ClientHeartbeat { latest: true };
-            let request = Message::new(MessageType::Heartbeat, "").with_content(&current);
-            if let Err(error) = self.ask(request)? {
-                self.add(format_args!("ERROR :{}", error.reason));
-                return Err(Ended);
-            }
+            let answer = self.request(MessageType::Heartbeat, "", &current)?;
+            answer.map_err(|error| self.end(error.reason))?;
         }
         self.add(format_args!(":{0} PONG {0} :{token}", self.names.server));
         Ok(())
@@ -372,28 +400,28 @@ impl<'a> Session<'a> {
     /// PONG: a sign of life.
     fn pong(&mut self) {
         if self.is_registered() {
-            let mut batch = Batch::default();
-            batch.push(Ok(Message::new(MessageType::Heartbeat, "")));
-            self.link.pass_on(&batch);
+            self.pass_on(Ok(Message::new(MessageType::Heartbeat, "")));
         }
     }
 
-    fn quit(&mut self, line: &Line) -> Result<(), Ended> {
+    fn quit(&mut self, line: &Line) -> Result<(), Halt> {
         let reason = line.params.first().copied().unwrap_or("Client quit");
         self.reason = reason.into();
-        self.add(format_args!("ERROR :Closing link: {reason}"));
-        Err(Ended)
+        Err(self.end(format_args!("Closing link: {reason}")))
     }
 
     /// Ends the session at once, so that others do not wait for its return.
     pub(super) fn leave(&mut self) {
         if self.is_registered() {
-            let mut batch = Batch::default();
             let leave = Leave { reason: mem::take(&mut self.reason), quits: false };
-            batch.push(Ok(Message::new(MessageType::ClientLeave, "").with_content(&leave)));
-            self.link.pass_on(&batch);
+            self.pass_on(Ok(Message::new(MessageType::ClientLeave, "").with_content(&leave)));
         }
     }
+}
+
+/// The content of an answer that is no refusal.
+pub(super) fn content_of<T: DeserializeOwned>(answer: Answer) -> Option<T> {
+    answer.ok()?.0.content.parse().ok()
 }
 
 /// The text of `line`, and whether it is UTF-8. Otherwise it is read as Latin-1.

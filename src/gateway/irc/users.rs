@@ -2,9 +2,9 @@
 
 use super::Line;
 use super::modes::MODES_MAX;
-use super::registration::word;
+use super::registration::{name_of, word};
 use super::rooms::prefix_of;
-use super::session::{Ended, Session};
+use super::session::{Halt, Session, content_of};
 use crate::domain::content::{
     Away, Profile, Status, UserStatus, Users, UsersRequest, matches_mask,
 };
@@ -19,11 +19,10 @@ pub(super) const MONITORED_MAX: usize = 100;
 const WHO_FIELDS: &str = "tcuihsnfdlaor";
 
 impl Session<'_> {
-    pub(super) fn away(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn away(&mut self, line: &Line) -> Result<(), Halt> {
         let away = Away { text: line.param(0).into() };
         let is_back = away.text.is_empty();
-        let request = Message::new(MessageType::Away, "").with_content(&away);
-        match self.ask(request)? {
+        match self.request(MessageType::Away, "", &away)? {
             Ok(_) if is_back => self.reply("305", ":You are no longer marked as being away"),
             Ok(_) => self.reply("306", ":You have been marked as being away"),
             Err(error) => self.refused(&error, "400", "AWAY"),
@@ -32,26 +31,27 @@ impl Session<'_> {
     }
 
     /// The connected users among the first hundred of `names`.
-    pub(super) fn users(&mut self, names: Vec<String>) -> Result<Vec<UserStatus>, Ended> {
+    pub(super) fn users(&mut self, names: Vec<String>) -> Result<Vec<UserStatus>, Halt> {
         let request = UsersRequest { names: Some(names), ..UsersRequest::default() };
         Ok(self.ask_users(&request)?.users)
     }
 
-    fn ask_users(&mut self, request: &UsersRequest) -> Result<Users, Ended> {
-        let request = Message::new(MessageType::Users, "").with_content(request);
-        let answer = self.ask(request)?;
-        Ok(answer.ok().and_then(|(answer, _)| answer.content.parse().ok()).unwrap_or_default())
+    fn ask_users(&mut self, request: &UsersRequest) -> Result<Users, Halt> {
+        Ok(content_of(self.request(MessageType::Users, "", request)?).unwrap_or_default())
     }
 
     /// Changes the profile of the client's user. The server tells everyone about another real name, also this client.
-    fn change_profile(&mut self, change: impl FnOnce(&mut Profile)) -> Result<(), Ended> {
-        let nick = self.nick.clone();
-        let mut profile = self.user(&nick)?.map(|user| user.profile).unwrap_or_default();
+    fn change_profile(&mut self, change: impl FnOnce(&mut Profile)) -> Result<(), Halt> {
+        let mut profile = self.own_profile()?;
         change(&mut profile);
         self.set_profile(profile)
     }
 
-    pub(super) fn set_profile(&mut self, profile: Profile) -> Result<(), Ended> {
+    fn own_profile(&mut self) -> Result<Profile, Halt> {
+        Ok(self.user(&self.nick.clone())?.map(|user| user.profile).unwrap_or_default())
+    }
+
+    pub(super) fn set_profile(&mut self, profile: Profile) -> Result<(), Halt> {
         let request = UsersRequest {
             profile: Some(profile),
             names: Some(Vec::new()),
@@ -60,23 +60,21 @@ impl Session<'_> {
         self.ask_users(&request).map(drop)
     }
 
-    pub(super) fn set_name(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn set_name(&mut self, line: &Line) -> Result<(), Halt> {
         let real_name = unformatted(line.param(0)).into_owned();
         let changed = Profile { real_name, ..Profile::default() };
         if !changed.is_valid_for(&self.nick) {
             let most = Profile::TEXT_BYTES_MAX;
             let text = format!("A real name has at most {most} bytes, and no control characters");
-            self.fail("SETNAME", "INVALID_REALNAME", "", &text);
-            return Ok(());
+            return Err(self.fail("SETNAME", "INVALID_REALNAME", "", &text));
         }
         self.change_profile(|profile| profile.real_name = changed.real_name)
     }
 
     /// MODE with the client's own nick: `B` for programs, and `i` for users that strangers should not find.
-    pub(super) fn user_mode(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn user_mode(&mut self, line: &Line) -> Result<(), Halt> {
         let Some(changes) = line.params.get(1) else {
-            let nick = self.nick.clone();
-            let profile = self.user(&nick)?.map(|user| user.profile).unwrap_or_default();
+            let profile = self.own_profile()?;
             let modes = [(profile.is_bot, "B"), (profile.is_hidden, "i")];
             let modes: String =
                 modes.iter().filter(|(is_set, _)| *is_set).map(|(_, mode)| *mode).collect();
@@ -104,13 +102,13 @@ impl Session<'_> {
     }
 
     /// MONITOR: tells when users come and go.
-    pub(super) fn monitor(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn monitor(&mut self, line: &Line) -> Result<(), Halt> {
         let (action, names) = (line.param(0).to_ascii_uppercase(), line.param(1));
         let mut asked = Vec::new();
         match action.as_str() {
             "+" | "-" => {
                 for name in names.split(',').filter(|name| !name.is_empty()) {
-                    match name.parse::<Name>() {
+                    match name_of(name) {
                         Ok(known) if action == "-" => self.monitored.retain(|name| *name != *known),
                         Ok(_) if self.monitored.len() >= MONITORED_MAX => {
                             self.reply(
@@ -122,9 +120,7 @@ impl Session<'_> {
                             self.monitored.push(known.clone().into());
                             asked.push(known.into());
                         }
-                        Err(fault) => {
-                            self.reply("432", format_args!("{} :The name {fault}", word(name)));
-                        }
+                        Err((number, text)) => self.reply(number, text),
                     }
                 }
             }
@@ -155,12 +151,12 @@ impl Session<'_> {
         Ok(())
     }
 
-    pub(super) fn user(&mut self, name: &str) -> Result<Option<UserStatus>, Ended> {
+    pub(super) fn user(&mut self, name: &str) -> Result<Option<UserStatus>, Halt> {
         Ok(self.users(vec![name.to_ascii_lowercase()])?.pop())
     }
 
     /// WHO: the members of a channel, or the users whose names match a mask.
-    pub(super) fn who(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn who(&mut self, line: &Line) -> Result<(), Halt> {
         let mask = if line.param(0).is_empty() { "*" } else { word(line.param(0)) };
         let fields = line.param(1).strip_prefix('%');
         if let Some(room) = mask.strip_prefix('#') {
@@ -204,7 +200,7 @@ impl Session<'_> {
     }
 
     /// Whether the client is in one of the rooms of the user `name`.
-    fn shares_room(&mut self, name: &str) -> Result<bool, Ended> {
+    fn shares_room(&mut self, name: &str) -> Result<bool, Halt> {
         let nick = self.nick.to_ascii_lowercase();
         let users = self.users(vec![nick.clone(), name.into()])?;
         let own = users.iter().find(|user| user.name == nick);
@@ -249,7 +245,7 @@ impl Session<'_> {
         self.reply("354", values.join(" "));
     }
 
-    pub(super) fn whois(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn whois(&mut self, line: &Line) -> Result<(), Halt> {
         // The first of two parameters is a server.
         let nick = word(line.params.last().copied().unwrap_or_default());
         if let Some(user) = self.user(nick)? {
@@ -286,33 +282,29 @@ impl Session<'_> {
     }
 
     /// WHOWAS: the last users with a name that are gone.
-    pub(super) fn whowas(&mut self, line: &Line) -> Result<(), Ended> {
-        match line.param(0) {
-            "" => self.reply("431", ":No nickname given"),
-            nick => {
-                let names = Some(vec![nick.to_ascii_lowercase()]);
-                let former = UsersRequest { names, former: true, ..UsersRequest::default() };
-                let mut users = self.ask_users(&former)?.users;
-                if let Some(most) = line.param(1).parse().ok().filter(|most| *most > 0) {
-                    users.truncate(most);
-                }
-                for user in &users {
-                    let (shown, login, real_name) = shown(user);
-                    self.reply(
-                        "314",
-                        format!("{shown} {login} {} * :{real_name}", self.names.network),
-                    );
-                }
-                if users.is_empty() {
-                    self.reply("406", format_args!("{} :There was no such nickname", word(nick)));
-                }
-                self.reply("369", format_args!("{} :End of WHOWAS", word(nick)));
-            }
+    pub(super) fn whowas(&mut self, line: &Line) -> Result<(), Halt> {
+        let nick = line.param(0);
+        if nick.is_empty() {
+            return Err(self.refuse("431", ":No nickname given"));
         }
+        let names = Some(vec![nick.to_ascii_lowercase()]);
+        let former = UsersRequest { names, former: true, ..UsersRequest::default() };
+        let mut users = self.ask_users(&former)?.users;
+        if let Some(most) = line.param(1).parse().ok().filter(|most| *most > 0) {
+            users.truncate(most);
+        }
+        for user in &users {
+            let (shown, login, real_name) = shown(user);
+            self.reply("314", format!("{shown} {login} {} * :{real_name}", self.names.network));
+        }
+        if users.is_empty() {
+            self.reply("406", format_args!("{} :There was no such nickname", word(nick)));
+        }
+        self.reply("369", format_args!("{} :End of WHOWAS", word(nick)));
         Ok(())
     }
 
-    pub(super) fn userhost(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn userhost(&mut self, line: &Line) -> Result<(), Halt> {
         let names = line.params.iter().take(5).map(|name| name.to_ascii_lowercase()).collect();
         let users = self.users(names)?;
         let hosts = users.iter().map(|user| {
@@ -325,7 +317,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    pub(super) fn is_on(&mut self, line: &Line) -> Result<(), Ended> {
+    pub(super) fn is_on(&mut self, line: &Line) -> Result<(), Halt> {
         let names = line.params.iter().flat_map(|names| names.split(' '));
         let users = self.users(names.map(str::to_ascii_lowercase).collect())?;
         let names: Vec<&str> = users.iter().map(|user| shown(user).0).collect();
@@ -333,13 +325,11 @@ impl Session<'_> {
         Ok(())
     }
 
-    pub(super) fn lusers(&mut self) -> Result<(), Ended> {
+    pub(super) fn lusers(&mut self) -> Result<(), Halt> {
         let nobody = UsersRequest { names: Some(Vec::new()), ..UsersRequest::default() };
         let users = self.ask_users(&nobody)?.count;
-        let Ok((answer, _)) = self.ask(Message::new(MessageType::Status, ""))? else {
-            return Ok(());
-        };
-        let Ok(status) = answer.content.parse::<Status>() else { return Ok(()) };
+        let answer = self.ask(Message::new(MessageType::Status, ""))?;
+        let Some(status) = content_of::<Status>(answer) else { return Ok(()) };
         let (clients, servers) =
             (status.limits.get("clients").map_or(0, |it| it.now), status.ring.len());
         let rooms = status.limits.get("rooms").map_or(0, |it| it.now);

@@ -6,11 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use super::{Lines, Place, Range, without_events};
+use super::{Fault, Lines, Place, Range, without_events};
 use crate::domain::content::Position;
 use crate::domain::{ChatText, Content, Message, TextKind};
 use crate::gateway::irc::reply::time_text;
-use crate::gateway::irc::session::{Ended, Session};
+use crate::gateway::irc::session::{Halt, Session};
 
 /// The most missed messages of one target.
 const MISSED_MAX: usize = 200;
@@ -39,7 +39,7 @@ impl Session<'_> {
         &mut self,
         target: &str,
         position: Option<&Position>,
-    ) -> Result<(), Ended> {
+    ) -> Result<(), Halt> {
         let room_id = self.room_of(target).unwrap_or_default();
         let can_ask = self.capabilities.has("draft/chathistory");
         let Some(missed) = self.missed.as_mut().filter(|_| !can_ask) else { return Ok(()) };
@@ -52,11 +52,14 @@ impl Session<'_> {
             _ => Place::Open,
         };
         let range = Range { from, to, is_latest: true, is_missed: true };
-        let Ok(messages) = self.messages(target, range, MISSED_MAX)? else { return Ok(()) };
+        let messages = match self.messages(target, range, MISSED_MAX) {
+            Ok(messages) => messages,
+            Err(Fault::Target(_)) => return Ok(()),
+            Err(Fault::Halt(halt)) => return Err(halt),
+        };
         if messages.len() == MISSED_MAX {
-            let (server, nick) = (&self.names.server, &self.nick);
-            let text = format!("You have missed much in {target}: these are the last messages");
-            self.add(format!(":{server} NOTICE {nick} :{text}"));
+            let text = format!(":You have missed much in {target}: these are the last messages");
+            self.reply("NOTICE", text);
         }
         if messages.iter().any(|lines| !lines.is_empty()) {
             self.add_history(target, messages);
@@ -65,7 +68,7 @@ impl Session<'_> {
     }
 
     /// Adds the private messages that the user has missed.
-    pub(in crate::gateway::irc) fn add_missed_conversations(&mut self) -> Result<(), Ended> {
+    pub(in crate::gateway::irc) fn add_missed_conversations(&mut self) -> Result<(), Halt> {
         let Some(since) = self.missed.as_ref().map(|missed| missed.since) else { return Ok(()) };
         for room in self.statistics()? {
             let target = self.target_of(&room.room_id);
