@@ -433,5 +433,4 @@ fn hash_of(session: &str, message_id: &str) -> u64 {
 }
 
 #[cfg(test)]
-#[path = "history/tests.rs"]
 mod tests;

@@ -48,12 +48,6 @@ pub enum ChatBody<'a> {
     Any(&'a Content),
 }
 
-impl ChatBody<'_> {
-    fn is_empty(&self) -> bool {
-        matches!(self, Self::Any(content) if content.is_empty())
-    }
-}
-
 /// The fields after the content, in the log.
 #[derive(Serialize)]
 struct Stamp<'a> {
@@ -67,10 +61,13 @@ struct Stamp<'a> {
 
 /// The fields after the content, for members.
 #[derive(Serialize)]
-struct Seen<'a> {
+struct Seen<P> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seq: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     timestamp: Option<u64>,
-    position: &'a VectorClock,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    position: Option<P>,
 }
 
 /// A stamped CHAT, serialised for the log.
@@ -131,7 +128,7 @@ pub fn push_delivered(
     out: &mut Vec<u8>,
 ) {
     out.extend_from_slice(shown);
-    push_fields(&Seen { timestamp, position }, out);
+    push_fields(&Seen { seq: None, timestamp, position: Some(position) }, out);
 }
 
 /// Appends the first fields of a CHAT: its id, sender, room and content. Further fields and the closing brace must follow.
@@ -157,7 +154,7 @@ fn push_chat(
             push_text(text, out);
         }
     }
-    if content.is_empty() {
+    if matches!(content, ChatBody::Any(Content::Empty)) {
         return out.len();
     }
     push_name("\"content\":", out);
@@ -180,19 +177,10 @@ pub fn shown_entry(entry: &Message, ms: Option<u64>) -> Frame {
 /// Appends the JSON for members of a CHAT in the replicated log: without its session and term, with the timestamp `ms`, and with the
 /// position after it.
 pub fn push_entry(entry: &Message, ms: Option<u64>, out: &mut Vec<u8>) {
-    #[derive(Serialize)]
-    struct Rest {
-        #[serde(skip_serializing_if = "Option::is_none")]
-        seq: Option<u64>,
-        #[serde(skip_serializing_if = "Option::is_none")]
-        timestamp: Option<u64>,
-        #[serde(skip_serializing_if = "Option::is_none")]
-        position: Option<Position>,
-    }
     let names = [entry.message_id.as_str(), &entry.sender_id, &entry.room_id];
     push_chat(names, ChatBody::Any(&entry.content), out);
     let position = entry.seq.map(Position::Sequence);
-    push_fields(&Rest { seq: entry.seq, timestamp: ms, position }, out);
+    push_fields(&Seen { seq: entry.seq, timestamp: ms, position }, out);
 }
 
 /// Appends `text` as a JSON string. Most texts are long and need no escape; the compiler vectorises this check.

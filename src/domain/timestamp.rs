@@ -1,4 +1,4 @@
-//! How a server chooses the timestamp of the next message.
+//! How a server chooses the timestamp of the next message, and how an age is shown.
 //!
 //! A message has one timestamp, in milliseconds since 1970. It is the time of the stamping server's clock, but never earlier than the
 //! timestamp of the previous message. So an answer never looks older than its question, even if the clocks differ.
@@ -31,6 +31,14 @@ pub fn not_before(previous_ms: u64, clock_ms: u64) -> u64 {
 /// The latest time after a message, which may have no timestamp.
 pub(crate) fn after(previous_ms: u64, timestamp: Option<u64>) -> u64 {
     timestamp.map_or(previous_ms, |ms| not_before(previous_ms, ms))
+}
+
+/// `120 ms ago`, `12 s ago`.
+pub(crate) fn ago(ms: u64) -> String {
+    match ms {
+        0..10_000 => format!("{ms} ms ago"),
+        _ => format!("{} s ago", ms / 1000),
+    }
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::{Answer, Finding, names};
 use crate::domain::NodeId;
 use crate::domain::content::{Liveness, ServerStatus, Status, TimeState};
+use crate::domain::timestamp::ago;
 
 /// A disk is slow if a record has waited this long for it, in milliseconds.
 pub(super) const SLOW_DISK_MS: u64 = 1000;
@@ -200,12 +201,4 @@ fn no_time(status: &Status) -> Option<Finding> {
         format!("{} uses only its own clock: {reason}.", status.node),
         "Check the time servers in --ntp. The order of messages does not depend on them.",
     ))
-}
-
-/// `120 ms ago`, `12 s ago`.
-fn ago(ms: u64) -> String {
-    match ms {
-        0..10_000 => format!("{ms} ms ago"),
-        _ => format!("{} s ago", ms / 1000),
-    }
 }

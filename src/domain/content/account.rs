@@ -2,9 +2,6 @@
 //!
 //! For examples see [`crate::wire`].
 
-use std::fmt;
-use std::str::FromStr;
-
 use serde::{Deserialize, Serialize};
 
 use crate::domain::TokenId;
@@ -168,8 +165,22 @@ pub struct TokenStatus {
 }
 
 /// What an account may do. Each role may do what the one before it may.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    strum::Display,
+    strum::EnumString,
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case", parse_err_ty = String, parse_err_fn = unknown_role)]
 pub enum Role {
     /// Talk in public rooms, like a user without an account.
     Guest,
@@ -182,26 +193,6 @@ pub enum Role {
     Admin,
 }
 
-impl Role {
-    const ALL: [Self; 4] = [Self::Guest, Self::Member, Self::Moderator, Self::Admin];
-}
-
-impl fmt::Display for Role {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            Self::Guest => "guest",
-            Self::Member => "member",
-            Self::Moderator => "moderator",
-            Self::Admin => "admin",
-        })
-    }
-}
-
-impl FromStr for Role {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let role = Self::ALL.into_iter().find(|role| role.to_string() == text);
-        role.ok_or_else(|| "choose guest, member, moderator or admin".into())
-    }
+fn unknown_role(_text: &str) -> String {
+    "choose guest, member, moderator or admin".into()
 }

@@ -9,6 +9,7 @@ use super::{HeldBack, Limits, OrderStatus, Rule, StorageStatus, Topic};
 use crate::domain::checked::{Address, ClusterName};
 use crate::domain::cluster_id::ClusterId;
 use crate::domain::ids::NodeId;
+use crate::domain::timestamp::ago;
 
 /// STATUS: a snapshot of the cluster as one server sees it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -143,10 +144,7 @@ impl fmt::Display for TimeState {
             }
             Self::Synchronised { server, offset_ms, delay_ms, age_ms } => {
                 write!(f, "{server}, offset {offset_ms:+.3} ms, delay {delay_ms:.3} ms, ")?;
-                match age_ms {
-                    0..10_000 => write!(f, "heard {age_ms} ms ago"),
-                    _ => write!(f, "heard {} s ago", age_ms / 1000),
-                }
+                write!(f, "heard {}", ago(*age_ms))
             }
         }
     }

@@ -80,13 +80,9 @@ pub struct Leave {
 
 impl Leave {
     /// The reason that others are told. The end of a long one is missing.
-    pub fn told(self) -> String {
-        if self.reason.len() <= REASON_BYTES_MAX {
-            return self.reason;
-        }
-        let starts = self.reason.char_indices().map(|(at, _)| at);
-        let end = starts.take_while(|at| *at <= REASON_BYTES_MAX).last();
-        self.reason[..end.unwrap_or(0)].into()
+    pub fn told(mut self) -> String {
+        self.reason.truncate(self.reason.floor_char_boundary(REASON_BYTES_MAX));
+        self.reason
     }
 }
 
