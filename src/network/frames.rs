@@ -82,6 +82,14 @@ impl Block {
         self.share = Some(Share::new(budget, self.bytes.len().max(2 * size_of::<Self>())));
     }
 
+    /// The block for several queues, counted in `budget` if there is one.
+    fn shared(mut self, budget: Option<&Arc<Budget>>) -> Arc<Self> {
+        if let Some(budget) = budget {
+            self.count(budget);
+        }
+        self.into()
+    }
+
     /// A block of one frame, which is whole in `bytes`.
     #[cfg(feature = "web")]
     pub(super) fn of_one(bytes: Vec<u8>) -> Self {
@@ -148,16 +156,9 @@ impl Blocks {
             block.bytes.extend(convert(body));
             block.ends.push(block.bytes.len());
         }
-        let block = self.shared(block);
+        let block = block.shared(self.budget.as_ref());
         self.converted.push((variant, Arc::clone(&block)));
         block
-    }
-
-    fn shared(&self, mut block: Block) -> Arc<Block> {
-        if let Some(budget) = &self.budget {
-            block.count(budget);
-        }
-        block.into()
     }
 
     /// The block with all frames in `framing`.
@@ -168,13 +169,7 @@ impl Blocks {
             #[cfg(feature = "web")]
             Framing::WebSocket | Framing::BinaryWebSocket => &mut self.web_socket,
         };
-        reframed.get_or_insert_with(|| {
-            let mut block = self.prefixed.reframed(framing);
-            if let Some(budget) = &self.budget {
-                block.count(budget);
-            }
-            block.into()
-        })
+        reframed.get_or_insert_with(|| self.prefixed.reframed(framing).shared(self.budget.as_ref()))
     }
 }
 

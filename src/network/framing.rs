@@ -36,7 +36,7 @@ const SMALL_READS_MAX: u32 = 16;
 pub(super) const PREFIX_BYTES: usize = 4;
 
 /// How frames are delimited on a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::VariantArray)]
 pub enum Framing {
     /// One JSON object a line; the line ends with `\n`, or `\r\n`.
     Lines,

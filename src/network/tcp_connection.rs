@@ -14,6 +14,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use strum::VariantArray;
 
 use super::batch::Batch;
 use super::budget::Share;
@@ -53,6 +54,8 @@ const STRANGER_BYTES_MAX: usize = 64 * 1024;
 
 /// How much is still read from a connection that is closing, in bytes: the rest of a frame that was too long, but not a flood.
 const DISCARDED_BYTES_MAX: u64 = 2 << 20;
+/// Stands for the framing while it is not known.
+const NO_FRAMING: u8 = u8::MAX;
 
 /// Why [`TCPConnection::receive`] returned no message.
 #[derive(Debug, thiserror::Error)]
@@ -84,8 +87,7 @@ pub struct TCPConnection {
     /// The client for which `peer` is a trusted proxy.
     forwarded: OnceLock<SocketAddr>,
     party: OnceLock<Party>,
-    /// The framing of sent messages: 0 not known yet (JSON lines until then), 1 lines, 2 length-prefixed, 3 WebSocket, 4
-    /// WebSocket with binary frames.
+    /// The framing of sent messages: its position in [`Framing`], or `NO_FRAMING` (JSON lines until it is known).
     framing: AtomicU8,
     outgoing: Arc<Outgoing>,
     /// `None` while a thread reads with it, so that no other thread waits on this lock for the network.
@@ -132,7 +134,7 @@ impl TCPConnection {
             peer,
             forwarded: OnceLock::new(),
             party: OnceLock::new(),
-            framing: AtomicU8::new(0),
+            framing: AtomicU8::new(NO_FRAMING),
             outgoing: outgoing.into(),
             decoder: Mutex::new(Some(Decoder::new(settings.frame_bytes_max))),
             unfinished_bytes: AtomicUsize::new(0),
@@ -352,13 +354,24 @@ impl TCPConnection {
 
     /// Waits for exactly `size` bytes and returns them without decoding. If fewer come, none is lost.
     pub fn recv_exact(&self, size: usize) -> io::Result<Vec<u8>> {
+        let bytes = self.receive_raw(|bytes| Some((bytes.get(..size)?.to_vec(), size)))?;
+        bytes.ok_or_else(|| ErrorKind::UnexpectedEof.into())
+    }
+
+    /// Waits until `take` finds what it looks for in the bytes that were received. It returns that, and how many bytes it takes. `None`
+    /// when the other side closed.
+    pub fn receive_raw<T>(
+        &self,
+        mut take: impl FnMut(&[u8]) -> Option<(T, usize)>,
+    ) -> io::Result<Option<T>> {
         self.with_decoder(|decoder| {
             loop {
-                if let Some(bytes) = decoder.take_raw(size) {
-                    return Ok(bytes);
+                if let Some((found, count)) = take(decoder.pending()) {
+                    decoder.take_raw(count);
+                    return Ok(Some(found));
                 }
                 if !self.fill(decoder)? {
-                    return Err(ErrorKind::UnexpectedEof.into());
+                    return Ok(None);
                 }
             }
         })?
@@ -370,13 +383,8 @@ impl TCPConnection {
         self.close_after_flush();
         self.end_turn();
         let _ = io::copy(&mut (&*self.socket).take(DISCARDED_BYTES_MAX), &mut io::sink());
-        self.reader_ended();
-        self.outgoing.wait_closed();
-    }
-
-    /// Call when nothing more can be received. Closing then does not wait for the other side.
-    fn reader_ended(&self) {
         self.outgoing.reader_ended();
+        self.outgoing.wait_closed();
     }
 
     /// Wakes a reader that waits in [`wait_resumed`](Self::wait_resumed) or is about to.
@@ -402,27 +410,14 @@ impl TCPConnection {
     }
 
     fn framing(&self) -> Framing {
-        match self.framing.load(Ordering::Relaxed) {
-            2 => Framing::LengthPrefixed,
-            #[cfg(feature = "web")]
-            3 => Framing::WebSocket,
-            #[cfg(feature = "web")]
-            4 => Framing::BinaryWebSocket,
-            _ => Framing::Lines,
-        }
+        let number = usize::from(self.framing.load(Ordering::Relaxed));
+        Framing::VARIANTS.get(number).copied().unwrap_or(Framing::Lines)
     }
 
     /// Sets the framing, unless it is set already.
     fn choose_framing(&self, framing: Framing) {
-        let number = match framing {
-            Framing::Lines => 1,
-            Framing::LengthPrefixed => 2,
-            #[cfg(feature = "web")]
-            Framing::WebSocket => 3,
-            #[cfg(feature = "web")]
-            Framing::BinaryWebSocket => 4,
-        };
-        let _ = self.framing.compare_exchange(0, number, Ordering::Relaxed, Ordering::Relaxed);
+        let order = Ordering::Relaxed;
+        let _ = self.framing.compare_exchange(NO_FRAMING, framing as u8, order, order);
     }
 
     /// Changes the longest frame that is accepted, from the next read on.
@@ -471,14 +466,14 @@ impl TCPConnection {
         };
         self.note_input(decoder, count);
         if count == 0 {
-            self.reader_ended();
+            self.outgoing.reader_ended();
             return Ok(false);
         }
         self.count_input(decoder);
         #[cfg(feature = "web")]
         self.send_pongs(decoder);
         // Set the framing before the first frame is returned: the reply must use the same one.
-        if self.framing.load(Ordering::Relaxed) == 0
+        if self.framing.load(Ordering::Relaxed) == NO_FRAMING
             && let Some(framing) = decoder.framing()
         {
             self.choose_framing(framing);

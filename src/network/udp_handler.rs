@@ -148,13 +148,8 @@ impl UDPHandler {
             debug!("ignoring a datagram of more than {DATAGRAM_BYTES_MAX} bytes from {from}");
             return Ok(None);
         }
-        match Message::decode(&buffer[..count]) {
-            Ok(msg) => Ok(Some((msg, from))),
-            Err(error) => {
-                debug!("ignoring a datagram from {from}: {error}");
-                Ok(None)
-            }
-        }
+        let ignore = |error: &_| debug!("ignoring a datagram from {from}: {error}");
+        Ok(Message::decode(&buffer[..count]).inspect_err(ignore).ok().map(|msg| (msg, from)))
     }
 
     /// Broadcasts `msg` to `port` in all networks of this host and on its loopback. Failures are ignored: a host

@@ -24,45 +24,37 @@ const PROTOCOL_ERROR: u16 = 1002;
 /// The close code for a client that does not do its part, if no other code fits.
 const POLICY_VIOLATION: u16 = 1008;
 
-/// The header of a text frame.
-fn text_head() -> FrameHeader {
-    FrameHeader { opcode: OpCode::Data(Data::Text), ..FrameHeader::default() }
+/// The header of a frame that this side sends.
+fn head(opcode: OpCode) -> FrameHeader {
+    FrameHeader { opcode, ..FrameHeader::default() }
 }
 
 /// The length of a text frame whose payload has `body_bytes` bytes.
 pub(super) fn framed_bytes(body_bytes: usize) -> usize {
-    text_head().len(body_bytes as u64) + body_bytes
+    head(OpCode::Data(Data::Text)).len(body_bytes as u64) + body_bytes
 }
 
 /// Appends a text frame with the payload `body`.
 pub(crate) fn put(body: &[u8], out: &mut Vec<u8>) {
-    put_frame(&text_head(), body, out);
+    put_frame(OpCode::Data(Data::Text), body, out);
 }
 
 /// Appends a binary frame with the payload `body`.
 pub(super) fn put_binary(body: &[u8], out: &mut Vec<u8>) {
-    let opcode = OpCode::Data(Data::Binary);
-    put_frame(&FrameHeader { opcode, ..FrameHeader::default() }, body, out);
+    put_frame(OpCode::Data(Data::Binary), body, out);
 }
 
-fn put_frame(head: &FrameHeader, body: &[u8], out: &mut Vec<u8>) {
+fn put_frame(opcode: OpCode, body: &[u8], out: &mut Vec<u8>) {
     // Writing to memory cannot fail.
-    let _ = head.format(body.len() as u64, out);
+    let _ = head(opcode).format(body.len() as u64, out);
     out.extend_from_slice(body);
-}
-
-fn put_control(control: Control, body: &[u8], out: &mut Vec<u8>) {
-    put_frame(
-        &FrameHeader { opcode: OpCode::Control(control), ..FrameHeader::default() },
-        body,
-        out,
-    );
 }
 
 /// A Close frame with `code` and a readable reason.
 pub(crate) fn close_frame(code: u16, reason: &str) -> Vec<u8> {
     let mut frame = Vec::new();
-    put_control(Control::Close, &[&code.to_be_bytes(), reason.as_bytes()].concat(), &mut frame);
+    let body = [&code.to_be_bytes(), reason.as_bytes()].concat();
+    put_frame(OpCode::Control(Control::Close), &body, &mut frame);
     frame
 }
 
@@ -172,7 +164,7 @@ impl Unwrapper {
     fn take_control(&mut self, control: Control) {
         let content = std::mem::take(&mut self.control);
         match control {
-            Control::Ping => put_control(Control::Pong, &content, &mut self.pongs),
+            Control::Ping => put_frame(OpCode::Control(Control::Pong), &content, &mut self.pongs),
             Control::Close => self.goodbye = Some(goodbye()),
             // A Pong without a Ping is allowed, and is ignored.
             Control::Pong | Control::Reserved(_) => {}

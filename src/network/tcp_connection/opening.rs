@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use super::{Decoder, TCPConnection};
+use super::{Decoder, NO_FRAMING, TCPConnection};
 use crate::network::tls::{FIRST_BYTE, ServerTls, TlsSession};
 
 /// How long the TLS handshake of a dialled connection may take.
@@ -70,7 +70,7 @@ impl TCPConnection {
     /// Waits until the protocol of an accepted connection is known, and for a TLS handshake if it begins one and `tls` is given. The caller
     /// must limit the time.
     pub(in crate::network) fn open(&self, tls: Option<&Arc<ServerTls>>) -> io::Result<Opening> {
-        if self.framing.load(Ordering::Relaxed) != 0 {
+        if self.framing.load(Ordering::Relaxed) != NO_FRAMING {
             // This side dialled, or has received something already.
             return Ok(Opening::Messages);
         }
@@ -101,7 +101,7 @@ impl TCPConnection {
         let count = decoder.pending().iter().take_while(|byte| b"\r\n".contains(byte)).count();
         if count > 0 {
             decoder.take_raw(count);
-            self.framing.store(0, Ordering::Relaxed);
+            self.framing.store(NO_FRAMING, Ordering::Relaxed);
             if let Some(framing) = decoder.framing() {
                 self.choose_framing(framing);
             }
@@ -112,7 +112,7 @@ impl TCPConnection {
     fn accept_tls(&self, tls: &Arc<ServerTls>, decoder: &mut Decoder) -> io::Result<()> {
         let hello = decoder.take_raw(decoder.buffered()).unwrap_or_default();
         // The byte that is decrypted first decides about the framing.
-        self.framing.store(0, Ordering::Relaxed);
+        self.framing.store(NO_FRAMING, Ordering::Relaxed);
         self.outgoing.encrypt(TlsSession::accept(tls));
         self.decrypt(&hello, decoder)?;
         while decoder.pending().is_empty() && self.fill(decoder)? {}

@@ -7,25 +7,6 @@ use std::time::{Duration, Instant};
 use super::{STRANGER_BYTES_MAX, TCPConnection};
 
 impl TCPConnection {
-    /// Waits until `take` finds what it looks for in the bytes that were received. It returns that, and how many bytes it takes. `None`
-    /// when the other side closed.
-    pub fn receive_raw<T>(
-        &self,
-        mut take: impl FnMut(&[u8]) -> Option<(T, usize)>,
-    ) -> io::Result<Option<T>> {
-        self.with_decoder(|decoder| {
-            loop {
-                if let Some((found, count)) = take(decoder.pending()) {
-                    decoder.take_raw(count);
-                    return Ok(Some(found));
-                }
-                if !self.fill(decoder)? {
-                    return Ok(None);
-                }
-            }
-        })?
-    }
-
     /// Writes all of `bytes` within `limit`, unframed. Blocks. Only the thread that receives may call this, before an upgrade.
     pub fn write_raw(&self, bytes: &[u8], limit: Duration) -> io::Result<()> {
         self.stranger_bytes.fetch_max(STRANGER_BYTES_MAX, Ordering::Relaxed);

@@ -65,7 +65,7 @@ impl TCPConnection {
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if is_timeout(&error) => return Err(ErrorKind::TimedOut.into()),
                 Err(error) => {
-                    self.reader_ended();
+                    self.outgoing.reader_ended();
                     return Err(error);
                 }
                 Ok(0) => return Ok(0),

@@ -16,7 +16,8 @@ fn frame(opcode: OpCode, is_final: bool, body: &[u8]) -> Vec<u8> {
     let masked: Vec<u8> = body.iter().zip(mask.iter().cycle()).map(|(a, b)| a ^ b).collect();
     let mut out = Vec::new();
     let head = FrameHeader { opcode, is_final, mask: Some(mask), ..FrameHeader::default() };
-    put_frame(&head, &masked, &mut out);
+    head.format(masked.len() as u64, &mut out).unwrap();
+    out.extend(masked);
     out
 }
 
@@ -67,7 +68,7 @@ fn messages_in_one_frame_or_in_parts_with_a_ping_between_are_the_same() {
     ]
     .concat();
     let mut pong = Vec::new();
-    put_control(Control::Pong, b"x\ny", &mut pong);
+    put_frame(OpCode::Control(Control::Pong), b"x\ny", &mut pong);
     let expected = ["a", "b", "c"].map(String::from).to_vec();
     assert_eq!(check_every_cut(&stream, 100), (expected, pong, None));
 }
