@@ -26,7 +26,7 @@ use crate::domain::{ServerState, Term};
 use crate::error::StartError;
 use crate::threads::Threads;
 use crate::visible::visible;
-use output::{Lines, Output, write_to_stderr};
+use output::{Output, write_to_stderr};
 
 mod output;
 
@@ -41,26 +41,21 @@ static STARTED: AtomicBool = AtomicBool::new(false);
 /// The id, role and term of a server in its log lines. The server updates them at each state change. Clones share them.
 #[derive(Clone, Debug)]
 pub struct NodeLabel {
-    inner: Arc<Inner>,
-}
-
-#[derive(Debug)]
-struct Inner {
-    node_id: String,
+    node_id: Arc<str>,
     /// A leaf lock: nothing else is locked under it.
-    standing: Mutex<(ServerState, Option<Term>)>,
+    standing: Arc<Mutex<(ServerState, Option<Term>)>>,
 }
 
 impl NodeLabel {
     /// The label of the server `node_id`. It starts as `LOOKING`, without a term.
     pub fn new(node_id: impl fmt::Display) -> Self {
         let standing = Mutex::new((ServerState::Looking, None));
-        Self { inner: Inner { node_id: node_id.to_string(), standing }.into() }
+        Self { node_id: node_id.to_string().into(), standing: standing.into() }
     }
 
     /// Sets the role and the term of the server. The term is `None` before the first election.
     pub fn set(&self, role: ServerState, term: Option<&Term>) {
-        let mut standing = self.inner.standing.lock();
+        let mut standing = self.standing.lock();
         // Called at each step, and they seldom change.
         if (standing.0, standing.1.as_ref()) != (role, term) {
             *standing = (role, term.cloned());
@@ -71,8 +66,8 @@ impl NodeLabel {
 /// `n1 FOLLOWER 3@n3`.
 impl fmt::Display for NodeLabel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (role, term) = self.inner.standing.lock().clone();
-        write!(f, "{} {role} ", self.inner.node_id)?;
+        let (role, term) = self.standing.lock().clone();
+        write!(f, "{} {role} ", self.node_id)?;
         match term {
             Some(term) => write!(f, "{term}"),
             None => f.write_str("-"),
@@ -92,7 +87,7 @@ pub fn init(level: Option<LevelFilter>, label: NodeLabel) -> Result<(), StartErr
         Some(level) => builder.filter_level(level),
         None => builder.parse_env(Env::default().default_filter_or("info")),
     };
-    builder.target(Target::Pipe(Box::new(Lines(&OUTPUT))));
+    builder.target(Target::Pipe(Box::new(&OUTPUT)));
     let is_journal = is_journal();
     builder.format(move |buf, record| {
         let level = record.level();

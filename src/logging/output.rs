@@ -121,13 +121,10 @@ pub(super) fn write_to_stderr(mut bytes: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
-/// The end of an [`Output`] that a logger writes to, one line a call.
-#[derive(Debug)]
-pub(super) struct Lines(pub(super) &'static Output);
-
-impl Write for Lines {
+/// A logger writes one line a call.
+impl Write for &Output {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        self.0.push(line);
+        self.push(line);
         Ok(line.len())
     }
 
