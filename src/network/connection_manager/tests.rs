@@ -211,6 +211,8 @@ fn an_error_that_closes_is_answered_even_to_one_who_goes_on_writing() {
         ControlFlow::Continue(())
     };
     server.manager.listen_to_connection(&conn, callback).unwrap();
+    // Only a socket without another owner is closed, and resets a writer that is blocked.
+    drop(conn);
     far.write_all(b"nonsense\n").unwrap();
     // More than the socket buffers hold: unless the server reads it, this blocks for ever.
     let junk = vec![b'x'; 1 << 20];
