@@ -28,7 +28,7 @@ fn how_it_is_caught(design: Design, fault: Planted) -> (&'static str, usize, &'s
         (Design::Raft, Planted::AppendsWithoutMatch) => ("runs", 3, "all"),
         (Design::Raft, Planted::ReadFromFollower) => ("stale", 3, "all"),
         (Design::Sequencer | Design::Raft, _) => {
-            panic!("{fault:?} is caught in `server::replicated_log::raft`")
+            panic!("{fault:?} is caught in `server::consensus::raft`")
         }
         (Design::Ring, fault) => how_ring_catches(fault),
     }

@@ -43,7 +43,7 @@ pub(crate) struct Limits {
     pub(crate) key_faults: key_faults::KeyFaults,
     /// The other servers that refused guests when they were last connected.
     pub(crate) refusers: BTreeSet<NodeId>,
-    /// How many servers were rejected because of [`SERVERS_MAX`](crate::server::core::neighbours::SERVERS_MAX).
+    /// How many servers were rejected because of [`SERVERS_MAX`].
     pub(super) servers_refused: u64,
     /// Whether the first password for a free name creates its account (`--registration open`).
     pub(crate) is_registration_open: bool,

@@ -78,7 +78,7 @@ impl ForwardQueue {
     }
 
     /// Removes the messages of a session whose connection has closed. The client repeats them, here or on another
-    /// server. Changes of [presence](super::presence) stay.
+    /// server. Changes of [presence](super::commands::presence) stay.
     pub fn drop_session(&mut self, session: &str) {
         let Some((numbers, _)) = self.sessions.get(session) else { return };
         let is_repeated = |number| self.queue.get(number).is_some_and(|it| it.msg.origin.is_none());

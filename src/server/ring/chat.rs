@@ -250,7 +250,7 @@ fn with_gap<'a>(position: &'a VectorClock, gap: Option<&VectorClock>) -> Cow<'a,
     position
 }
 
-/// The fields of an ACK other than the id of the CHAT. They are those of [`Message`].
+/// The fields of an ACK other than the id of the CHAT. They are those of [`Message`](crate::domain::Message).
 #[derive(Serialize)]
 struct Acknowledged<'a> {
     #[serde(rename = "type")]

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Raft compares the terms of entries, not their contents. So it does not notice a log with changed texts and valid
-//! checksums. Each server sends the [head](super::ReplicatedStorage::head) of its hash chain in its heartbeats; version 0.1 sends a CRC.
+//! checksums. Each server sends the [head](ReplicatedStorage::head) of its hash chain in its heartbeats; version 0.1 sends a CRC.
 //! A server that differs from a majority of the voters discards its log and fetches theirs.
 //!
 //! Price: 24 bytes per entry, for the last [`KEPT`] entries.
