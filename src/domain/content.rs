@@ -25,6 +25,7 @@ mod link;
 mod member;
 mod room;
 mod rule;
+mod search;
 mod status;
 mod user;
 
@@ -50,6 +51,7 @@ pub use room::{
     TopicChange,
 };
 pub use rule::{RULE_BYTES_MAX, Rule, matches_mask};
+pub use search::{SearchPage, SearchRequest, search_frame};
 pub(in crate::domain) use status::is_zero;
 pub use status::{
     Lateness, Liveness, LoginStatus, RoomStatus, ServerStatus, Status, StatusRequest, TimeState,

@@ -80,7 +80,9 @@ pub enum MessageType {
     Forget,
     /// An entry of the log: all servers drop old messages of one room, or a message of a removed account. Since version 0.2.
     Erase,
-    /// A client asks for what was said in a room since a time, and the answer.
+    /// A client asks for what was said in a room since a time, and the answer. Without a room it is a
+    /// [SEARCH](crate::domain::content::SearchRequest).
+    #[serde(alias = "SEARCH")]
     History,
     /// A client asks for statistics of the stored data, and the answer.
     Stats,
