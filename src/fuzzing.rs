@@ -160,6 +160,12 @@ pub fn values(data: &[u8]) {
     let _ = (input::duration(&text), text.parse::<RoomAge>(), input::name::server::<NodeId>(&text));
 }
 
+/// Parses a search query, and looks for it in its own text.
+#[cfg(feature = "replicated-log")]
+pub fn query(data: &[u8]) {
+    crate::search::check(&String::from_utf8_lossy(data));
+}
+
 /// A folder in memory, where files need no disk.
 pub(crate) fn memory() -> &'static Path {
     let memory = Path::new("/dev/shm");
@@ -182,6 +188,8 @@ mod tests {
         ("frames", frames),
         #[cfg(feature = "irc")]
         ("irc", irc),
+        #[cfg(feature = "replicated-log")]
+        ("query", query),
         ("values", values),
         #[cfg(feature = "web")]
         ("web", web),

@@ -27,8 +27,8 @@
 // A closed pipe must not end a command with a panic: `cli::output` prints.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 #![cfg_attr(
-    not(all(feature = "ring", feature = "replicated-log")),
-    allow(dead_code, unused_variables, reason = "what only the design that is left out uses")
+    not(all(feature = "ring", feature = "search")),
+    allow(dead_code, unused_variables, reason = "what only the part that is left out uses")
 )]
 #![cfg_attr(
     not(feature = "tls"),
@@ -59,6 +59,9 @@ pub mod network;
 mod old_paths;
 pub mod open_files;
 
+#[cfg(feature = "replicated-log")]
+#[doc(hidden)]
+pub mod search;
 pub mod server;
 pub mod storage;
 pub mod system_limits;

@@ -66,7 +66,7 @@ pub(super) fn create_anew(path: &Path) -> io::Result<File> {
 }
 
 /// Creates a folder that only its owner can access.
-pub(super) fn create_folder(path: &Path) -> io::Result<()> {
+pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
     DirBuilder::new().mode(FOLDER_MODE).create(path)
 }
 

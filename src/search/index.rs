@@ -1,0 +1,339 @@
+//! The index: a SQLite file that finds the log indexes of messages by their words.
+//!
+//! ```text
+//!   words      FTS5, without the texts    812: @bob #lobby green tea
+//!   messages   the room of each message   812: 3
+//!   rooms      how far each is indexed    3: lobby, up to 815, dropped up to 40
+//!   about      one row: the [`Origin`], and since when words of deleted messages are in the file
+//! ```
+//!
+//! It is derived from the stored messages. So the answer to every fault is to [`remove`] it, and to build it again.
+//!
+//! **Erasure.** A deleted row is not found any more, but its words stay in the file. SQLite's options for secure deletion leave some of
+//! them. [`Writer::erase`] merges the index, and copies what is left to a new file.
+//!
+//! Price: the beginnings of two and three letters have lists of their own, which about doubles the file. Otherwise a search for `th` would
+//! merge the lists of all such words before it finds the first message.
+
+use std::collections::BTreeMap;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use rusqlite::{Connection, ErrorCode, OpenFlags, Transaction, params};
+use serde::{Deserialize, Serialize};
+
+use super::query::row_of;
+use crate::domain::{Index, Message};
+use crate::storage::files;
+
+mod reader;
+
+pub use reader::{Loaded, Reader};
+
+/// The name of the index in its folder. SQLite keeps two more files beside it.
+const FILE: &str = "index.sqlite";
+/// The name of the copy that replaces it.
+const COPY: &str = "copy.sqlite";
+/// Increase it when the tables or the [words](super::words) change. An index of another version is built again.
+const VERSION: u32 = 1;
+/// The free space that the index leaves to the log, in bytes.
+const SPARE_BYTES: u64 = 64 << 20;
+/// SQLite asks whether to stop after this many of its instructions. Reading a page of the index takes a few.
+const INSTRUCTIONS: i32 = 100;
+
+const TABLES: &str = "
+    CREATE VIRTUAL TABLE words USING fts5(
+        row, content='', contentless_delete=1, prefix='2 3', tokenize=\"ascii tokenchars '@#+-_'\");
+    CREATE TABLE messages (seq INTEGER PRIMARY KEY, room INTEGER NOT NULL);
+    CREATE TABLE rooms (id INTEGER PRIMARY KEY, name TEXT NOT NULL, up_to INTEGER NOT NULL, forgotten INTEGER NOT NULL);
+    CREATE TABLE about (json TEXT NOT NULL);
+    INSERT INTO about VALUES ('');";
+
+/// Why the index cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum IndexError {
+    /// SQLite has failed.
+    #[error(transparent)]
+    Sql(#[from] rusqlite::Error),
+    /// The file system has failed.
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    /// The index is not what it should be.
+    #[error("{0}")]
+    Unfit(&'static str),
+}
+
+impl IndexError {
+    /// Whether the file is damaged.
+    pub(crate) fn is_damage(&self) -> bool {
+        use ErrorCode::{DatabaseCorrupt, NotADatabase, SystemIoFailure};
+        let Self::Sql(error) = self else { return false };
+        matches!(error.sqlite_error_code(), Some(DatabaseCorrupt | NotADatabase | SystemIoFailure))
+    }
+}
+
+/// The newest entry in the index. A log that has it is the one from which the index was made.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    pub(crate) seq: Index,
+    pub(crate) room_id: String,
+    /// Distinguishes it from another entry at that index.
+    pub(crate) stamp: u64,
+}
+
+/// The row of the table `about`.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct About {
+    version: u32,
+    disk_id: String,
+    origin: Option<Origin>,
+    /// The log time of the first deletion since the last erasure, in milliseconds since 1970.
+    deleted_ms: Option<u64>,
+}
+
+/// How far a room is indexed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Progress {
+    /// The index of the last entry.
+    pub up_to: Index,
+    /// The messages up to this index are dropped.
+    pub forgotten: Index,
+}
+
+/// The next entries of one room.
+#[derive(Debug, Default)]
+pub struct Part {
+    /// The room.
+    pub room_id: String,
+    /// Its new messages, with their indexes.
+    pub messages: Vec<(Index, Message)>,
+    /// The indexes of the messages that were deleted.
+    pub deleted: Vec<Index>,
+    /// How far the room is indexed with this part.
+    pub progress: Progress,
+    /// The last of the entries.
+    pub last: Option<Origin>,
+}
+
+/// The connection that changes the index. After an error it must not be used again.
+#[derive(Debug)]
+pub struct Writer {
+    db: Connection,
+    folder: PathBuf,
+    about: About,
+    /// The table `rooms`: by name, the id and the progress.
+    rooms: BTreeMap<String, (i64, Progress)>,
+}
+
+impl Writer {
+    /// Opens or creates the index in `folder`, for the log on the disk `disk_id`.
+    pub fn open(folder: &Path, disk_id: &str) -> Result<Self, IndexError> {
+        // SQLite takes a relative path that begins with `file:` for a URI.
+        let folder = std::path::absolute(folder)?;
+        let is_new = prepare_folder(&folder)?;
+        let db = Connection::open_with_flags(folder.join(FILE), OpenFlags::SQLITE_OPEN_READ_WRITE)?;
+        // A crash may lose the last transactions. Their messages are then indexed again.
+        db.execute_batch(
+            "PRAGMA synchronous = NORMAL; PRAGMA journal_mode = WAL; PRAGMA journal_size_limit = 8388608;
+             PRAGMA temp_store = MEMORY; PRAGMA trusted_schema = OFF;",
+        )?;
+        let about = About { version: VERSION, disk_id: disk_id.into(), ..About::default() };
+        let mut writer = Self { db, folder, about, rooms: BTreeMap::new() };
+        if is_new {
+            let change = writer.db.transaction()?;
+            change.execute_batch(TABLES)?;
+            commit(change, &writer.about)?;
+        } else {
+            writer.load()?;
+        }
+        Ok(writer)
+    }
+
+    fn load(&mut self) -> Result<(), IndexError> {
+        let json: String = self.db.query_row("SELECT json FROM about", [], |row| row.get(0))?;
+        let is_own = |it: &About| it.version == VERSION && it.disk_id == self.about.disk_id;
+        let about = serde_json::from_str(&json).ok().filter(is_own);
+        self.about = about.ok_or(IndexError::Unfit("it is of another log or version"))?;
+        let mut rooms = self.db.prepare("SELECT name, id, up_to, forgotten FROM rooms")?;
+        let rooms = rooms.query_map([], |row| {
+            let progress = Progress { up_to: row.get(2)?, forgotten: row.get(3)? };
+            Ok((row.get(0)?, (row.get(1)?, progress)))
+        })?;
+        self.rooms = rooms.collect::<Result<_, _>>()?;
+        Ok(())
+    }
+
+    /// Lets long operations fail as soon as `is_stopped`.
+    pub(crate) fn stop_when(
+        &mut self,
+        is_stopped: impl FnMut() -> bool + Send + 'static,
+    ) -> Result<(), IndexError> {
+        Ok(self.db.progress_handler(INSTRUCTIONS, Some(is_stopped))?)
+    }
+
+    /// Reads the whole file, and fails if its structure is damaged.
+    pub(crate) fn check(&self) -> Result<(), IndexError> {
+        let verdict: String = self.db.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
+        if verdict == "ok" { Ok(()) } else { Err(IndexError::Unfit("it is damaged")) }
+    }
+
+    /// Opens a connection for searches. It keeps reading the same file, even if that is removed or replaced.
+    pub fn reader(&self) -> Result<Reader, IndexError> {
+        Reader::open(&self.folder.join(FILE))
+    }
+
+    /// The newest entry, if there is any.
+    pub(crate) fn origin(&self) -> Option<&Origin> {
+        self.about.origin.as_ref()
+    }
+
+    /// How far `room_id` is indexed.
+    pub(crate) fn progress(&self, room_id: &str) -> Progress {
+        self.rooms.get(room_id).map(|(_, progress)| *progress).unwrap_or_default()
+    }
+
+    /// The log time of the first deletion whose words are still in the file, in milliseconds since 1970.
+    pub(crate) fn deleted_ms(&self) -> Option<u64> {
+        self.about.deleted_ms
+    }
+
+    /// Adds `parts` in one transaction, at the log time `now_ms`.
+    pub fn write(&mut self, parts: &[Part], now_ms: u64) -> Result<(), IndexError> {
+        must_have_space(&self.folder, 0)?;
+        let change = self.db.transaction()?;
+        let (mut messages, mut dropped) = (Vec::new(), Vec::new());
+        let mut note_room = change.prepare("REPLACE INTO rooms VALUES (?, ?, ?, ?)")?;
+        for Part { room_id, progress, messages: new, last, .. } in parts {
+            let next_id = i64::try_from(self.rooms.len()).unwrap_or(i64::MAX);
+            let unknown = (next_id, Progress::default());
+            let (id, known) = self.rooms.entry(room_id.clone()).or_insert(unknown);
+            note_room.execute(params![*id, room_id, progress.up_to, progress.forgotten])?;
+            if progress.forgotten > std::mem::replace(known, *progress).forgotten {
+                dropped.push((room_id, progress.forgotten));
+            }
+            messages.extend(new.iter().map(|(seq, msg)| (*seq, *id, msg)));
+            if last.as_ref().map(|it| it.seq) > self.about.origin.as_ref().map(|it| it.seq) {
+                self.about.origin.clone_from(last);
+            }
+        }
+        drop(note_room);
+        insert(&change, messages)?;
+        let mut deleted: Vec<Index> = parts.iter().flat_map(|it| &it.deleted).copied().collect();
+        for (room_id, up_to) in dropped {
+            let sql = "SELECT rowid FROM words WHERE words MATCH ? AND rowid <= ?";
+            let mut select = change.prepare(sql)?;
+            let room = format!("\"#{room_id}\"");
+            for seq in select.query_map(params![room, up_to], |row| row.get(0))? {
+                deleted.push(seq?);
+            }
+        }
+        if delete(&change, deleted)? {
+            self.about.deleted_ms.get_or_insert(now_ms);
+        }
+        commit(change, &self.about)
+    }
+
+    /// Replaces the file by one without any word of the deleted messages. Earlier readers keep the old one.
+    pub(crate) fn erase(self) -> Result<Self, IndexError> {
+        let Self { db, folder, about, .. } = self;
+        // The merged index is in the write-ahead log, in the file, and in the copy.
+        must_have_space(&folder, 3 * fs::metadata(folder.join(FILE))?.len())?;
+        db.execute("INSERT INTO words (words) VALUES ('optimize')", [])?;
+        let copy = folder.join(COPY);
+        files::options().write(true).create_new(true).open(&copy)?;
+        db.execute("VACUUM INTO CAST(? AS TEXT)", [copy.as_os_str().as_bytes()])?;
+        drop(db);
+        // A crash from here on leaves no index, and never the copy with the write-ahead log of the old file.
+        for ending in ["", "-wal", "-shm"] {
+            absent_is_fine(fs::remove_file(folder.join(format!("{FILE}{ending}"))))?;
+        }
+        fs::rename(&copy, folder.join(FILE))?;
+        let mut erased = Self::open(&folder, &about.disk_id)?;
+        erased.about.deleted_ms = None;
+        commit(erased.db.transaction()?, &erased.about)?;
+        Ok(erased)
+    }
+}
+
+/// Adds `messages`, each with its index and the id of its room.
+fn insert(db: &Connection, mut messages: Vec<(Index, i64, &Message)>) -> rusqlite::Result<()> {
+    // FTS5 writes a new segment whenever the index of a row is less than the one before.
+    messages.sort_unstable_by_key(|(seq, ..)| *seq);
+    let mut add_message = db.prepare("INSERT INTO messages VALUES (?, ?)")?;
+    let mut add_words = db.prepare("INSERT INTO words (rowid, row) VALUES (?, ?)")?;
+    for (seq, room, msg) in messages {
+        add_message.execute(params![seq, room])?;
+        add_words.execute(params![seq, row_of(msg)])?;
+    }
+    Ok(())
+}
+
+/// Deletes the messages at `indexes`. Returns whether the index had any of them.
+fn delete(db: &Connection, mut indexes: Vec<Index>) -> rusqlite::Result<bool> {
+    indexes.sort_unstable();
+    let mut delete_message = db.prepare("DELETE FROM messages WHERE seq = ?")?;
+    let mut delete_words = db.prepare("DELETE FROM words WHERE rowid = ?")?;
+    let mut had_any = false;
+    for seq in indexes {
+        if delete_message.execute([seq])? > 0 {
+            delete_words.execute([seq])?;
+            had_any = true;
+        }
+    }
+    Ok(had_any)
+}
+
+fn commit(change: Transaction, about: &About) -> Result<(), IndexError> {
+    let json = serde_json::to_string(about).map_err(io::Error::from)?;
+    change.execute("UPDATE about SET json = ?", [json])?;
+    Ok(change.commit()?)
+}
+
+/// Makes sure that `folder` has an index that only its owner can read, and no link. Returns whether the index is new, and so empty.
+fn prepare_folder(folder: &Path) -> Result<bool, IndexError> {
+    let is_folder = fs::symlink_metadata(folder).is_ok_and(|found| found.is_dir());
+    if !is_folder || !folder.join(FILE).exists() {
+        remove(folder)?;
+        files::create_folder(folder)?;
+        must_have_space(folder, 0)?;
+        // SQLite gives its other files the permissions of this one.
+        files::options().write(true).create_new(true).open(folder.join(FILE))?;
+        return Ok(true);
+    }
+    absent_is_fine(fs::remove_file(folder.join(COPY)))?;
+    files::close_to_others(folder);
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        if !entry.metadata().is_ok_and(|found| found.is_file() && found.nlink() == 1) {
+            return Err(IndexError::Unfit("its folder has a link, or something that is no file"));
+        }
+        files::close_to_others(&entry.path());
+    }
+    Ok(false)
+}
+
+/// Fails unless the disk of `folder` has room for `bytes`, besides [`SPARE_BYTES`].
+fn must_have_space(folder: &Path, bytes: u64) -> Result<(), IndexError> {
+    let disk = rustix::fs::statvfs(folder).map_err(io::Error::from)?;
+    // Some file systems do not tell their size.
+    if disk.f_blocks > 0 && disk.f_bavail.saturating_mul(disk.f_frsize) < bytes + SPARE_BYTES {
+        return Err(IndexError::Unfit("the disk is nearly full"));
+    }
+    Ok(())
+}
+
+/// Removes the index in `folder`, or whatever has that name. Follows no link.
+pub(crate) fn remove(folder: &Path) -> io::Result<()> {
+    let is_folder = fs::symlink_metadata(folder).is_ok_and(|found| found.is_dir());
+    absent_is_fine(if is_folder { fs::remove_dir_all(folder) } else { fs::remove_file(folder) })
+}
+
+fn absent_is_fine(removed: io::Result<()>) -> io::Result<()> {
+    removed
+        .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,162 @@
+use std::os::unix::fs::PermissionsExt;
+
+use super::*;
+use crate::domain::MessageType;
+use crate::domain::content::SearchPage;
+use crate::search::Query;
+
+/// An index, and the messages that it is made of.
+struct Indexed {
+    folder: tempfile::TempDir,
+    writer: Writer,
+    messages: BTreeMap<Index, Message>,
+}
+
+impl Indexed {
+    /// Has `texts` at the indexes from 1 on: the odd ones in the room `odd`, the others in `even`.
+    fn of(texts: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let mut writer = Writer::open(&folder.path().join("search"), "disk").unwrap();
+        let chats = (1..).zip(texts).map(|(seq, text)| {
+            let room_id = if seq % 2 == 1 { "odd" } else { "even" };
+            let chat = Message::new(MessageType::Chat, "bob").in_room(room_id);
+            (seq, Message { content: text.as_ref().into(), seq: Some(seq), ..chat })
+        });
+        let messages: BTreeMap<Index, Message> = chats.collect();
+        for room_id in ["odd", "even"] {
+            let own = messages.clone().into_iter().filter(|(_, msg)| msg.room_id == room_id);
+            writer.write(&[Part { messages: own.collect(), ..part(room_id) }], 0).unwrap();
+        }
+        Self { folder, writer, messages }
+    }
+
+    /// Searches for a user who may not read the room `closed`.
+    fn page(&self, text: &str, before: Index, closed: &str) -> SearchPage {
+        let load = |room_id: &str, seq| {
+            let msg = self.messages[&seq].clone();
+            if room_id == closed { Loaded::Closed } else { Loaded::Message(msg.into()) }
+        };
+        let query = Query::parse(text, "alice", 0).unwrap();
+        self.writer.reader().unwrap().search(&query, 0..before, || false, load).unwrap()
+    }
+
+    fn find(&self, text: &str) -> Vec<Index> {
+        indexes(&self.page(text, Index::MAX, ""))
+    }
+}
+
+fn part(room_id: &str) -> Part {
+    Part { room_id: room_id.into(), ..Part::default() }
+}
+
+fn indexes(page: &SearchPage) -> Vec<Index> {
+    page.messages.iter().filter_map(|msg| msg.seq).collect()
+}
+
+/// Whether a file in `folder` has `word`.
+fn has(folder: &Path, word: &str) -> bool {
+    let mut files =
+        fs::read_dir(folder).unwrap().map(|file| fs::read(file.unwrap().path()).unwrap());
+    files.any(|bytes| String::from_utf8_lossy(&bytes).contains(word))
+}
+
+#[test]
+fn words_beginnings_phrases_and_filters_are_found_newest_first() {
+    let index = Indexed::of(["Green tea", "a téapot, green", "明日は東京へ", "京都の東 🎉"]);
+    let table: [(&str, &[Index]); 11] = [
+        ("TEA", &[2, 1]),
+        ("gr te", &[2, 1]),
+        ("teapo", &[2]),
+        ("\"green tea\"", &[1]),
+        ("東京", &[3]),
+        ("🎉", &[4]),
+        ("tea #odd", &[1]),
+        ("@bob in:even", &[4, 2]),
+        ("after:2026-01-01", &[4, 3, 2, 1]),
+        ("tea @eve", &[]),
+        ("bob", &[]),
+    ];
+    for (text, expected) in table {
+        assert_eq!(index.find(text), expected, "{text}");
+    }
+}
+
+#[test]
+fn any_text_is_a_query_and_the_index_agrees_with_the_marks() {
+    let pieces = "\"|*|-|^|:|(|)|'|;|\0| | | |NEAR|AND|OR|NOT|te|a|Tée|ß|東|が|🎉|\u{301}|\x03|\x01|from:|in:|@|#|bob|odd|row:|{|+";
+    let pieces: Vec<&str> = pieces.split('|').collect();
+    let mut rng = fastrand::Rng::with_seed(46);
+    let mut text = |most| -> String {
+        (0..rng.usize(..=most)).map(|_| pieces[rng.usize(..pieces.len())]).collect()
+    };
+    let index = Indexed::of((0..20).map(|_| text(30)));
+    for _ in 0..500 {
+        let text = text(6);
+        crate::search::check(&text);
+        let query = Query::parse(&text, "alice", 0).unwrap();
+        let matching = index.messages.iter().rev().filter(|(_, msg)| query.marks(msg).is_some());
+        assert_eq!(index.find(&text), matching.map(|it| *it.0).collect::<Vec<_>>(), "{text:?}");
+    }
+}
+
+#[test]
+fn pages_skip_and_repeat_nothing_and_tell_nothing_of_closed_rooms() {
+    let index = Indexed::of(["tea"; 81]);
+    let first = index.page("tea", Index::MAX, "odd");
+    assert_eq!(first.next, Some(42));
+    let second = index.page("tea", 42, "odd");
+    assert_eq!((second.next, second.incomplete), (None, false), "only a closed one follows");
+    let even = (1..=40).rev().map(|half| 2 * half);
+    assert_eq!([indexes(&first), indexes(&second)].concat(), even.collect::<Vec<_>>());
+}
+
+#[test]
+fn a_search_ends_when_its_time_is_over() {
+    let index = Indexed::of(["tea"; 200]);
+    let query = Query::parse("tea", "alice", 0).unwrap();
+    let mut reader = index.writer.reader().unwrap();
+    let page = reader.search(&query, 0..1000, || true, |_, _| Loaded::Gone).unwrap();
+    assert_eq!(page, SearchPage { incomplete: true, ..SearchPage::default() });
+    assert!(!reader.search(&query, 0..1000, || false, |_, _| Loaded::Gone).unwrap().incomplete);
+}
+
+#[test]
+fn erasing_leaves_no_word_of_a_deleted_or_dropped_message() {
+    // FTS5 leaves out the beginning that a word shares with the one before it, so only the ends are looked for.
+    let mut index = Indexed::of(["xdropped", "ymistake", "zremains", "wsecond"]);
+    let folder = index.folder.path().join("search");
+    let dropped = Part { progress: Progress { up_to: 3, forgotten: 1 }, ..part("odd") };
+    index.writer.write(&[dropped, Part { deleted: vec![2, 9], ..part("even") }], 7).unwrap();
+    assert_eq!((index.find("@bob"), index.writer.deleted_ms()), (vec![4, 3], Some(7)));
+    let words = || ["dropped", "mistake", "remains", "second"].map(|word| has(&folder, word));
+    assert_eq!(words(), [true; 4]);
+    let earlier = index.writer.reader().unwrap();
+    index.writer = index.writer.erase().unwrap();
+    drop(earlier);
+    assert_eq!((words(), index.writer.deleted_ms()), ([false, false, true, true], None));
+
+    // Now the index is one segment, which has nothing to be merged with.
+    index.writer.write(&[Part { deleted: vec![4], ..part("even") }], 8).unwrap();
+    index.writer = index.writer.erase().unwrap();
+    assert_eq!((words(), index.find("@bob")), ([false, false, true, false], vec![3]));
+    index.writer.check().unwrap();
+    for file in fs::read_dir(&folder).unwrap() {
+        assert_eq!(file.unwrap().metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    }
+}
+
+#[test]
+fn an_index_of_another_disk_or_behind_a_link_is_not_used() {
+    let Indexed { folder, mut writer, .. } = Indexed::of(["tea"]);
+    let (path, outside) = (folder.path().join("search"), folder.path().join("outside"));
+    let progress = Progress { up_to: 1, forgotten: 0 };
+    writer.write(&[Part { progress, ..part("odd") }], 0).unwrap();
+    drop(writer);
+    assert_eq!(Writer::open(&path, "disk").unwrap().progress("odd"), progress);
+    assert!(Writer::open(&path, "another").is_err());
+    fs::rename(path.join(FILE), &outside).unwrap();
+    std::os::unix::fs::symlink(&outside, path.join(FILE)).unwrap();
+    assert!(Writer::open(&path, "disk").is_err());
+    remove(&path).unwrap();
+    assert!(outside.exists() && !path.exists());
+}

@@ -1,0 +1,15 @@
+//! Full-text search: the words of a text, the query language, and the index.
+//!
+//! Must not know: the server, or who may read what. The index only names candidates, and its caller loads each one.
+//!
+//! Reading order: `words`, `query`, `index`. `docs/search.md` describes search for users and operators. This module is public only for
+//! `examples/search.rs`, and may change in any release.
+
+#[cfg(feature = "search")]
+pub mod index;
+mod query;
+mod words;
+
+#[cfg(any(test, fuzzing))]
+pub(crate) use query::check;
+pub use query::{Query, QueryFault};

@@ -1,0 +1,274 @@
+//! The query language.
+//!
+//! ```text
+//!   tea "green leaves" from:bob in:lobby after:2026-01-31
+//!    │         │       └─ filters. One that is not valid counts as words; one without a value is left out
+//!    │         └─ these whole words, in this order
+//!    └─ a word that begins so
+//! ```
+//!
+//! Every text within the limits is a query. No character of it reaches SQLite, except in [folded words](super::words) and valid names.
+
+use jiff::civil::Date;
+use jiff::tz::Offset;
+
+use super::words::{Word, words};
+use crate::domain::Message;
+use crate::domain::ids::{Name, conversation};
+
+/// The longest query, in characters.
+const CHARS_MAX: usize = 256;
+/// The most words and names in a query. The index reads a list of messages for each.
+const WORDS_MAX: usize = 32;
+/// The greatest distance of a time zone from UTC, in minutes.
+const OFFSET_MIN_MAX: i32 = 24 * 60;
+/// The most marks in one message.
+const MARKS_MAX: usize = 100;
+
+/// Why a query is refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum QueryFault {
+    /// It has too many characters.
+    #[error("the query has more than {CHARS_MAX} characters; shorten it")]
+    TooLong,
+    /// It has too many words.
+    #[error(
+        "the query has more than {WORDS_MAX} words (each Chinese or Japanese character is one); shorten it"
+    )]
+    TooManyWords,
+    /// No time zone has this offset.
+    #[error("utc_offset_min must be between -{OFFSET_MIN_MAX} and {OFFSET_MIN_MAX}")]
+    NoTimeZone,
+}
+
+/// Words that must follow each other. There is at least one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Phrase {
+    words: Vec<String>,
+    /// Whether the last one also matches the beginning of a word.
+    is_open: bool,
+}
+
+impl Phrase {
+    /// Whether it matches `found`, which are as many words.
+    fn matches(&self, found: &[Word]) -> bool {
+        self.words.iter().zip(found).enumerate().all(|(at, (wanted, word))| {
+            let is_prefix = self.is_open && at + 1 == self.words.len();
+            if is_prefix { word.folded.starts_with(wanted) } else { word.folded == *wanted }
+        })
+    }
+}
+
+/// What a user searches for.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Query {
+    /// All of them must occur.
+    phrases: Vec<Phrase>,
+    /// One of them must be the sender, unless there are none.
+    senders: Vec<String>,
+    /// The same for the room or conversation.
+    pub(crate) rooms: Vec<String>,
+    /// The earliest time, in milliseconds since 1970.
+    pub(crate) since_ms: Option<u64>,
+    /// The first time that is too late.
+    pub(crate) before_ms: Option<u64>,
+}
+
+impl Query {
+    /// Parses the `text` of `user`, whose clock is `utc_offset_min` minutes ahead of UTC.
+    pub fn parse(text: &str, user: &str, utc_offset_min: i32) -> Result<Self, QueryFault> {
+        if text.chars().count() > CHARS_MAX {
+            return Err(QueryFault::TooLong);
+        }
+        let offset = Some(utc_offset_min)
+            .filter(|minutes| (-OFFSET_MIN_MAX..=OFFSET_MIN_MAX).contains(minutes))
+            .and_then(|minutes| Offset::from_seconds(minutes * 60).ok())
+            .ok_or(QueryFault::NoTimeZone)?;
+        let mut query = Self::default();
+        // Phones type curly quotes. A quote that is not closed reaches to the end.
+        for (number, part) in text.split(['"', '“', '”', '„']).enumerate() {
+            if number % 2 == 1 {
+                query.add_phrase(part, false);
+                continue;
+            }
+            for term in part.split_whitespace() {
+                if query.add_filter(&term.to_ascii_lowercase(), user, offset).is_none() {
+                    query.add_phrase(term, true);
+                }
+            }
+        }
+        let words: usize = query.phrases.iter().map(|phrase| phrase.words.len()).sum();
+        if words + query.senders.len() + query.rooms.len() > WORDS_MAX {
+            return Err(QueryFault::TooManyWords);
+        }
+        Ok(query)
+    }
+
+    fn add_phrase(&mut self, text: &str, may_be_open: bool) {
+        let words: Vec<String> = words(text).into_iter().map(|word| word.folded).collect();
+        let Some(last) = words.last() else { return };
+        // Nearly every message has a word that begins with one given letter.
+        let is_open = may_be_open && last.chars().count() > 1;
+        self.phrases.push(Phrase { words, is_open });
+    }
+
+    /// Returns `None` if `term` is no filter.
+    fn add_filter(&mut self, term: &str, user: &str, offset: Offset) -> Option<()> {
+        let (key, value) = match term.as_bytes().first()? {
+            b'@' => ("from", term),
+            b'#' => ("in", term),
+            _ => term.split_once(':')?,
+        };
+        let name = |sign| {
+            let name = value.strip_prefix(sign).unwrap_or(value);
+            Name::is_valid(name).then(|| name.to_string())
+        };
+        match key {
+            "from" | "in" | "after" | "before" if matches!(value, "" | "@" | "#") => {}
+            "from" => self.senders.push(name('@')?),
+            "in" if value.starts_with('@') => self.rooms.push(conversation(user, &name('@')?)),
+            "in" => self.rooms.push(name('#')?),
+            "after" => self.since_ms = Some(start_of_day(value, offset)?),
+            "before" => self.before_ms = Some(start_of_day(value, offset)?),
+            _ => return None,
+        }
+        Some(())
+    }
+
+    /// Whether it asks for nothing.
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The query in the language of FTS5, for [rows](row_of). Empty if it has only dates.
+    pub(super) fn expression(&self) -> String {
+        let phrases = self.phrases.iter().map(|Phrase { words, is_open }| {
+            format!("\"{}\"{}", words.join(" "), if *is_open { "*" } else { "" })
+        });
+        let any = |sign: char, names: &[String]| {
+            let names: Vec<String> = names.iter().map(|name| format!("\"{sign}{name}\"")).collect();
+            (!names.is_empty()).then(|| format!("({})", names.join(" OR ")))
+        };
+        let all = phrases.chain(any('@', &self.senders)).chain(any('#', &self.rooms));
+        all.collect::<Vec<_>>().join(" AND ")
+    }
+
+    /// The parts of the content of `msg` that match, in order and apart. `None` if its words, sender or room do not match.
+    pub(super) fn marks(&self, msg: &Message) -> Option<Vec<(usize, usize)>> {
+        let allows = |names: &[String], name| names.is_empty() || names.contains(name);
+        if !allows(&self.senders, &msg.sender_id) || !allows(&self.rooms, &msg.room_id) {
+            return None;
+        }
+        let (words, mut marks) = (words(msg.content.text()), Vec::new());
+        for phrase in &self.phrases {
+            let before = marks.len();
+            let found = words.windows(phrase.words.len()).filter(|found| phrase.matches(found));
+            marks.extend(found.take(MARKS_MAX).map(|it| (it[0].span.0, it[it.len() - 1].span.1)));
+            if marks.len() == before {
+                return None;
+            }
+        }
+        marks.sort_unstable();
+        marks.dedup_by(|next, kept| {
+            let overlaps = next.0 <= kept.1;
+            if overlaps {
+                kept.1 = kept.1.max(next.1);
+            }
+            overlaps
+        });
+        marks.truncate(MARKS_MAX);
+        Some(marks)
+    }
+}
+
+/// What the index stores about `msg`: its words, `@sender` and `#room`.
+pub(super) fn row_of(msg: &Message) -> String {
+    let mut row = format!("@{} #{}", msg.sender_id, msg.room_id);
+    for word in words(msg.content.text()) {
+        row.extend([" ", &word.folded]);
+    }
+    row
+}
+
+/// When the day `YYYY-MM-DD` begins, in milliseconds since 1970; 0 if that is earlier.
+fn start_of_day(text: &str, offset: Offset) -> Option<u64> {
+    let (year, rest) = text.split_once('-').filter(|(year, _)| year.len() == 4)?;
+    let (month, day) = rest.split_once('-')?;
+    let date = Date::new(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?).ok()?;
+    // Only the last days of the year 9999 have no timestamp.
+    let ms = offset.to_timestamp(date.into()).map_or(i64::MAX, jiff::Timestamp::as_millisecond);
+    Some(ms.try_into().unwrap_or(0))
+}
+
+/// Checks what must hold for any `text`, as a query and as a message.
+#[cfg(any(test, fuzzing))]
+pub(crate) fn check(text: &str) {
+    let Ok(query) = Query::parse(text, "alice", 0) else { return };
+    let is_plain = |c: char| !c.is_ascii() || c.is_ascii_lowercase() || c.is_ascii_digit();
+    let mut words = query.phrases.iter().flat_map(|phrase| &phrase.words);
+    assert!(words.all(|word| !word.is_empty() && word.chars().all(is_plain)), "{query:?}");
+    let chat = Message::new(crate::domain::MessageType::Chat, "alice").in_room("lobby");
+    let marks = query.marks(&Message { content: text.into(), ..chat }).unwrap_or_default();
+    let ends: Vec<usize> = marks.iter().flat_map(|(start, end)| [*start, *end]).collect();
+    assert!(ends.is_sorted_by(|a, b| a < b) && ends.last() <= Some(&text.chars().count()));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::domain::MessageType;
+
+    fn parse(text: &str) -> Query {
+        Query::parse(text, "carol", 60).unwrap()
+    }
+
+    #[test]
+    fn a_query_is_always_text() {
+        let table = [
+            ("Tea “green  leaves”", r#""tea"* AND "green leaves""#),
+            ("a e-mail 東京 \"half open", r#""a" AND "e mail"* AND "東 京" AND "half open""#),
+            (
+                "FROM:Bob @eve #lobby in:@bob",
+                r##"("@bob" OR "@eve") AND ("#lobby" OR "#bob+carol")"##,
+            ),
+            ("-no* NEAR(x", r#""no"* AND "near x""#),
+            ("from: in:@ # \"\" * ;--", ""),
+            ("#42 before:2026-02-30", r#""42"* AND "before 2026 02 30"*"#),
+            ("in:alice+bob", r#""in alice bob"*"#),
+        ];
+        for (text, expression) in table {
+            assert_eq!(parse(text).expression(), expression, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_day_begins_at_the_midnight_of_the_user() {
+        let query = parse("after:1970-01-02 before:1970-1-3");
+        assert_eq!((query.since_ms, query.before_ms), (Some(23 * 3_600_000), Some(47 * 3_600_000)));
+        assert_eq!(parse("before:0001-01-01").before_ms, Some(0));
+        assert!(parse("before:9999-12-31").before_ms > Some(1 << 47));
+    }
+
+    #[test]
+    fn each_limit_has_its_error() {
+        let fault = |text: &str, offset| Query::parse(text, "carol", offset).err();
+        assert_eq!(fault(&"é".repeat(CHARS_MAX), 0), None);
+        assert_eq!(fault(&"é".repeat(CHARS_MAX + 1), 0), Some(QueryFault::TooLong));
+        assert_eq!(fault(&"茶".repeat(WORDS_MAX), 0), None);
+        assert_eq!(fault(&"茶".repeat(WORDS_MAX + 1), 0), Some(QueryFault::TooManyWords));
+        assert_eq!(fault("tea", i32::MIN), Some(QueryFault::NoTimeZone));
+    }
+
+    #[test]
+    fn marks_are_in_order_and_apart() {
+        let chat = Message::new(MessageType::Chat, "bob").in_room("lobby");
+        let chat = Message { content: "🎉 Green téapot, green tea".into(), ..chat };
+        let marks = |text| parse(text).marks(&chat);
+        assert_eq!(marks("tea"), Some(vec![(8, 14), (22, 25)]));
+        assert_eq!(marks("\"green tea\" green"), Some(vec![(2, 7), (16, 25)]));
+        assert_eq!(marks("@bob"), Some(vec![]));
+        for other in ["pot", "tea @eve", "tea #books", "\"tea green\"", "tea milk"] {
+            assert_eq!(marks(other), None, "{other}");
+        }
+    }
+}
