@@ -10,7 +10,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use crate::error::StartError;
 use crate::system_limits;
 
-/// Reserved for the log and its snapshots, the data folder, the listener and discovery (about 18 together), for dials,
+/// Reserved for the log and its snapshots, the data folder, the search index, the listener and discovery (about 23 together), for dials,
 /// and for connections that are being refused.
 const NOT_FOR_CONNECTIONS: u64 = 40;
 /// Reserved for the server's own threads, besides an eighth of all threads for writers.

@@ -58,7 +58,7 @@ pub(super) fn run(config: Settings, more: &MoreSettings) -> Result<(), StartErro
         let PreparedServer { mut node, outside, mut folder } =
             PreparedServer::new(&config, more, room, label.clone())?;
         node.core.limits.is_registration_open = more.registration_open;
-        match node.run_behind(outside, proxies.clone(), &stop) {
+        match node.run_behind(outside, proxies.clone(), Some(&config.data()), &stop) {
             Err(StartError::OldCopy(reason)) => {
                 log::error!(
                     "{reason}. This server keeps its data, and counts as wiped until it has caught up. To take \

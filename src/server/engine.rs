@@ -129,6 +129,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
         match request.msg.message_type {
             MessageType::Heartbeat => Ok(()),
             MessageType::Users => core.answer_users(request, |_, _| {}),
+            _ if request.msg.is_search() => Err(core.unsupported(request.msg, "search").into()),
             other => Err(core.unsupported(request.msg, other.rules().feature).into()),
         }
     }

@@ -16,6 +16,7 @@ use crate::domain::content::{
     SyncContent, TermStart, TopicChange, Users, UsersRequest, Welcome,
 };
 use crate::domain::content::{ClusterIds, Join, JoinAck, MembersContent};
+use crate::domain::content::{SearchPage, SearchRequest, search_frame};
 use crate::domain::{Address, Content, Incarnation, Message, MessageType, raft_content};
 use crate::error::RequestError;
 
@@ -64,6 +65,8 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "Deletion" => rewrite::<Deletion>(content),
         "HistoryRequest" => rewrite::<HistoryRequest>(content),
         "HistoryPage" => rewrite::<HistoryPage>(content),
+        "SearchRequest" => rewrite::<SearchRequest>(content),
+        "SearchPage" => rewrite::<SearchPage>(content),
         "Statistics" => rewrite::<Statistics>(content),
         "Registration" => rewrite::<Registration>(content),
         "TopicChange" => rewrite::<TopicChange>(content),
@@ -111,7 +114,7 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
 fn every_example_reads_and_writes_back_the_same() {
     for (content_type, line) in examples() {
         let message = Message::deserialize(line).unwrap_or_else(|error| panic!("{error}: {line}"));
-        assert_eq!(message.serialize(), line);
+        assert_eq!(String::from_utf8_lossy(&search_frame(&message)), line);
         match (content_type, &message.content) {
             (_, Content::Empty) | ("no type", Content::Text(_)) => {}
             (content_type, content) => {

@@ -22,6 +22,16 @@ fn has(server: &Server, text: &str) -> bool {
     })
 }
 
+/// Whether a file of the search index of `server` contains `word`.
+#[cfg(feature = "search")]
+fn index_has(server: &Server, word: &str) -> bool {
+    wait_until("the index can be read", || {
+        let files = fs::read_dir(server.data.join("search")).ok()?;
+        let files: Option<Vec<_>> = files.map(|file| fs::read(file.ok()?.path()).ok()).collect();
+        Some(files?.iter().any(|bytes| String::from_utf8_lossy(bytes).contains(word)))
+    })
+}
+
 #[test]
 fn an_account_is_exported_and_then_leaves_every_disk_of_a_quiet_cluster() {
     let mut cluster = Cluster::start(3, &["--design", "raft", "--erase-within", "4s"]);
@@ -30,9 +40,9 @@ fn an_account_is_exported_and_then_leaves_every_disk_of_a_quiet_cluster() {
     let mut bob = RawClient::join(cluster.address(1), "bob");
     alice.join_room(ROOM, 0);
     bob.join_room(ROOM, 0);
-    alice.chat_acked(ROOM, "a", "by alice");
+    alice.chat_acked(ROOM, "a", "by alice: zanzibar");
     bob.chat_acked("alice+bob", "b", "for alice");
-    bob.chat_acked(ROOM, "c", "a mistake");
+    bob.chat_acked(ROOM, "c", "a mistake: xylophone");
     bob.chat_acked(ROOM, "d", "it stays");
 
     let texts = ["by alice", "a mistake", "$argon2id$"];
@@ -40,6 +50,15 @@ fn an_account_is_exported_and_then_leaves_every_disk_of_a_quiet_cluster() {
     wait_until("all disks have it", || {
         (texts.into_iter().all(all_have) && all_have("it stays")).then_some(())
     });
+    // The index leaves out the beginning that a word shares with the one before it.
+    #[cfg(feature = "search")]
+    let wait_for_index = |expected: [bool; 3]| {
+        let found = |server| ["zibar", "ophone", "ays"].map(|word| index_has(server, word));
+        let all_agree = || cluster.servers.iter().all(|server| found(server) == expected);
+        wait_until("the indexes have these words", || all_agree().then_some(()));
+    };
+    #[cfg(feature = "search")]
+    wait_for_index([true; 3]);
     let export = output_of(&["export", cluster.servers[2].data.to_str().unwrap(), "alice"]);
     let kinds: Vec<&str> = export.lines().map(|line| line.split('"').nth(1).unwrap()).collect();
     assert_eq!(kinds, ["account", "session", "room", "message", "message"], "{export}");
@@ -55,6 +74,8 @@ fn an_account_is_exported_and_then_leaves_every_disk_of_a_quiet_cluster() {
     for server in &cluster.servers {
         wait_until("it is erased", || (!texts.iter().any(|text| has(server, text))).then_some(()));
     }
+    #[cfg(feature = "search")]
+    wait_for_index([false, false, true]);
     cluster.stop_all();
     cluster.restart_all();
     assert_eq!(room_on(&cluster, 1), ["it stays"]);

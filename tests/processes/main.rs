@@ -19,6 +19,8 @@ mod old_names;
 mod raft_mishaps;
 mod raft_snapshots;
 mod restore;
+#[cfg(feature = "search")]
+mod search;
 mod sequencer_bad_input;
 #[path = "../support/mod.rs"]
 mod support;

@@ -46,6 +46,8 @@ pub struct MessageStorage {
     rooms: BTreeMap<String, Room>,
     /// The names of the rooms that are no conversations. There can be many more conversations.
     public: BTreeSet<String>,
+    /// All rooms and conversations, by the last index in each.
+    latest: BTreeMap<Index, String>,
     /// For each user the rooms of the user's conversations, by the last index in each.
     conversations: BTreeMap<String, BTreeMap<Index, String>>,
     /// The times of the messages of all rooms.
@@ -136,6 +138,9 @@ impl MessageStore for MessageStorage {
                 let later = of_user.flat_map(move |rooms| rooms.range(after.saturating_add(1)..));
                 Box::new(later.map(|(_, room_id)| room_id))
             }
+            Rooms::Changed { after } => {
+                Box::new(self.latest.range(after.saturating_add(1)..).map(|(_, room_id)| room_id))
+            }
             Rooms::FirstOf { user, from } => {
                 let mut rooms = self.rooms.range::<str, _>((Included(from), Unbounded));
                 Box::new(rooms.find(|(_, room)| room.has_sender(user)).map(|it| it.0).into_iter())
@@ -149,7 +154,7 @@ impl MessageStore for MessageStorage {
 }
 
 impl MessageStorage {
-    /// Changes the room `room_id`, which is created if there is none. Keeps the totals and `conversations` up to date.
+    /// Changes the room `room_id`, which is created if there is none. Keeps the totals, `latest` and `conversations` up to date.
     fn change<T>(&mut self, room_id: &str, change: impl FnOnce(&mut Room) -> T) -> T {
         if !self.rooms.contains_key(room_id) {
             self.rooms.insert(room_id.into(), Room::default());
@@ -162,11 +167,14 @@ impl MessageStorage {
         self.bytes = self.bytes + room.bytes() - bytes;
         self.memory_bytes = self.memory_bytes + room.memory_bytes() - memory_bytes;
         let now = room.last();
-        if let Some((first, last)) = partners(room_id).filter(|_| now != before) {
-            for user in [first, last] {
-                let rooms = self.conversations.entry(user.into()).or_default();
+        if now != before {
+            let move_up = |rooms: &mut BTreeMap<Index, String>| {
                 let known = rooms.remove(&before);
                 rooms.insert(now, known.unwrap_or_else(|| room_id.into()));
+            };
+            move_up(&mut self.latest);
+            for user in partners(room_id).into_iter().flat_map(<[&str; 2]>::from) {
+                move_up(self.conversations.entry(user.into()).or_default());
             }
         }
         changed

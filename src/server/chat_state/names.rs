@@ -104,6 +104,11 @@ impl ReplicatedStorage {
         }
     }
 
+    /// Whether the names are not converted yet.
+    pub(crate) fn uses_old_names(&self) -> bool {
+        self.old_names.are_in_use()
+    }
+
     /// The name that the user or room `old` got to stay apart from another one.
     pub(crate) fn kept_apart(&self, named: Named, old: &str) -> Option<&Name> {
         let OldNames { users, rooms, .. } = &self.old_names;

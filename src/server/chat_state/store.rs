@@ -157,6 +157,8 @@ pub(crate) enum Rooms<'a> {
     Public((Bound<&'a str>, Bound<&'a str>)),
     /// The conversations of a user with an entry after an index, which may be discarded. Others cost nothing.
     Conversations { user: &'a str, after: Index },
+    /// All rooms and conversations whose [last](RoomSummary::last) index is after an index, in the order of those. Others cost nothing.
+    Changed { after: Index },
     /// The first room or conversation with a message of a user, among those whose names are not before `from`.
     FirstOf { user: &'a str, from: &'a str },
 }
@@ -172,6 +174,8 @@ pub(crate) struct RoomSummary {
     pub(crate) senders: u64,
     /// The time of the last message or tombstone, in milliseconds since 1970.
     pub(crate) last_ms: Option<u64>,
+    /// The index of the last entry, or else of the last one that was discarded.
+    pub(crate) last: Index,
     /// The index of the last deletion; 0 if there is none.
     pub(crate) last_deletion: Index,
     /// The last index that was discarded; 0 if none was.

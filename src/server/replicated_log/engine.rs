@@ -162,6 +162,7 @@ impl Engine for LogEngine {
             CoreEvent::ConnectionEnded(conn) => {
                 self.forget_login(core, conn, step);
                 self.passed_on.remove(&conn);
+                self.searches.forget(conn);
                 // Changes that its operator requested are not forwarded again.
                 self.forwards.drop_session(&operator_session(core, conn));
             }

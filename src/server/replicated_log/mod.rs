@@ -15,7 +15,7 @@
 //! | `engine` | takes the calls of the core |
 //! | `pipeline`, [`forwarding`] | the path of every command: to the leader, into the log, and back to the clients |
 //! | `commands` | one file for each command |
-//! | `queries` | history, statistics, and what else only reads |
+//! | `queries` | history, search, statistics, and what else only reads |
 //! | [`login`] | who may use a name |
 //! | `upkeep` | snapshots, retention, and the regular checks |
 //! | [`offline`] | reads a log without a server, to restore a cluster or to export an account |
@@ -45,6 +45,8 @@ mod upkeep;
 #[doc(hidden)]
 pub use crate::old_paths::replicated_log::*;
 pub use upkeep::compaction::SnapshotCounts;
+#[cfg(feature = "search")]
+pub(super) use {queries::search::SearchJob, upkeep::erasure::period_ms};
 
 /// The state of a server with a replicated log, besides the parts that every server has.
 #[derive(Debug)]
@@ -67,6 +69,7 @@ pub struct LogEngine {
     presence: commands::presence::PresenceNotes,
     logins: login::Logins,
     reads: queries::Reads,
+    pub(super) searches: queries::search::Searches,
     feeds: queries::feeds::Feeds,
     upkeep: upkeep::Upkeep,
     clocks: upkeep::clocks::Clocks,
@@ -89,6 +92,7 @@ impl LogEngine {
             presence: Default::default(),
             logins: Default::default(),
             reads: Default::default(),
+            searches: Default::default(),
             feeds: Default::default(),
             upkeep: Default::default(),
             clocks: Default::default(),

@@ -9,6 +9,7 @@
 //!   timeout-checker┤
 //!   log-writer ────┤
 //!   hasher-<n> ────┤  one for every two cores
+//!   searcher ──────┤  answers SEARCH from the index that `indexer` fills
 //!   log-reader ────┤
 //!   backlog ───────┤  continues work that did not fit into a step
 //!   time-sync ─────┤  with --ntp
@@ -33,6 +34,7 @@
 
 use std::net::{SocketAddr, TcpListener};
 use std::ops::ControlFlow;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -73,6 +75,8 @@ mod health_check;
 #[cfg(feature = "irc")]
 mod irc;
 mod log_threads;
+#[cfg(feature = "search")]
+mod search;
 mod stepping;
 mod time_sync;
 mod tracing;
@@ -169,9 +173,9 @@ struct Shell {
 }
 
 impl ServerNode {
-    /// Starts the threads. The diagram's `start()`.
+    /// Starts the threads. The diagram's `start()`. The server has no search index, because it knows no data folder.
     pub fn start(self, outside: ServerIo) -> Result<RunningServer, StartError> {
-        self.start_behind(outside, Vec::new())
+        self.start_behind(outside, Vec::new(), None)
     }
 
     #[cfg_attr(not(feature = "web"), expect(unused_variables, reason = "only HTTP has proxies"))]
@@ -179,6 +183,7 @@ impl ServerNode {
         mut self,
         outside: ServerIo,
         proxies: Vec<IpNet>,
+        data: Option<&Path>,
     ) -> Result<RunningServer, StartError> {
         self.core.limits.refusers = outside.refusers.read().map_err(|error| {
             StartError::Other(format!("cannot read which servers refuse guests: {error}"))
@@ -227,7 +232,8 @@ impl ServerNode {
         let running =
             RunningServer { shell, threads, log_threads, trace_threads, address, irc_address };
         let watch = outside.chosen_address.map(|told| AddressWatch::new(address.ip(), told));
-        if let Err(error) = running.spawn_threads(outside.listener, outside.irc_listener, watch) {
+        let listeners = (outside.listener, outside.irc_listener);
+        if let Err(error) = running.spawn_threads(listeners, watch, data) {
             running.stop();
             return Err(no_thread(&error));
         }
@@ -236,17 +242,18 @@ impl ServerNode {
 
     /// Calls [`start`](Self::start), then serves until `stop` is signalled or something fails. The diagram's `run()`.
     pub fn run(self, outside: ServerIo, stop: &Receiver<()>) -> Result<(), StartError> {
-        self.run_behind(outside, Vec::new(), stop)
+        self.run_behind(outside, Vec::new(), None, stop)
     }
 
-    /// [`run`](Self::run) behind reverse `proxies`, which are trusted to name their clients.
+    /// [`run`](Self::run) behind reverse `proxies`, which are trusted to name their clients. With a search index in the folder `data`.
     pub(crate) fn run_behind(
         self,
         outside: ServerIo,
         proxies: Vec<IpNet>,
+        data: Option<&Path>,
         stop: &Receiver<()>,
     ) -> Result<(), StartError> {
-        let running = self.start_behind(outside, proxies)?;
+        let running = self.start_behind(outside, proxies, data)?;
         let failure = running.wait(stop);
         let ended = running.with_node(|node, _| match node.has_diverged() {
             true => StartError::Diverged,
@@ -318,9 +325,9 @@ impl RunningServer {
 
     fn spawn_threads(
         &self,
-        listener: TcpListener,
-        irc_listener: Option<TcpListener>,
+        (listener, irc_listener): (TcpListener, Option<TcpListener>),
         mut watch: Option<AddressWatch>,
+        data: Option<&Path>,
     ) -> std::io::Result<()> {
         let (threads, shell) = (&self.threads, &self.shell);
         let spawn_in = |threads: &Threads, name: &str, body: fn(&Arc<Shell>)| {
@@ -332,6 +339,8 @@ impl RunningServer {
         #[cfg(feature = "deadlock-detection")]
         spawn("deadlock-watch", watch_for_deadlocks)?;
         spawn("log-reader", Shell::read_log)?;
+        #[cfg(feature = "search")]
+        data.map_or(Ok(()), |data| search::start(shell, data))?;
         for (name, listener, is_for_irc) in
             [("tcp-accept", Some(listener), false), ("irc-accept", irc_listener, true)]
         {

@@ -380,6 +380,14 @@ impl Room {
         let Self { messages, bytes, last_ms, forgotten, .. } = *self;
         let senders = self.senders.len() as u64;
         let last_deletion = self.history.deletions.last_key_value().map_or(0, |(seq, _)| *seq);
-        RoomSummary { messages, bytes, senders, last_ms, last_deletion, forgotten }
+        RoomSummary {
+            messages,
+            bytes,
+            senders,
+            last_ms,
+            last: self.last(),
+            last_deletion,
+            forgotten,
+        }
     }
 }

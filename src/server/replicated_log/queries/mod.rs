@@ -14,6 +14,7 @@ pub(super) mod feeds;
 pub(super) mod history;
 mod private;
 pub(super) mod replay;
+pub(super) mod search;
 pub(super) mod stats;
 
 /// The requests that wait for a read index.

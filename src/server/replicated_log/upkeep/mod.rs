@@ -22,7 +22,7 @@ use crate::server::step::Step;
 pub(super) mod clocks;
 pub(super) mod compaction;
 pub(super) mod copies;
-mod erasure;
+pub(super) mod erasure;
 mod recovery;
 pub(super) mod retention;
 

@@ -13,6 +13,7 @@ mod presence;
 mod private;
 mod races;
 mod raft;
+mod search;
 mod three;
 
 use crate::domain::content::{

@@ -1,0 +1,179 @@
+//! SEARCH: the newest messages that match a query, among those that the user may read now.
+//!
+//! ```text
+//!   request ─▶ queue ─▶ searcher: the index names a candidate ─▶ load: may the user read it? ─┐
+//!      │ waits                                  ▲──────────────────────────────────────────────┘
+//!      └──── is handled again ◀─ searched ◀─ a page        and checks each message once more
+//! ```
+//!
+//! The connection is not read while its request waits, so it has one search at a time. Users take turns, and pay for the time.
+//!
+//! Promise: the index decides nothing. Each message comes from the store, and the step that sends it has checked that it is not deleted, and
+//! that the user could get it by JOIN_ROOM and HISTORY, without knowing a key or the name of a secret room.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::IpAddr;
+use std::ops::Range;
+use std::sync::Arc;
+
+use crossbeam_channel::Sender;
+
+use super::LogEngine;
+use crate::domain::content::{SearchPage, SearchRequest, search_frame};
+use crate::domain::ids::{partner, partners};
+use crate::domain::request_checks::{invalid, parse};
+use crate::domain::{Index, Message, MessageType};
+use crate::error::RequestError;
+use crate::fairness::source_of;
+use crate::network::ConnId;
+use crate::search::Query;
+use crate::server::chat_state::RoomEntry;
+use crate::server::chat_state::store::{End, MessageStore, Seek};
+use crate::server::core::connections::WAIT_MAX;
+use crate::server::core::{Blocked, Core, Handled, Request};
+use crate::server::engine::{Engine, Reader};
+use crate::server::step::Step;
+
+/// The searches that are not answered yet.
+#[derive(Debug, Default)]
+pub(crate) struct Searches {
+    /// Wakes the thread that searches. `None` if there is no such thread.
+    wake: Option<Sender<()>>,
+    /// Those that have not begun.
+    queue: VecDeque<SearchJob>,
+    /// For each connection that waits: its page, once that is made.
+    pages: BTreeMap<ConnId, Option<SearchPage>>,
+}
+
+/// A search for the thread that has the index.
+#[derive(Debug)]
+pub(crate) struct SearchJob {
+    conn: ConnId,
+    /// Who takes a turn: an account, or all guests at an address.
+    owner: (Option<Arc<str>>, Option<IpAddr>),
+    pub(crate) session: String,
+    pub(crate) query: Query,
+    /// The indexes that the dates and the previous page leave. They are all applied.
+    pub(crate) range: Range<Index>,
+}
+
+impl Searches {
+    /// From now on a thread takes the jobs when it is woken by `wake`.
+    pub(crate) fn serve(&mut self, wake: Sender<()>) {
+        self.wake = Some(wake);
+    }
+
+    /// The next job. The thread then calls [`searched`](Self::searched).
+    pub(crate) fn next_job(&mut self) -> Option<SearchJob> {
+        self.queue.pop_front()
+    }
+
+    /// `job` has found `page`, in `work` microseconds.
+    pub(crate) fn searched(
+        &mut self,
+        core: &mut Core,
+        job: &SearchJob,
+        (page, work): (SearchPage, u64),
+        step: &Step,
+    ) {
+        self.queue.make_contiguous().sort_by_key(|other| other.owner == job.owner);
+        core.charge(job.conn, work, step);
+        if let Some(waiting) = self.pages.get_mut(&job.conn) {
+            *waiting = Some(page);
+            step.cm.resume(job.conn);
+        }
+    }
+
+    /// `conn` has ended.
+    pub(crate) fn forget(&mut self, conn: ConnId) {
+        if self.pages.remove(&conn).is_some() {
+            self.queue.retain(|job| job.conn != conn);
+        }
+    }
+}
+
+/// Waits like HISTORY, so that earlier deletions and changes of rights count. Then it waits for its page.
+pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, session, msg, step, .. } = request;
+    let page = match engine.searches.pages.get_mut(&conn) {
+        Some(page) => page.take(),
+        None => engine.begin_search(core, request)?,
+    };
+    let Some(mut page) = page else {
+        let (message_id, reason) = (msg.message_id.clone(), "too many searches wait".into());
+        return Err(Blocked::WaitForAnswer(
+            RequestError::NotReady { message_id, reason },
+            WAIT_MAX,
+        ));
+    };
+    engine.searches.pages.remove(&conn);
+    let is_readable = |(found, _): &(Message, _)| {
+        let (room_id, seq) = (&found.room_id, found.seq.unwrap_or(0));
+        let entry = Seek::Entry { after: seq.saturating_sub(1) };
+        seq > engine.searchable_after(core, session, room_id)
+            && engine.storage.history().seek(room_id, entry) == Some(RoomEntry::Message(seq))
+    };
+    (page.messages, page.marks) =
+        page.messages.into_iter().zip(page.marks).filter(is_readable).unzip();
+    let answer = Message::new(MessageType::History, core.server_id.as_str());
+    let frame = search_frame(&answer.with_id(&msg.message_id).with_content(&page));
+    step.cm.send_to_conn(conn, &frame);
+    core.charge_told(conn, page.messages.len(), step);
+    core.charge_bytes(conn, frame.len(), step);
+    Ok(())
+}
+
+impl LogEngine {
+    /// Queues the search of `request`. Returns its page instead if nothing can match.
+    fn begin_search(&mut self, core: &Core, request: Request) -> Handled<Option<SearchPage>> {
+        let Request { conn, session, user, msg, .. } = request;
+        let Some(wake) = self.searches.wake.clone() else {
+            return Err(core.unsupported(msg, "search index on this server").into());
+        };
+        let asked: SearchRequest = parse(msg)?;
+        let mut query = Query::parse(&asked.query, user, asked.utc_offset_min.unwrap_or(0))
+            .map_err(|fault| invalid(msg, &fault.to_string()))?;
+        self.must_be_current(session, msg)?;
+        // The time of a search must not tell whether a closed room exists, or has a word.
+        let names_rooms = !query.rooms.is_empty();
+        query.rooms.retain(|room_id| self.searchable_after(core, session, room_id) < Index::MAX);
+        if query.is_empty() || names_rooms && query.rooms.is_empty() {
+            return Ok(Some(SearchPage::default()));
+        }
+        let first_since = |ms| self.storage.history().oldest(End::BeforeMs(ms)).up_to + 1;
+        let end = query.before_ms.map_or(self.storage.applied() + 1, first_since);
+        let range = query.since_ms.map_or(0, first_since)..end.min(asked.before.unwrap_or(end));
+        let owner = core.conns.get(&conn).map(|known| match &known.login {
+            Some(user) => (Some(user.clone()), None),
+            None => (None, Some(source_of(known.addr.ip()))),
+        });
+        let (owner, session) = (owner.unwrap_or_default(), session.into());
+        self.searches.queue.push_back(SearchJob { conn, owner, session, query, range });
+        self.searches.pages.insert(conn, None);
+        // If the channel is full, the thread will look at the queue anyway.
+        let _ = wake.try_send(());
+        Ok(None)
+    }
+
+    /// The index after which `session` may find messages of `room_id`; [`Index::MAX`] if it may find none.
+    pub(crate) fn searchable_after(&self, core: &Core, session: &str, room_id: &str) -> Index {
+        let (storage, summary) = (&self.storage, self.storage.history().summary(room_id));
+        let Some((client, room)) = core.clients.get(session).zip(summary) else {
+            return Index::MAX;
+        };
+        let user = &*client.user;
+        let after = if partners(room_id).is_some() {
+            let is_own = partner(room_id, user).is_some() && storage.has_name(session, user);
+            storage.reads_since(session).filter(|_| is_own)
+        } else if core.is_member_here(session, room_id) || self.feeds.is_replaying(session, room_id)
+        {
+            storage.may_read(session, room_id).then_some(0)
+        } else {
+            let members = core.presence.count_in(room_id);
+            let could_join = self.may_know(core, Reader::Session(session), room_id)
+                && storage.why_not_join((session, user), room_id, None, members).is_none();
+            could_join.then_some(0)
+        };
+        after.map_or(Index::MAX, |after| after.max(room.forgotten))
+    }
+}

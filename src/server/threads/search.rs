@@ -1,0 +1,147 @@
+//! The threads of search: `indexer` fills the [index](crate::search::index), and `searcher` answers queries from it.
+//!
+//! ```text
+//!   node ── entries, a part at a time ──▶ indexer ──▶ search/index.sqlite ──▶ searcher ◀── jobs, candidates ──▶ node
+//! ```
+//!
+//! SQL takes an unknown time, so neither runs it under the node's lock. They are two, so that searches go on while the index is built or
+//! rewritten. No fault of the index stops the server: the `indexer` removes it, and builds it again.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use crossbeam_channel::{bounded, unbounded};
+use parking_lot::{Mutex, MutexGuard};
+
+use super::{Queue, Shell};
+use crate::domain::content::SearchPage;
+use crate::domain::stamped_chat::as_shown;
+use crate::domain::{Index, MessageType};
+use crate::search::index::{Loaded, Reader};
+use crate::server::core::Core;
+use crate::server::replicated_log::{LogEngine, SearchJob};
+
+mod indexer;
+mod parts;
+
+/// The name of the index's folder in the data folder.
+const FOLDER: &str = "search";
+/// The longest time of a search. Code without optimisation is slower.
+const SEARCH_TIME: Duration =
+    Duration::from_millis(if cfg!(debug_assertions) { 2000 } else { 250 });
+/// If the index lags by more than this, an answer says that it is incomplete.
+const LAG_MAX: Duration = Duration::from_secs(1);
+
+/// What the two threads share.
+struct Search {
+    shell: Arc<Shell>,
+    /// Wakes the `searcher`.
+    wake: Queue<()>,
+    /// The connection to each new file of the index, for the `searcher`; `None` when the file is removed.
+    readers: Queue<Option<Reader>>,
+    /// The index has all messages up to this entry, which was the last one at this time. A leaf in the order of locks.
+    complete: Mutex<Option<(Index, Instant)>>,
+    /// Whether the `searcher` has found the index damaged.
+    is_damaged: AtomicBool,
+}
+
+/// Starts both threads, if the design has a replicated log. `data` is the data folder.
+pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> std::io::Result<()> {
+    let wake = bounded(1);
+    let serves =
+        shell.node.lock().parts::<LogEngine>().map(|it| it.0.searches.serve(wake.0.clone()));
+    if serves.is_none() {
+        return Ok(());
+    }
+    let (complete, is_damaged) = Default::default();
+    let search = Search { shell: shell.clone(), wake, readers: unbounded(), complete, is_damaged };
+    let (search, folder) = (Arc::new(search), data.join(FOLDER));
+    let indexing = search.clone();
+    shell.threads.spawn("indexer", move || indexing.keep_index(&folder))?;
+    shell.threads.spawn("searcher", move || search.answer_jobs())
+}
+
+impl Search {
+    /// Reads the node under its lock. Then a thread that waits gets the lock, because this one soon asks again.
+    fn look<R>(&self, look: impl FnOnce(&LogEngine, &Core) -> R) -> R {
+        let node = self.shell.node.lock();
+        let engine = node.log_engine().expect("these threads start only with a replicated log");
+        let seen = look(engine, &node.core);
+        MutexGuard::unlock_fair(node);
+        seen
+    }
+
+    /// Gives the `searcher` another file of the index, or none. It closes the former one at once.
+    fn hand_over(&self, reader: Option<Reader>) {
+        let _ = self.readers.0.send(reader);
+        let _ = self.wake.0.try_send(());
+    }
+
+    /// The body of `searcher`.
+    #[expect(clippy::disallowed_methods, reason = "the shell reads the clocks for the algorithms")]
+    fn answer_jobs(&self) {
+        let (shell, mut reader) = (&self.shell, None);
+        while shell.threads.next(&self.wake.1).is_some() {
+            while !shell.threads.is_stopped() {
+                let job =
+                    shell.node.lock().parts::<LogEngine>().and_then(|it| it.0.searches.next_job());
+                // In this order, so that the reader is not older than what is known about it.
+                let complete = *self.complete.lock();
+                reader = self.readers.1.try_iter().last().unwrap_or(reader);
+                let Some(job) = job else { break };
+                let begin = Instant::now();
+                let page = reader.as_mut().and_then(|it| self.search(it, &job, complete, begin));
+                let page = page.unwrap_or(SearchPage { incomplete: true, ..SearchPage::default() });
+                let work = begin.elapsed().as_micros() as u64;
+                shell.step(|node, step| {
+                    let (engine, core) = node.parts::<LogEngine>()?;
+                    engine.searches.searched(core, &job, (page, work), step);
+                    Some(())
+                });
+            }
+        }
+    }
+
+    /// The page of `job`, which has this `begin`. `None` if the index has failed.
+    fn search(
+        &self,
+        reader: &mut Reader,
+        job: &SearchJob,
+        complete: Option<(Index, Instant)>,
+        begin: Instant,
+    ) -> Option<SearchPage> {
+        let mut range = job.range.clone();
+        let current =
+            complete.filter(|(up_to, at)| range.end <= up_to + 1 || begin < *at + LAG_MAX);
+        if let Some((up_to, _)) = current {
+            // The rooms are indexed one after the other. Later entries may have gaps, which the next page would skip.
+            range.end = range.end.min(up_to + 1);
+        }
+        let is_over = move || begin.elapsed() > SEARCH_TIME;
+        let load = |room_id: &str, seq| self.load(&job.session, room_id, seq);
+        match reader.search(&job.query, range, is_over, load) {
+            Ok(page) => {
+                Some(SearchPage { incomplete: page.incomplete || current.is_none(), ..page })
+            }
+            Err(error) => {
+                log::debug!("a search has failed: {error}");
+                self.is_damaged.fetch_or(error.is_damage(), Ordering::Relaxed);
+                None
+            }
+        }
+    }
+
+    /// The message at the index `seq` of `room_id`, if `session` may find it.
+    fn load(&self, session: &str, room_id: &str, seq: Index) -> Loaded {
+        self.look(|engine, core| {
+            if seq <= engine.searchable_after(core, session, room_id) {
+                return Loaded::Closed;
+            }
+            let found = engine.storage.message(room_id, seq);
+            let chat = found.filter(|msg| msg.message_type == MessageType::Chat);
+            chat.map_or(Loaded::Gone, |chat| Loaded::Message(as_shown(&chat).into()))
+        })
+    }
+}

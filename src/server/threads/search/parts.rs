@@ -1,0 +1,108 @@
+//! What the `indexer` reads from the store. Each function takes a bounded time, because the node is locked meanwhile.
+
+use crate::domain::Index;
+use crate::search::index::{Origin, Part, Progress};
+use crate::server::chat_state::RoomEntry;
+use crate::server::chat_state::messages::Cursor;
+use crate::server::chat_state::store::{Key, MessageStore, Rooms, Seek};
+
+/// The most rooms, or entries of a room, that are read at once.
+pub(super) const READ_MAX: usize = 256;
+/// The same in bytes of text.
+const READ_BYTES_MAX: usize = 128 * 1024;
+
+/// The next rooms with an entry after the index `after`, by their last entry. For each, the progress of a complete index.
+pub(super) fn changed_rooms(store: &impl MessageStore, after: Index) -> Vec<(String, Progress)> {
+    let rooms = store.rooms(Rooms::Changed { after }).take(READ_MAX).map(|room_id| {
+        let room = store.summary(room_id).unwrap_or_default();
+        (room_id.clone(), Progress { up_to: room.last, forgotten: room.forgotten })
+    });
+    rooms.collect()
+}
+
+/// The next entries of `room_id` after the index `after`, on the way to `goal`.
+pub(super) fn next_part(
+    store: &impl MessageStore,
+    room_id: &str,
+    mut after: Index,
+    goal: Progress,
+) -> Part {
+    let mut part = Part { room_id: room_id.into(), ..Part::default() };
+    let (mut cursor, mut bytes, mut last) = (Cursor::default(), 0, None);
+    for _ in 0..READ_MAX {
+        let entry = store.seek(room_id, Seek::Entry { after });
+        let Some(entry) = entry.filter(|entry| entry.seq() <= goal.up_to) else {
+            after = after.max(goal.up_to);
+            break;
+        };
+        match entry {
+            RoomEntry::Message(seq) => {
+                let found = store.find(room_id, Key::Index(seq), &mut cursor).pop();
+                bytes += found.as_ref().map_or(0, |msg| msg.content.text().len());
+                part.messages.extend(found.map(|msg| (seq, msg)));
+            }
+            RoomEntry::Deletion { of, .. } => part.deleted.push(of),
+            RoomEntry::Tombstone { .. } => {}
+        }
+        (after, last) = (entry.seq(), Some(entry.seq()));
+        if bytes >= READ_BYTES_MAX {
+            break;
+        }
+    }
+    part.last = last.and_then(|seq| origin_at(store, room_id, seq, &mut cursor));
+    part.progress = Progress { up_to: after, ..goal };
+    part
+}
+
+/// The entry at the index `seq` of `room_id`, if there is one. A message is known by its time, which its tombstone keeps.
+pub(super) fn origin_at(
+    store: &impl MessageStore,
+    room_id: &str,
+    seq: Index,
+    cursor: &mut Cursor,
+) -> Option<Origin> {
+    let entry = store.seek(room_id, Seek::Entry { after: seq.checked_sub(1)? });
+    let stamp = match entry.filter(|entry| entry.seq() == seq)? {
+        RoomEntry::Deletion { of, .. } => of,
+        _ => store.find(room_id, Key::WithoutText(seq), cursor).pop()?.timestamp.unwrap_or(0),
+    };
+    Some(Origin { seq, room_id: room_id.into(), stamp })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::domain::{Message, MessageType};
+    use crate::server::chat_state::MessageStorage;
+
+    #[test]
+    fn the_parts_of_a_room_have_each_message_and_deletion_once() {
+        let mut store = MessageStorage::default();
+        for seq in 1..=600 {
+            let room_id = if seq == 300 { "quiet" } else { "lobby" };
+            store.store(seq, &Message::new(MessageType::Chat, "bob").in_room(room_id), seq);
+        }
+        let origin =
+            |store: &MessageStorage, seq| origin_at(store, "lobby", seq, &mut Cursor::default());
+        let before = origin(&store, 20);
+        store.delete("lobby", 20, 601);
+        store.forget(Some("lobby"), 10);
+        assert!(before.is_some() && origin(&store, 20) == before, "a tombstone is the same entry");
+        assert_eq!([0, 10, 300, 602].map(|seq| origin(&store, seq)), [None, None, None, None]);
+
+        let goal = Progress { up_to: 601, forgotten: 10 };
+        assert_eq!(changed_rooms(&store, 299).len(), 2);
+        assert_eq!(changed_rooms(&store, 300), [("lobby".into(), goal)]);
+        let (mut after, mut messages, mut deleted) = (0, Vec::new(), Vec::new());
+        while after < goal.up_to {
+            let part = next_part(&store, "lobby", after, goal);
+            assert!(part.messages.len() <= READ_MAX);
+            assert_eq!(part.last, origin(&store, part.progress.up_to));
+            messages.extend(part.messages.iter().map(|(seq, _)| *seq));
+            deleted.extend(part.deleted);
+            after = part.progress.up_to;
+        }
+        let kept = (11..=600).filter(|seq| ![20, 300].contains(seq));
+        assert_eq!((messages, deleted), (kept.collect(), vec![20]));
+    }
+}
