@@ -13,6 +13,7 @@ export const READERS = {
     rooms.push(...listIn(content, "rooms"));
     return content.next ? { next: { type: "STATS", content: { after: content.next } } } : { event: { rooms } };
   },
+  inquiry: ({ asker }, content) => ({ event: { asker, content: { ...content, messages: listIn(content, "messages") } } }),
   users: ({ names }, content) => ({ event: { names, users: listIn(content, "users") } }),
   status: ({ room }, content) => ({ event: { room, rooms: listIn(content, "rooms"), next: content.next } }),
   servers: (_, content) => ({ event: { servers: listIn(content, "servers") } }),

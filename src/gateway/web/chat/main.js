@@ -13,6 +13,7 @@ import { Entrance, invitation } from "./entrance.js";
 import { newSession } from "./errands.js";
 import { Finder } from "./finder.js";
 import { withoutStyles } from "./irc_styles.js";
+import { Jump, copyLink, explain, hashOf, linkIn, takeLink } from "./jump.js";
 import { keepForUser, ofUser } from "./memory.js";
 import { say, warn } from "./notice.js";
 import { onNotificationClick } from "./offline.js";
@@ -21,6 +22,7 @@ import { showMembers, showRooms } from "./panels.js";
 import { Reach } from "./reach.js";
 import { Reading } from "./reading.js";
 import { Room } from "./rooms.js";
+import { Search } from "./search.js";
 import { conversation, partner } from "./session_state.js";
 import { counted, isName, isolated } from "./text.js";
 import { offerThemes } from "./theme.js";
@@ -41,6 +43,8 @@ let present = null;
 let role;
 
 const act = (step) => connection.do(step);
+// Resolves to the content of the answer, which may come from the next server, or rejects with {code, reason}.
+const ask = (type, content, room) => new Promise((resolve, reject) => act(session.inquire({ type, room_id: room, content }, { resolve, reject })));
 
 // ---------------------------------------------------------------- coming and going
 
@@ -63,7 +67,9 @@ function show() {
   entrance.hide();
   $("chat").hidden = false;
   $("me").textContent = session.name;
-  open(present.id);
+  const link = linkIn(location.hash);
+  if (link) follow(link);
+  else open(present.id);
   if (!session.isOnline) outage.expect();
   if (matchMedia("(hover: hover)").matches) $("field").focus();
 }
@@ -71,6 +77,8 @@ function show() {
 function stop() {
   connection.stop();
   composer.close();
+  search.reset();
+  jump.end();
   $("chat").hidden = true;
   [session, present, role] = [null, null, undefined];
   outage.ends();
@@ -81,6 +89,7 @@ function keepUp() {
   if (session?.isOnline) {
     entrance.confirm(session.name);
     act(session.askServers());
+    search.recheck();
     if (session.hasAccount) for (const kind of ["own", "remember"]) act(session.askLogin({ kind }));
   }
   changed();
@@ -118,18 +127,44 @@ const watchPartners = () => act(session.watch(conversations().map((room) => room
 
 const talkTo = (name) => open(conversation(session.name, name));
 
-function open(id) {
+// Opens a room, at the message with the index `seq` if there is one.
+function open(id, seq) {
   enter(id);
   if (present?.unread === 0) present.newFrom = null;
   present = rooms.get(id);
   keepForUser(session.name, { rooms: [...rooms.keys()], last: id });
-  if (location.hash !== `#${id}`) history.replaceState(null, "", `#${id}`);
+  // A link to a message has to outlast a login that fails.
+  if (!$("chat").hidden) showAddress(seq);
   $("title").textContent = present.name;
   $("title").classList.toggle("private", present.isPrivate);
   $("leave-room").textContent = present.isPrivate ? "Close this conversation" : "Leave this room";
   showPanel("");
   composer.open(present);
-  timeline.show(present);
+  jump.end();
+  if (seq) jump.to(present, seq);
+  else timeline.show(present);
+  changed();
+}
+
+function showAddress(seq) {
+  const hash = hashOf(present.id, seq);
+  if (location.hash !== hash) history.replaceState(null, "", hash);
+}
+
+function follow({ id, seq }) {
+  if (isRoom(id)) {
+    open(id, seq);
+    return;
+  }
+  open(present.id);
+  explain(id.includes("+") ? "This message is in a conversation of other people. Only they can read it." : "This link names no room.");
+}
+
+function toEnd() {
+  if (jump.excerpt) timeline.show(present);
+  jump.end();
+  showAddress();
+  timeline.toEnd();
   changed();
 }
 
@@ -156,7 +191,9 @@ function refresh() {
   if (!isDue) return;
   isDue = false;
   if (!present || $("chat").hidden) return;
+  jump.merge();
   timeline.draw();
+  $("search").hidden = $("show-search").hidden = session.design === "ring";
   if (isLooking(present) && present.markRead()) reading.keepMarker(present);
   $("topic").textContent = $("topic").title = withoutStyles(present.topic);
   $("server").textContent = session.isOnline ? `on ${session.server}` : "connecting";
@@ -209,12 +246,14 @@ const handlers = {
   },
   closed: ({ room, reason }) => {
     rooms.delete(room);
-    warn(`#${room}: ${reason}`);
+    const wasJumping = jump.excerpt?.id === room && !jump.excerpt.isOpened;
+    if (!wasJumping) warn(`#${room}: ${reason}`);
     if (present.id !== room) return;
     // A user who was removed must not return at once: without another room, the page shows the user's own notes.
     const next = rooms.keys().next().value ?? (room === ROOM ? undefined : ROOM);
     if (next) open(next);
     else talkTo(session.name);
+    if (wasJumping) explain(`This message is in #${room}, which you cannot open: ${reason}.`);
   },
   history: ({ room, messages }) => {
     const known = rooms.get(room);
@@ -225,7 +264,7 @@ const handlers = {
     if (wasCatchingUp) reading.keepMarker(known);
     dropArrived(known);
     reading.catchUp(known);
-    if (known !== present) return;
+    if (known !== timeline.room) return;
     if (wasCatchingUp) timeline.show(known);
     else timeline.shifted(count);
   },
@@ -245,7 +284,12 @@ const handlers = {
     }
     if (looks) timeline.shifted(-known.trim());
   },
-  deleted: ({ room, name, id }) => rooms.get(room)?.remove(name, id),
+  deleted: ({ room, name, id, seq }) => {
+    rooms.get(room)?.remove(name, id);
+    if (jump.excerpt?.id === room) jump.excerpt.remove(name, id);
+    search.remove(seq);
+  },
+  inquiry: ({ asker, content, error }) => (error ? asker.reject(error) : asker.resolve(content)),
   refused: ({ reason }) => reason && warn(reason),
   changed: ({ what, name, room, content }) => {
     const known = rooms.get(room);
@@ -324,7 +368,9 @@ function onEvent(event) {
 // ---------------------------------------------------------------- what the user does
 
 const timeline = new Timeline($("scroller"), $("messages"), {
-  older: () => reading.loadOlder(present),
+  older: () => (timeline.room.isExcerpt ? jump.older() : reading.loadOlder(present)),
+  newer: () => jump.newer(),
+  copy: ({ seq }) => copyLink(present.id, seq),
   moved: changed,
   unsent: (room) =>
     session.unsent
@@ -376,14 +422,20 @@ const composer = new Composer(
       return false;
     }
     act(session.say(present.id, text, Date.now()));
-    timeline.toEnd();
-    changed();
+    toEnd();
     return true;
   },
   () => [...present.members],
 );
 
 const finder = new Finder(open, (after) => act(session.askStatus(undefined, after)));
+const jump = new Jump(timeline, { ask, changed, gone: (seq) => search.remove(seq), failed: () => open(present.id) });
+const search = new Search({
+  ask,
+  me: () => session.name,
+  isHeard: (id) => rooms.has(id) || id.includes("+"),
+  jump: (id, seq) => follow({ id, seq }),
+});
 const outage = new Outage();
 const reach = new Reach(() => session && act(session.askServers()));
 const entrance = new Entrance({ start, show, stop, warn });
@@ -396,10 +448,14 @@ const find = () => finder.show(sortedRooms());
 $("find").onclick = find;
 $("leave").onclick = () => entrance.leave();
 $("leave-room").onclick = leaveRoom;
-$("to-end").onclick = () => timeline.toEnd();
+$("to-end").onclick = toEnd;
 $("show-rooms").onclick = () => showPanel("rooms");
 $("show-members").onclick = () => showPanel("members");
-$("scroller").onclick = () => showPanel("");
+$("scroller").onclick = (event) => {
+  showPanel("");
+  const link = takeLink(event, session.servers.addresses);
+  if (link) follow(link);
+};
 offerNotifications($("notifications"));
 offerThemes($("theme-switch"));
 onNotificationClick((id) => present && isRoom(id) && open(id));
@@ -408,12 +464,15 @@ document.onkeydown = (event) => {
   if ($("chat").hidden || $("finder").open || isComposing(event)) return;
   const { key, altKey, ctrlKey, metaKey, target } = event;
   if ((ctrlKey || metaKey) && key === "k") find();
+  // In the search field, the same keys open the browser's own search.
+  else if ((ctrlKey || metaKey) && key === "f" && !$("search").hidden && target !== search.field) search.focus();
+  else if (key === "Escape" && (search.isOpen || target === search.field)) search.close();
   else if (altKey && (key === "ArrowUp" || key === "ArrowDown")) {
     const sorted = sortedRooms();
     open(sorted.at((sorted.indexOf(present) + (key === "ArrowUp" ? -1 : 1)) % sorted.length).id);
   } else if (key === "Escape") {
     showPanel("");
-    timeline.toEnd();
+    toEnd();
     $("field").focus();
   } else {
     // Typing anywhere on the page starts a message.
@@ -425,7 +484,9 @@ document.onkeydown = (event) => {
 
 window.onhashchange = () => {
   const id = location.hash.slice(1).toLowerCase();
+  const link = linkIn(location.hash);
   if (invitation()) location.reload();
+  else if (present && link) follow(link);
   else if (present && isRoom(id)) open(id);
 };
 // The user may have mended a certificate in another window.

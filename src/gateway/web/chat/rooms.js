@@ -75,6 +75,20 @@ export class Room {
     return older.length;
   }
 
+  // Whether all messages from the index `seq` on are loaded.
+  reaches(seq) {
+    return this.isComplete || this.messages[0]?.seq <= seq;
+  }
+
+  // Adds the earlier messages of an excerpt that reaches up to the loaded ones.
+  extend({ messages, isComplete }) {
+    const older = messages.filter(({ seq }) => seq < this.messages[0]?.seq);
+    if (older.length === 0) return;
+    for (const message of older) this.byKey.set(message.key, message);
+    this.messages = older.concat(this.messages);
+    this.isComplete = isComplete;
+  }
+
   // Whether there may be unread messages before the loaded ones.
   get hasMoreUnread() {
     return this.isOpened && !this.isComplete && this.messages[0]?.at > this.readUntil;

@@ -39,6 +39,8 @@ export class Session {
   #turnedAway = new Set();
   // Changes without an answer, from before the connection was lost.
   #changes = [];
+  // The same for the requests of `inquire`.
+  #inquiries = [];
 
   // `life` is what `save` returned, or {name} for a new session. `password` may be an invitation; then `chosen` is the new password.
   constructor(life, address, password, chosen) {
@@ -154,6 +156,14 @@ export class Session {
     return this.#done();
   }
 
+  // Requests one page of SEARCH or HISTORY, also on the next connection. The event "inquiry" has `asker`, and `content` or `error`.
+  inquire(message, asker) {
+    const request = { kind: "inquiry", message, asker };
+    if (this.isOnline) this.#ask(message, request);
+    else this.#inquiries.push(request);
+    return this.#done();
+  }
+
   // Requests the user's rooms and conversations, with the number of unread messages.
   askOwn() {
     if (this.isOnline && this.design !== "ring") this.#ask({ type: "STATS" }, { kind: "own", rooms: [] });
@@ -212,7 +222,7 @@ export class Session {
     else if (type === "ERROR") this.#onError(message);
     else if (type === "CHAT") this.#onChat(message);
     else if (type === "DELETE") this.#onDelete(message);
-    else if (["STATUS", "STATS", "HISTORY", "USERS", "ACCOUNT"].includes(type)) this.#onAnswer(message);
+    else if (["STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT"].includes(type)) this.#onAnswer(message);
     else if (["TOPIC", "MODE", "KICK", "AWAY", "READ", "RENAME"].includes(type)) this.#onChange(message);
     else if (type === "HEARTBEAT") this.#step.send.push({ type: "HEARTBEAT" });
     else if (type === "JOIN_ROOM" && this.#rooms.has(room)) this.#tell("came", { room, name });
@@ -254,8 +264,8 @@ export class Session {
     const view = this.#viewOf(message.room_id);
     if (!view) return;
     const history = view.deleted(message);
-    const { room_id: room, sender_id: name, message_id: id } = message;
-    this.#tell("deleted", { room, name, id });
+    const { room_id: room, sender_id: name, message_id: id, seq } = message;
+    this.#tell("deleted", { room, name, id, seq });
     if (history) this.#tell("history", { room, ...history });
   }
 
@@ -294,6 +304,7 @@ export class Session {
     const acceptGaps = this.#nobodyCanHelp();
     for (const room of this.#rooms.keys()) this.#rejoin(room, acceptGaps && this.#behind.has(room));
     for (const message of this.#changes.splice(0)) this.#ask(message, { kind: "change", message });
+    for (const request of this.#inquiries.splice(0)) this.#ask(request.message, request);
     this.#flush();
     this.#finishResume();
   }
@@ -349,8 +360,10 @@ export class Session {
     else if (request?.kind === "login") this.#tell("login", { reason, isRetryable: content?.retryable === true });
     else if (code === "HELLO_TIMEOUT" || (content?.retryable === true && code !== "STORAGE_FULL")) {
       if (SENT_ONCE.includes(request?.message?.type)) this.#tell("refused", { reason });
+      if (request?.kind === "inquiry") this.#inquiries.push(request);
       this.#move(reason);
     } else if (isHello) this.#end(code, reason);
+    else if (request?.kind === "inquiry") this.#tell("inquiry", { asker: request.asker, error: { code, reason } });
     else if (request) this.#onRequestRefused(request, reason);
     else if (this.unsent.refuse(id, reason)) this.#tell("refused", { id });
     else if (code === "FRAME_TOO_LONG" && this.unsent.refuseLongest(reason)) this.#move(reason);
@@ -468,6 +481,7 @@ export class Session {
       if (SENT_ONCE.includes(message.type)) this.#tell("refused", { reason: "The connection was lost. The change may have been made." });
       else this.#changes.push(message);
     }
+    this.#inquiries.push(...[...this.#requests.values()].filter(({ kind }) => kind === "inquiry"));
     this.#requests.clear();
     this.unsent.lost();
     for (const view of this.#rooms.values()) view.lost();

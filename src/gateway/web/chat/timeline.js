@@ -19,6 +19,9 @@ const GROUP_MS = 300_000;
 // The rest of a longer text is shown on demand.
 const TEXT_MAX = 3000;
 
+// Where in `messages` the first one from the index `seq` on is.
+const placeOf = (messages, seq) => messages.findLastIndex((message) => message.seq < seq) + 1;
+
 const labelsOf = (at) => ({ title: fullTime(at), textContent: clockTime(at), dateTime: new Date(at).toISOString() });
 
 export class Timeline {
@@ -29,32 +32,49 @@ export class Timeline {
   #follows = true;
   // Whether the newest message is visible. Cached, because asking the browser causes a layout.
   #isLow = true;
+  // The index of the message to which the user has jumped.
+  #target;
 
-  // `hooks`: older() loads more history. moved() is called when the end becomes visible or hidden. unsent(room) returns the
+  // `hooks`: older() loads more history, and newer() more of an excerpt. copy(message) copies a link, and resolves to whether it could.
+  // moved() is called when the end becomes visible or hidden. unsent(room) returns the
   // unacknowledged messages. stateOf(message) is "sending", "safe" or "failed", and promise() explains "safe". retry(id) and
   // drop(id) handle refused messages. mayDelete(message) says whether the user can delete it, and remove(message) does so.
   constructor(scroller, list, hooks) {
     Object.assign(this, { scroller, list, hooks, room: null });
     scroller.addEventListener("scroll", () => this.#onScroll(), { passive: true });
+    list.addEventListener("keydown", (event) => this.#onKey(event));
   }
 
-  // Opens `room` at its first unread message, or at its end.
-  show(room) {
+  // Opens `room` at the message with the index `target`, at its first unread message, or at its end.
+  show(room, target) {
     this.room = room;
+    this.#target = target;
     this.#elements.clear();
     this.list.replaceChildren();
     const count = room.messages.length;
-    const first = room.newFrom ? room.messages.indexOf(room.newFrom) : count;
-    this.#from = Math.max(0, Math.min(first - 10, count - CHUNK));
+    const unread = room.newFrom ? room.messages.indexOf(room.newFrom) : count;
+    const first = target ? placeOf(room.messages, target) : unread;
+    this.#from = Math.max(0, Math.min(first - (target ? CHUNK : 10), count - CHUNK));
     this.#to = Math.min(count, this.#from + DRAWN_MAX);
-    this.#follows = this.#to === count;
+    this.#follows = !room.isExcerpt && this.#to === count;
     this.#isLow = true;
     this.draw();
     this.scroller.scrollTop = 0;
-    const line = this.#elements.get("new");
+    const line = this.#elements.get(target ? room.messages[first]?.key : "new");
+    const margin = target ? this.scroller.clientHeight / 3 : 40;
     const above = line ? this.scroller.getBoundingClientRect().top - line.getBoundingClientRect().top : 0;
-    if (above > 0) this.scroller.scrollTop = -above - 40;
-    this.#reach();
+    if (above > 0 || (target && line)) this.scroller.scrollTop = -above - margin;
+    this.reach();
+  }
+
+  // Goes on in `room`, which has the drawn messages, too. Nothing moves on the screen.
+  swap(room) {
+    const drawn = this.room.messages.slice(this.#from, this.#to);
+    this.room = room;
+    this.#from = placeOf(room.messages, drawn[0]?.seq);
+    this.#to = placeOf(room.messages, drawn.at(-1)?.seq + 1);
+    this.draw();
+    this.reach();
   }
 
   get isAtEnd() {
@@ -72,18 +92,18 @@ export class Timeline {
     this.#isLow = true;
     this.draw();
     this.scroller.scrollTop = 0;
-    this.#reach();
+    this.reach();
   }
 
   // `count` messages were added before the others, or removed if it is negative.
   shifted(count) {
     this.#from = Math.max(0, this.#from + count);
     this.#to = Math.max(0, this.#to + count);
-    if (count > 0) this.#reach();
+    if (count > 0) this.reach();
   }
 
   // Draws the visible messages and those near them. At its edge the scroller would stop, and send no more events.
-  #reach() {
+  reach() {
     let from;
     do {
       from = this.#from;
@@ -106,10 +126,11 @@ export class Timeline {
       this.#to = Math.min(room.messages.length, to + CHUNK);
       this.#from = Math.max(from, this.#to - DRAWN_MAX);
     }
-    this.#follows = this.#to === room.messages.length || (this.#follows && this.#to === to);
+    this.#follows = !room.isExcerpt && (this.#to === room.messages.length || (this.#follows && this.#to === to));
     if (from !== this.#from || to !== this.#to) this.draw();
     const isNeeded = this.#isLow ? above < near && this.#from === 0 : this.#from < AHEAD;
     if (isNeeded && !room.isComplete && !room.isLoading) this.hooks.older();
+    if (room.hasNewer && !room.isLoading && below < 2 * near && this.#to > room.messages.length - AHEAD) this.hooks.newer();
     if (this.isAtEnd !== isAtEnd) this.hooks.moved();
   }
 
@@ -163,12 +184,17 @@ export class Timeline {
       const isNew = message === room.newFrom;
       if (isNewDay) line(`day ${message.key}`, "day", dayName(message.at));
       if (isNew) line("new", "new", "New");
+      const isTarget = this.#isTarget(message);
       const isFirst =
-        isNewDay || isNew || message.sender !== previous.sender || message.at - previous.at > GROUP_MS;
+        isNewDay || isNew || isTarget || message.sender !== previous.sender || message.at - previous.at > GROUP_MS;
       const node = this.#elements.get(message.key) ?? this.#build(message);
       used.set(message.key, node);
       node.classList.toggle("first", isFirst);
+      node.classList.toggle("target", isTarget);
+      // The line with the day may be far above.
+      if (isTarget) node.querySelector("time").dataset.day = dayName(message.at);
       this.#update(node, message);
+      this.#offerLink(node, message);
       nodes.push(node);
     };
     if (this.#from === 0 && room.isComplete && room.messages.length > 0) line("start", "start", `This is where ${room.title} begins.`);
@@ -233,6 +259,42 @@ export class Timeline {
       node.append(element("span", { className: "state", title: says, role: "img", aria: { label: says } }));
     }
     if (may) node.append(this.#deleteButton(message));
+  }
+
+  #isTarget({ seq }) {
+    return seq !== undefined && seq === this.#target;
+  }
+
+  // Messages have no index in the design `ring`, and before they are committed.
+  #offerLink(node, message) {
+    const known = node.querySelector(".copy");
+    if (!message.seq || message.text === null) {
+      known?.remove();
+      return;
+    }
+    const button = known ?? node.appendChild(this.#copyButton(message));
+    // Tab stops at two of these buttons at most. The arrow keys lead to the others.
+    const tabIndex = this.#isTarget(message) || message === this.room.messages[this.#to - 1] ? 0 : -1;
+    if (button.tabIndex !== tabIndex) button.tabIndex = tabIndex;
+  }
+
+  #copyButton(message) {
+    const button = element("button", { type: "button", className: "copy" }, "Copy link");
+    button.onclick = async () => {
+      if (await this.hooks.copy(message)) button.textContent = "Copied";
+    };
+    button.onblur = button.onmouseleave = () => {
+      button.textContent = "Copy link";
+    };
+    return button;
+  }
+
+  #onKey(event) {
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (!step || event.altKey || !event.target.matches(".copy")) return;
+    event.preventDefault();
+    const buttons = [...this.list.querySelectorAll(".copy")];
+    buttons[buttons.indexOf(event.target) + step]?.focus();
   }
 
   // The button has to be pressed twice, because nobody can bring the text back.

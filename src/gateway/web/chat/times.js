@@ -9,6 +9,7 @@ function formats() {
     full: format({ dateStyle: "full", timeStyle: "medium" }),
     day: format({ weekday: "long", day: "numeric", month: "long" }),
     oldDay: format({ dateStyle: "long" }),
+    date: format({ dateStyle: "medium" }),
   };
 }
 
@@ -16,6 +17,9 @@ let known = formats();
 
 export const clockTime = (ms) => known.clock.format(ms);
 export const fullTime = (ms) => known.full.format(ms);
+
+// The date and the time, in few letters.
+export const shortTime = (ms) => `${known.date.format(ms)}, ${clockTime(ms)}`;
 
 // The number of the local day of `ms`.
 export const dayOf = (ms) => Math.floor((ms - new Date(ms).getTimezoneOffset() * 60_000) / DAY_MS);
