@@ -57,6 +57,8 @@ const HELP: &str = "\
 /op NAME               make somebody a moderator of this room; /deop NAME ends that
 /history [N]           show the last N messages of this room (20)
 /history since TIME    show messages since 10:30, or since 15m, 2h or 1d ago
+/search QUERY          find messages: words, \"a phrase\", from:NAME, in:ROOM, after:2026-01-31, before:2026-03-01
+/more                  show older results of that search
 /delete [N]            delete your last message here, the Nth last, or one by its id
 /stats                 show how much is stored
 /access CHANGE         set who uses this room: private, public, read-only, archived, open, invite NAME, exclude NAME
@@ -68,8 +70,10 @@ const HELP: &str = "\
 //TEXT                 send /TEXT";
 
 /// The beginnings of the lines that are left out in the design `ring`, which does not support these commands.
-const WITH_LOG: [&str; 11] = [
+const WITH_LOG: [&str; 13] = [
     "/history since",
+    "/search",
+    "/more",
     "/delete",
     "/stats",
     "/access",

@@ -23,13 +23,15 @@ use super::editor::{LineEditor, Screen};
 use super::explain::why;
 use super::output::{say, show};
 use super::render::{Style, counted, local, plain};
+use super::results::results;
 use super::status::{rooms_table, statistics_table, table};
 use super::user;
 use super::window::Window;
 use super::{Outcome, complain, on_signal};
+use crate::client::session::Found;
 use crate::client::{ChatClient, Event, Question};
 use crate::domain::ChatText;
-use crate::domain::content::AccountContent;
+use crate::domain::content::{AccountContent, SearchRequest};
 use crate::domain::ids::{Name, conversation, partners};
 use crate::error::StartError;
 use crate::input::name;
@@ -50,6 +52,8 @@ struct TerminalClient {
     client: Arc<ChatClient>,
     style: Style,
     window: Arc<Mutex<Window>>,
+    /// The request for the next page of the last search.
+    more: Mutex<Option<SearchRequest>>,
     over: AtomicBool,
 }
 
@@ -109,7 +113,8 @@ impl TerminalClient {
     fn new(client: Arc<ChatClient>, style: Style) -> Self {
         let mut window = Window::new(client.username(), style, now().date());
         window.design = client.design();
-        Self { client, style, window: Arc::new(Mutex::new(window)), over: AtomicBool::new(false) }
+        let window = Arc::new(Mutex::new(window));
+        Self { client, style, window, more: Mutex::new(None), over: AtomicBool::new(false) }
     }
 
     /// The current room.
@@ -185,6 +190,11 @@ impl TerminalClient {
                 self.client.ask(Question::Change(here()?, change(word, argument)?));
             }
             ("history", _) => self.look_back(&here()?, argument)?,
+            ("search", _) => self.search(argument)?,
+            ("more", "") => {
+                let more = self.more.lock().take();
+                self.client.search(more.ok_or("there are no more results; use /search WORDS")?);
+            }
             ("delete", _) => self.delete(here()?, argument)?,
             ("stats", "") => self.client.ask(Question::Statistics),
             ("access", _) => {
@@ -234,6 +244,24 @@ impl TerminalClient {
         Ok(())
     }
 
+    /// `/search`: asks for the first page of results. Dates are those of the user's clock.
+    fn search(&self, query: &str) -> Result<(), String> {
+        if query.is_empty() {
+            return Err("nothing to search for; use /search WORDS".into());
+        }
+        let utc_offset_min = Some(now().offset().seconds() / 60);
+        *self.more.lock() = None;
+        self.client.search(SearchRequest { query: query.into(), before: None, utc_offset_min });
+        Ok(())
+    }
+
+    /// The lines to print for the answer to a search. Notes where `/more` goes on.
+    fn lines_of_found(&self, found: &Found) -> String {
+        let next = found.page.as_ref().ok().and_then(|page| page.next);
+        *self.more.lock() = next.map(|_| SearchRequest { before: next, ..found.asked.clone() });
+        results(found, &self.window.lock().username, self.style)
+    }
+
     /// `/delete`: deletes the last message of this user in `room`, the Nth last, or one by its id.
     fn delete(&self, room: String, which: &str) -> Result<(), String> {
         let count = if which.is_empty() { Ok(1) } else { which.parse() };
@@ -272,6 +300,10 @@ impl TerminalClient {
                     if !text.is_empty() {
                         screen(text);
                     }
+                }
+                recv(self.client.found()) -> found => {
+                    let Ok(found) = found else { return };
+                    screen(self.lines_of_found(&found));
                 }
                 recv(ticker) -> _ => {
                     let waiting = self.client.unacknowledged();

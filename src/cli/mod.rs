@@ -40,6 +40,7 @@ mod page_link;
 mod password;
 #[cfg(feature = "replicated-log")]
 pub mod restore;
+mod results;
 mod server;
 mod top;
 mod window;

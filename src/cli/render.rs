@@ -65,7 +65,7 @@ fn ansi_of(format: Format) -> String {
 }
 
 /// What the sender of `text` does, or what it says.
-fn told(text: &str) -> (Option<Cow<'_, str>>, &str) {
+pub(super) fn told(text: &str) -> (Option<Cow<'_, str>>, &str) {
     let said = ChatText::parse(text);
     // An invitation is shown as it is.
     let text = if said.kind == TextKind::Invite { text.trim_matches('\u{1}') } else { said.text };

@@ -30,10 +30,10 @@ use super::keeper;
 use super::outbox::{Outbox, Said};
 use super::session::identity::Password;
 use super::session::outstanding::Unacked;
-use super::session::{Question, Session};
+use super::session::{Found, Question, Session};
 use super::shared::{Inner, State, flush};
 use crate::config;
-use crate::domain::content::ServerAddress;
+use crate::domain::content::{SearchRequest, ServerAddress};
 use crate::domain::ids::{Name, name_fault};
 use crate::domain::{Message, MessageType, Secret, VectorClock};
 use crate::error::StartError;
@@ -158,6 +158,7 @@ impl ChatClient {
             udp_handler,
             threads,
             events: bounded(EVENTS_MAX),
+            found: bounded(1),
             telling: AtomicBool::new(false),
             wake: bounded(1),
         };
@@ -341,6 +342,16 @@ impl ChatClient {
     /// Asks the cluster a question, or to delete a message or change an account. Each [`Question`] names the event of its answer.
     pub fn ask(&self, question: Question) {
         self.inner.step(|session| session.ask(question));
+    }
+
+    /// Searches the messages that the user may read. The answer arrives at [`found`](Self::found).
+    pub(crate) fn search(&self, asked: SearchRequest) {
+        self.inner.step(|session| session.search(asked));
+    }
+
+    /// The answer to the latest search.
+    pub(crate) fn found(&self) -> &Receiver<Found> {
+        &self.inner.found.1
     }
 
     /// Handles one message of the server. The reader thread calls this. It is public for tests and because of the class diagram.

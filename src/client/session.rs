@@ -24,6 +24,7 @@ pub mod outstanding;
 mod questions;
 mod restore;
 pub mod room_view;
+mod search;
 pub mod silence;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,6 +38,8 @@ use identity::Identity;
 use outstanding::{Outstanding, Unacked};
 pub use questions::Question;
 use room_view::{Past, RoomView};
+pub(crate) use search::Found;
+use search::Search;
 use silence::{Owed, Silence, Verdict};
 
 /// The user is told about a lost connection only if it is not replaced within this time.
@@ -101,6 +104,7 @@ enum Request {
     /// CLIENT_LEAVE.
     Goodbye,
     Ask(Question),
+    Search,
     /// Sent only to check that the server still answers.
     Probe,
 }
@@ -135,6 +139,7 @@ pub struct Session {
     pause: Option<Duration>,
     requests: BTreeMap<String, Request>,
     request_count: u64,
+    search: Search,
     rooms: BTreeMap<String, RoomView>,
     /// The private messages of all conversations, which are one stream.
     private: RoomView,
@@ -171,6 +176,7 @@ impl Session {
             pause: None,
             requests: BTreeMap::new(),
             request_count: 0,
+            search: Search::None,
             rooms: BTreeMap::new(),
             private: RoomView::default(),
             outstanding: Outstanding::default(),
@@ -280,7 +286,11 @@ impl Session {
                 events.push(Event::Left { room: room.clone() });
                 false
             }
-            Request::Hello | Request::Join(..) | Request::Goodbye | Request::Probe => false,
+            Request::Hello
+            | Request::Join(..)
+            | Request::Goodbye
+            | Request::Search
+            | Request::Probe => false,
         });
         events
     }

@@ -17,7 +17,8 @@ use parking_lot::{Condvar, Mutex};
 use super::chat_client::{ClientSettings, OUTSTANDING_BYTES_MAX};
 use super::event::Event;
 use super::outbox::Outbox;
-use super::session::{Next, Session, Step};
+use super::session::{Found, Next, Session, Step};
+use crate::domain::content::search_frame;
 use crate::domain::{Frame, Message, MessageType};
 use crate::network::outgoing::Overflow;
 use crate::network::{ConnectionManager, Received, TCPConnection, UDPHandler};
@@ -40,6 +41,8 @@ pub(super) struct Inner {
     pub(super) udp_handler: UDPHandler,
     pub(super) threads: Threads,
     pub(super) events: (Sender<Event>, Receiver<Event>),
+    /// The answer to the latest search, until it is read.
+    pub(super) found: (Sender<Found>, Receiver<Found>),
     /// Whether a reader thread waits because the queue of events is full. Then silence is not the server's fault.
     pub(super) telling: AtomicBool,
     /// Wakes the keeper thread. One token is enough.
@@ -73,7 +76,7 @@ impl State {
             {
                 Message { sender_id: self.spelled_user.clone(), ..msg.clone() }.to_frame()
             }
-            _ => msg.to_frame(),
+            _ => search_frame(msg),
         }
     }
 
@@ -202,6 +205,11 @@ impl Inner {
         let step = state.session.receive(msg, Instant::now());
         let turned = state.session.is_online() != was_online || step.next != Next::Stay;
         Self::queue(&mut state, &step);
+        if let Some(found) = state.session.take_found() {
+            // It replaces an answer that nobody has read.
+            let _ = self.found.1.try_recv();
+            let _ = self.found.0.try_send(found);
+        }
         drop(state);
         let settles = |event: &Event| {
             matches!(event, Event::Acked { .. } | Event::Refused { .. } | Event::Ended { .. })

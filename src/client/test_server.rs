@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use crate::domain::content::{
     ClientJoin, Deletion, ErrorContent, HistoryPage, HistoryRequest, JoinRoom, Joined, Position,
-    RoomStatus, ServerAddress, Statistics, Status, Welcome,
+    RoomStatus, SearchPage, SearchRequest, ServerAddress, Statistics, Status, Welcome,
 };
 use crate::domain::{Message, MessageType};
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
@@ -262,7 +262,7 @@ fn answer(
     }
 }
 
-/// Answers requests for deletion, history since a time, and statistics.
+/// Answers requests for deletion, history since a time, search, and statistics.
 fn answer_kept(
     rooms: &mut BTreeMap<String, Room>,
     conn: &Arc<TCPConnection>,
@@ -292,6 +292,21 @@ fn answer_kept(
                 .in_room(&gone.room_id);
             room.members.iter().for_each(|(_, member)| member.send(&gone));
             conn.send(ack);
+        }
+        MessageType::History if msg.is_search() => {
+            let asked: SearchRequest = msg.content.parse().unwrap();
+            let all = rooms.values().flat_map(|room| &room.messages);
+            let found: Vec<_> = all.filter(|it| it.content.text().contains(&asked.query)).collect();
+            // One message per page. `before` is the number of messages that are left.
+            let left = asked.before.map_or(found.len(), |left| left as usize);
+            let messages = found[..left].last().copied().cloned().into_iter().collect();
+            let next = (left > 1).then(|| left as u64 - 1);
+            let answer = Message::new(MessageType::History, "n1").with_id(&msg.message_id);
+            conn.send(&answer.with_content(&SearchPage {
+                messages,
+                next,
+                ..SearchPage::default()
+            }));
         }
         MessageType::History => {
             let asked: HistoryRequest = msg.content.parse().unwrap();

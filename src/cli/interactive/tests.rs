@@ -116,6 +116,26 @@ fn ones_own_messages_are_deleted_by_number_or_id_and_the_past_is_found_by_time()
 }
 
 #[test]
+fn a_search_goes_on_with_more() {
+    let cluster = FakeCluster::new();
+    for text in ["green tea", "coffee", "black tea"] {
+        cluster.say("bob", text, "lobby");
+    }
+    let server = FakeServer::start(&cluster);
+    let terminal = terminal(&server);
+    for (line, ending) in [
+        ("/search tea", "#lobby bob: black tea\n* /more shows older results\n"),
+        ("/more", "#lobby bob: green tea\n"),
+    ] {
+        terminal.obey(line).unwrap();
+        let found = terminal.client.found().recv_timeout(Duration::from_secs(20)).unwrap();
+        let text = terminal.lines_of_found(&found);
+        assert!(text.ends_with(ending), "{text}");
+    }
+    assert!(terminal.obey("/more").is_err());
+}
+
+#[test]
 fn what_is_no_command_gets_a_hint() {
     let server = FakeServer::start(&FakeCluster::new());
     let terminal = terminal(&server);
@@ -137,6 +157,7 @@ fn what_is_no_command_gets_a_hint() {
         "/history since",
         "/history since noon",
         "/history since 15m lobby",
+        "/search",
         "/delete 0",
         "/stats x",
         "/access",
@@ -149,11 +170,11 @@ fn what_is_no_command_gets_a_hint() {
     ] {
         assert!(terminal.obey(line).is_err(), "{line:?}");
     }
-    for word in crate::cli::command::words("raft").filter(|word| word != "/quit") {
+    for word in crate::cli::command::words("raft").filter(|it| it != "/quit" && it != "/more") {
         let argument = match word.as_str() {
             "/join" | "/leave" => "kitchen",
             "/access" => "private",
-            "/me" | "/nick" | "/kick" | "/op" => "bob",
+            "/me" | "/nick" | "/kick" | "/op" | "/search" => "bob",
             "/msg" => "bob hi",
             "/user" => "list",
             "/delete" => "1-1",

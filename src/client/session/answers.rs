@@ -125,6 +125,7 @@ impl Session {
                 step.send.push(self.query(question.clone()));
             }
         }
+        step.send.extend(self.search_message());
         self.flush(&mut step);
         self.finish_resume(&mut step);
         step
@@ -268,6 +269,7 @@ impl Session {
         let mut step = Step::default();
         match request {
             Request::Leave(room) => step.events.push(Event::Left { room }),
+            Request::Search => self.on_found(Err(error)),
             Request::Join(room, past) if past != Past::Again => {
                 self.rooms.remove(&room);
                 step.events.push(refused(id, error.clone()));

@@ -132,6 +132,9 @@ impl Session {
     pub(super) fn on_answer(&mut self, msg: &Message) -> Step {
         let mut step = Step::default();
         let asked = self.requests.remove(&msg.message_id);
+        if asked == Some(Request::Search) {
+            self.on_found(Ok(msg.content.parse().unwrap_or_default()));
+        }
         let Some(Request::Ask(question)) = asked else { return step };
         match question {
             Question::Status => {

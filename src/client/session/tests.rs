@@ -3,6 +3,7 @@
 
 mod identity;
 mod loss;
+mod search;
 
 use super::*;
 use crate::client::event::Delivery;
