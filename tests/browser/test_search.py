@@ -1,0 +1,82 @@
+"""Search, the jump to an old message, and links to messages."""
+
+import json
+
+from browser import ENTER, PASSWORD, Case
+from servers import Client
+
+CONTROL, RELEASE = "\ue009", "\ue000"
+IS_IN_VIEW = """
+    const [one, frame] = [arguments[0], '#scroller'].map((it) => document.querySelector(it).getBoundingClientRect());
+    return one.top >= frame.top && one.bottom <= frame.bottom"""
+
+
+def say_all(client, texts, room):
+    """Sends `texts` without waiting for each acknowledgement."""
+    chats = [{"type": "CHAT", "message_id": f"{room}-{number}", "room_id": room, "content": text} for number, text in enumerate(texts)]
+    client.socket.sendall("".join(json.dumps(chat) + "\n" for chat in chats).encode())
+    client.say("that is all", room)
+
+
+class Search(Case):
+    def test_an_old_message_is_found_shown_in_its_context_and_linked(self):
+        cluster = self.cluster(["127.0.0.1"])
+        cluster.add_user("alice", PASSWORD)
+        lines = [f"line {number}" for number in range(700)]
+        lines[300] = "🍵 <b>Café</b> at five"
+        bob = self.enterContext(Client(cluster.servers[0], "bob", rooms=["plans"]))
+        say_all(bob, lines, "plans")
+        page = self.browser(cluster.url())
+        page.log_in("carol")
+        page.type("#field", CONTROL + "f" + RELEASE)
+        self.assertTrue(page.shows("#search-field:focus"))
+        self.search(page, "line", "20 results")
+        page.click("#search-more")
+        page.wait_for("#search-state", "40 results")
+        self.search(page, "cafe", "1 result")
+        self.assertEqual([page.texts("#results mark"), page.texts("#results p + p")], [["Café"], [lines[300]]])
+
+        page.click("#results a")
+        self.check_context(page, lines)
+        page.screenshot("search")
+        bob.say("news", "plans")
+        page.until("it is unread", lambda: page.label("plans") == "plans, 1 unread")
+        page.js("navigator.clipboard.writeText = async (text) => { window.copied = text }")
+        page.type(".target .copy", ENTER)
+        link = page.until("the link is copied", lambda: page.js("return window.copied"))
+        scroll = "document.querySelector('#scroller').scrollTop += 2000"
+        page.until("scrolling leads to the end", lambda: page.js(scroll) or page.label("plans") == "plans")
+        self.assertEqual(page.messages()[-150:], [*lines, "that is all", "news"][-150:])
+
+        page.click("#leave")
+        page.go(link)
+        page.log_in("alice", PASSWORD)
+        self.check_context(page, lines)
+        self.search(page, "cafe", "1 result")
+        bob.ask("DELETE", room_id="plans", content={"target": "plans-300"})
+        page.wait_for("#search-state", "Nothing")
+        page.reload()
+        page.wait_for("#missing", "was deleted")
+        page.click("#to-end")
+        page.wait_for(".message:last-child .body", "news")
+        page.go(link.replace("plans", "bob+carol"))
+        page.wait_for("#missing", "other people")
+
+    def search(self, page, query, state):
+        """Asks again while the server is still indexing."""
+        page.type("#search-field", CONTROL + "a" + RELEASE + query + ENTER)
+
+        def is_found():
+            [said] = page.texts("#search-state")
+            if state not in said and "Searching" not in said:
+                page.type("#search-field", ENTER)
+            return state in said
+
+        page.until(f"the search for {query} has {state}", is_found)
+
+    def check_context(self, page, lines):
+        page.wait_for(".target .body", lines[300])
+        self.assertTrue(page.js(IS_IN_VIEW, ".target"))
+        shown = page.messages()
+        first = lines.index(shown[0])
+        self.assertEqual(shown, lines[first : first + len(shown)])
