@@ -19,8 +19,8 @@ pub(crate) use queue::FairQueue;
 /// The source that an address belongs to. For IPv6 that is its network, because a single customer has 2^64 addresses.
 pub(crate) fn source_of(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
-        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
-        v4 @ IpAddr::V4(_) => v4,
+        IpAddr::V6(v6) if !v6.is_loopback() => Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64).into(),
+        single => single,
     }
 }
 
@@ -40,5 +40,6 @@ mod tests {
         assert_ne!(source("2001:db8:1:3::"), source("2001:db8:1:2::"));
         assert_eq!(source("::ffff:10.0.0.1"), source("10.0.0.1"));
         assert_ne!(source("10.0.0.2"), source("10.0.0.1"));
+        assert!(source("::1").is_loopback(), "a proxy on this machine stands for many clients");
     }
 }
