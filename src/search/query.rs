@@ -153,10 +153,15 @@ impl Query {
         all.collect::<Vec<_>>().join(" AND ")
     }
 
-    /// The parts of the content of `msg` that match, in order and apart. `None` if its words, sender or room do not match.
+    /// The parts of the content of `msg` that match, in order and apart. `None` if its words, sender, room or time do not match.
     pub(super) fn marks(&self, msg: &Message) -> Option<Vec<(usize, usize)>> {
         let allows = |names: &[String], name| names.is_empty() || names.contains(name);
-        if !allows(&self.senders, &msg.sender_id) || !allows(&self.rooms, &msg.room_id) {
+        let dates = self.since_ms.unwrap_or(0)..self.before_ms.unwrap_or(u64::MAX);
+        let is_in_time = msg.timestamp.is_none_or(|ms| dates.contains(&ms));
+        if !allows(&self.senders, &msg.sender_id)
+            || !allows(&self.rooms, &msg.room_id)
+            || !is_in_time
+        {
             return None;
         }
         let (words, mut marks) = (words(msg.content.text()), Vec::new());

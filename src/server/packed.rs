@@ -1,4 +1,4 @@
-//! Compact storage for log entries, which are kept for ever and seldom read.
+//! Compact storage for log entries that are seldom read. The [`Rows`] also hold the messages of each room.
 //!
 //! ```text
 //!   Rows    ▸12 lobby alice 5f1c-1 hello│13 bob 77aa-9 hi│ … │▸44 lobby …│ …      ▸ every 32nd row is complete,
@@ -13,17 +13,16 @@
 //! To find a row by its index, at most 31 rows are skipped after the last ▸ before it. A CHAT has a compact form, also
 //! after its deletion; any other entry is stored as JSON.
 //!
-//! Blocks are immutable and shared: to copy a history means to copy a pointer per block. A compressed block is
+//! Blocks are immutable and shared: to copy a log means to copy a pointer per block. A compressed block is
 //! decompressed as a whole to read from it. A [`Reader`] caches the last one, for sequential reads.
 //!
-//! A text that is longer than a block gets its own one, which is not compressed above 80 KiB. So it costs nothing to read or replace other rows, or
+//! A text that is longer than a block gets its own one, which is not compressed above 80 KiB. So it costs nothing to read other rows, or
 //! to read who sent it.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-pub(super) use rows::Row;
-use rows::Rows;
+pub(super) use rows::{Row, Rows};
 
 use crate::domain::{Index, Message};
 
@@ -95,8 +94,6 @@ impl Reader {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Packed {
     blocks: VecDeque<Arc<Block>>,
-    /// The total size of the blocks, in bytes.
-    block_bytes: usize,
     /// The rows that are not sealed yet. Copied on write while a copy of this value exists.
     tail: Arc<Rows>,
     /// Rows up to this index are removed. The first block may still contain some of them.
@@ -104,11 +101,6 @@ pub(super) struct Packed {
 }
 
 impl Packed {
-    /// The size of all rows in memory, in bytes.
-    pub(super) fn bytes(&self) -> usize {
-        self.block_bytes + self.tail.bytes()
-    }
-
     /// Appends `msg` at `seq`, after all other rows, with the timestamp `ms` instead of its own.
     ///
     /// The newest block stays uncompressed, because the latest messages are read most. The one before it is compressed.
@@ -117,7 +109,7 @@ impl Packed {
             self.seal_tail();
         }
         let tail = Arc::make_mut(&mut self.tail);
-        tail.push(seq, msg, ms);
+        tail.push(seq, msg, ms, None);
         if tail.bytes() >= BLOCK_BYTES {
             self.seal_tail();
         }
@@ -130,12 +122,9 @@ impl Packed {
         if let Some(before) = self.blocks.back_mut()
             && let Some(packed) = before.pack()
         {
-            self.block_bytes = self.block_bytes + packed.bytes() - before.bytes();
             *before = Arc::new(packed);
         }
-        let block = full.seal();
-        self.block_bytes += block.bytes();
-        self.blocks.push_back(Arc::new(block));
+        self.blocks.push_back(Arc::new(full.seal()));
     }
 
     /// The row at `seq`.
@@ -167,23 +156,6 @@ impl Packed {
         self.tail.iter_from(first).all(visit);
     }
 
-    /// Replaces the row at `seq` by `msg`. The old text then survives only in earlier copies of this value.
-    pub(super) fn replace(&mut self, seq: Index, msg: &Message) {
-        if self.tail.is_from(seq) {
-            Arc::make_mut(&mut self.tail).replace(seq, msg);
-        } else if let at = self.block_of(seq)
-            && let Some(block) = self.blocks.get_mut(at)
-        {
-            let mut rows = Rows::of_block(Reader::default().text_of(block), block);
-            rows.replace(seq, msg);
-            let copy = rows.seal();
-            let packed = if block.is_packed() { copy.pack() } else { None };
-            let new = packed.unwrap_or(copy);
-            self.block_bytes = self.block_bytes + new.bytes() - block.bytes();
-            *block = Arc::new(new);
-        }
-    }
-
     /// Removes the rows after `seq`.
     pub(super) fn cut_after(&mut self, seq: Index) {
         if self.tail.is_from(seq + 1) {
@@ -194,29 +166,22 @@ impl Packed {
         if let Some(cut) = self.blocks.pop_back_if(|block| block.last > seq) {
             self.tail = Arc::new(copy_up_to(Reader::default().rows_from(&cut, 0), seq));
         }
-        self.block_bytes = self.blocks.iter().map(|block| block.bytes()).sum();
     }
 
     /// Removes the rows up to `seq`.
     pub(super) fn forget_up_to(&mut self, seq: Index) {
         self.forgotten = self.forgotten.max(seq);
-        while let Some(block) = self.blocks.pop_front_if(|block| block.last <= seq) {
-            self.block_bytes -= block.bytes();
-        }
+        while self.blocks.pop_front_if(|block| block.last <= seq).is_some() {}
         if self.tail.last() <= seq && !self.tail.is_empty() {
             self.tail = Arc::default();
         }
     }
 }
 
-/// A copy of the `rows` up to `seq`; rows that cannot be read are left out.
+/// A copy of the `rows` up to `seq`.
 fn copy_up_to<'a>(rows: impl Iterator<Item = Row<'a>>, seq: Index) -> Rows {
     let mut copy = Rows::default();
-    for row in rows.filter(|row| row.seq <= seq) {
-        if let Some(msg) = row.to_message() {
-            copy.push(row.seq, &msg, msg.timestamp);
-        }
-    }
+    rows.filter(|row| row.seq <= seq).for_each(|row| copy.push_row(row));
     copy
 }
 

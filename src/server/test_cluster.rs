@@ -15,12 +15,14 @@ use crate::server::settings::{
     AckRule, Admission, NodeConfig, Retain, TAIL_BYTES, Timing, UNCOMMITTED_BYTES_MAX,
 };
 use crate::server::{Flow, ServerNode, Step};
+use crate::storage::history::MemoryStore;
 use crate::storage::{MemoryLog, Storage};
 use crate::testing::{processor_time, start};
 use crate::testkit::links::Cuts;
 
 mod clients;
 pub(crate) mod fuzzing;
+mod lives;
 mod story;
 
 pub(super) use clients::{add_account, codes, got};
@@ -62,6 +64,12 @@ pub(super) struct TestCluster {
     pub(super) strangers: BTreeMap<String, NodeId>,
     /// Whether those strangers are routers, which change only the destination.
     pub(super) relays_keep_source: bool,
+    /// The sizes of the history's blocks and of their cache for the servers that start next, in bytes, if not the usual ones.
+    pub(super) history_bytes: Option<(usize, usize)>,
+    /// The store of each server, which outlives a crash.
+    pub(super) stores: BTreeMap<NodeId, MemoryStore>,
+    /// Servers whose store does no job.
+    pub(super) slow_stores: BTreeSet<NodeId>,
     /// The events so far, in order, while a test listens.
     pub(super) story: Option<Vec<Event>>,
     ends: BTreeMap<End, End>,
@@ -120,61 +128,6 @@ impl TestCluster {
         }
         cluster.advance(1500);
         cluster
-    }
-
-    pub(super) fn start(&mut self, config: NodeConfig) {
-        self.starts += 1;
-        self.start_with_log(config, Vec::new());
-    }
-
-    pub(super) fn start_with_log(&mut self, config: NodeConfig, records: Vec<Message>) {
-        let id = config.server_id.clone();
-        let mut node = ServerNode::new(config, self.now());
-        let log = MemoryLog::that_syncs();
-        for record in records {
-            log.append(&record);
-            node.recover(record);
-        }
-        node.recovered().expect("a whole log");
-        let synced = log.records().len() as u64;
-        let net = Outbox::new();
-        let peers = BTreeMap::new();
-        self.down.remove(&id);
-        self.nodes.insert(id.clone(), TestNode { node, log, net, peers, syncs: true, synced });
-        self.step(&id, |node, step| node.start_failure_detection(step));
-    }
-
-    /// Crashes the server. Records that were not synced are lost, and its connections are reset.
-    pub(super) fn crash(&mut self, id: &str) -> Vec<Message> {
-        let id = NodeId::from(id);
-        let mut dead = self.nodes.remove(&id).expect("a running server");
-        self.down.insert(id.clone());
-        let mut records = dead.log.kept();
-        let lost = usize::try_from(dead.log.appended() - dead.synced).unwrap();
-        records.truncate(records.len() - lost);
-        dead.peers.clear();
-        let ends: Vec<(End, End)> = self
-            .ends
-            .iter()
-            .filter(|((owner, _), _)| *owner == id)
-            .map(|(mine, theirs)| (mine.clone(), theirs.clone()))
-            .collect();
-        for (mine, theirs) in ends {
-            self.ends.remove(&mine);
-            self.end_closed(&theirs);
-        }
-        self.queue.retain(|((owner, _), _)| *owner != id);
-        self.run();
-        records
-    }
-
-    /// Crashes `id`, and restarts it from its synced records.
-    pub(super) fn restart(&mut self, id: &str) {
-        let mut config = self.nodes[&NodeId::from(id)].node.config.clone();
-        let records = self.crash(id);
-        self.starts += 1;
-        config.incarnation = Incarnation::new(&config.server_id, self.starts + 1, 0);
-        self.start_with_log(config, records);
     }
 
     pub(super) fn now(&self) -> Instant {
@@ -443,6 +396,11 @@ impl TestCluster {
             }
             for event in self.nodes[&id].log.take_events() {
                 self.step(&id, |node, _| node.on_log_event(event));
+            }
+            let store = self.stores[&id].clone();
+            while store.has_work() && !self.slow_stores.contains(&id) {
+                store.work();
+                self.step(&id, |_, _| ());
             }
         }
     }

@@ -5,6 +5,7 @@
 //!     lock        held while a server runs, empty
 //!     node.json   {"node_id":"n1","cluster":…,"design":…,"disk_id":…,"format":1,"starts":3}
 //!     log/        00000001.jsonl, 00000002.jsonl, …, 00000420.snapshot
+//!     history/    blocks.sqlite: the old messages of the designs with a replicated log
 //!     no-guests/  one empty file for each other server that refuses guests
 //!     log.incomplete-3/    an inconsistent log that the third start set aside
 //! ```
@@ -208,7 +209,7 @@ impl DataFolder {
         });
         match opened {
             Ok(log) if !self.identity.has_former_log => {
-                return self.count_start().map(|()| (log, made));
+                return self.count_start().map(|()| (self.with_store(log), made));
             }
             Err(StartError::DamagedLog { path: file, line, reason })
                 if on_damage(&made) != OnDamage::Refuse =>
@@ -228,7 +229,18 @@ impl DataFolder {
         made = make(self);
         let log = FileLog::open(&path, options, OnDamage::Refuse, |it| take(&mut made, it))?;
         self.count_start()?;
-        Ok((log, made))
+        Ok((self.with_store(log), made))
+    }
+
+    #[cfg(feature = "replicated-log")]
+    fn with_store(&self, mut log: FileLog) -> FileLog {
+        log.store = Some(super::history::DiskStore::new(&self.path, &self.identity, &self.seal));
+        log
+    }
+
+    #[cfg(not(feature = "replicated-log"))]
+    fn with_store(&self, log: FileLog) -> FileLog {
+        log
     }
 
     /// Moves the log and its snapshots to another folder, because together they are incomplete. The next

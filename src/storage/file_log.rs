@@ -99,6 +99,9 @@ pub struct FileLog {
     tail: Mutex<Option<Tail>>,
     disk: Arc<dyn Disk>,
     pub(super) options: LogOptions,
+    /// The store beside the log, if that is in a [data folder](super::DataFolder).
+    #[cfg(feature = "replicated-log")]
+    pub(crate) store: Option<super::history::DiskStore>,
 }
 
 /// What the writer does next.
@@ -159,6 +162,8 @@ impl FileLog {
             tail: Some(tail).into(),
             disk,
             options,
+            #[cfg(feature = "replicated-log")]
+            store: None,
         })
     }
 
@@ -433,6 +438,11 @@ impl FileLog {
 }
 
 impl Storage for FileLog {
+    #[cfg(feature = "replicated-log")]
+    fn history(&self) -> Option<&dyn super::history::BlockStore> {
+        Some(self.store.as_ref()?)
+    }
+
     fn syncs(&self) -> u64 {
         self.syncs.load(Ordering::Relaxed)
     }

@@ -29,6 +29,10 @@ const ID_DIGITS: usize = 16;
 
 /// The format of the log. With 1 the design `sequencer` got the log that `raft` has.
 pub(super) const FORMAT: u32 = 1;
+/// The format of a folder that has such a log, and old messages in [`HISTORY`]. Until it has, version 0.2.0 can use the folder.
+const FORMAT_WITH_HISTORY: u32 = 2;
+/// The name of the folder with the store of old messages.
+pub(super) const HISTORY: &str = "history";
 
 /// `node.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -143,9 +147,9 @@ impl Identity {
         let is_disk_id =
             |id: &str| id.len() == ID_DIGITS && id.bytes().all(|byte| byte.is_ascii_hexdigit());
         let error = match from_json::<Self>(&text) {
-            Ok(Self { format: Some(format), .. }) if format > FORMAT => {
+            Ok(Self { format: Some(format), .. }) if format > FORMAT_WITH_HISTORY => {
                 let problem = format!(
-                    "has data format {format}, and this program reads up to {FORMAT}; start the later version that wrote it"
+                    "has data format {format}, and this program reads up to {FORMAT_WITH_HISTORY}; start the later version that wrote it"
                 );
                 return fault(&problem, None);
             }
@@ -168,7 +172,11 @@ impl Identity {
     /// Replaces `node.json` durably: a crash leaves the old or the new one, never a mixture. On a full disk the file is overwritten
     /// in place. That is safe: it is shorter than a sector, which a disk writes as a whole, and needs no more space.
     pub(super) fn write(&self, folder: &Path, seal: &Seal) -> Result<(), StartError> {
-        let identity = Self { sealed_by: self.signature(seal), ..self.clone() };
+        let mut identity = self.clone();
+        if !self.has_first_format() && folder.join(HISTORY).exists() {
+            identity.format = Some(FORMAT_WITH_HISTORY);
+        }
+        identity.sealed_by = identity.signature(seal);
         let (path, new) = (folder.join("node.json"), folder.join("node.json.new"));
         let write = |mut file: File| -> io::Result<()> {
             let mut text = serde_json::to_vec_pretty(&identity)?;

@@ -14,6 +14,9 @@ use crate::domain::Message;
 #[derive(Debug, Default)]
 pub struct MemoryLog {
     inner: Mutex<Inner>,
+    /// The store for old messages beside this log; by default there is none.
+    #[cfg(feature = "replicated-log")]
+    pub store: Option<super::history::MemoryStore>,
 }
 
 #[derive(Debug, Default)]
@@ -92,6 +95,11 @@ impl MemoryLog {
 }
 
 impl Storage for MemoryLog {
+    #[cfg(feature = "replicated-log")]
+    fn history(&self) -> Option<&dyn super::history::BlockStore> {
+        Some(self.store.as_ref()?)
+    }
+
     fn append(&self, msg: &Message) -> LogIndex {
         let mut inner = self.inner.lock();
         inner.records.push(msg.clone());

@@ -5,7 +5,7 @@
 //!
 //! Reading order: [`record`] (a line), [`seal`] (who wrote it), `files` (how files are opened), [`segment`] (a file), `scan` (reading it), [`recovery`] (after a
 //! crash), `places` (the position of each record), [`packed_bytes`] (compressed memory), [`snapshot`] (the state instead of the history),
-//! [`file_log`] (the log and its writer), [`log_reader`] (reading back), [`memory_log`] (without a disk), [`data_folder`] (everything under
+//! [`file_log`] (the log and its writer), [`log_reader`] (reading back), [`memory_log`] (without a disk), [`history`] (old messages), [`data_folder`] (everything under
 //! `--data`), `identity` (whose it is), `first_format` (older folders), [`key_change`] (another key), [`backup`] (a copy of that), [`stored`] (all of it in memory).
 
 use std::fmt::Debug;
@@ -35,6 +35,9 @@ mod log_queue;
 pub mod log_reader;
 
 pub mod memory_log;
+
+#[cfg(feature = "replicated-log")]
+pub mod history;
 
 pub mod data_folder;
 mod first_format;
@@ -167,5 +170,11 @@ pub trait Storage: Debug {
     /// too long for the caller's lock. `make` owns a copy of the current state. Without threads it is called at once.
     fn make_snapshot(&self, seq: u64, make: MakeSnapshot) {
         self.save_snapshot(seq, make());
+    }
+
+    /// The store for old messages beside this log. Without one they stay in memory, and each snapshot contains them.
+    #[cfg(feature = "replicated-log")]
+    fn history(&self) -> Option<&dyn history::BlockStore> {
+        None
     }
 }

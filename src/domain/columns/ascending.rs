@@ -16,11 +16,6 @@ impl Ascending {
         self.0.push(number);
     }
 
-    /// Keeps only the numbers for which `is_kept` holds; later ones move up.
-    pub(crate) fn retain(&mut self, is_kept: impl Fn(u64) -> bool) {
-        self.0.retain(|number| is_kept(*number));
-    }
-
     /// The last number.
     pub(crate) fn last(&self) -> Option<u64> {
         self.0.last().copied()
@@ -72,17 +67,5 @@ mod tests {
                 }
             }
         }
-    }
-
-    #[test]
-    fn those_that_are_kept_move_up() {
-        let mut ascending = Ascending::default();
-        assert_eq!(ascending.last(), None);
-        (0..1000).for_each(|number| ascending.push(number));
-        ascending.retain(|number| number > 900 && number % 2 == 0);
-        assert_eq!(ascending.iter_from(0).collect::<Vec<_>>().len(), 49);
-        assert_eq!((ascending.get(0), ascending.last()), (Some(902), Some(998)));
-        ascending.push(5000);
-        assert_eq!((ascending.get(49), ascending.rank(5000)), (Some(5000), 49));
     }
 }

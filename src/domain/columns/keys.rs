@@ -49,13 +49,6 @@ impl Keys {
         shard.find(hash, is_it).map(|place| *place as usize)
     }
 
-    /// All rows with `hash`, in no particular order.
-    pub(crate) fn with_hash(&self, hash: u64, hashes: &[u64]) -> impl Iterator<Item = usize> {
-        let shard = self.shards.get(shard_of(hash, self.shards.len()));
-        let places = shard.into_iter().flat_map(move |shard| shard.iter_hash(hash));
-        places.map(|place| *place as usize).filter(move |place| hashes[*place] == hash)
-    }
-
     /// Adds the row `place`, whose hash is in `hashes`.
     pub(crate) fn insert(&mut self, place: u32, hashes: &[u64]) {
         if self.shards.is_empty() {
@@ -66,18 +59,6 @@ impl Keys {
         }
         self.put(place, hashes);
         self.len += 1;
-    }
-
-    /// Removes `place`, if it was inserted.
-    #[cfg(feature = "replicated-log")]
-    pub(crate) fn remove(&mut self, place: usize, hashes: &[u64]) {
-        let (hash, count) = (hashes[place], self.shards.len());
-        if let Some(shard) = self.shards.get_mut(shard_of(hash, count))
-            && let Ok(found) = shard.find_entry(hash, |it| *it as usize == place)
-        {
-            found.remove();
-            self.len -= 1;
-        }
     }
 
     fn put(&mut self, place: u32, hashes: &[u64]) {
@@ -129,7 +110,6 @@ mod tests {
         (0..3).for_each(|place| keys.insert(place, &hashes));
         assert_eq!(keys.find(7, &hashes, |place| place == 1), Some(1));
         assert_eq!(keys.find(7, &hashes, |place| place == 2), None);
-        assert_eq!(keys.with_hash(7, &hashes).collect::<Vec<_>>(), [0, 1]);
         assert_eq!(keys.find(7 + (1 << 40), &hashes, |_| true), Some(2));
     }
 }

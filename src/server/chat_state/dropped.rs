@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::store::MessageStore;
+use super::store::{MessageStore, Needs};
 use super::{Applied, ReplicatedStorage};
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Message, MessageType};
@@ -32,6 +32,17 @@ pub fn dropped_by(entry: &Message) -> Option<(Option<&str>, Forget)> {
     }
 }
 
+/// What applying `entry` at `seq` reads, and in which room, if it is a FORGET or an ERASE.
+pub(super) fn needs(entry: &Message, seq: Index) -> Option<(Option<&str>, Needs)> {
+    if let Some((room_id, forget)) = dropped_by(entry) {
+        return Some((room_id, Needs::Forgetting(forget.up_to.min(seq))));
+    }
+    match (entry.message_type == MessageType::Erase).then(|| entry.content.parse())? {
+        Ok(Erase::Message(index)) => Some((Some(&entry.room_id), Needs::Entry(index))),
+        _ => None,
+    }
+}
+
 impl ReplicatedStorage {
     /// Applies the FORGET or ERASE at `seq`.
     pub(super) fn drop_messages(&mut self, entry: &Message, seq: Index) -> Applied {
@@ -41,6 +52,7 @@ impl ReplicatedStorage {
             return Applied::Nothing;
         }
         match entry.content.parse() {
+            _ if entry.message_type != MessageType::Erase => {}
             Ok(Erase::Message(index)) if self.messages.delete(&entry.room_id, index, seq) => {
                 return Applied::Deleted(index);
             }

@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use super::ReplicatedStorage;
-use super::store::MessageStore;
 use crate::domain::content::Rule;
 use crate::domain::ids::partner;
 use crate::domain::stamped_chat::as_shown;
@@ -42,10 +41,10 @@ impl ReplicatedStorage {
         }
         for room_id in self.rooms() {
             let is_partner = partner(room_id, name).is_some();
-            self.history().page(room_id, account.since, |_, msg| {
-                let own = msg.filter(|msg| is_partner || msg.sender_id == name);
-                own.into_iter().for_each(|msg| write(json!({ "message": as_shown(&msg) })));
-                true
+            self.visit_messages(room_id, account.since, |msg| {
+                if is_partner || msg.sender_id == name {
+                    write(json!({ "message": as_shown(&msg) }));
+                }
             });
         }
         true

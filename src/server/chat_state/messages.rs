@@ -1,33 +1,84 @@
-//! The [stored messages](super::store) in memory.
+//! The [stored messages](super::store): the end of each room in memory, the rest as blocks in the [store](crate::storage::history).
 //!
-//! The messages are not kept as [`Message`]s. A room's messages are rows in blocks, the old ones
-//! compressed, beside columns of numbers (`packed`, `room`, `ids`, `times`). A [`Message`] is built from its row on
-//! demand. `docs/performance.md` has the memory that a message takes.
+//! ```text
+//!   state and snapshot   lobby: [5f1c…, entries 12 to 310] [88a1…, 311 to 590]   tail: 591 592 …
+//!   store                       5f1c… ⇒ compressed rows     88a1… ⇒ compressed rows
+//! ```
 //!
-//! Leaves out: messages that are only on disk. The end of a room, which is read often, is not compressed. The rest is
-//! decompressed a block at a time.
+//! When the tail of a room reaches [`BLOCK_BYTES`], applying the entry cuts it off as a block. So all servers have the same blocks, with
+//! the same hashes. A deletion makes the block of its message anew; the former one leaves the store with the last snapshot that names it.
+//! An edit or a reaction can do the same.
+//!
+//! Why blocks, and not a row of SQL for each message: the hashes in a snapshot prove the whole history, a server fetches only the blocks
+//! that it lacks, from any other one, and 250 messages cost one insertion and compress together. Price: an entry that changes an old block
+//! is applied only when that block has been read, and the later entries wait for it.
+//!
+//! **Conversion.** Version 0.2 has all messages in each snapshot. Until the leader appends the first [`Conversion`], this one does the same,
+//! and its blocks are its own. Each such entry cuts a part of the history into shared blocks.
+//!
+//! | part | what it does |
+//! |---|---|
+//! | `block`, `room` | consecutive entries with their numbers, and the blocks of a room |
+//! | `cache` | the blocks that were read lately |
+//! | `times` | from a time to an index, over all rooms |
+//! | `whole` | the lines of a snapshot |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Included, Unbounded};
+use std::sync::Arc;
 
+use block::{Amount, Block, entry_of};
 use times::Times;
 
 pub use super::store::RoomEntry;
-use super::store::{Count, End, Key, MessageStore, Oldest, RoomSummary, Rooms, Seek};
+use super::store::{
+    Count, End, Following, Key, MessageStore, Needs, Oldest, Read, RoomSummary, Rooms, Seek,
+};
 use crate::domain::ids::partners;
 use crate::domain::{Index, Message};
-use crate::server::packed::Reader;
+use crate::server::packed::Row;
+use crate::storage::history::{self, BlockId};
 
-mod ids;
+mod block;
+mod cache;
 mod old_methods;
 mod room;
 mod times;
 mod whole;
 
+pub(crate) use cache::Cache;
 #[doc(hidden)]
 pub use room::Room;
-pub(super) use room::RoomHistory;
-pub(super) use whole::time_and_size;
+pub(super) use whole::{FrozenRooms, Loader, Saved, SavedHistory};
+
+/// The default size at which the tail of a room becomes a block, in bytes. Larger blocks compress better, and need fewer lines in a
+/// snapshot. But each room keeps half a block in memory, and reading a message costs a whole one.
+pub(crate) const BLOCK_BYTES: usize = 32 * 1024;
+/// The least such size.
+const BLOCK_BYTES_LEAST: usize = 64;
+/// One [`Conversion`] cuts messages of this many times the size of a block, which takes some milliseconds.
+const CONVERTED_BLOCKS: usize = 128;
+
+/// The NOOP that converts the next part of the history. Its id says so, such as `blocks-32768`, because consensus writes its content.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Conversion {
+    /// The size of the blocks from now on, in bytes. Only the first entry decides it.
+    pub(crate) block_bytes: usize,
+}
+
+impl Conversion {
+    const PREFIX: &str = "blocks-";
+
+    /// The conversion that the NOOP `entry` is, if any.
+    pub(super) fn of(entry: &Message) -> Option<Self> {
+        Some(Self { block_bytes: entry.message_id.strip_prefix(Self::PREFIX)?.parse().ok()? })
+    }
+
+    /// The id of its entry.
+    pub(crate) fn id(self) -> String {
+        format!("{}{}", Self::PREFIX, self.block_bytes)
+    }
+}
 
 /// The size of a short message without its text in the log, in bytes.
 const ROW_BYTES: u64 = 200;
@@ -52,80 +103,101 @@ pub struct MessageStorage {
     conversations: BTreeMap<String, BTreeMap<Index, String>>,
     /// The times of the messages of all rooms.
     times: Times,
-    /// How many messages and tombstones are kept.
-    len: u64,
-    deleted: u64,
-    /// The total size of the texts, in bytes.
-    bytes: u64,
-    /// See [`Count::MemoryBytes`].
-    memory_bytes: u64,
+    /// The total of all rooms.
+    amount: Amount,
+    /// The size of shared blocks; `None` before the first [`Conversion`].
+    block_bytes: Option<usize>,
+    /// The rooms that the conversion has not finished, once it has begun.
+    unconverted: BTreeSet<String>,
+    /// The rooms with blocks that wait for the store.
+    unsaved: BTreeSet<String>,
+    cache: Arc<Cache>,
 }
 
-/// Caches what the store has read around the last message: its decompressed block.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Cursor(Reader);
-
 impl MessageStore for MessageStorage {
+    fn prepare(&self, only: Option<&str>, needs: Needs) -> Read<()> {
+        let ids: BTreeSet<BlockId> =
+            self.some_rooms(only).flat_map(|(_, it)| it.needs(needs)).collect();
+        self.cache.pin(ids.clone());
+        // All of them are wanted at once.
+        ids.into_iter().map(|id| self.cache.get(id).map(drop)).fold(Ok(()), Result::and)
+    }
+
     fn store(&mut self, seq: Index, msg: &Message, ms: u64) {
         self.times.push(ms, seq, size_of(msg));
-        self.len += 1;
-        self.change(&msg.room_id, |room| room.store(seq, msg, Some(ms)));
+        let (said, block_bytes) = (Some((msg, Some(ms))), self.block_bytes.unwrap_or(BLOCK_BYTES));
+        self.change(&msg.room_id, |room| room.append(RoomEntry::Message(seq), said, block_bytes));
     }
 
     fn delete(&mut self, room_id: &str, of: Index, seq: Index) -> bool {
-        let deleted =
-            self.rooms.contains_key(room_id) && self.change(room_id, |room| room.delete(of, seq));
-        self.deleted += u64::from(deleted);
-        deleted
+        let block_bytes = self.block_bytes.unwrap_or(BLOCK_BYTES);
+        self.rooms.contains_key(room_id)
+            && self.change(room_id, |it| it.delete(of, seq, block_bytes))
     }
 
     fn forget(&mut self, only: Option<&str>, seq: Index) {
-        let rooms = self.rooms.keys().filter(|id| only.is_none_or(|only| only == *id));
-        for room_id in rooms.cloned().collect::<Vec<_>>() {
-            let (messages, tombstones) = self.change(&room_id, |room| room.forget_up_to(seq));
-            self.len -= messages + tombstones;
-            self.deleted -= tombstones;
+        for room_id in self.some_rooms(only).map(|(id, _)| id.clone()).collect::<Vec<_>>() {
+            self.change(&room_id, |room| room.forget_up_to(seq));
         }
         if only.is_none() {
             self.times.forget_up_to(seq);
         }
     }
 
-    fn find(&self, room_id: &str, key: Key, cursor: &mut Cursor) -> Vec<Message> {
-        self.rooms.get(room_id).map(|room| room.find(key, &mut cursor.0)).unwrap_or_default()
+    fn would_discard(&self, room_id: &str, after: Index, up_to: Index) -> bool {
+        self.rooms.get(room_id).is_some_and(|room| room.would_discard(after, up_to))
     }
 
-    fn page(&self, room_id: &str, after: Index, take: impl FnMut(Index, Option<Message>) -> bool) {
-        if let Some(room) = self.rooms.get(room_id) {
-            room.visit_after(after, take);
-        }
+    fn find(&self, room_id: &str, key: Key) -> Read<Vec<Message>> {
+        self.ask(room_id, |room| room.find(key))
     }
 
-    fn seek(&self, room_id: &str, seek: Seek) -> Option<RoomEntry> {
-        self.rooms.get(room_id)?.seek(seek)
+    fn find_older(
+        &self,
+        room_id: &str,
+        id: (&str, &str),
+        before: &mut Index,
+    ) -> Read<Option<Vec<Message>>> {
+        self.ask(room_id, |room| room.find_older(id, before))
+    }
+
+    fn page(
+        &self,
+        room_id: &str,
+        after: Index,
+        mut take: impl FnMut(Index, Option<Message>) -> bool,
+    ) -> Read<()> {
+        self.ask(room_id, |room| room.visit_messages(after, |row| as_page(row, &mut take)))
+    }
+
+    fn seek(&self, room_id: &str, seek: Seek) -> Read<Option<RoomEntry>> {
+        self.ask(room_id, |room| room.seek(seek))
+    }
+
+    fn last_before(&self, room_id: &str, ms: u64) -> Read<Index> {
+        let least = self.times.before(ms).up_to;
+        self.rooms.get(room_id).filter(|_| ms > 0).map_or(Ok(least), |it| it.last_before(ms, least))
+    }
+
+    fn following(&self, room_id: &str, after: Index) -> Read<Following> {
+        self.ask(room_id, |room| room.following(after))
     }
 
     fn oldest(&self, end: End) -> Oldest {
-        let up_to = match end {
-            End::BeforeMs(ms) => self.times.last_before(ms),
-            End::BeforeBytes(bytes) => self.times.last_before_newest(bytes),
-        };
-        Oldest { up_to, until_ms: self.times.time_of(up_to), bytes: self.times.bytes_up_to(up_to) }
+        match end {
+            End::BeforeMs(ms) => self.times.before(ms),
+            End::BeforeBytes(bytes) => self.times.before_newest(bytes),
+        }
     }
 
     fn count(&self, count: Count) -> u64 {
-        let in_room = |room_id, after, from: fn(&Room, usize) -> usize| {
-            self.rooms.get::<str>(room_id).map_or(0, |it| from(it, it.first_after(after)) as u64)
-        };
         match count {
-            Count::Entries(room_id, after) => in_room(room_id, after, |room, at| room.len() - at),
-            Count::Messages(room_id, after) => in_room(room_id, after, Room::count_messages_from),
-            Count::News(room_id, after) => in_room(room_id, after, Room::count_news_from),
-            Count::Kept => self.len,
-            Count::Tombstones => self.deleted,
-            Count::TextBytes => self.bytes,
-            Count::DiskBytes => self.times.bytes_up_to(Index::MAX),
-            Count::MemoryBytes => self.memory_bytes,
+            Count::Kept => self.amount.messages + self.amount.tombstones,
+            Count::Tombstones => self.amount.tombstones,
+            Count::TextBytes => self.amount.text_bytes,
+            Count::DiskBytes => self.times.bytes(),
+            Count::MemoryBytes => self.amount.memory_bytes + self.rooms.len() as u64 * ROOM_BYTES,
+            Count::UnsavedBytes => self.amount.unsaved_bytes,
         }
     }
 
@@ -153,20 +225,103 @@ impl MessageStore for MessageStorage {
     }
 }
 
+/// Passes `row` to the `take` of a [page](MessageStore::page), unless it is a deletion. Returns whether the page goes on.
+fn as_page(row: Row, take: &mut impl FnMut(Index, Option<Message>) -> bool) -> bool {
+    match entry_of(&row) {
+        RoomEntry::Message(seq) => take(seq, row.to_message()),
+        RoomEntry::Tombstone { seq, .. } => take(seq, None),
+        RoomEntry::Deletion { .. } => true,
+    }
+}
+
+/// The way of the blocks to the store.
 impl MessageStorage {
-    /// Changes the room `room_id`, which is created if there is none. Keeps the totals, `latest` and `conversations` up to date.
+    /// The blocks that were read lately.
+    pub(crate) fn cache(&self) -> &Arc<Cache> {
+        &self.cache
+    }
+
+    /// Whether the first [`Conversion`] was applied.
+    pub(crate) fn has_shared_blocks(&self) -> bool {
+        self.block_bytes.is_some()
+    }
+
+    /// Whether a conversion is under way, or a first one would make a block of `block_bytes`.
+    pub(crate) fn needs_conversion(&self, block_bytes: usize) -> bool {
+        let is_long =
+            |room: &Room| room.blocks().next().is_some() || room.tail().rows.bytes() >= block_bytes;
+        !self.unconverted.is_empty()
+            || self.block_bytes.is_none() && self.rooms.values().any(is_long)
+    }
+
+    /// Applies a conversion.
+    pub(super) fn convert(&mut self, conversion: Conversion) {
+        let wanted = conversion.block_bytes.clamp(BLOCK_BYTES_LEAST, BLOCK_BYTES);
+        let block_bytes = *self.block_bytes.get_or_insert(wanted);
+        self.find_unconverted();
+        let mut budget = block_bytes.saturating_mul(CONVERTED_BLOCKS);
+        while let Some(room_id) = self.unconverted.first().filter(|_| budget > 0).cloned() {
+            if self.change(&room_id, |room| room.convert(block_bytes, &mut budget)) {
+                self.unconverted.pop_first();
+            }
+        }
+    }
+
+    fn find_unconverted(&mut self) {
+        let rooms = self.rooms.iter().filter(|_| self.block_bytes.is_some());
+        let rooms = rooms.filter(|(_, room)| !room.notes.is_converted);
+        self.unconverted = rooms.map(|(room_id, _)| room_id.clone()).collect();
+    }
+
+    /// The blocks that wait for the store.
+    pub(crate) fn unsaved(&self) -> impl Iterator<Item = &history::Block> {
+        let rooms = self.unsaved.iter().filter_map(|room_id| self.rooms.get(room_id));
+        rooms.flat_map(Room::blocks).filter_map(Block::unsaved)
+    }
+
+    /// The store has these `blocks` now, which are some of the [unsaved](Self::unsaved) ones.
+    pub(crate) fn note_saved(&mut self, blocks: &[history::Block]) {
+        for room_id in self.unsaved.clone() {
+            self.change(&room_id, |room| room.note_saved(blocks));
+        }
+    }
+
+    /// Goes on without the blocks that are `lost`, unlike any other server. Returns the number of their messages.
+    pub(crate) fn abandon(&mut self, lost: &BTreeSet<BlockId>) -> u64 {
+        let rooms: Vec<String> = self.rooms.keys().cloned().collect();
+        rooms.iter().map(|id| self.change(id, |room| room.abandon(|id| lost.contains(&id)))).sum()
+    }
+}
+
+impl MessageStorage {
+    /// The answer of the room `room_id` to `question`; the default if there is no such room.
+    fn ask<T: Default>(&self, room_id: &str, question: impl FnOnce(&Room) -> Read<T>) -> Read<T> {
+        self.rooms.get(room_id).map_or_else(|| Ok(T::default()), question)
+    }
+
+    /// The room `only`, or all rooms.
+    fn some_rooms(&self, only: Option<&str>) -> impl Iterator<Item = (&String, &Room)> {
+        self.rooms
+            .range::<str, _>(only.map_or((Unbounded, Unbounded), |it| (Included(it), Included(it))))
+    }
+
+    /// Changes the room `room_id`, which is created if there is none. Keeps the totals and the lists of rooms up to date.
     fn change<T>(&mut self, room_id: &str, change: impl FnOnce(&mut Room) -> T) -> T {
         if !self.rooms.contains_key(room_id) {
-            self.rooms.insert(room_id.into(), Room::default());
-            self.memory_bytes += ROOM_BYTES;
+            let room = Room::new(self.cache.clone(), self.block_bytes.is_some());
+            self.rooms.insert(room_id.into(), room);
             self.public.extend(partners(room_id).is_none().then(|| room_id.to_string()));
         }
         let room = self.rooms.get_mut(room_id).expect("it is there, since above at the latest");
-        let (bytes, memory_bytes, before) = (room.bytes(), room.memory_bytes(), room.last());
+        let (amount, before) = (room.amount(), room.last());
         let changed = change(room);
-        self.bytes = self.bytes + room.bytes() - bytes;
-        self.memory_bytes = self.memory_bytes + room.memory_bytes() - memory_bytes;
-        let now = room.last();
+        let (new, now) = (room.amount(), room.last());
+        self.amount = self.amount.plus(new).minus(amount);
+        match (amount.unsaved_bytes, new.unsaved_bytes) {
+            (0, 1..) => _ = self.unsaved.insert(room_id.into()),
+            (1.., 0) => _ = self.unsaved.remove(room_id),
+            _ => {}
+        }
         if now != before {
             let move_up = |rooms: &mut BTreeMap<Index, String>| {
                 let known = rooms.remove(&before);

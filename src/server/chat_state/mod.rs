@@ -27,14 +27,14 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-use crate::domain::content::{Deletion, Registration, Statistics};
-use crate::domain::ids::partners;
+use crate::domain::content::{Registration, Statistics};
 use crate::domain::{ChainHead, Entry, Index, Message, MessageType, timestamp};
 use crate::server::planted;
 
 mod access;
 pub mod accounts;
 mod chain;
+mod deletion;
 mod dropped;
 mod export;
 pub mod messages;
@@ -51,7 +51,6 @@ use access::AccessLists;
 pub use accounts::{Account, Login};
 use chain::Chain;
 pub use dropped::{Erasure, dropped_by};
-use messages::Cursor;
 #[doc(hidden)]
 pub use messages::Room;
 pub use messages::{MessageStorage, RoomEntry};
@@ -60,7 +59,7 @@ use names::OldNames;
 use rooms::{ALL_ROOMS, Notes};
 pub use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS, Session, Sessions};
 pub use snapshot::{FrozenStorage, Online, SnapshotError};
-use store::{Count, Key, MessageStore, Rooms};
+use store::{Count, Key, MessageStore, Needs, Read, Rooms};
 
 /// The effect of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,11 +168,28 @@ impl ReplicatedStorage {
         Self::default()
     }
 
-    /// Applies the next entry. An entry that was applied before changes nothing.
+    /// Makes sure that [applying](Self::apply) `entry` next does not wait for the disk.
+    pub(crate) fn prepare(&self, entry: &Entry) -> Read<()> {
+        let seq = entry.seq.unwrap_or_default();
+        let needs = deletion::needs(entry).or_else(|| dropped::needs(entry, seq));
+        needs.map_or(Ok(()), |(only, needs)| self.messages.prepare(only, needs))
+    }
+
+    /// Why the messages that this state has returned may be incomplete, or an entry was not applied: a block in the store could not be read.
+    pub fn fault(&self) -> Option<String> {
+        let id = self.messages.cache().unreadable()?;
+        Some(format!("the block {id} of the history is missing or damaged"))
+    }
+
+    /// Applies the next entry, and waits for the disk if that changes an old message. An entry that was applied before changes nothing, and
+    /// neither does one that meets a [fault](Self::fault).
     pub fn apply(&mut self, entry: &Entry) -> Applied {
         let Some(seq) = entry.seq.filter(|seq| *seq > self.applied) else {
             return Applied::Nothing;
         };
+        if self.messages.cache().patiently(|| self.prepare(entry)).is_err() {
+            return Applied::Nothing;
+        }
         self.applied = seq;
         let before_ms = self.log_time_ms;
         self.log_time_ms = timestamp::after(self.log_time_ms, entry.timestamp);
@@ -194,7 +210,12 @@ impl ReplicatedStorage {
         use MessageType as T;
         let id = entry.session.as_deref();
         Some(match entry.message_type {
-            T::Noop => self.begin_term(entry),
+            T::Noop => {
+                messages::Conversion::of(entry)
+                    .into_iter()
+                    .for_each(|it| self.messages.convert(it));
+                self.begin_term(entry)
+            }
             T::Forget | T::Erase => self.drop_messages(entry, seq),
             T::Account => self.manage(entry),
             T::Chat => self.say(entry, seq, id?),
@@ -246,41 +267,6 @@ impl ReplicatedStorage {
         Applied::Stored
     }
 
-    fn delete(&mut self, entry: &Entry, seq: Index, id: &str) -> Applied {
-        let Ok(Deletion { target, session, index }) = entry.content.parse() else {
-            return Applied::Nothing;
-        };
-        if !self.may_speak(id, &entry.sender_id, &entry.room_id) {
-            return Applied::Refused(Refusal::NotAllowed);
-        }
-        let account = self.accounts.get(&entry.sender_id);
-        let may_act = self.may_stay(id, &entry.sender_id);
-        let is_own = |said: &Message| {
-            let same_session = said.session.as_deref() == Some(id);
-            let of_user = account.is_some_and(|account| said.seq > Some(account.since));
-            may_act && (same_session || of_user)
-        };
-        let find = |key| self.history().find(&entry.room_id, key, &mut Cursor::default());
-        let mut found = find(Key::Id { user: &entry.sender_id, message_id: &target });
-        found.retain(|said| {
-            session.as_ref().is_none_or(|of| said.session.as_ref() == Some(of))
-                && index.is_none_or(|at| said.seq == Some(at))
-        });
-        // A moderator names the message by its index. In a conversation, everyone deletes only what they have said.
-        let is_room = partners(&entry.room_id).is_none();
-        let of_room = index.filter(|_| is_room && self.moderates(id, &entry.room_id));
-        let of_room = of_room.and_then(|at| find(Key::WithoutText(at)).pop());
-        let moderated = of_room.filter(|said| said.message_id == target);
-        let Some(own) = found.iter().find(|said| is_own(said)).or(moderated.as_ref()) else {
-            let alive = found.iter().any(|said| said.message_type == MessageType::Chat);
-            let refusal = if alive { Refusal::NotYours } else { Refusal::NotFound };
-            return Applied::Refused(refusal);
-        };
-        let place = own.seq.unwrap_or_default();
-        let deleted = self.messages.delete(&entry.room_id, place, seq);
-        if deleted { Applied::Deleted(place) } else { Applied::Duplicate }
-    }
-
     /// `before_ms` is the log time before this entry. Sessions have expired by that time only. With the entry's own
     /// time, the first registration after a quiet week would expire itself.
     fn register(&mut self, entry: &Entry, seq: Index, id: &str, before_ms: u64) -> Applied {
@@ -321,7 +307,10 @@ impl ReplicatedStorage {
 
     /// Drops the messages up to `seq`. Sessions, accounts and the hash chain stay.
     pub fn forget_up_to(&mut self, seq: Index) {
-        self.messages.forget(None, seq);
+        let messages = &mut self.messages;
+        if messages.cache().patiently(|| messages.prepare(None, Needs::Forgetting(seq))).is_ok() {
+            messages.forget(None, seq);
+        }
     }
 
     /// Whether the message `message_id` of `session` was applied, as far as that is remembered.
@@ -364,9 +353,19 @@ impl ReplicatedStorage {
         &self.messages
     }
 
+    /// The same, for the way of their blocks to the store and back.
+    pub(crate) fn blocks(&self) -> &MessageStorage {
+        &self.messages
+    }
+
+    /// The same, to note what the store has.
+    pub(crate) fn blocks_mut(&mut self) -> &mut MessageStorage {
+        &mut self.messages
+    }
+
     /// The message at the index `seq` of `room_id`, or its tombstone.
-    pub(crate) fn message(&self, room_id: &str, seq: Index) -> Option<Message> {
-        self.history().find(room_id, Key::Index(seq), &mut Cursor::default()).pop()
+    pub(crate) fn message(&self, room_id: &str, seq: Index) -> Read<Option<Message>> {
+        Ok(self.history().find(room_id, Key::Index(seq))?.pop())
     }
 
     /// Whether `room_id` has or had messages.
@@ -374,15 +373,23 @@ impl ReplicatedStorage {
         self.history().summary(room_id).is_some()
     }
 
-    /// The messages of `room_id`, in order, without deleted ones. Returns all at once, so use it only for small
+    /// The messages of `room_id`, in order, without deleted ones. Returns all at once and waits for the disk, so use it only for small
     /// histories.
     pub fn messages(&self, room_id: &str) -> Vec<Entry> {
         let mut messages = Vec::new();
-        self.history().page(room_id, 0, |_, msg| {
-            messages.extend(msg.map(Entry::from));
-            true
-        });
+        self.visit_messages(room_id, 0, |msg| messages.push(msg.into()));
         messages
+    }
+
+    /// Calls `visit` for the messages of `room_id` after the index `after`, and waits for the disk. See [`fault`](Self::fault).
+    fn visit_messages(&self, room_id: &str, mut after: Index, mut visit: impl FnMut(Message)) {
+        let _ = self.messages.cache().patiently(|| {
+            self.history().page(room_id, after, |seq, msg| {
+                after = seq;
+                msg.into_iter().for_each(&mut visit);
+                true
+            })
+        });
     }
 
     /// The rooms with messages, by name.

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::removals::Removal;
 use super::rules::Verdicts;
-use super::store::{Count, End, MessageStore, Rooms};
+use super::store::{MessageStore, Read, Rooms};
 use super::{Applied, Refusal, ReplicatedStorage};
 use crate::domain::content::{
     Away, Entrance, Mode, ModeChange, NewName, ReadMarker, Role, Rule, Topic, TopicChange,
@@ -370,10 +370,15 @@ impl ReplicatedStorage {
         self.user_notes(user)?.read.get(room_id).copied()
     }
 
-    /// How many messages of `room_id` are later than `ms`, in milliseconds since 1970.
+    /// How many messages of `room_id` are later than `ms`, in milliseconds since 1970. Waits for the disk.
     pub fn count_after(&self, room_id: &str, ms: u64) -> u64 {
-        let read = self.history().oldest(End::BeforeMs(ms.saturating_add(1)));
-        self.history().count(Count::Messages(room_id, read.up_to))
+        self.messages.cache().patiently(|| self.count_later(room_id, ms)).unwrap_or(0)
+    }
+
+    /// The same without waiting.
+    pub(crate) fn count_later(&self, room_id: &str, ms: u64) -> Read<u64> {
+        let read = self.history().last_before(room_id, ms.saturating_add(1))?;
+        Ok(self.history().following(room_id, read)?.messages)
     }
 
     /// Whether `room_id` is a conversation in which `user` has no part.

@@ -8,6 +8,7 @@
 //!   {"online":["5f1c0a9e",{…}]}                                                  per session that is online,
 //!   {"forgotten":["lobby",12]}                                                   per room with discarded entries,
 //!   {"place":["lobby",{"said":{…}}]}                                             and per entry of a room, in order
+//!   {"place":["lobby",{"block":["88a1…",{"first":12,…}]}]}                       or per block of them that is in the store
 //! ```
 //!
 //! The format is JSON lines, so that standard tools can read a snapshot. Indexes and counts are not saved, but rebuilt.
@@ -21,18 +22,21 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::chain::{Chain, Link};
-use super::messages::{RoomEntry, RoomHistory, time_and_size};
+use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory};
 use super::rooms::{Notes, RoomRules, UserNotes};
 use super::sessions::{SavedSession, Session};
 use super::{Access, Account, Erasure, OldNames, ReplicatedStorage};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
-use crate::domain::{Entry, Incarnation, Index, Message};
+use crate::domain::{Incarnation, Index};
 use crate::storage::PackedBytes;
+use crate::storage::history::BlockIds;
 
 /// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
 /// second one has no topics, moderators and notes of users, the third one does not say who is online.
-const VERSION: u32 = 4;
+const VERSION: u32 = 5;
+/// The version that is written before the history is [converted](super::messages) to blocks. Version 0.2 of the program reads it.
+const VERSION_WITHOUT_BLOCKS: u32 = 4;
 
 /// The longest line, in bytes. The first one has all accounts, which take some 250 bytes each.
 const LINE_BYTES_MAX: u64 = 512 << 20;
@@ -67,6 +71,9 @@ struct Head {
     /// Absent if there never were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     old_names: Option<OldNames>,
+    /// Absent before the first conversion.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    history: Option<SavedHistory>,
     /// The number of lines that follow, to detect a snapshot that was truncated between two lines.
     lines: usize,
 }
@@ -80,7 +87,7 @@ enum Line<'a> {
     Rules(String, Arc<RoomRules>),
     Online(String, Online),
     /// There is one for each message, so the name of the room is borrowed for writing.
-    Place(Cow<'a, str>, SavedPlace),
+    Place(Cow<'a, str>, Saved),
     Forgotten(String, Index),
 }
 
@@ -98,36 +105,6 @@ pub struct Online {
     pub presence: SessionPresence,
 }
 
-/// A [`RoomEntry`] with its message.
-#[derive(Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum SavedPlace {
-    Said(Message),
-    Gone { entry: Message, by: Index },
-    Deletion { seq: Index, of: Index },
-}
-
-impl SavedPlace {
-    /// Returns `None` if the entry needs a message and there is none.
-    fn new(place: RoomEntry, msg: Option<Message>) -> Option<Self> {
-        Some(match place {
-            RoomEntry::Message(_) => Self::Said(msg?),
-            RoomEntry::Tombstone { by, .. } => Self::Gone { entry: msg?, by },
-            RoomEntry::Deletion { seq, of } => Self::Deletion { seq, of },
-        })
-    }
-
-    fn into_parts(self) -> (RoomEntry, Option<Message>) {
-        match self {
-            Self::Said(msg) => (RoomEntry::Message(msg.seq.unwrap_or_default()), Some(msg)),
-            Self::Gone { entry, by } => {
-                (RoomEntry::Tombstone { seq: entry.seq.unwrap_or_default(), by }, Some(entry))
-            }
-            Self::Deletion { seq, of } => (RoomEntry::Deletion { seq, of }, None),
-        }
-    }
-}
-
 /// An immutable copy of the state, to be saved while the original changes. It shares messages and sessions with the
 /// original, so it is created quickly.
 #[derive(Debug)]
@@ -137,8 +114,7 @@ pub struct FrozenStorage {
     sessions: Vec<Arc<Session>>,
     notes: Notes,
     online: BTreeMap<String, Online>,
-    forgotten: Vec<(String, Index)>,
-    rooms: Vec<(String, RoomHistory)>,
+    rooms: FrozenRooms,
 }
 
 impl FrozenStorage {
@@ -149,7 +125,7 @@ impl FrozenStorage {
         Self { online, ..self }
     }
 
-    /// Serializes the state as JSON lines. Equal states give equal bytes.
+    /// Serializes the state as JSON lines. Equal states give equal bytes, if the same blocks of theirs are in the store.
     pub fn to_bytes(&self) -> PackedBytes {
         let mut bytes = PackedBytes::default();
         self.write_to(&mut bytes);
@@ -173,31 +149,22 @@ impl FrozenStorage {
         for (session, online) in &self.online {
             lines.write(&Line::Online(session.clone(), online.clone()));
         }
-        for (room_id, seq) in &self.forgotten {
-            lines.write(&Line::Forgotten(room_id.clone(), *seq));
+        for (room_id, seq) in self.rooms.forgotten() {
+            lines.write(&Line::Forgotten(room_id.clone(), seq));
         }
-        for (room_id, history) in &self.rooms {
-            history.visit(|place, msg| {
-                if let Some(place) = SavedPlace::new(place, msg) {
-                    lines.write(&Line::Place(room_id.into(), place));
-                }
-            });
-        }
+        self.rooms.visit(|room_id, saved| lines.write(&Line::Place(room_id.into(), saved)));
     }
 }
 
 impl ReplicatedStorage {
     /// Returns an immutable copy of the current state.
     pub fn freeze(&self) -> FrozenStorage {
-        let rooms = self.messages.rooms();
-        let forgotten = rooms.filter(|(_, room)| room.forgotten() > 0);
-        let forgotten: Vec<_> =
-            forgotten.map(|(id, room)| (id.clone(), room.forgotten())).collect();
-        let places: usize = self.messages.rooms().map(|(_, room)| room.len()).sum();
+        let mut rooms = self.messages.freeze();
+        let of_rooms = rooms.forgotten().count() + self.messages.count_lines() as usize;
         let notes = self.notes.users.len() + self.notes.rooms.len();
-        let rooms = self.messages.rooms();
+        let history = rooms.history.take();
         let head = Head {
-            version: VERSION,
+            version: if history.is_some() { VERSION } else { VERSION_WITHOUT_BLOCKS },
             applied: self.applied,
             log_time_ms: self.log_time_ms,
             digest: self.chain.digest,
@@ -207,19 +174,19 @@ impl ReplicatedStorage {
             forgotten_ms: self.forgotten_ms,
             erasures: self.erasures.clone(),
             old_names: self.old_names.to_saved(),
-            lines: self.sessions.len() + notes + forgotten.len() + places,
+            history,
+            lines: self.sessions.len() + notes + of_rooms,
         };
         FrozenStorage {
             head,
             sessions: self.sessions.iter().cloned().collect(),
             notes: self.notes.clone(),
             online: BTreeMap::new(),
-            forgotten,
-            rooms: rooms.map(|(id, room)| (id.clone(), room.history().clone())).collect(),
+            rooms,
         }
     }
 
-    /// Serializes the state as JSON lines. Equal states give equal bytes.
+    /// Serializes the state as JSON lines. Blocks that are in the store are only named.
     pub fn to_snapshot(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         self.freeze().write_to(&mut bytes);
@@ -228,28 +195,45 @@ impl ReplicatedStorage {
 
     /// Whether `other` has the same messages, accounts and access lists, and the same head if both have one.
     pub fn has_same_chat(&self, other: &Self) -> bool {
-        let messages = |state: &Self| {
-            let said = |it: &Entry| {
-                (it.seq, it.timestamp, it.sender_id.clone(), it.room_id.clone(), it.content.clone())
-            };
-            state.messages.all().iter().map(said).collect::<Vec<_>>()
-        };
         self.head().zip(other.head()).is_none_or(|(own, other)| own == other)
             && (&self.accounts, &self.access) == (&other.accounts, &other.access)
-            && messages(self) == messages(other)
+            && self.messages.has_same_messages(&other.messages)
     }
 
     /// Checks that `state` is a valid snapshot that ends at `seq`.
     pub fn check_snapshot(state: &PackedBytes, seq: Index) -> Result<(), String> {
-        let storage = Self::from_snapshot(state.reader()).map_err(|error| error.to_string())?;
+        let storage = Self::from_saved(state).map_err(|error| error.to_string())?;
         match storage.applied() {
             applied if applied == seq => Ok(()),
             applied => Err(format!("it is the state after entry {applied}")),
         }
     }
 
-    /// Reads a state that [`to_snapshot`](Self::to_snapshot) has written.
+    /// The blocks in the store that the snapshot `state` names; none if it cannot be read.
+    pub(crate) fn blocks_named_by(state: &PackedBytes) -> BlockIds {
+        let may_have_blocks = state.get(0, 12) != br#"{"version":4"#;
+        let storage = may_have_blocks.then(|| Self::from_saved(state).ok()).flatten();
+        storage.map(|storage| storage.messages.block_ids(false)).unwrap_or_default()
+    }
+
+    /// Reads a state that [`to_snapshot`](Self::to_snapshot) has written, and that names no block in a store.
     pub fn from_snapshot(bytes: impl BufRead) -> Result<Self, SnapshotError> {
+        let storage = Self::read(bytes, Arc::default())?;
+        let reason =
+            "its old messages are in the store of its data folder; read it with from_saved";
+        let is_whole = storage.messages.block_ids(false).is_empty();
+        is_whole.then_some(storage).ok_or_else(|| SnapshotError { line: 1, reason: reason.into() })
+    }
+
+    /// Reads the `state` of a saved snapshot. Its old messages are read from its [store](PackedBytes::blocks) when they are needed.
+    pub fn from_saved(state: &PackedBytes) -> Result<Self, SnapshotError> {
+        let cache = Cache::default();
+        state.blocks().into_iter().for_each(|source| cache.set_source(source.clone()));
+        Self::read(state.reader(), cache.into())
+    }
+
+    /// Reads a snapshot. The state uses `cache` for the blocks in the store.
+    pub(crate) fn read(bytes: impl BufRead, cache: Arc<Cache>) -> Result<Self, SnapshotError> {
         let mut lines =
             LineReader { bytes, line: Vec::new(), number: 0, bytes_max: LINE_BYTES_MAX };
         let head: Head = lines.read()?.ok_or_else(|| lines.fault("it is empty"))?;
@@ -268,7 +252,7 @@ impl ReplicatedStorage {
             access: head.access,
             ..Self::default()
         };
-        let (mut count, mut times) = (0, Vec::new());
+        let (mut count, mut rooms) = (0, Loader::new(head.history, cache));
         while let Some(line) = lines.read()? {
             let mut seq = 0;
             match line {
@@ -277,15 +261,11 @@ impl ReplicatedStorage {
                 Line::Rules(room_id, it) => _ = storage.notes.rooms.insert(room_id, it),
                 Line::Online(session, online) => _ = storage.online.insert(session, online),
                 Line::Forgotten(room_id, up_to) => {
-                    storage.messages.restore_forgotten(&room_id, up_to);
+                    rooms.forgotten(&room_id, up_to);
                     seq = up_to;
                 }
-                Line::Place(room_id, place) => {
-                    let (place, msg) = place.into_parts();
-                    times.push((place.seq(), msg.as_ref().and_then(time_and_size)));
-                    let restored = storage.messages.restore(&room_id, place, msg.as_ref());
-                    restored.map_err(|reason| lines.fault(reason))?;
-                    seq = place.seq();
+                Line::Place(room_id, saved) => {
+                    seq = rooms.line(&room_id, saved).map_err(|reason| lines.fault(reason))?;
                 }
             }
             if seq > head.applied {
@@ -298,8 +278,8 @@ impl ReplicatedStorage {
             let reason = format!("{count} lines follow, {} should", head.lines);
             return Err(SnapshotError { line: 1, reason });
         }
-        let restored = storage.messages.restore_times(times);
-        restored.map_err(|reason| SnapshotError { line: 1, reason }).map(|()| storage)
+        storage.messages = rooms.finish().map_err(|reason| SnapshotError { line: 1, reason })?;
+        Ok(storage)
     }
 }
 

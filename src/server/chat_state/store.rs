@@ -8,20 +8,31 @@
 //! An entry of a room is discarded only together with all earlier ones, so positions that clients have stay valid. A
 //! deletion is an entry of its own: a returning client is sent the deletions that it missed, like the messages.
 //!
-//! The interface speaks of room names, log indexes and times, and returns copies of messages. So a database can
-//! implement it. [`messages`](super::messages) implements it in memory.
+//! The interface speaks of room names, log indexes and times, and returns copies of messages. Old messages are on disk, and no caller
+//! waits for that under the node's lock. So a question may end with a [`Miss`], and is then asked again when the block is there.
+//! [`messages`](super::messages) implements the interface.
 //!
 //! Leaves out: saving, loading and renaming all messages at once, which depend on how they are stored.
 
 use std::ops::Bound;
 
-use super::messages::Cursor;
 use crate::domain::content::RoomStatistics;
 use crate::domain::{Index, Message};
+use crate::storage::history::BlockId;
+
+/// The answer needs this block, which is not in memory. It is [wanted](super::messages::Cache::take_wanted) now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Miss(pub(crate) BlockId);
+
+/// An answer that may need a block from the disk.
+pub(crate) type Read<T> = Result<T, Miss>;
 
 /// The messages of all rooms. A room that is unknown has no entries.
 pub(crate) trait MessageStore {
-    /// Appends `msg`, a CHAT, to its room, with the timestamp `ms`.
+    /// Makes sure that a change in the room `only`, or in all rooms, finds in memory what it `needs`. Each change needs this first.
+    fn prepare(&self, only: Option<&str>, needs: Needs) -> Read<()>;
+
+    /// Appends `msg`, a CHAT, to its room, with the timestamp `ms`. Needs nothing.
     fn store(&mut self, seq: Index, msg: &Message, ms: u64);
 
     /// Replaces the message at `of` by a tombstone, and appends the deletion at `seq`. Returns false if there is no such message.
@@ -30,20 +41,43 @@ pub(crate) trait MessageStore {
     /// Discards the entries up to `seq`, and later deletions of those messages: in the room `only`, or in all rooms.
     fn forget(&mut self, only: Option<&str>, seq: Index);
 
-    /// The messages and tombstones with this `key`, in order. With the same `cursor`, neighbouring messages are cheap.
-    fn find(&self, room_id: &str, key: Key, cursor: &mut Cursor) -> Vec<Message>;
+    /// Whether [forgetting](Self::forget) up to `up_to` would discard an entry after the index `after`. Is exact if that is prepared.
+    fn would_discard(&self, room_id: &str, after: Index, up_to: Index) -> bool;
+
+    /// The messages and tombstones with this `key`, in order.
+    fn find(&self, room_id: &str, key: Key) -> Read<Vec<Message>>;
+
+    /// Goes on where [`Key::Id`] ends: looks for a user and an id in the last block that begins `before` an index, and moves that index to
+    /// the block. `None` if there is no such block.
+    fn find_older(
+        &self,
+        room_id: &str,
+        id: (&str, &str),
+        before: &mut Index,
+    ) -> Read<Option<Vec<Message>>>;
 
     /// Passes `take` the messages after the index `after`, in order, and `None` for each tombstone. The page ends when `take` returns
-    /// false. A caller that holds the node's lock bounds it by entries and by bytes.
-    fn page(&self, room_id: &str, after: Index, take: impl FnMut(Index, Option<Message>) -> bool);
+    /// false, or at a miss. A caller that holds the node's lock bounds it by entries and by bytes.
+    fn page(
+        &self,
+        room_id: &str,
+        after: Index,
+        take: impl FnMut(Index, Option<Message>) -> bool,
+    ) -> Read<()>;
 
-    /// Finds an entry without reading a message.
-    fn seek(&self, room_id: &str, seek: Seek) -> Option<RoomEntry>;
+    /// Finds an entry.
+    fn seek(&self, room_id: &str, seek: Seek) -> Read<Option<RoomEntry>>;
+
+    /// An index up to which the messages of the room are before the time `ms`, and after which they are not.
+    fn last_before(&self, room_id: &str, ms: u64) -> Read<Index>;
+
+    /// Counts the entries of a room after an index.
+    fn following(&self, room_id: &str, after: Index) -> Read<Following>;
 
     /// The oldest messages of all rooms, up to `end`.
     fn oldest(&self, end: End) -> Oldest;
 
-    /// Counts without reading a message.
+    /// A total of all rooms.
     fn count(&self, count: Count) -> u64;
 
     /// The names of rooms that have or had messages.
@@ -81,6 +115,25 @@ impl RoomEntry {
             Self::Message(seq) | Self::Tombstone { seq, .. } | Self::Deletion { seq, .. } => seq,
         }
     }
+
+    /// The index of the message that this entry is, was, or has deleted.
+    pub(crate) fn about(self) -> Index {
+        if let Self::Deletion { of, .. } = self { of } else { self.seq() }
+    }
+
+    /// Whether this is a message.
+    pub(crate) fn is_message(self) -> bool {
+        matches!(self, Self::Message(_))
+    }
+}
+
+/// What a change reads; see [`MessageStore::prepare`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Needs {
+    /// The entry at this index.
+    Entry(Index),
+    /// What stays beside the entries that are forgotten up to this index.
+    Forgetting(Index),
 }
 
 /// What to [find](MessageStore::find).
@@ -90,7 +143,7 @@ pub(crate) enum Key<'a> {
     Index(Index),
     /// The same with an empty text. Anybody may ask for the same long message again and again.
     WithoutText(Index),
-    /// The last few messages of a user with this id, with empty texts.
+    /// The last few messages of a user with this id, with empty texts, except those in blocks for the store. Never misses.
     Id { user: &'a str, message_id: &'a str },
 }
 
@@ -103,8 +156,6 @@ pub(crate) enum Seek {
     Message { after: Index },
     /// The first of the last `count` messages before an index; the room's first entry if there are fewer.
     Last { count: usize, before: Index },
-    /// The first entry after an index that [forgetting](MessageStore::forget) up to `up_to` would discard.
-    Discarded { after: Index, up_to: Index },
 }
 
 /// Where the [oldest](MessageStore::oldest) messages end.
@@ -125,27 +176,36 @@ pub(crate) struct Oldest {
     pub(crate) until_ms: u64,
     /// Their [bytes on disk](Count::DiskBytes).
     pub(crate) bytes: u64,
+    /// In a long history a few more may be as old, but none from this index on.
+    pub(crate) next: Index,
+}
+
+/// The entries of a room after an index.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Following {
+    /// Their number.
+    pub(crate) entries: u64,
+    /// The messages among them.
+    pub(crate) messages: u64,
+    /// These messages, and the deletions of messages up to the index.
+    pub(crate) news: u64,
 }
 
 /// What to [count](MessageStore::count).
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Count<'a> {
-    /// The entries of a room after an index.
-    Entries(&'a str, Index),
-    /// The messages among them.
-    Messages(&'a str, Index),
-    /// These messages, and the deletions of messages up to the index.
-    News(&'a str, Index),
+pub(crate) enum Count {
     /// The messages and tombstones of all rooms.
     Kept,
     /// The tombstones of all rooms.
     Tombstones,
     /// The bytes of all texts.
     TextBytes,
-    /// The approximate size of all messages on disk. What only one room has discarded counts until a snapshot is loaded.
+    /// The approximate size of all messages on disk. What only one room has discarded may still count.
     DiskBytes,
     /// The most memory that the messages need, with their copies in snapshots.
     MemoryBytes,
+    /// The size of the blocks that wait for the store.
+    UnsavedBytes,
 }
 
 /// Which [rooms](MessageStore::rooms) to list.
@@ -170,7 +230,9 @@ pub(crate) struct RoomSummary {
     pub(crate) messages: u64,
     /// The bytes of their texts.
     pub(crate) bytes: u64,
-    /// The number of their senders.
+    /// The number of entries.
+    pub(crate) entries: u64,
+    /// The number of senders of the messages.
     pub(crate) senders: u64,
     /// The time of the last message or tombstone, in milliseconds since 1970.
     pub(crate) last_ms: Option<u64>,
@@ -183,6 +245,11 @@ pub(crate) struct RoomSummary {
 }
 
 impl RoomSummary {
+    /// Whether an entry after the index `after` is kept.
+    pub(crate) fn has_entry_after(self, after: Index) -> bool {
+        self.entries > 0 && self.last > after
+    }
+
     /// The part of the statistics of `room_id` that depends on its messages.
     pub(crate) fn statistics(self, room_id: &str) -> RoomStatistics {
         let Self { messages, bytes, senders, last_ms, .. } = self;

@@ -1,6 +1,7 @@
 //! Tests the effect of each entry on the state, and that a snapshot contains the whole state.
 
 use super::*;
+use crate::domain::content::Deletion;
 use crate::domain::content::TermStart;
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Content, Message};
@@ -360,11 +361,11 @@ fn a_damaged_snapshot_is_refused_by_its_line() {
     assert_eq!(ReplicatedStorage::from_snapshot(&whole[..whole.len() - 1]).unwrap_err().line, 4);
     assert_eq!(ReplicatedStorage::from_snapshot(&*lines[..3].concat()).unwrap_err().line, 1);
     assert_eq!(ReplicatedStorage::from_snapshot(&b""[..]).unwrap_err().line, 1);
-    let later = String::from_utf8(whole.clone()).unwrap().replace("\"version\":4", "\"version\":5");
+    let later = String::from_utf8(whole.clone()).unwrap().replace("\"version\":4", "\"version\":6");
     let error = ReplicatedStorage::from_snapshot(later.as_bytes()).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "line 1 of the snapshot: version 5; this program reads up to 4; fetch it again"
+        "line 1 of the snapshot: version 6; this program reads up to 5; fetch it again"
     );
 }
 

@@ -9,7 +9,7 @@
 //! | [`raft`] | the log: append, replicate, commit, snapshot, change members |
 //! | [`founding`] | how the first members agree that they are a cluster, and the disks of other servers |
 //! | [`LogReplica`] | the two together, as an engine uses them |
-//! | [`StateMachine`] | the four functions through which the log asks what an entry means |
+//! | [`StateMachine`] | the functions through which the log asks what an entry means |
 //!
 //! **Journal.** A server appends each entry that it accepts to its log on disk ([`Storage`](crate::storage::Storage)).
 //! Other records (promises, votes, members) stand between the entries. Records are never rewritten: a record with the
@@ -54,6 +54,8 @@ pub(in crate::server) struct StateMachine {
     /// How many of these committed entries are applied in one step: at least the first.
     pub(in crate::server) count_for_step: fn(&[Entry]) -> usize,
     pub(in crate::server) check_snapshot: CheckState,
+    /// Whether a snapshot may name data outside of itself. One from the leader is then [held](raft::RaftNode::held_snapshot).
+    pub(in crate::server) completes_snapshots: bool,
     /// The author of an entry, if the cluster page may show it.
     pub(in crate::server) public_author: fn(&Message) -> Option<String>,
 }

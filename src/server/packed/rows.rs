@@ -1,12 +1,18 @@
-//! The byte format of [packed](super) entries.
+//! The byte format of [packed](super) entries. The blocks of the history have it on disk, too, so it must not change.
 //!
 //! ```text
-//!   form   index      [term]          [room]   time    length   session  message id  sender  text
-//!   1 byte + to the   counter leader  text     + ms    of what ▸ text     text        text    the rest
-//!          one before └ if not as before ─┘            follows            └ without session and "-", if it begins with them
+//!   form   index      [link]   [term]          [room]   time    length   session  message id  sender  text
+//!   1 byte + to the   an index counter leader  text     + ms    of what ▸ text     text        text    the rest
+//!          one before          └ if not as before ─┘            follows            └ without session and "-", if it begins with them
 //! ```
 //!
-//! Numbers are [LEB128](https://en.wikipedia.org/wiki/LEB128); a text follows its length in bytes.
+//! Numbers are [LEB128](https://en.wikipedia.org/wiki/LEB128); a text follows its length in bytes. A message that does not fit this form is
+//! stored as JSON after the length, so a row has room for any field. A row that changes an earlier message ends after its link. The highest
+//! bit of the form is not used yet.
+//!
+//! The same rows in the same order always give the same bytes.
+
+use std::borrow::Cow;
 
 use crate::domain::{Content, Index, Message, MessageType, Term};
 
@@ -23,17 +29,22 @@ const ROOM: u8 = 4;
 const NUMBERED: u8 = 8;
 /// The message was deleted: it has no text.
 const GONE: u8 = 16;
+/// The row names another index.
+const LINK: u8 = 32;
+/// The row has nothing else.
+const BARE: u8 = 64;
 
 /// A growing sequence of rows.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Rows {
+pub(in crate::server) struct Rows {
     bytes: Vec<u8>,
     restarts: Vec<u32>,
     len: usize,
     first: Index,
     last: Index,
     last_ms: u64,
-    term: Option<Term>,
+    /// The counter and the leader, which is empty if there is no term.
+    term: (u64, String),
     room_id: String,
 }
 
@@ -44,19 +55,32 @@ impl Rows {
         Self { bytes: Vec::with_capacity(bytes + 512), ..Self::default() }
     }
 
+    /// The rows in `bytes`, as far as they are valid. They can be read, but no row can be added.
+    pub(in crate::server) fn of_bytes(bytes: Vec<u8>) -> Self {
+        let (mut rows, mut rest, mut row) = (Self::default(), &bytes[..], BLANK);
+        loop {
+            if rows.len.is_multiple_of(RESTART_EVERY) && !rest.is_empty() {
+                // Fits: a block is much shorter than 4 GiB.
+                rows.restarts.push((bytes.len() - rest.len()) as u32);
+                row = BLANK;
+            }
+            let Some(next) = take_row(&mut rest, row) else { return Self { bytes, ..rows } };
+            (row, rows.len) = (next, rows.len + 1);
+        }
+    }
+
     /// The total size in bytes.
-    pub(super) fn bytes(&self) -> usize {
+    pub(in crate::server) fn bytes(&self) -> usize {
         self.bytes.len()
     }
 
     /// The bytes of all rows.
-    #[cfg(test)]
-    pub(super) fn text(&self) -> &[u8] {
+    pub(in crate::server) fn text(&self) -> &[u8] {
         &self.bytes
     }
 
     /// Whether there is none.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(in crate::server) fn is_empty(&self) -> bool {
         self.len == 0
     }
 
@@ -70,115 +94,93 @@ impl Rows {
         self.last
     }
 
-    /// Appends `msg` at `seq`, after all other rows, with the timestamp `ms` instead of its own.
-    pub(super) fn push(&mut self, seq: Index, msg: &Message, ms: Option<u64>) {
-        if self.len.is_multiple_of(RESTART_EVERY) {
-            // Fits: blocks are sealed long before 4 GiB.
-            self.restarts.push(self.bytes.len() as u32);
-            (self.last, self.last_ms, self.term) = (0, 0, None);
-            self.room_id.clear();
-        }
-        if self.len == 0 {
-            self.first = seq;
-        }
-        self.len += 1;
-        let form_at = self.bytes.len();
-        self.bytes.push(0);
-        put_number(&mut self.bytes, seq.wrapping_sub(self.last));
-        self.last = seq;
-        let form = match (&msg.session, ms) {
-            (Some(session), Some(ms)) if self.fits(seq, msg) => self.push_chat(msg, session, ms),
-            _ => self.push_json(seq, msg, ms),
+    /// Appends `msg` at `seq`, after all other rows, with the timestamp `ms` instead of its own, and with a `link` to another index.
+    pub(in crate::server) fn push(
+        &mut self,
+        seq: Index,
+        msg: &Message,
+        ms: Option<u64>,
+        link: Option<Index>,
+    ) {
+        let row = Row { seq, ms: ms.unwrap_or(0), link, ..BLANK };
+        let Some(session) = msg.session.as_ref().filter(|_| ms.is_some() && fits(seq, msg)) else {
+            let json = if msg.timestamp == ms && msg.seq == Some(seq) {
+                msg.serialize()
+            } else {
+                Message { timestamp: ms, seq: Some(seq), ..msg.clone() }.serialize()
+            };
+            return self.push_row(Row { form: JSON, body: json.as_bytes(), ..row });
         };
-        self.bytes[form_at] = form;
-    }
-
-    /// Whether `msg` can be stored in the compact form.
-    fn fits(&self, seq: Index, msg: &Message) -> bool {
-        let is_chat = match (msg.message_type, &msg.content) {
-            (MessageType::Chat, Content::Text(_)) => true,
-            (MessageType::Delete, content) => content.is_empty(),
-            _ => false,
-        };
-        let has_more = msg.origin.is_some() || msg.vector_clock.is_some() || msg.position.is_some();
-        let has_lost_its_term = msg.term.is_none() && self.term.is_some();
-        is_chat && !has_more && !has_lost_its_term && msg.seq == Some(seq)
-    }
-
-    fn push_chat(&mut self, msg: &Message, session: &str, ms: u64) -> u8 {
-        let mut form = 0;
-        if msg.message_type == MessageType::Delete {
-            form |= GONE;
-        }
-        if let Some(term) = msg.term.as_ref().filter(|term| self.term.as_ref() != Some(*term)) {
-            form |= TERM;
-            put_number(&mut self.bytes, term.counter);
-            put_text(&mut self.bytes, term.leader.as_str());
-            self.term = Some(term.clone());
-        }
-        if msg.room_id != self.room_id {
-            form |= ROOM;
-            put_text(&mut self.bytes, &msg.room_id);
-            self.room_id.clone_from(&msg.room_id);
-        }
-        put_number(&mut self.bytes, ms.wrapping_sub(self.last_ms));
-        self.last_ms = ms;
         let number = number_behind(session, &msg.message_id);
-        form |= if number.is_some() { NUMBERED } else { 0 };
-        let message_id = number.unwrap_or(&msg.message_id);
+        let mut form = if number.is_some() { NUMBERED } else { 0 };
+        form |= if msg.message_type == MessageType::Delete { GONE } else { 0 };
+        let term =
+            msg.term.as_ref().map_or(BLANK.term, |term| (term.counter, term.leader.as_str()));
+        self.push_head(&Row { form, term, room_id: &msg.room_id, ..row });
         let text = msg.content.text();
-        let texts = [session, message_id, &msg.sender_id];
+        let texts = [session, number.unwrap_or(&msg.message_id), &msg.sender_id];
         let length = texts.map(length_of_text).iter().sum::<usize>() + text.len();
         put_number(&mut self.bytes, length as u64);
         for text in texts {
             put_text(&mut self.bytes, text);
         }
         self.bytes.extend_from_slice(text.as_bytes());
-        form
     }
 
-    fn push_json(&mut self, seq: Index, msg: &Message, ms: Option<u64>) -> u8 {
-        let json = if msg.timestamp == ms && msg.seq == Some(seq) {
-            msg.serialize()
-        } else {
-            Message { timestamp: ms, seq: Some(seq), ..msg.clone() }.serialize()
-        };
-        let ms = ms.unwrap_or(self.last_ms);
-        put_number(&mut self.bytes, ms.wrapping_sub(self.last_ms));
-        self.last_ms = ms;
-        put_text(&mut self.bytes, &json);
-        JSON
+    /// Appends a row at `seq` that only names the index `link`.
+    pub(in crate::server) fn push_link(&mut self, seq: Index, link: Index) {
+        self.push_row(Row { seq, link: Some(link), form: BARE, ..BLANK });
     }
 
-    /// The rows of `block`, whose bytes are `text`. They can be [replaced](Self::replace), but no row can be added.
-    pub(super) fn of_block(text: &[u8], block: &super::Block) -> Self {
-        let (bytes, restarts) = (text.into(), block.restarts.to_vec());
-        Self { bytes, restarts, last: block.last, ..Self::default() }
+    /// Appends a copy of `row`.
+    pub(in crate::server) fn push_row(&mut self, row: Row) {
+        self.push_head(&row);
+        if !row.is_bare() {
+            put_number(&mut self.bytes, row.body.len() as u64);
+            self.bytes.extend_from_slice(row.body);
+        }
     }
 
-    /// Replaces the row at `seq` by `msg`. Only the rows between the complete rows around it are written again.
-    pub(super) fn replace(&mut self, seq: Index, msg: &Message) {
-        let at = restart_before(&self.bytes, &self.restarts, seq);
-        let Some(start) = self.restarts.get(at).map(|start| *start as usize) else { return };
-        let end = self.restarts.get(at + 1).map_or(self.bytes.len(), |end| *end as usize);
-        let mut part = Self::default();
-        for row in from(&self.bytes[start..end], &[0], 0) {
-            // A row that cannot be read keeps its place: the complete rows are found by counting.
-            let known = || row.to_message().unwrap_or_else(|| Message::new(MessageType::Noop, ""));
-            let msg = if row.seq == seq { msg.clone() } else { known() };
-            part.push(row.seq, &msg, msg.timestamp);
+    /// Appends all that `row` has before its length.
+    fn push_head(&mut self, row: &Row) {
+        if self.len.is_multiple_of(RESTART_EVERY) {
+            // Fits: blocks are sealed long before 4 GiB.
+            self.restarts.push(self.bytes.len() as u32);
+            (self.last, self.last_ms, self.term.0) = (0, 0, 0);
+            self.term.1.clear();
+            self.room_id.clear();
         }
-        if end == self.bytes.len() {
-            (self.last_ms, self.term, self.room_id) = (part.last_ms, part.term, part.room_id);
+        if self.len == 0 {
+            self.first = row.seq;
         }
-        for later in &mut self.restarts[at + 1..] {
-            *later = (*later as usize - (end - start) + part.bytes.len()) as u32;
+        self.len += 1;
+        let is_compact = row.form & (JSON | BARE) == 0;
+        let has_term = is_compact && row.term != (self.term.0, &self.term.1);
+        let has_room = is_compact && row.room_id != self.room_id;
+        let flag = |is_set, flag| if is_set { flag } else { 0 };
+        let flags = flag(has_term, TERM) | flag(has_room, ROOM) | flag(row.link.is_some(), LINK);
+        self.bytes.push(row.form & !(TERM | ROOM | LINK) | flags);
+        put_number(&mut self.bytes, row.seq.wrapping_sub(self.last));
+        self.last = row.seq;
+        row.link.into_iter().for_each(|link| put_number(&mut self.bytes, link));
+        if has_term {
+            put_number(&mut self.bytes, row.term.0);
+            put_text(&mut self.bytes, row.term.1);
+            self.term.0 = row.term.0;
+            row.term.1.clone_into(&mut self.term.1);
         }
-        self.bytes = [&self.bytes[..start], &part.bytes, &self.bytes[end..]].concat();
+        if has_room {
+            put_text(&mut self.bytes, row.room_id);
+            row.room_id.clone_into(&mut self.room_id);
+        }
+        if !row.is_bare() {
+            put_number(&mut self.bytes, row.ms.wrapping_sub(self.last_ms));
+            self.last_ms = row.ms;
+        }
     }
 
     /// The rows from the index `first` on.
-    pub(super) fn iter_from(&self, first: Index) -> impl Iterator<Item = Row<'_>> {
+    pub(in crate::server) fn iter_from(&self, first: Index) -> impl Iterator<Item = Row<'_>> {
         from(&self.bytes, &self.restarts, first)
     }
 
@@ -187,6 +189,17 @@ impl Rows {
         let (restarts, text) = (self.restarts.into(), self.bytes.into());
         super::Block { last: self.last, restarts, text, unpacked: None }
     }
+}
+
+/// Whether `msg` can be stored at `seq` in the compact form.
+fn fits(seq: Index, msg: &Message) -> bool {
+    let is_chat = match (msg.message_type, &msg.content) {
+        (MessageType::Chat, Content::Text(_)) => true,
+        (MessageType::Delete, content) => content.is_empty(),
+        _ => false,
+    };
+    let has_more = msg.origin.is_some() || msg.vector_clock.is_some() || msg.position.is_some();
+    is_chat && !has_more && msg.seq == Some(seq)
 }
 
 /// The message id without the session and the "-" that it begins with.
@@ -199,36 +212,77 @@ fn number_behind<'a>(session: &str, message_id: &'a str) -> Option<&'a str> {
 pub(in crate::server) struct Row<'a> {
     /// The index.
     pub(in crate::server) seq: Index,
-    /// The timestamp. An entry without one has that of the row before.
+    /// The timestamp; 0 if there is none.
     pub(in crate::server) ms: u64,
+    /// The other index that the row names.
+    pub(in crate::server) link: Option<Index>,
     form: u8,
-    term: Option<(u64, &'a str)>,
+    term: (u64, &'a str),
     room_id: &'a str,
     body: &'a [u8],
 }
 
+/// What a complete row is compared with.
+const BLANK: Row =
+    Row { seq: 0, ms: 0, link: None, form: 0, term: (0, ""), room_id: "", body: &[] };
+
 impl<'a> Row<'a> {
+    /// Whether the row has only its link, and no message.
+    pub(in crate::server) fn is_bare(&self) -> bool {
+        self.form & BARE != 0
+    }
+
+    /// The sender and the text of the message. Is faster than making the message.
+    pub(in crate::server) fn said(&self) -> Option<(Cow<'a, str>, Cow<'a, str>)> {
+        match self.texts() {
+            Some([.., sender_id, text]) => Some((sender_id.into(), text.into())),
+            None => self
+                .to_message()
+                .map(|it| (it.sender_id.into(), it.content.text().to_string().into())),
+        }
+    }
+
+    /// Whether the message is of `user`, and has this id. Takes the same time for a text of any length.
+    pub(in crate::server) fn has_id(&self, user: &str, message_id: &str) -> bool {
+        let Some([session, id, sender_id, _]) = self.cut_short().and_then(|row| row.texts()) else {
+            return self
+                .to_message()
+                .is_some_and(|it| it.sender_id == user && it.message_id == message_id);
+        };
+        let wanted = if self.form & NUMBERED == 0 {
+            Some(message_id)
+        } else {
+            number_behind(session, message_id)
+        };
+        sender_id == user && wanted == Some(id)
+    }
+
     /// The session, the message id as it is stored, the sender and the text; `None` for a row that is JSON.
-    pub(in crate::server) fn texts(&self) -> Option<[&'a str; 4]> {
+    fn texts(&self) -> Option<[&'a str; 4]> {
         let mut body = (self.form & JSON == 0).then_some(self.body)?;
         let mut next = || text(take_text(&mut body)?);
         Some([next()?, next()?, next()?, text(body)?])
     }
 
     /// The message with an empty text. Takes the same time for a text of any length.
-    pub(in crate::server) fn without_text(mut self) -> Option<Message> {
+    pub(in crate::server) fn without_text(self) -> Option<Message> {
+        self.cut_short()?.to_message()
+    }
+
+    /// The row without its text, unless it is JSON.
+    fn cut_short(mut self) -> Option<Self> {
         if self.form & JSON == 0 {
             let mut text = self.body;
             (0..3).try_for_each(|_| take_text(&mut text).map(drop))?;
             self.body = &self.body[..self.body.len() - text.len()];
         }
-        self.to_message()
+        Some(self)
     }
 
     /// The message.
     pub(in crate::server) fn to_message(self) -> Option<Message> {
         let Some([session, id, sender_id, text]) = self.texts() else {
-            return Message::decode(self.body).ok();
+            return (!self.is_bare()).then(|| Message::decode(self.body).ok())?;
         };
         let mut msg = Message::new(MessageType::Delete, sender_id).in_room(self.room_id);
         let is_numbered = self.form & NUMBERED != 0;
@@ -238,10 +292,9 @@ impl<'a> Row<'a> {
         }
         msg.session = Some(session.into());
         msg.seq = Some(self.seq);
-        // Terms that were written by this module can be parsed.
-        let term =
-            self.term.map(|(counter, leader)| Some(Term { counter, leader: leader.parse().ok()? }));
-        msg.term = term.flatten();
+        let (counter, leader) = self.term;
+        // An empty leader is no valid one.
+        msg.term = leader.parse().ok().map(|leader| Term { counter, leader });
         msg.timestamp = Some(self.ms);
         Some(msg)
     }
@@ -256,10 +309,9 @@ pub(super) fn from<'a>(
     let restart = restart_before(bytes, restarts, first);
     let mut rest =
         restarts.get(restart).and_then(|at| bytes.get(*at as usize..)).unwrap_or_default();
-    let blank = Row { seq: 0, ms: 0, form: 0, term: None, room_id: "", body: &[] };
-    let mut row = blank;
+    let mut row = BLANK;
     let all = (0_usize..).map_while(move |count| {
-        let before = if count.is_multiple_of(RESTART_EVERY) { blank } else { row };
+        let before = if count.is_multiple_of(RESTART_EVERY) { BLANK } else { row };
         row = take_row(&mut rest, before)?;
         Some(row)
     });
@@ -279,9 +331,12 @@ fn restart_before(bytes: &[u8], restarts: &[u32], seq: Index) -> usize {
 fn take_row<'a>(rest: &mut &'a [u8], before: Row<'a>) -> Option<Row<'a>> {
     let mut row = Row { form: *rest.split_off_first()?, ..before };
     row.seq = row.seq.wrapping_add(take_number(rest)?);
+    row.link = if row.form & LINK == 0 { None } else { Some(take_number(rest)?) };
+    if row.is_bare() {
+        return Some(Row { body: &[], ..row });
+    }
     if row.form & TERM != 0 {
-        let counter = take_number(rest)?;
-        row.term = Some((counter, text(take_text(rest)?)?));
+        row.term = (take_number(rest)?, text(take_text(rest)?)?);
     }
     if row.form & ROOM != 0 {
         row.room_id = text(take_text(rest)?)?;

@@ -106,32 +106,6 @@ fn old_blocks_are_compressed_and_the_newest_is_not() {
 }
 
 #[test]
-fn what_is_replaced_is_nowhere_in_memory_and_a_copy_stays_as_it_was() {
-    let (mut packed, mut messages) = long();
-    let before = packed.clone();
-    // In the first block, in the newest one and in the tail.
-    for at in [5, 3400, 3998] {
-        let mut gone = messages[at].clone();
-        (gone.message_type, gone.content) = (MessageType::Delete, Content::Empty);
-        packed.replace(gone.seq.unwrap(), &gone);
-        messages[at] = gone;
-    }
-    assert!(all(&packed) == messages);
-    assert_ne!(all(&before), messages);
-    let text_of = |number: usize| format!("said {number}:").into_bytes();
-    let is_in = |bytes: &[u8], text: &[u8]| bytes.windows(text.len()).any(|part| part == text);
-    let is_anywhere = |number: usize| {
-        let mut reader = Reader::default();
-        let text = text_of(number);
-        let in_blocks = packed.blocks.iter().any(|block| is_in(reader.text_of(block), &text));
-        in_blocks || is_in(packed.tail.text(), &text)
-    };
-    assert_eq!([6, 3401, 3999].map(is_anywhere), [false; 3]);
-    assert_eq!([7, 3402, 4000].map(is_anywhere), [true; 3]);
-    assert!(packed.blocks[0].is_packed());
-}
-
-#[test]
 fn what_is_forgotten_is_not_there_and_its_blocks_go() {
     let (mut packed, messages) = long();
     let blocks = packed.blocks.len();
@@ -147,18 +121,6 @@ fn what_is_forgotten_is_not_there_and_its_blocks_go() {
     assert!(all(&packed).is_empty() && packed.tail.is_empty());
     packed.push(9000, &chat(9000, "s", "x", "again"), Some(7));
     assert_eq!(all(&packed)[0].timestamp, Some(7));
-}
-
-#[test]
-fn a_reader_notices_that_a_block_was_written_anew() {
-    let (mut packed, messages) = long();
-    let mut reader = Reader::default();
-    assert_eq!(packed.get(4, &mut reader).unwrap().to_message().unwrap(), messages[1]);
-    let mut gone = messages[1].clone();
-    gone.content = "new".into();
-    packed.replace(4, &gone);
-    assert_eq!(packed.get(4, &mut reader).unwrap().to_message().unwrap(), gone);
-    assert_eq!(packed.get(6, &mut reader).unwrap().to_message().unwrap(), messages[2]);
 }
 
 #[test]

@@ -9,8 +9,8 @@ use super::commands::account::operator_session;
 use super::commands::handler_of;
 use super::pipeline::{is_forwarded, is_late};
 use crate::domain::content::{
-    ClientJoin, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit, Position, Presence,
-    Release, Rule, Status, Welcome,
+    ClientJoin, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit, OrderStatus, Position,
+    Presence, Release, Rule, Status, Welcome,
 };
 use crate::domain::ids::{Name, Named, partners};
 use crate::domain::message::rules;
@@ -36,7 +36,7 @@ impl Engine for LogEngine {
     }
 
     fn waits_for(&self) -> Option<String> {
-        self.log.waits_for()
+        self.log.waits_for().or_else(|| self.waits_for_block())
     }
 
     fn admit(&mut self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled<bool> {
@@ -152,6 +152,7 @@ impl Engine for LogEngine {
                 }
                 Ok(true)
             }
+            MessageType::Sync => self.handle_transfer(core, peer).map(|()| true),
             MessageType::Discovery => Ok(false),
             _ => self.log.handle_message(from, msg, step).map(|()| true),
         }
@@ -163,6 +164,7 @@ impl Engine for LogEngine {
                 self.forget_login(core, conn, step);
                 self.passed_on.remove(&conn);
                 self.searches.forget(conn);
+                self.lookups.remove(&conn);
                 // Changes that its operator requested are not forwarded again.
                 self.forwards.drop_session(&operator_session(core, conn));
             }
@@ -226,7 +228,9 @@ impl Engine for LogEngine {
             core.fail(Stop::Diverged, reason.into());
         }
         Settled {
-            has_more_to_do: self.feeds.is_due() || self.log.has_committed(),
+            has_more_to_do: self.feeds.is_due()
+                || self.blocks.is_due()
+                || self.pipeline.waits_for.is_none() && self.log.has_committed(),
             has_passwords: self.has_hash_job(),
             hands_over: self.log.hands_over(),
         }
@@ -282,7 +286,7 @@ impl Engine for LogEngine {
 
     fn describe(&self, core: &Core, status: &mut Status) {
         status.storage = Some(self.storage_status());
-        status.order = Some(self.log.status());
+        status.order = Some(OrderStatus { waits_for: self.waits_for(), ..self.log.status() });
         status.logins = Some(self.logins.status());
         let (now, most) = (self.storage.count_accounts(), core.config.limits.accounts_max);
         let accounts = Limit { now: now as u64, most: most as u64, refused: 0 };

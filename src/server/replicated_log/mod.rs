@@ -17,6 +17,7 @@
 //! | `commands` | one file for each command |
 //! | `queries` | history, search, statistics, and what else only reads |
 //! | [`login`] | who may use a name |
+//! | `blocks` | old messages on their way to the store, back, and between servers |
 //! | `upkeep` | snapshots, retention, and the regular checks |
 //! | [`offline`] | reads a log without a server, to restore a cluster or to export an account |
 
@@ -32,6 +33,7 @@ use crate::server::core::replays::ReplayKey;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 
+mod blocks;
 mod commands;
 mod engine;
 pub mod forwarding;
@@ -74,6 +76,8 @@ pub struct LogEngine {
     upkeep: upkeep::Upkeep,
     clocks: upkeep::clocks::Clocks,
     copies: upkeep::copies::Copies,
+    blocks: blocks::Blocks,
+    lookups: commands::delete::Lookups,
 }
 
 impl LogEngine {
@@ -97,6 +101,8 @@ impl LogEngine {
             upkeep: Default::default(),
             clocks: Default::default(),
             copies: Default::default(),
+            blocks: Default::default(),
+            lookups: Default::default(),
         }
     }
 

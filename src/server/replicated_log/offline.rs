@@ -151,7 +151,7 @@ pub fn check_chain(stored: &Stored, known: Option<ChainHead>) -> Result<Option<C
 fn check_snapshot(stored: &Stored, state: &ReplicatedStorage) -> Result<(), String> {
     let seq = state.applied();
     let Some(snapshot) = stored.snapshots.iter().find(|it| it.seq == seq) else { return Ok(()) };
-    let saved = ReplicatedStorage::from_snapshot(snapshot.contents.state.reader());
+    let saved = ReplicatedStorage::from_saved(&snapshot.contents.state);
     let is_same = saved.map_err(|error| error.to_string())?.has_same_chat(state);
     is_same
         .then_some(())
@@ -203,7 +203,7 @@ impl OfflineLog {
         let mut state = ReplicatedStorage::new();
         if let Some(snapshot) = snapshot {
             replay.snapshot(snapshot.clone());
-            let read = ReplicatedStorage::from_snapshot(snapshot.contents.state.reader());
+            let read = ReplicatedStorage::from_saved(&snapshot.contents.state);
             state = read.map_err(|error| error.to_string())?;
         }
         stored.records.iter().for_each(|record| replay.record(record.clone()));

@@ -9,6 +9,7 @@
 //! It is the same for all commands. What differs is in their [handlers](super::commands::Handler).
 
 use std::borrow::Cow;
+use std::collections::VecDeque;
 
 use super::LogEngine;
 use super::commands::handler_of;
@@ -21,6 +22,7 @@ use crate::server::chat_state::{Applied, SESSION_IDS_MAX};
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
 use crate::server::core::{Core, Handled, PeerMessage, Request, not_ready};
 use crate::server::step::Step;
+use crate::storage::history::BlockId;
 
 mod answers;
 mod changes;
@@ -40,6 +42,10 @@ pub(super) struct Pipeline {
     recent: changes::RecentChanges,
     /// Entries up to here were acknowledged before they were committed (`--ack leader`).
     acked_early: Index,
+    /// The committed entries that are not applied yet, because the first one waits for a block of the history.
+    unapplied: VecDeque<Entry>,
+    /// That block.
+    pub(super) waits_for: Option<BlockId>,
 }
 
 /// An entry that has just been applied.
@@ -191,22 +197,35 @@ impl LogEngine {
     pub(super) fn settle_log(&mut self, core: &mut Core, step: &Step) {
         self.write_presence(core, step);
         self.pass_on(core, step);
+        self.hear_store(core, step);
         self.log.settle(step);
         self.take_over_snapshot(core, step);
         self.ack_early(core, step);
-        let committed = self.log.take_committed();
-        if self.reads.take_answer(&mut self.log) || !committed.is_empty() {
-            core.agenda.note_progress();
+        let (before, mut unsent) = (self.storage.applied(), Unsent::default());
+        self.pipeline.unapplied.retain(|entry| entry.seq > Some(before));
+        if self.pipeline.unapplied.is_empty() {
+            self.pipeline.unapplied = self.log.take_committed().into();
         }
-        let mut unsent = Unsent::default();
-        for entry in committed {
+        while let Some(entry) = self.next_prepared() {
             let _applying = Applying(entry.seq.unwrap_or_default());
             self.apply(core, &entry, &mut unsent, step);
+        }
+        if self.reads.take_answer(&mut self.log) || self.storage.applied() > before {
+            core.agenda.note_progress();
         }
         self.send_applied(core, &mut unsent, step);
         core.tell_departures(step);
         self.pump_feeds(core, step);
         self.keep_up(core, step);
+        self.ask_store(core, step);
+    }
+
+    /// The next committed entry, unless it needs a block that is not in memory.
+    fn next_prepared(&mut self) -> Option<Entry> {
+        let missed =
+            self.pipeline.unapplied.front().and_then(|next| self.storage.prepare(next).err());
+        self.pipeline.waits_for = missed.map(|miss| miss.0);
+        self.pipeline.unapplied.pop_front_if(|_| missed.is_none())
     }
 
     /// With `--ack leader`: acknowledges the messages of clients here that are on the leader's disk. They are shown when

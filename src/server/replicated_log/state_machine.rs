@@ -13,6 +13,7 @@ pub(super) const CHAT: StateMachine = StateMachine {
     first_of_term,
     count_for_step,
     check_snapshot: ReplicatedStorage::check_snapshot,
+    completes_snapshots: true,
     public_author,
 };
 
@@ -52,7 +53,8 @@ impl RaftNode {
         rng: fastrand::Rng,
         timing: RaftTiming,
     ) -> Self {
-        let machine = StateMachine { check_snapshot: |_, _| Ok(()), ..CHAT };
+        let machine =
+            StateMachine { check_snapshot: |_, _| Ok(()), completes_snapshots: false, ..CHAT };
         Self::for_machine(machine, id, incarnation, disk, rng, timing)
     }
 }

@@ -64,6 +64,14 @@ impl ServerNode {
         (&*self.engine as &dyn Any).downcast_ref()
     }
 
+    /// Sets the size of the history's blocks, which counts if this server leads when the first one is due, and that of its cache, in bytes.
+    /// With small ones, a simulation reaches the store after a few messages. HISTORY needs a cache for a whole page. Does nothing in the design `ring`.
+    pub fn tune_history(&mut self, block_bytes: usize, cache_bytes: usize) {
+        if let Some((engine, _)) = self.parts::<LogEngine>() {
+            engine.tune_history(block_bytes, cache_bytes);
+        }
+    }
+
     /// The next password to check, on a worker thread, which then calls [`hashed`](Self::hashed).
     pub fn next_hash_job(&mut self) -> Option<HashJob> {
         self.parts::<LogEngine>()?.0.next_hash_job()

@@ -1,4 +1,4 @@
-//! The threads of the log: `log-writer` and `log-reader`.
+//! The threads of the log: `log-writer`, `log-reader` and `store`.
 
 use std::sync::Arc;
 
@@ -29,6 +29,14 @@ impl Shell {
         if let Err(error) = written {
             // Never retried: a failed sync may have lost data, and a second one could report it as safe.
             self.fail(format!("cannot write the log, so the node stops: {error}; {REMEDY}"));
+        }
+    }
+
+    /// The body of `store`. SQL takes an unknown time, and neither an ACK nor a snapshot must wait for it.
+    #[cfg(feature = "replicated-log")]
+    pub(super) fn run_store(self: &Arc<Self>) {
+        if let Some(store) = &self.log.store {
+            store.run(self.threads.stopped(), || self.step(|_, _| ()));
         }
     }
 

@@ -11,6 +11,7 @@
 //!   hasher-<n> ────┤  one for every two cores
 //!   searcher ──────┤  answers SEARCH from the index that `indexer` fills
 //!   log-reader ────┤
+//!   store ─────────┤  reads and writes old messages
 //!   backlog ───────┤  continues work that did not fit into a step
 //!   time-sync ─────┤  with --ntp
 //!   health-check ──┘  with the design raft
@@ -379,6 +380,7 @@ impl RunningServer {
         }
         #[cfg(feature = "replicated-log")]
         if shell.node.lock().log_engine().is_some() {
+            spawn("store", Shell::run_store)?;
             for number in 1..=hasher::count() {
                 spawn(&format!("hasher-{number}"), Shell::hash_passwords)?;
             }

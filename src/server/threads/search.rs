@@ -20,6 +20,8 @@ use crate::domain::content::SearchPage;
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Index, MessageType};
 use crate::search::index::{Loaded, Reader};
+use crate::server::chat_state::messages::Cache;
+use crate::server::chat_state::store::Read;
 use crate::server::core::Core;
 use crate::server::replicated_log::{LogEngine, SearchJob};
 
@@ -37,6 +39,8 @@ const LAG_MAX: Duration = Duration::from_secs(1);
 /// What the two threads share.
 struct Search {
     shell: Arc<Shell>,
+    /// The node's cache of old messages.
+    cache: Arc<Cache>,
     /// Wakes the `searcher`.
     wake: Queue<()>,
     /// The connection to each new file of the index, for the `searcher`; `None` when the file is removed.
@@ -50,13 +54,14 @@ struct Search {
 /// Starts both threads, if the design has a replicated log. `data` is the data folder.
 pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> std::io::Result<()> {
     let wake = bounded(1);
-    let serves =
-        shell.node.lock().parts::<LogEngine>().map(|it| it.0.searches.serve(wake.0.clone()));
-    if serves.is_none() {
-        return Ok(());
-    }
+    let serve = |(engine, _): (&mut LogEngine, _)| {
+        engine.searches.serve(wake.0.clone());
+        engine.storage.blocks().cache().clone()
+    };
+    let Some(cache) = shell.node.lock().parts().map(serve) else { return Ok(()) };
     let (complete, is_damaged) = Default::default();
-    let search = Search { shell: shell.clone(), wake, readers: unbounded(), complete, is_damaged };
+    let search =
+        Search { shell: shell.clone(), cache, wake, readers: unbounded(), complete, is_damaged };
     let (search, folder) = (Arc::new(search), data.join(FOLDER));
     let indexing = search.clone();
     shell.threads.spawn("indexer", move || indexing.keep_index(&folder))?;
@@ -71,6 +76,11 @@ impl Search {
         let seen = look(engine, &node.core);
         MutexGuard::unlock_fair(node);
         seen
+    }
+
+    /// Like [`look`](Self::look), but reads the blocks of old messages that it misses, without the lock. Fails if one cannot be read.
+    fn read<R>(&self, read: impl Fn(&LogEngine, &Core) -> Read<R>) -> Read<R> {
+        self.cache.patiently(|| self.look(&read))
     }
 
     /// Gives the `searcher` another file of the index, or none. It closes the former one at once.
@@ -120,11 +130,14 @@ impl Search {
             range.end = range.end.min(up_to + 1);
         }
         let is_over = move || begin.elapsed() > SEARCH_TIME;
-        let load = |room_id: &str, seq| self.load(&job.session, room_id, seq);
+        let mut is_whole = current.is_some();
+        let load = |room_id: &str, seq| {
+            self.load(&job.session, room_id, seq)
+                .inspect_err(|_| is_whole = false)
+                .unwrap_or(Loaded::Gone)
+        };
         match reader.search(&job.query, range, is_over, load) {
-            Ok(page) => {
-                Some(SearchPage { incomplete: page.incomplete || current.is_none(), ..page })
-            }
+            Ok(page) => Some(SearchPage { incomplete: page.incomplete || !is_whole, ..page }),
             Err(error) => {
                 log::debug!("a search has failed: {error}");
                 self.is_damaged.fetch_or(error.is_damage(), Ordering::Relaxed);
@@ -134,14 +147,14 @@ impl Search {
     }
 
     /// The message at the index `seq` of `room_id`, if `session` may find it.
-    fn load(&self, session: &str, room_id: &str, seq: Index) -> Loaded {
-        self.look(|engine, core| {
+    fn load(&self, session: &str, room_id: &str, seq: Index) -> Read<Loaded> {
+        self.read(|engine, core| {
             if seq <= engine.searchable_after(core, session, room_id) {
-                return Loaded::Closed;
+                return Ok(Loaded::Closed);
             }
-            let found = engine.storage.message(room_id, seq);
+            let found = engine.storage.message(room_id, seq)?;
             let chat = found.filter(|msg| msg.message_type == MessageType::Chat);
-            chat.map_or(Loaded::Gone, |chat| Loaded::Message(as_shown(&chat).into()))
+            Ok(chat.map_or(Loaded::Gone, |chat| Loaded::Message(as_shown(&chat).into())))
         })
     }
 }

@@ -1,14 +1,15 @@
-//! The methods of the library's earlier releases that [`MessageStore`] replaces. New code uses none of this.
+//! The methods of the library's earlier releases that [`MessageStore`] replaces. They wait for the disk. New code uses none of this.
 
 #![allow(missing_docs, reason = "the methods that they stand for have it")]
 
 use std::ops::Bound;
 
-use super::{Key, MessageStorage, MessageStore, Room, RoomEntry, Rooms, Seek};
+use super::{
+    Count, Key, MessageStorage, MessageStore, Room, RoomEntry, Rooms, Seek, as_page, entry_of,
+};
 use crate::domain::content::RoomStatistics;
 use crate::domain::{Index, Message};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::packed::Reader;
 
 #[doc(hidden)]
 impl ReplicatedStorage {
@@ -33,15 +34,17 @@ impl ReplicatedStorage {
 #[doc(hidden)]
 impl MessageStorage {
     pub fn last_before(&self, since_ms: u64) -> Index {
-        self.times.last_before(since_ms)
+        let least = self.times.before(since_ms).up_to;
+        let of_room = |room: &Room| room.patiently(|| room.last_before(since_ms, least));
+        self.rooms.values().map(of_room).fold(least, Index::max)
     }
 
     pub fn last_before_newest(&self, bytes: u64) -> Index {
-        self.times.last_before_newest(bytes)
+        self.times.before_newest(bytes).up_to
     }
 
     pub fn bytes_up_to(&self, seq: Index) -> u64 {
-        self.times.bytes_up_to(seq)
+        self.times.up_to(seq).bytes
     }
 
     pub fn time_of(&self, seq: Index) -> u64 {
@@ -49,23 +52,23 @@ impl MessageStorage {
     }
 
     pub fn len(&self) -> u64 {
-        self.len
+        MessageStore::count(self, Count::Kept)
     }
 
     pub fn is_empty(&self) -> bool {
-        self.len == 0
+        self.len() == 0
     }
 
     pub fn deleted(&self) -> u64 {
-        self.deleted
+        self.amount.tombstones
     }
 
     pub fn bytes(&self) -> u64 {
-        self.bytes
+        self.amount.text_bytes
     }
 
     pub fn memory_bytes(&self) -> u64 {
-        self.memory_bytes
+        MessageStore::count(self, Count::MemoryBytes)
     }
 
     pub fn room(&self, room_id: &str) -> Option<&Room> {
@@ -87,7 +90,10 @@ impl MessageStorage {
         after: Index,
         visit: impl FnMut(Index, Option<Message>) -> bool,
     ) {
-        self.page(room_id, after.max(self.last_before(since_ms)), visit);
+        if let Some(room) = self.room(room_id) {
+            let earlier = room.patiently(|| MessageStore::last_before(self, room_id, since_ms));
+            room.visit_after(after.max(earlier), visit);
+        }
     }
 
     pub fn first_room_of(&self, user: &str, from: &str) -> Option<(&String, &Room)> {
@@ -110,8 +116,61 @@ impl MessageStorage {
 
 #[doc(hidden)]
 impl Room {
+    pub fn len(&self) -> usize {
+        self.amount().entries() as usize
+    }
+
     pub fn is_empty(&self) -> bool {
-        self.place(0).is_none()
+        self.len() == 0
+    }
+
+    pub fn forgotten(&self) -> Index {
+        self.forgotten
+    }
+
+    pub fn place(&self, index: usize) -> Option<RoomEntry> {
+        let (mut left, mut after, mut found) = (index as u64, 0, None);
+        for block in self.blocks() {
+            let Some(rest) = left.checked_sub(block.amount().entries()) else { break };
+            (left, after) = (rest, block.head.last);
+        }
+        self.visit_patiently(after, |row| {
+            found = (left == 0).then(|| entry_of(&row));
+            left = left.saturating_sub(1);
+            found.is_none()
+        });
+        found
+    }
+
+    pub fn places(&self) -> impl Iterator<Item = RoomEntry> {
+        let next = |after| self.patiently(|| self.seek(Seek::Entry { after }));
+        std::iter::successors(next(0), move |entry| next(entry.seq()))
+    }
+
+    pub fn first_after(&self, seq: Index) -> usize {
+        self.len().saturating_sub(self.patiently(|| self.following(seq)).entries as usize)
+    }
+
+    /// The log index after which the entries from the position `index` on follow.
+    fn before_place(&self, index: usize) -> Index {
+        self.place(index).map_or(Index::MAX, |entry| entry.seq() - 1)
+    }
+
+    pub fn next_message(&self, index: usize) -> usize {
+        let next = self.patiently(|| self.seek(Seek::Message { after: self.before_place(index) }));
+        next.map_or(self.len().max(index), |next| self.first_after(next.seq() - 1))
+    }
+
+    pub fn count_messages_from(&self, index: usize) -> usize {
+        self.patiently(|| self.following(self.before_place(index))).messages as usize
+    }
+
+    pub fn count_news_from(&self, index: usize) -> usize {
+        self.patiently(|| self.following(self.before_place(index))).news as usize
+    }
+
+    pub fn visit_after(&self, after: Index, mut visit: impl FnMut(Index, Option<Message>) -> bool) {
+        self.visit_patiently(after, |row| as_page(row, &mut visit));
     }
 
     pub fn messages(&self) -> u64 {
@@ -124,7 +183,7 @@ impl Room {
     }
 
     pub fn first_of_last_before(&self, before: Index, limit: usize) -> Index {
-        self.seek(Seek::Last { count: limit, before }).map_or(0, RoomEntry::seq)
+        self.patiently(|| self.seek(Seek::Last { count: limit, before })).map_or(0, RoomEntry::seq)
     }
 
     pub fn has_deletion_after(&self, seq: Index) -> bool {
@@ -132,14 +191,20 @@ impl Room {
     }
 
     pub fn at(&self, seq: Index) -> Option<Message> {
-        self.read(seq, &mut Reader::default())
+        self.patiently(|| self.find(Key::Index(seq))).pop()
     }
 
     pub fn without_text(&self, seq: Index) -> Option<Message> {
-        self.find(Key::WithoutText(seq), &mut Reader::default()).pop()
+        self.patiently(|| self.find(Key::WithoutText(seq))).pop()
     }
 
     pub fn with_id(&self, user: &str, message_id: &str) -> Vec<Message> {
-        self.find(Key::Id { user, message_id }, &mut Reader::default())
+        let mut found = self.patiently(|| self.find(Key::Id { user, message_id }));
+        let mut before = Index::MAX;
+        while let Some(older) = self.patiently(|| self.find_older((user, message_id), &mut before))
+        {
+            found.splice(..0, older);
+        }
+        found
     }
 }

@@ -1,393 +1,332 @@
-//! One room: its entries, by log index.
+//! One room: its entries in blocks, and how they change.
 //!
 //! ```text
-//!   places      12   15   16   20   21   ‥       log indexes in order, 1 to 2 bytes each
-//!   deletions                  20 ⇒ 16            the few entries that are deletions
-//!   gone                  16 ⇒ 20                 the few messages whose text is gone
-//!   changed                1    1                 a bit for each entry: tombstones and deletions
-//!   messages    [12   15   16 │ 21  ‥            packed, without the deletions
+//!   blocks   [12 15 16 … 310] [311 … 590] [591 … 902]      tail  903 ‥ 950
+//!             in the store     in the store  unsaved             in memory, not compressed
 //! ```
 //!
-//! The kind of an entry, the number of entries, and the start of the last hundred messages can be found without
-//! decompressing any.
+//! Each change depends on the entries alone, never on which blocks are in memory. A change that reads a block in the store is called only
+//! after [`Room::needs`] has found that block in the cache.
 
-#[expect(
-    clippy::disallowed_types,
-    reason = "asked for one sender at a time, and for how many there are"
-)]
-use std::collections::HashMap;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use super::ids::Ids;
-use super::{Key, RoomEntry, RoomSummary, Seek};
-use crate::domain::columns::ascending::Ascending;
-use crate::domain::columns::marks::Marks;
+use serde::{Deserialize, Serialize};
+
+use super::block::{Amount, Block, Head, Part, entry_of};
+use super::{Cache, Needs, Read, RoomEntry, RoomSummary};
 use crate::domain::{Content, Index, Message, MessageType};
-use crate::server::packed::{Packed, Reader, Row};
+use crate::server::packed::{Row, Rows};
+use crate::storage::history::{self, BlockId};
 
-/// The memory of an entry in the columns, in bytes.
-const ENTRY_BYTES: usize = 32;
-/// The memory of a deletion in the two maps, in bytes.
-const DELETION_BYTES: usize = 96;
-/// How often a row may be in memory: in the room, in the copy of the state that is being saved, and in two snapshots.
-const COPIES: usize = 4;
+mod reading;
 
-/// An escaped character takes up to six bytes in each of two snapshots. These may not compress, even if the rows do.
-const ESCAPE_BYTES: usize = 12;
+/// The memory of a sender's numbers, with their copies, in bytes.
+const SENDER_BYTES: u64 = 200;
 
-/// The number of characters in `text` that JSON escapes.
-fn count_escapes(text: &str) -> usize {
-    text.bytes().filter(|byte| matches!(byte, ..b' ' | b'"' | b'\\')).count()
-}
-
-/// One room; see the module.
+/// One room; see the module. The *parts* of a room are its blocks, and then its tail.
 #[derive(Clone, Debug, Default)]
-#[expect(clippy::disallowed_types, reason = "as above")]
 pub struct Room {
-    places: Ascending,
-    /// The positions of tombstones and deletions. Without them, a client that joins would have to read each deletion in
-    /// the room.
-    changed: Marks,
-    /// The positions of tombstones only.
-    gone: Marks,
-    history: RoomHistory,
-    ids: Ids,
-    messages: u64,
-    /// The total size of their texts.
-    bytes: u64,
-    /// The number of characters in them that JSON escapes.
-    escapes: usize,
-    /// The number of messages of each sender.
-    senders: HashMap<Box<str>, u64>,
-    last_ms: Option<u64>,
+    blocks: VecDeque<Block>,
+    /// The total of the blocks.
+    sealed: Amount,
+    tail: Part,
+    pub(super) notes: RoomNotes,
     /// The last index that was discarded; 0 if none was.
-    forgotten: Index,
+    pub(super) forgotten: Index,
+    /// The index of the last deletion; 0 if there is none.
+    last_deletion: Index,
+    cache: Arc<Cache>,
 }
 
-/// The part of a room that is saved in a snapshot. Copies share it.
-#[derive(Clone, Debug, Default)]
-pub(in crate::server::chat_state) struct RoomHistory {
-    messages: Packed,
-    /// From the index of each tombstone to that of its deletion.
-    gone: Arc<BTreeMap<Index, Index>>,
-    /// From the index of each deletion to that of the deleted message.
-    deletions: Arc<BTreeMap<Index, Index>>,
-}
-
-impl RoomHistory {
-    /// Calls `visit` for each entry, in order, with its message or tombstone.
-    pub(in crate::server::chat_state) fn visit(
-        &self,
-        mut visit: impl FnMut(RoomEntry, Option<Message>),
-    ) {
-        let mut deletions = self.deletions.iter().map(|(seq, of)| (*seq, *of)).peekable();
-        self.messages.visit_from(0, |row| {
-            while let Some((seq, of)) = deletions.next_if(|(seq, _)| *seq < row.seq) {
-                visit(RoomEntry::Deletion { seq, of }, None);
-            }
-            visit(self.place(row.seq), row.to_message());
-            true
-        });
-        deletions.for_each(|(seq, of)| visit(RoomEntry::Deletion { seq, of }, None));
-    }
-
-    fn place(&self, seq: Index) -> RoomEntry {
-        match (self.deletions.get(&seq), self.gone.get(&seq)) {
-            (Some(of), _) => RoomEntry::Deletion { seq, of: *of },
-            (None, Some(by)) => RoomEntry::Tombstone { seq, by: *by },
-            (None, None) => RoomEntry::Message(seq),
-        }
-    }
+/// What cannot be told from the numbers of a room's blocks.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::server::chat_state) struct RoomNotes {
+    /// Whether its blocks are cut as on all other servers.
+    pub(super) is_converted: bool,
+    /// The time of the last message or tombstone, in milliseconds since 1970.
+    last_ms: Option<u64>,
+    /// For each sender the number of messages, and the index of the last one. Blocks in the store are discarded unread, so the number may
+    /// be too high.
+    senders: Arc<BTreeMap<Box<str>, (u64, Index)>>,
 }
 
 impl Room {
-    /// The number of entries.
-    pub fn len(&self) -> usize {
-        self.places.len()
+    /// A room without entries.
+    pub(super) fn new(cache: Arc<Cache>, is_converted: bool) -> Self {
+        let notes = RoomNotes { is_converted, ..RoomNotes::default() };
+        Self { notes, cache, ..Self::default() }
     }
 
-    /// The total size of their texts, in bytes.
-    pub(super) fn bytes(&self) -> u64 {
-        self.bytes
-    }
-
-    /// The most memory that the room needs, in bytes.
-    pub(super) fn memory_bytes(&self) -> u64 {
-        let columns = self.len() * ENTRY_BYTES + self.history.gone.len() * DELETION_BYTES;
-        (columns + COPIES * self.history.messages.bytes() + self.escapes * ESCAPE_BYTES) as u64
-    }
-
-    /// The last index that was discarded; 0 if none was.
-    pub fn forgotten(&self) -> Index {
-        self.forgotten
-    }
-
-    /// The senders of the messages that are not deleted.
-    pub(super) fn senders(&self) -> impl Iterator<Item = &str> {
-        self.senders.keys().map(|name| &**name)
-    }
-
-    /// Whether `user` is one of them.
-    pub(super) fn has_sender(&self, user: &str) -> bool {
-        self.senders.contains_key(user)
-    }
-
-    /// The entry at this position in the room, from 0.
-    pub fn place(&self, index: usize) -> Option<RoomEntry> {
-        self.places.get(index).map(|seq| self.history.place(seq))
-    }
-
-    /// All entries, in order.
-    pub fn places(&self) -> impl Iterator<Item = RoomEntry> {
-        self.places.iter_from(0).map(|seq| self.history.place(seq))
-    }
-
-    /// The position of the first entry after the log index `seq`.
-    pub fn first_after(&self, seq: Index) -> usize {
-        self.places.rank(seq.saturating_add(1))
-    }
-
-    /// The position of the first message from `index` on; that after the last entry if there is none.
-    pub fn next_message(&self, index: usize) -> usize {
-        self.changed.next_free(index)
-    }
-
-    /// The number of messages from the position `index` on.
-    pub fn count_messages_from(&self, index: usize) -> usize {
-        self.len() - index - self.changed.count_from(index)
-    }
-
-    /// The same, plus the deletions there of messages before `index`.
-    pub fn count_news_from(&self, index: usize) -> usize {
-        // Each tombstone is followed by its deletion: neither is news.
-        self.len() - index - 2 * self.gone.count_from(index)
-    }
-
-    /// See [`MessageStore::seek`](super::MessageStore::seek).
-    pub(super) fn seek(&self, seek: Seek) -> Option<RoomEntry> {
-        self.place(match seek {
-            Seek::Entry { after } => self.first_after(after),
-            Seek::Message { after } => self.next_message(self.first_after(after)),
-            Seek::Last { count, before } => self.changed.last_free(self.places.rank(before), count),
-            Seek::Discarded { after, up_to } => {
-                let mut deletions = self.history.deletions.range(after.saturating_add(1)..);
-                let next = Some(self.first_after(after)).filter(|at| *at < self.first_after(up_to));
-                next.or_else(|| {
-                    Some(self.places.rank(*deletions.find(|(_, of)| **of <= up_to)?.0))
-                })?
-            }
-        })
-    }
-
-    /// The message at the log index `seq`, or its tombstone.
-    pub(super) fn read(&self, seq: Index, reader: &mut Reader) -> Option<Message> {
-        self.history.messages.get(seq, reader)?.to_message()
-    }
-
-    /// See [`MessageStore::find`](super::MessageStore::find).
-    pub(super) fn find(&self, key: Key, reader: &mut Reader) -> Vec<Message> {
-        let mut without_text = |seq| self.history.messages.get(seq, reader)?.without_text();
-        match key {
-            Key::Index(seq) => Vec::from_iter(self.read(seq, reader)),
-            Key::WithoutText(seq) => Vec::from_iter(without_text(seq)),
-            Key::Id { user, message_id } => {
-                let read =
-                    self.ids.candidates(user, message_id).into_iter().filter_map(without_text);
-                read.filter(|msg| msg.message_id == message_id && msg.sender_id == user).collect()
-            }
-        }
-    }
-
-    /// Calls `visit` for the messages after `after`, in order, until it returns false. A deleted message is passed as
-    /// `None`.
-    pub fn visit_after(&self, after: Index, mut visit: impl FnMut(Index, Option<Message>) -> bool) {
-        self.history.messages.visit_from(after.saturating_add(1), |row| {
-            let is_gone = self.history.gone.contains_key(&row.seq);
-            visit(row.seq, if is_gone { None } else { row.to_message() })
-        });
-    }
-
-    /// Appends `msg`, a CHAT, with the timestamp `ms` instead of its own.
-    pub(super) fn store(&mut self, seq: Index, msg: &Message, ms: Option<u64>) {
-        self.messages += 1;
-        self.bytes += msg.content.text().len() as u64;
-        self.escapes += count_escapes(msg.content.text());
-        match self.senders.get_mut(msg.sender_id.as_str()) {
-            Some(count) => *count += 1,
-            None => {
-                self.senders.insert(msg.sender_id.as_str().into(), 1);
-            }
-        }
-        self.append(seq, msg, ms);
-    }
-
-    fn append(&mut self, seq: Index, msg: &Message, ms: Option<u64>) {
-        self.last_ms = ms;
-        self.places.push(seq);
-        self.ids.push(&msg.sender_id, &msg.message_id, seq);
-        self.history.messages.push(seq, msg, ms);
-    }
-
-    /// Appends an entry of a snapshot to this room, `room_id`. The error says why the entry is invalid.
-    pub(super) fn restore(
-        &mut self,
-        room_id: &str,
-        place: RoomEntry,
-        msg: Option<&Message>,
-    ) -> Result<(), String> {
-        let is_one = |msg: &Message, kind| msg.message_type == kind && msg.room_id == room_id;
-        let (seq, last) = (place.seq(), self.last());
-        match (place, msg) {
-            _ if seq <= last => {
-                return Err(format!("the place {seq} of {room_id} stands behind {last}"));
-            }
-            (RoomEntry::Deletion { of, .. }, _) if self.history.gone.get(&of) == Some(&seq) => {
-                self.append_deletion(seq, of);
-            }
-            (RoomEntry::Message(_), Some(msg)) if is_one(msg, MessageType::Chat) => {
-                self.store(seq, msg, msg.timestamp);
-            }
-            (RoomEntry::Tombstone { by, .. }, Some(msg)) if is_one(msg, MessageType::Delete) => {
-                self.append(seq, msg, msg.timestamp);
-                self.mark_gone(seq, by);
-            }
-            _ => return Err(format!("the place {seq} of {room_id} has not what belongs there")),
-        }
-        Ok(())
-    }
-
-    /// Appends the deletion of `of` at `seq`.
-    fn append_deletion(&mut self, seq: Index, of: Index) {
-        Arc::make_mut(&mut self.history.deletions).insert(seq, of);
-        self.changed.set(self.places.len());
-        self.places.push(seq);
-    }
-
-    /// Marks the message at `place` as deleted by the deletion at `by`.
-    fn mark_gone(&mut self, place: Index, by: Index) {
-        Arc::make_mut(&mut self.history.gone).insert(place, by);
-        let index = self.places.rank(place);
-        self.gone.set(index);
-        self.changed.set(index);
-    }
-
-    /// Whether each tombstone has its deletion.
-    pub(super) fn has_all_deletions(&self) -> bool {
-        self.history.gone.len() == self.history.deletions.len()
-    }
-
-    /// Deletes the message at `place`, by the deletion at `seq`. Returns false if there is none, or if it is already
-    /// deleted.
-    ///
-    /// The block with the text is rewritten without it at once, so that no later code has to hide it.
-    pub(super) fn delete(&mut self, place: Index, seq: Index) -> bool {
-        let found = self.read(place, &mut Reader::default());
-        let Some(mut msg) = found.filter(|it| it.message_type == MessageType::Chat) else {
-            return false;
-        };
-        self.uncount(&msg.sender_id, msg.content.text());
-        (msg.message_type, msg.content) = (MessageType::Delete, Content::Empty);
-        self.history.messages.replace(place, &msg);
-        self.mark_gone(place, seq);
-        self.append_deletion(seq, place);
-        true
-    }
-
-    /// Subtracts a message of this sender, with this `text`, from the counts.
-    fn uncount(&mut self, sender_id: &str, text: &str) {
-        self.messages -= 1;
-        self.bytes -= text.len() as u64;
-        self.escapes -= count_escapes(text);
-        if let Some(count) = self.senders.get_mut(sender_id) {
-            *count -= 1;
-            if *count == 0 {
-                self.senders.remove(sender_id);
-            }
-        }
-    }
-
-    /// Discards the entries up to `seq`, and later deletions of those messages. Returns how many messages and
-    /// tombstones were discarded.
-    pub(super) fn forget_up_to(&mut self, seq: Index) -> (u64, u64) {
-        let Some(last) = self.first_after(seq).checked_sub(1) else { return (0, 0) };
-        let forgotten = self.uncount_up_to(seq);
-        self.forgotten = self.places.get(last).unwrap_or(self.forgotten);
-        let history = &mut self.history;
-        history.messages.forget_up_to(self.forgotten);
-        self.ids.forget_up_to(seq);
-        if history.gone.range(..=seq).next().is_some() {
-            let gone = Arc::make_mut(&mut history.gone);
-            *gone = gone.split_off(&(seq + 1));
-        }
-        // A deletion is discarded with the message that it deleted.
-        let undone: BTreeSet<Index> =
-            history.deletions.iter().filter(|(_, of)| **of <= seq).map(|(at, _)| *at).collect();
-        self.places.retain(|at| at > seq && !undone.contains(&at));
-        if !undone.is_empty() {
-            Arc::make_mut(&mut history.deletions).retain(|at, _| !undone.contains(at));
-        }
-        let index_of = |seq: &Index| self.places.rank(*seq);
-        self.gone = self.history.gone.keys().map(index_of).collect();
-        let changed = self.history.gone.keys().chain(self.history.deletions.keys());
-        self.changed = changed.map(index_of).collect();
-        forgotten
-    }
-
-    /// Subtracts the messages up to `seq` from the counts. Returns how many messages and tombstones there are up to
-    /// `seq`.
-    fn uncount_up_to(&mut self, seq: Index) -> (u64, u64) {
-        let (mut messages, mut tombstones) = (0, 0);
-        let (history, gone) = (self.history.messages.clone(), self.history.gone.clone());
-        history.visit_from(0, |row| {
-            let is_due = row.seq <= seq;
-            if is_due && gone.contains_key(&row.seq) {
-                tombstones += 1;
-            } else if is_due {
-                messages += 1;
-                self.uncount_row(row);
-            }
-            is_due
-        });
-        (messages, tombstones)
-    }
-
-    fn uncount_row(&mut self, row: Row) {
-        if let Some([.., sender_id, text]) = row.texts() {
-            self.uncount(sender_id, text);
-        } else if let Some(msg) = row.to_message() {
-            self.uncount(&msg.sender_id, msg.content.text());
-        }
-    }
-
-    /// Loads from a snapshot that the entries up to `seq` were discarded.
-    pub(super) fn restore_forgotten(&mut self, seq: Index) {
-        self.forgotten = seq;
+    pub(super) fn amount(&self) -> Amount {
+        let memory_bytes = self.notes.senders.len() as u64 * SENDER_BYTES;
+        self.sealed.plus(self.tail.amount()).plus(Amount { memory_bytes, ..Amount::default() })
     }
 
     /// The index of the last entry, or of the last discarded one if there are no others; 0 if there never was one.
     pub(super) fn last(&self) -> Index {
-        self.places.last().unwrap_or(self.forgotten)
-    }
-
-    /// The part of the room that is saved in a snapshot.
-    pub(in crate::server::chat_state) fn history(&self) -> &RoomHistory {
-        &self.history
+        let sealed = self.blocks.back().map_or(self.forgotten, |block| block.head.last);
+        self.tail.head.last.max(sealed)
     }
 
     /// The numbers of the room.
     pub(super) fn summary(&self) -> RoomSummary {
-        let Self { messages, bytes, last_ms, forgotten, .. } = *self;
-        let senders = self.senders.len() as u64;
-        let last_deletion = self.history.deletions.last_key_value().map_or(0, |(seq, _)| *seq);
+        let Amount { messages, text_bytes: bytes, .. } = self.amount();
         RoomSummary {
             messages,
             bytes,
-            senders,
-            last_ms,
+            entries: self.amount().entries(),
+            senders: self.notes.senders.len() as u64,
+            last_ms: self.notes.last_ms,
             last: self.last(),
-            last_deletion,
-            forgotten,
+            last_deletion: self.last_deletion,
+            forgotten: self.forgotten,
         }
+    }
+
+    /// The senders of the messages that are not deleted.
+    pub(super) fn senders(&self) -> impl Iterator<Item = &str> {
+        self.notes.senders.keys().map(|name| &**name)
+    }
+
+    /// Whether `user` is one of them.
+    pub(super) fn has_sender(&self, user: &str) -> bool {
+        self.notes.senders.contains_key(user)
+    }
+
+    /// The blocks, the oldest first.
+    pub(super) fn blocks(&self) -> impl Iterator<Item = &Block> {
+        self.blocks.iter()
+    }
+
+    /// The entries after the blocks.
+    pub(super) fn tail(&self) -> &Part {
+        &self.tail
+    }
+
+    fn head(&self, at: usize) -> &Head {
+        self.blocks.get(at).map_or(&self.tail.head, |block| &block.head)
+    }
+
+    /// The position of the first part with an entry after the index `after`; that of the tail if there is none.
+    fn part_after(&self, after: Index) -> usize {
+        self.blocks.partition_point(|block| block.head.last <= after)
+    }
+
+    /// The position of the part that has the index `seq` between its ends.
+    fn part_of(&self, seq: Index) -> Option<usize> {
+        let at = self.part_after(seq.checked_sub(1)?);
+        (self.head(at).first..=self.head(at).last).contains(&seq).then_some(at)
+    }
+
+    /// The rows of the part at `at`.
+    fn rows(&self, at: usize) -> Read<Arc<Rows>> {
+        let Some(block) = self.blocks.get(at) else { return Ok(self.tail.rows.clone()) };
+        match block.packed() {
+            Some(packed) => Ok(self.cache.peek(block.id).unwrap_or_else(|| self.cache.put(packed))),
+            None => self.cache.get(block.id),
+        }
+    }
+
+    /// The blocks in the store that a change reads.
+    pub(super) fn needs(&self, needs: Needs) -> Vec<BlockId> {
+        let is_saved = |block: &&Block| block.packed().is_none();
+        let blocks = match needs {
+            Needs::Entry(seq) => {
+                Vec::from_iter(self.part_of(seq).and_then(|at| self.blocks.get(at)))
+            }
+            Needs::Forgetting(seq) => {
+                self.blocks().filter(|it| it.head.loses(seq) && it.head.last > seq).collect()
+            }
+        };
+        blocks.into_iter().filter(is_saved).map(|block| block.id).collect()
+    }
+
+    /// Appends `entry`, with its message or tombstone and the time of that. The tail becomes a block at `block_bytes`.
+    pub(super) fn append(
+        &mut self,
+        entry: RoomEntry,
+        msg: Option<(&Message, Option<u64>)>,
+        block_bytes: usize,
+    ) {
+        match (entry, msg) {
+            (RoomEntry::Message(seq), Some((msg, _))) => self.count_sender(&msg.sender_id, seq),
+            (RoomEntry::Deletion { seq, .. }, _) => self.last_deletion = seq,
+            _ => {}
+        }
+        self.notes.last_ms = msg.map_or(self.notes.last_ms, |(_, ms)| ms);
+        let text_bytes = msg.map_or(0, |(msg, _)| msg.content.text().len());
+        self.grow(text_bytes, block_bytes, |tail| tail.push(entry, msg));
+    }
+
+    /// Lets `push` add a row with a text of `text_bytes` to the tail. A long text gets its own block, so that reading others is cheap.
+    fn grow(&mut self, text_bytes: usize, block_bytes: usize, push: impl FnOnce(&mut Part)) {
+        if text_bytes > block_bytes {
+            self.cut(self.notes.is_converted);
+        }
+        push(&mut self.tail);
+        if self.tail.rows.bytes() >= block_bytes {
+            self.cut(self.notes.is_converted);
+        }
+    }
+
+    /// Makes a block of the tail, unless that is empty.
+    pub(super) fn cut(&mut self, is_shared: bool) {
+        if !self.tail.rows.is_empty() {
+            let block = std::mem::take(&mut self.tail).seal(is_shared);
+            self.push_block(block);
+        }
+    }
+
+    /// Appends `block`. The tail is empty.
+    pub(super) fn push_block(&mut self, block: Block) {
+        self.sealed = self.sealed.plus(block.amount());
+        self.last_deletion = self.last_deletion.max(block.head.last_deletion);
+        self.blocks.push_back(block);
+    }
+
+    /// Replaces the block at `at`, or removes it.
+    fn set_block(&mut self, at: usize, block: Option<Block>) {
+        let added = block.as_ref().map(Block::amount).unwrap_or_default();
+        let old = match block {
+            Some(block) => self.blocks.get_mut(at).map(|old| std::mem::replace(old, block)),
+            None => self.blocks.remove(at),
+        };
+        self.sealed = self.sealed.plus(added).minus(old.map(|it| it.amount()).unwrap_or_default());
+    }
+
+    /// Makes the part at `at` anew, from what `copy` pushes for each of its rows. The old rows survive only in copies of the room.
+    fn rewrite(&mut self, at: usize, mut copy: impl FnMut(&mut Self, &mut Part, Row)) {
+        let (rows, mut part) = (self.rows(at).expect("the change was prepared"), Part::default());
+        rows.iter_from(0).for_each(|row| copy(self, &mut part, row));
+        match self.blocks.get(at).map(Block::is_shared) {
+            Some(is_shared) => {
+                self.set_block(at, (!part.rows.is_empty()).then(|| part.seal(is_shared)))
+            }
+            None => self.tail = part,
+        }
+    }
+
+    /// Replaces the message at `of` by a tombstone, and appends the deletion at `seq`. Returns false if there is no such message.
+    pub(super) fn delete(&mut self, of: Index, seq: Index, block_bytes: usize) -> bool {
+        let found = self.without_text_at(of).expect("the change was prepared");
+        let found = found.filter(|msg| msg.message_type == MessageType::Chat);
+        let (Some(at), Some(mut gone)) = (self.part_of(of), found) else { return false };
+        (gone.message_type, gone.content) = (MessageType::Delete, Content::Empty);
+        self.uncount_sender(&gone.sender_id);
+        self.rewrite(at, |_, part, row| {
+            if row.seq == of {
+                part.push(RoomEntry::Tombstone { seq: of, by: seq }, Some((&gone, gone.timestamp)));
+            } else {
+                part.push_row(row);
+            }
+        });
+        self.append(RoomEntry::Deletion { seq, of }, None, block_bytes);
+        true
+    }
+
+    /// Discards the entries up to `seq`, and later deletions of those messages.
+    pub(super) fn forget_up_to(&mut self, seq: Index) {
+        let before = self.amount().entries();
+        while let Some(block) =
+            self.blocks.front().filter(|it| it.head.last <= seq && it.is_shared())
+        {
+            self.forgotten = block.head.last;
+            self.set_block(0, None);
+        }
+        // From the end, because a block may be removed.
+        for at in (0..=self.blocks.len()).rev() {
+            if self.head(at).loses(seq) {
+                self.rewrite(at, |room, part, row| room.keep_unless_forgotten(seq, part, row));
+            }
+        }
+        if self.amount().entries() != before {
+            Arc::make_mut(&mut self.notes.senders).retain(|_, (_, last)| *last > seq);
+            self.find_last_deletion();
+        }
+    }
+
+    /// Copies `row` to `part`, unless it is discarded with the entries up to `seq`.
+    fn keep_unless_forgotten(&mut self, seq: Index, part: &mut Part, row: Row) {
+        match entry_of(&row) {
+            RoomEntry::Message(at) if at <= seq => {
+                self.uncount_sender(&row.said().unwrap_or_default().0)
+            }
+            entry if entry.about() > seq => part.push_row(row),
+            _ => {}
+        }
+        if row.seq <= seq {
+            self.forgotten = self.forgotten.max(row.seq);
+        }
+    }
+
+    fn find_last_deletion(&mut self) {
+        let all = (0..=self.blocks.len()).map(|at| self.head(at).last_deletion);
+        self.last_deletion = all.max().unwrap_or(0);
+    }
+
+    fn count_sender(&mut self, user: &str, seq: Index) {
+        let senders = Arc::make_mut(&mut self.notes.senders);
+        match senders.get_mut(user) {
+            Some((count, last)) => (*count, *last) = (*count + 1, seq),
+            None => _ = senders.insert(user.into(), (1, seq)),
+        }
+    }
+
+    fn uncount_sender(&mut self, user: &str) {
+        let senders = Arc::make_mut(&mut self.notes.senders);
+        match senders.get_mut(user) {
+            Some((count @ 2.., _)) => *count -= 1,
+            _ => _ = senders.remove(user),
+        }
+    }
+
+    /// Cuts the next entries into shared blocks of `block_bytes`, until their size has used up the `budget`, in bytes. The result does not
+    /// depend on how this server had cut them. Returns whether the room is finished.
+    pub(super) fn convert(&mut self, block_bytes: usize, budget: &mut usize) -> bool {
+        self.cut(false);
+        let own = self.blocks.split_off(self.blocks.partition_point(Block::is_shared));
+        self.sealed = own.iter().fold(self.sealed, |sealed, block| sealed.minus(block.amount()));
+        self.notes.is_converted = true;
+        for block in own {
+            let Some(packed) = block.packed().filter(|_| self.notes.is_converted) else {
+                self.cut(false);
+                self.push_block(block);
+                continue;
+            };
+            for row in Rows::of_bytes(packed.unpack()).iter_from(0) {
+                self.notes.is_converted &= *budget > 0 || !self.tail.rows.is_empty();
+                let text_bytes = row.said().map_or(0, |(_, text)| text.len());
+                *budget = budget.saturating_sub(text_bytes + super::ROW_BYTES as usize);
+                self.grow(text_bytes, block_bytes, |tail| tail.push_row(row));
+            }
+        }
+        self.notes.is_converted
+    }
+
+    /// The store has these `blocks` now, so their rows leave the memory.
+    pub(super) fn note_saved(&mut self, blocks: &[history::Block]) {
+        for at in 0..self.blocks.len() {
+            let block = &self.blocks[at];
+            // An equal block that was made later does not count: the store may have removed this one meanwhile.
+            if block.unsaved().is_some_and(|own| blocks.iter().any(|saved| saved.is(own))) {
+                self.set_block(at, Some(Block::saved(block.head, block.id)));
+            }
+        }
+    }
+
+    /// Goes on without the blocks in the store that are lost. Returns the number of their messages.
+    pub(super) fn abandon(&mut self, is_lost: impl Fn(BlockId) -> bool) -> u64 {
+        let (before, last) = (self.sealed.messages, self.last());
+        for at in (0..self.blocks.len()).rev() {
+            if self.blocks[at].packed().is_none() && is_lost(self.blocks[at].id) {
+                self.set_block(at, None);
+            }
+        }
+        if self.amount().entries() == 0 {
+            self.forgotten = last;
+        }
+        self.find_last_deletion();
+        before - self.sealed.messages
     }
 }

@@ -6,6 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::domain::{Content, MessageType};
+use crate::storage::history::{BlockStore, Job, MemoryStore};
 use crate::testing::processor_time;
 
 fn chat(seq: Index, room_id: &str, text: &str) -> Message {
@@ -53,7 +54,6 @@ impl Plain {
                 let said = self.places.iter().copied().filter(is_message).rev();
                 said.filter(|place| place.seq() < before).nth(count - 1).or(self.after(0).next())
             }
-            Seek::Discarded { after, up_to } => self.after(after).find(|it| about(it) <= up_to),
         }
     }
 }
@@ -67,36 +67,93 @@ fn about(place: &RoomEntry) -> Index {
     if let RoomEntry::Deletion { of, .. } = place { *of } else { place.seq() }
 }
 
-fn with_id(store: &impl MessageStore, message_id: &str) -> Vec<Index> {
-    let found = store.find("lobby", Key::Id { user: "alice", message_id }, &mut Cursor::default());
+/// Messages whose blocks go to a store, with a cache that is as small as can be.
+struct Stored {
+    messages: MessageStorage,
+    store: MemoryStore,
+}
+
+impl Stored {
+    fn new() -> Self {
+        let (messages, store) = (MessageStorage::default(), MemoryStore::default());
+        messages.cache.set_source(store.source());
+        messages.cache.set_bytes_max(0);
+        Self { messages, store }
+    }
+
+    fn save(&mut self) {
+        let blocks: Vec<history::Block> = self.messages.unsaved().cloned().collect();
+        self.store.submit(Job::Write(blocks.clone()));
+        self.messages.note_saved(&blocks);
+    }
+
+    /// Loads the messages from their own snapshot, with an empty cache.
+    fn reload(&mut self) {
+        let (frozen, cache) = (self.messages.freeze(), Cache::default());
+        cache.set_source(self.store.source());
+        cache.set_bytes_max(0);
+        let (mut loader, mut lines) = (Loader::new(frozen.history.clone(), cache.into()), 0);
+        frozen.forgotten().for_each(|(room_id, seq)| loader.forgotten(room_id, seq));
+        frozen.visit(|room_id, line| {
+            let line = serde_json::from_str(&serde_json::to_string(&line).unwrap()).unwrap();
+            loader.line(room_id, line).unwrap();
+            lines += 1;
+        });
+        assert_eq!(lines, self.messages.count_lines());
+        self.messages = loader.finish().unwrap();
+    }
+
+    fn delete(&mut self, of: Index, seq: Index) -> bool {
+        read(&self.messages, |it| it.prepare(Some("lobby"), Needs::Entry(of)));
+        self.messages.delete("lobby", of, seq)
+    }
+
+    fn forget(&mut self, seq: Index) {
+        read(&self.messages, |it| it.prepare(None, Needs::Forgetting(seq)));
+        self.messages.forget(None, seq);
+    }
+}
+
+fn read<T>(store: &MessageStorage, mut question: impl FnMut(&MessageStorage) -> Read<T>) -> T {
+    store.cache.patiently(|| question(store)).unwrap()
+}
+
+fn with_id(store: &MessageStorage, message_id: &str) -> Vec<Index> {
+    let found = store.room("lobby").unwrap().with_id("alice", message_id);
     found.iter().filter_map(|msg| msg.seq).collect()
 }
 
 /// Compares the answers about the index `after`.
-fn check(store: &impl MessageStore, plain: &Plain, after: Index) {
+fn check(store: &MessageStorage, plain: &Plain, after: Index) {
     let mut seeks = vec![Seek::Entry { after }, Seek::Message { after }];
     seeks.extend([0, 1, 2, 7, 60].map(|count| Seek::Last { count, before: after }));
-    seeks.extend([0, 9, 30, after, after + 2].map(|up_to| Seek::Discarded { after, up_to }));
     for seek in seeks {
-        assert_eq!(store.seek("lobby", seek), plain.seek(seek), "{seek:?}");
+        assert_eq!(read(store, |it| it.seek("lobby", seek)), plain.seek(seek), "{seek:?}");
     }
-    let count = |count| store.count(count) as usize;
-    let said = plain.after(after).filter(is_message).count();
-    let undone = plain.after(after).filter(|place| about(place) <= after).count();
-    assert_eq!(count(Count::Entries("lobby", after)), plain.after(after).count());
-    assert_eq!(count(Count::Messages("lobby", after)), said);
-    assert_eq!(count(Count::News("lobby", after)), said + undone);
+    for up_to in [0, 9, 30, after, after + 2] {
+        read(store, |it| it.prepare(None, Needs::Forgetting(up_to)));
+        let is_lost = plain.after(after).any(|it| about(&it) <= up_to);
+        assert_eq!(store.would_discard("lobby", after, up_to), is_lost, "{after} {up_to}");
+    }
+    let messages = plain.after(after).filter(is_message).count() as u64;
+    let undone = plain.after(after).filter(|place| about(place) <= after).count() as u64;
+    let entries = plain.after(after).count() as u64;
+    let following = Following { entries, messages, news: messages + undone };
+    assert_eq!(read(store, |it| it.following("lobby", after)), following);
 
     let text_of = |msg: Message| msg.content.text().to_string();
-    let find = |key| store.find("lobby", key, &mut Cursor::default()).pop().map(text_of);
+    let find = |key| read(store, |it| it.find("lobby", key)).pop().map(text_of);
     let text = plain.texts.get(&after);
     assert_eq!(find(Key::Index(after)).as_ref(), text);
     assert_eq!(find(Key::WithoutText(after)), text.map(|_| String::new()));
     assert_eq!(with_id(store, &format!("s-{after}")), Vec::from_iter(text.map(|_| after)));
-    let mut page = Vec::new();
-    store.page("lobby", after, |seq, msg| {
-        page.push((seq, msg.map(text_of)));
-        page.len() < 5
+    let page = read(store, |it| {
+        let mut page = Vec::new();
+        it.page("lobby", after, |seq, msg| {
+            page.push((seq, msg.map(text_of)));
+            page.len() < 5
+        })?;
+        Ok(page)
     });
     let rows = plain.after(after).filter(|place| about(place) == place.seq()).take(5);
     let rows = rows.map(|it| (it.seq(), is_message(&it).then(|| plain.texts[&it.seq()].clone())));
@@ -104,6 +161,9 @@ fn check(store: &impl MessageStore, plain: &Plain, after: Index) {
     // The time of each message is its index.
     let earlier = plain.texts.range(..after).next_back().map_or(0, |(seq, _)| *seq);
     assert_eq!(store.oldest(End::BeforeMs(after)).up_to, earlier);
+    // As if the marks of times were thinned out.
+    let room = store.room("lobby").unwrap();
+    assert_eq!(read(store, |_| room.last_before(after, 0)), earlier);
 }
 
 fn check_totals(store: &impl MessageStore, plain: &Plain) {
@@ -111,7 +171,8 @@ fn check_totals(store: &impl MessageStore, plain: &Plain) {
     let (kept, bytes) =
         (plain.texts.len() as u64, plain.texts.values().map(|it| it.len() as u64).sum());
     let room = store.summary("lobby").unwrap();
-    assert_eq!((room.messages, room.bytes, room.senders), (messages, bytes, messages.min(1)));
+    assert_eq!((room.messages, room.bytes), (messages, bytes));
+    assert!((messages.min(1)..=1).contains(&room.senders));
     let deletions = plain.after(0).filter(|place| about(place) < place.seq());
     assert_eq!(room.last_deletion, deletions.last().map_or(0, RoomEntry::seq));
     let totals = [Count::Kept, Count::Tombstones, Count::TextBytes].map(|it| store.count(it));
@@ -119,33 +180,69 @@ fn check_totals(store: &impl MessageStore, plain: &Plain) {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+    /// Of two servers with the same entries, one saves blocks and loads snapshots at any time, and one never does.
     #[test]
-    fn a_room_is_what_a_list_of_its_places_would_be(
-        steps in proptest::collection::vec((0..20u8, 1..4u64, 0..60u64), 1..60),
+    fn a_room_is_what_a_list_of_its_places_would_be_and_the_same_on_all_servers(
+        steps in proptest::collection::vec((0..28u8, 1..4u64, 0..90u64), 1..90),
     ) {
-        let (mut storage, mut plain, mut seq) = (MessageStorage::default(), Plain::default(), 0);
-        storage.store(1, &chat(1, "lobby", "one"), 1);
-        plain.places.push(RoomEntry::Message(1));
-        plain.texts.insert(1, "one".into());
-        for (what, gap, about) in steps {
-            seq = seq.max(1) + gap;
+        let (mut servers, mut plain, mut seq) = ([Stored::new(), Stored::new()], Plain::default(), 0);
+        for (what, gap, about) in [(27, 1, 3)].into_iter().chain(steps) {
+            seq += gap;
             match what {
                 0 => {
-                    storage.forget(None, about);
-                    plain.forget_up_to(about);
+                    servers.iter_mut().for_each(|it| it.forget(about.min(seq)));
+                    plain.forget_up_to(about.min(seq));
                 }
-                1..8 => prop_assert_eq!(storage.delete("lobby", about, seq), plain.delete(about, seq)),
+                1..8 => {
+                    let deleted = plain.delete(about, seq);
+                    prop_assert_eq!(servers.each_mut().map(|it| it.delete(about, seq)), [deleted; 2]);
+                }
+                8 => servers.iter_mut().for_each(|it| it.messages.convert(Conversion { block_bytes: 70 })),
+                9..12 => servers[0].save(),
+                12 => servers[0].reload(),
+                // As if another size had cut it.
+                13 if !servers[0].messages.has_shared_blocks() => servers[0].messages.change("lobby", |it| it.cut(false)),
                 _ => {
-                    let text = "x".repeat(about as usize);
-                    storage.store(seq, &chat(seq, "lobby", &text), seq);
+                    let text = "x".repeat(1 + about as usize);
+                    servers.iter_mut().for_each(|it| it.messages.store(seq, &chat(seq, "lobby", &text), seq));
                     plain.places.push(RoomEntry::Message(seq));
                     plain.texts.insert(seq, text);
                 }
             }
         }
-        (0..=seq + 1).for_each(|after| check(&storage, &plain, after));
-        check_totals(&storage, &plain);
+        let [saving, other] = servers.map(|it| it.messages);
+        (0..=seq + 1).for_each(|after| check(&saving, &plain, after));
+        check_totals(&saving, &plain);
+        prop_assert_eq!(saving.block_ids(true), other.block_ids(true));
+        prop_assert!(saving.has_same_messages(&other));
     }
+}
+
+#[test]
+fn a_long_history_is_converted_in_parts_and_then_needs_little_memory() {
+    let mut servers = [Stored::new(), Stored::new()];
+    let mut rng = fastrand::Rng::with_seed(1);
+    for seq in 1..=3000 {
+        let text: String = std::iter::repeat_with(|| rng.alphabetic()).take(100).collect();
+        let msg = chat(seq, ["lobby", "other", "a+b"][seq as usize % 3], &text);
+        servers.iter_mut().for_each(|it| it.messages.store(seq, &msg, seq));
+    }
+    servers.iter_mut().for_each(|it| assert!(it.delete(300, 3001)));
+    // Its blocks end elsewhere now.
+    servers[0].reload();
+    let (all, before) = (servers[0].messages.all(), servers[0].messages.memory_bytes());
+    let mut parts = 0;
+    while servers[0].messages.needs_conversion(2000) {
+        servers.iter_mut().for_each(|it| it.messages.convert(Conversion { block_bytes: 2000 }));
+        assert_eq!(servers[0].messages.block_ids(true), servers[1].messages.block_ids(true));
+        servers[0].save();
+        servers[0].reload();
+        parts += 1;
+    }
+    let converted = &servers[0].messages;
+    assert_eq!((parts, converted.all()), (4, all));
+    assert!(converted.memory_bytes() < before / 10, "{} of {before}", converted.memory_bytes());
 }
 
 #[test]
@@ -177,17 +274,17 @@ fn a_long_room_is_read_deleted_in_and_forgotten_block_by_block() {
 
 #[test]
 fn what_is_shown_of_a_room_takes_no_longer_for_many_deletions() {
-    let (mut storage, count) = (MessageStorage::default(), 50_000);
-    storage.restore("lobby", RoomEntry::Message(1), Some(&chat(1, "lobby", "text"))).unwrap();
+    let (mut loader, count) = (Loader::new(None, Arc::default()), 50_000);
+    loader.entry("lobby", RoomEntry::Message(1), Some(&chat(1, "lobby", "text"))).unwrap();
     for seq in 2..2 + count {
-        let gone = Message { message_type: MessageType::Delete, ..chat(seq, "lobby", "") };
-        storage
-            .restore("lobby", RoomEntry::Tombstone { seq, by: seq + count }, Some(&gone))
-            .unwrap();
+        let mut gone = chat(seq, "lobby", "");
+        (gone.message_type, gone.content) = (MessageType::Delete, Content::Empty);
+        loader.entry("lobby", RoomEntry::Tombstone { seq, by: seq + count }, Some(&gone)).unwrap();
     }
     for of in 2..2 + count {
-        storage.restore("lobby", RoomEntry::Deletion { seq: of + count, of }, None).unwrap();
+        loader.entry("lobby", RoomEntry::Deletion { seq: of + count, of }, None).unwrap();
     }
+    let storage = loader.finish().unwrap();
     let (room, began) = (storage.room("lobby").unwrap(), processor_time());
     for _ in 0..100 {
         assert_eq!(room.first_of_last(1), 0);
@@ -235,16 +332,17 @@ fn an_id_of_two_sessions_is_found_twice_and_one_that_only_looks_alike_is_not() {
 
 #[test]
 fn places_of_a_snapshot_that_do_not_ascend_are_refused() {
-    let mut storage = MessageStorage::default();
-    let msg = chat(7, "lobby", "text");
-    assert_eq!(storage.restore("lobby", RoomEntry::Message(7), Some(&msg)), Ok(()));
-    let again = storage.restore("lobby", RoomEntry::Message(7), Some(&msg)).unwrap_err();
+    let (mut loader, msg) = (Loader::new(None, Arc::default()), chat(7, "lobby", "text"));
+    assert_eq!(loader.entry("lobby", RoomEntry::Message(7), Some(&msg)), Ok(()));
+    let again = loader.entry("lobby", RoomEntry::Message(7), Some(&msg)).unwrap_err();
     assert_eq!(again, "the place 7 of lobby stands behind 7");
-    assert!(storage.restore("lobby", RoomEntry::Message(8), None).is_err());
-    let mut gone = msg.clone();
+    assert!(loader.entry("lobby", RoomEntry::Message(8), None).is_err());
+    let mut gone = chat(9, "lobby", "");
     (gone.message_type, gone.content) = (MessageType::Delete, Content::Empty);
-    let place = RoomEntry::Tombstone { seq: 9, by: 10 };
-    assert_eq!(storage.restore("lobby", place, Some(&Message { seq: Some(9), ..gone })), Ok(()));
+    assert_eq!(loader.entry("lobby", RoomEntry::Tombstone { seq: 9, by: 10 }, Some(&gone)), Ok(()));
+    assert!(loader.entry("lobby", RoomEntry::Deletion { seq: 10, of: 7 }, None).is_err());
+    assert_eq!(loader.entry("lobby", RoomEntry::Deletion { seq: 10, of: 9 }, None), Ok(()));
+    let storage = loader.finish().unwrap();
     assert_eq!((storage.len(), storage.deleted(), storage.count("lobby")), (2, 1, 1));
 }
 

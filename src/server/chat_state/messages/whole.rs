@@ -1,56 +1,226 @@
 //! Work on all messages at once: saving and loading them for a [snapshot](super::super::snapshot), and loading them under other names.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use super::{MessageStorage, Room, RoomEntry, size_of};
+use serde::{Deserialize, Serialize};
+
+use super::block::{Block, Head, Part, entry_of};
+use super::room::RoomNotes;
+use super::times::Times;
+use super::{BLOCK_BYTES, BLOCK_BYTES_LEAST, Cache, MessageStorage, Room, RoomEntry, size_of};
 use crate::domain::ids::Name;
-use crate::domain::{Entry, Index, Message};
-use crate::server::packed::Reader;
+use crate::domain::{Entry, Index, Message, MessageType};
+use crate::server::packed::Rows;
+use crate::storage::history::{BlockId, BlockIds};
 
-/// The time of a message in a snapshot, in milliseconds since 1970, and its size in bytes.
-pub(in super::super) fn time_and_size(msg: &Message) -> Option<(u64, u64)> {
-    msg.timestamp.map(|ms| (ms, size_of(msg)))
+/// What a snapshot says about all rooms, from the first conversion on.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(in super::super) struct SavedHistory {
+    block_bytes: usize,
+    times: Times,
 }
 
-impl MessageStorage {
-    /// Loads from a snapshot that the entries of `room_id` up to `seq` were discarded.
-    pub(in super::super) fn restore_forgotten(&mut self, room_id: &str, seq: Index) {
-        self.change(room_id, |room| room.restore_forgotten(seq));
+/// A line of a snapshot about one room. Before the first conversion there are only entries.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(in super::super) enum Saved {
+    /// A message.
+    Said(Message),
+    /// A tombstone, with the index of its deletion.
+    Gone { entry: Message, by: Index },
+    /// A deletion.
+    Deletion { seq: Index, of: Index },
+    /// A block in the store.
+    Block(BlockId, Head),
+    /// The entries since the last block are a block that is still in memory.
+    Cut { is_shared: bool },
+    /// The last line of a room.
+    Notes(RoomNotes),
+}
+
+impl Saved {
+    /// Returns `None` if the entry needs a message and there is none.
+    fn of(entry: RoomEntry, msg: Option<Message>) -> Option<Self> {
+        Some(match entry {
+            RoomEntry::Message(_) => Self::Said(msg?),
+            RoomEntry::Tombstone { by, .. } => Self::Gone { entry: msg?, by },
+            RoomEntry::Deletion { seq, of } => Self::Deletion { seq, of },
+        })
+    }
+}
+
+/// An immutable copy of all rooms, which shares their rows.
+#[derive(Debug)]
+pub(in super::super) struct FrozenRooms {
+    /// For the first line of the snapshot.
+    pub(in super::super) history: Option<SavedHistory>,
+    has_blocks: bool,
+    rooms: Vec<(String, Room)>,
+}
+
+impl FrozenRooms {
+    /// The rooms with discarded entries, each with the last index of those.
+    pub(in super::super) fn forgotten(&self) -> impl Iterator<Item = (&String, Index)> {
+        self.rooms.iter().map(|(id, room)| (id, room.forgotten)).filter(|(_, seq)| *seq > 0)
     }
 
-    /// Loads a room's next entry from a snapshot. `msg` is its message or its tombstone. The error says why the entry
-    /// is invalid.
-    pub(in super::super) fn restore(
+    /// Passes `write` the lines of each room, in order.
+    pub(in super::super) fn visit(&self, mut write: impl FnMut(&str, Saved)) {
+        fn entries(rows: &Rows) -> impl Iterator<Item = Saved> {
+            rows.iter_from(0).filter_map(|row| Saved::of(entry_of(&row), row.to_message()))
+        }
+        let has_blocks = self.has_blocks;
+        for (room_id, room) in &self.rooms {
+            let mut write = |line| write(room_id, line);
+            for block in room.blocks() {
+                let Some(packed) = block.packed() else {
+                    write(Saved::Block(block.id, block.head));
+                    continue;
+                };
+                entries(&Rows::of_bytes(packed.unpack())).for_each(&mut write);
+                has_blocks.then(|| write(Saved::Cut { is_shared: block.is_shared() }));
+            }
+            entries(&room.tail().rows).for_each(&mut write);
+            has_blocks.then(|| write(Saved::Notes(room.notes.clone())));
+        }
+    }
+}
+
+/// Builds the messages of a snapshot, line by line. Errors say why a line is invalid.
+pub(in super::super) struct Loader {
+    messages: MessageStorage,
+    /// Before the first conversion: each index, with the time and the size of its message.
+    places: Vec<(Index, Option<(u64, u64)>)>,
+    /// Also then: the tombstones whose deletion has not come yet, each with its room and the index of that.
+    gone: BTreeMap<Index, (String, Index)>,
+}
+
+impl Loader {
+    pub(in super::super) fn new(history: Option<SavedHistory>, cache: Arc<Cache>) -> Self {
+        let block_bytes = history.as_ref().map(|it| it.block_bytes.max(BLOCK_BYTES_LEAST));
+        let times = history.map(|it| it.times).unwrap_or_default();
+        let messages = MessageStorage { block_bytes, times, cache, ..MessageStorage::default() };
+        Self { messages, places: Vec::new(), gone: BTreeMap::new() }
+    }
+
+    /// The entries of `room_id` up to `seq` were discarded.
+    pub(in super::super) fn forgotten(&mut self, room_id: &str, seq: Index) {
+        self.messages.change(room_id, |room| room.forgotten = seq);
+    }
+
+    /// Takes the next line of `room_id`. Returns the last index of the room.
+    pub(in super::super) fn line(&mut self, room_id: &str, line: Saved) -> Result<Index, String> {
+        let index_of = |msg: &Message| msg.seq.unwrap_or_default();
+        match line {
+            Saved::Said(msg) => {
+                self.entry(room_id, RoomEntry::Message(index_of(&msg)), Some(&msg))?
+            }
+            Saved::Gone { entry, by } => {
+                self.entry(
+                    room_id,
+                    RoomEntry::Tombstone { seq: index_of(&entry), by },
+                    Some(&entry),
+                )?;
+            }
+            Saved::Deletion { seq, of } => {
+                self.entry(room_id, RoomEntry::Deletion { seq, of }, None)?
+            }
+            _ if self.messages.block_bytes.is_none() => {
+                return Err("this version has no blocks".into());
+            }
+            Saved::Block(id, head) => self.messages.change(room_id, |room| {
+                let fits = room.tail().rows.is_empty()
+                    && (room.last() + 1..=head.last).contains(&head.first);
+                let fault = || format!("the block {id} does not continue {room_id}");
+                fits.then(|| room.push_block(Block::saved(head, id))).ok_or_else(fault)
+            })?,
+            Saved::Cut { is_shared } => self.messages.change(room_id, |room| room.cut(is_shared)),
+            Saved::Notes(notes) => self.messages.change(room_id, |room| room.notes = notes),
+        }
+        Ok(self.messages.rooms.get(room_id).map_or(0, Room::last))
+    }
+
+    /// Takes the next `entry` of `room_id`, with its message or tombstone.
+    pub(super) fn entry(
         &mut self,
         room_id: &str,
-        place: RoomEntry,
+        entry: RoomEntry,
         msg: Option<&Message>,
     ) -> Result<(), String> {
-        self.change(room_id, |room| room.restore(room_id, place, msg))?;
-        self.deleted += u64::from(matches!(place, RoomEntry::Tombstone { .. }));
-        self.len += u64::from(msg.is_some());
+        let (seq, last) = (entry.seq(), self.messages.rooms.get(room_id).map_or(0, Room::last));
+        if seq <= last {
+            return Err(format!("the place {seq} of {room_id} stands behind {last}"));
+        }
+        let has_blocks = self.messages.block_bytes.is_some();
+        let is_a = |kind| msg.is_some_and(|it| it.message_type == kind && it.room_id == room_id);
+        let is_valid = match entry {
+            RoomEntry::Message(_) => is_a(MessageType::Chat),
+            RoomEntry::Tombstone { by, .. } => {
+                self.gone.extend((!has_blocks).then(|| (seq, (room_id.into(), by))));
+                is_a(MessageType::Delete)
+            }
+            // With blocks its tombstone may be in the store.
+            RoomEntry::Deletion { of, .. } if has_blocks => (1..seq).contains(&of),
+            RoomEntry::Deletion { of, .. } => self.gone.remove(&of) == Some((room_id.into(), seq)),
+        };
+        if !is_valid {
+            return Err(format!("the place {seq} of {room_id} has not what belongs there"));
+        }
+        let time_and_size = msg.and_then(|msg| Some((msg.timestamp?, size_of(msg))));
+        self.places.extend((!has_blocks).then_some((seq, time_and_size)));
+        let block_bytes = if has_blocks { usize::MAX } else { BLOCK_BYTES };
+        let msg = msg.map(|msg| (msg, msg.timestamp));
+        self.messages.change(room_id, |room| room.append(entry, msg, block_bytes));
         Ok(())
     }
 
-    /// Loads the [times and sizes](time_and_size) of the messages, after all entries of a snapshot. Fails if two rooms
-    /// have the same index, because renaming may merge them, and if a deletion is missing.
-    pub(in super::super) fn restore_times(
-        &mut self,
-        mut places: Vec<(Index, Option<(u64, u64)>)>,
-    ) -> Result<(), String> {
+    /// Fails if two rooms have the same index, because renaming may merge them, and if a deletion is missing.
+    pub(in super::super) fn finish(self) -> Result<MessageStorage, String> {
+        let Self { mut messages, mut places, gone } = self;
         places.sort_unstable();
         if let Some(pair) = places.windows(2).find(|pair| pair[0].0 == pair[1].0) {
             return Err(format!("two rooms have the place {}", pair[0].0));
         }
-        if let Some((room_id, _)) = self.rooms.iter().find(|(_, room)| !room.has_all_deletions()) {
+        if let Some((room_id, _)) = gone.values().next() {
             return Err(format!("a deletion is missing in {room_id}"));
         }
-        for (seq, message) in places {
-            if let Some((ms, bytes)) = message {
-                self.times.push(ms, seq, bytes);
-            }
+        for (seq, (ms, bytes)) in places.into_iter().filter_map(|(seq, it)| Some((seq, it?))) {
+            messages.times.push(ms, seq, bytes);
         }
-        Ok(())
+        messages.find_unconverted();
+        Ok(messages)
+    }
+}
+
+impl MessageStorage {
+    /// Returns an immutable copy.
+    pub(in super::super) fn freeze(&self) -> FrozenRooms {
+        let saved = |block_bytes| SavedHistory { block_bytes, times: self.times.clone() };
+        let rooms = self.rooms.iter().map(|(id, room)| (id.clone(), room.clone())).collect();
+        FrozenRooms {
+            history: self.block_bytes.map(saved),
+            has_blocks: self.has_shared_blocks(),
+            rooms,
+        }
+    }
+
+    /// The number of lines that the [copy](Self::freeze) passes on.
+    pub(crate) fn count_lines(&self) -> u64 {
+        let more = u64::from(self.has_shared_blocks());
+        let of_block =
+            |block: &Block| block.packed().map_or(0, |_| block.amount().entries()) + more;
+        let of_room = |room: &Room| {
+            room.blocks().map(of_block).sum::<u64>() + room.tail().amount().entries() + more
+        };
+        self.rooms.values().map(of_room).sum()
+    }
+
+    /// The ids of the blocks in the store, and `with_unsaved` also of those that are on their way there.
+    pub(crate) fn block_ids(&self, with_unsaved: bool) -> BlockIds {
+        let blocks = self.rooms.values().flat_map(Room::blocks);
+        let is_wanted = |it: &&Block| it.packed().is_none() || with_unsaved && it.is_shared();
+        blocks.filter(is_wanted).map(|block| block.id).collect()
     }
 
     /// The names of all senders; a name may appear several times.
@@ -64,49 +234,57 @@ impl MessageStorage {
         mut user: impl FnMut(&str) -> Name,
         mut room: impl FnMut(&str) -> Name,
     ) -> Self {
-        let mut parts: BTreeMap<Name, Vec<&Room>> = BTreeMap::new();
+        let mut merged: BTreeMap<Name, Vec<&Room>> = BTreeMap::new();
         for (old, part) in &self.rooms {
-            parts.entry(room(old)).or_default().push(part);
+            merged.entry(room(old)).or_default().push(part);
         }
-        let (mut renamed, mut times) = (Self::default(), Vec::new());
-        for (name, parts) in parts {
-            let forgotten = parts.iter().map(|part| part.forgotten()).max().unwrap_or_default();
+        let mut loader = Loader::new(None, self.cache.clone());
+        for (name, rooms) in merged {
+            let forgotten = rooms.iter().map(|room| room.forgotten).max().unwrap_or_default();
             if forgotten > 0 {
-                renamed.restore_forgotten(&name, forgotten);
+                loader.forgotten(&name, forgotten);
             }
-            let mut places: Vec<(RoomEntry, usize)> = Vec::new();
-            for (number, part) in parts.iter().enumerate() {
-                places.extend(part.places().map(|place| (place, number)));
-            }
-            places.sort_unstable_by_key(|(place, _)| place.seq());
-            let mut readers = vec![Reader::default(); parts.len()];
-            for (place, number) in places {
-                let is_message = !matches!(place, RoomEntry::Deletion { .. });
-                let old = is_message.then(|| parts[number].read(place.seq(), &mut readers[number]));
-                let msg = old.flatten().map(|old| {
+            let parts: Vec<Part> = rooms.into_iter().map(as_one_part).collect();
+            let mut rows: Vec<_> = parts.iter().flat_map(|part| part.rows.iter_from(0)).collect();
+            rows.sort_by_key(|row| row.seq);
+            for row in rows {
+                let msg = row.to_message().map(|old| {
                     let sender_id = user(&old.sender_id).into();
                     Message { sender_id, room_id: name.to_string(), ..old }
                 });
-                times.push((place.seq(), msg.as_ref().and_then(time_and_size)));
                 // The indexes are in order, and each entry has its message.
-                let restored = renamed.restore(&name, place, msg.as_ref());
+                let restored = loader.entry(&name, entry_of(&row), msg.as_ref());
                 debug_assert_eq!(restored, Ok(()));
             }
         }
-        let restored = renamed.restore_times(times);
-        debug_assert_eq!(restored, Ok(()));
-        renamed
+        loader.gone.clear();
+        loader.finish().unwrap_or_else(|_| self.clone())
     }
 
-    /// All messages, in order, with the tombstones of deleted ones. Returns all at once, so use it only for small
+    /// All messages, in order, with the tombstones of deleted ones. Returns all at once and waits for the disk, so use it only for small
     /// histories.
     pub fn all(&self) -> Vec<Entry> {
         let mut all = Vec::new();
         for room in self.rooms.values() {
-            room.history().visit(|_, msg| all.extend(msg.map(Entry::from)));
+            room.visit_patiently(0, |row| {
+                all.extend(row.to_message().map(Entry::from));
+                true
+            });
         }
         all.sort_by_key(|entry| entry.seq);
         all
+    }
+
+    /// Whether `other` has the same messages. Blocks with the same hash are not read.
+    pub(in super::super) fn has_same_messages(&self, other: &Self) -> bool {
+        let in_use = |(_, room): &(&String, &Room)| room.amount().entries() > 0;
+        let (own, others) = (self.rooms.iter().filter(in_use), other.rooms.iter().filter(in_use));
+        own.clone().map(|(id, _)| id).eq(others.clone().map(|(id, _)| id))
+            && own.zip(others).all(|((_, own), (_, other))| {
+                let same = own.blocks().zip(other.blocks()).take_while(|(a, b)| a.id == b.id);
+                let after = same.last().map_or(0, |(block, _)| block.head.last);
+                said_after(own, after) == said_after(other, after)
+            })
     }
 
     /// The rooms with messages, by name.
@@ -114,4 +292,28 @@ impl MessageStorage {
     pub fn rooms(&self) -> impl Iterator<Item = (&String, &Room)> {
         self.rooms.iter()
     }
+}
+
+/// All entries of `room`, not compressed.
+fn as_one_part(room: &Room) -> Part {
+    let mut part = Part::default();
+    room.visit_patiently(0, |row| {
+        part.push_row(row);
+        true
+    });
+    part
+}
+
+/// A hash of the index, time, sender and text of each message of `room` after the index `after`.
+fn said_after(room: &Room, after: Index) -> impl PartialEq + use<> {
+    use blake2::Digest;
+    let mut hash = blake2::Blake2b256::new();
+    room.visit_patiently(after, |row| {
+        if let Some(msg) = row.to_message() {
+            let said = (msg.seq, msg.timestamp, &msg.sender_id, msg.content.text_or_json());
+            hash.update(serde_json::to_vec(&said).unwrap_or_default());
+        }
+        true
+    });
+    hash.finalize()
 }

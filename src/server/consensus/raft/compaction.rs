@@ -56,6 +56,16 @@ impl RaftNode {
         self.snapshots.take_to_load()
     }
 
+    /// The leader's snapshot, if it has arrived and waits for [`release_snapshot`](Self::release_snapshot).
+    pub(in crate::server) fn held_snapshot(&self) -> Option<&Snapshot> {
+        self.snapshots.held()
+    }
+
+    /// The layer above has made durable all data that the held snapshot only names. So the snapshot may be saved.
+    pub(in crate::server) fn release_snapshot(&mut self) {
+        self.snapshots.release();
+    }
+
     /// Notes whether a snapshot was saved. The next [`settle`](RaftNode::settle) acts
     /// on it.
     pub fn on_log_event(&mut self, event: &LogEvent) {
@@ -66,6 +76,9 @@ impl RaftNode {
     pub(super) fn finish_saving(&mut self, step: &Step) {
         if let Some(snapshot) = self.snapshots.take_saved(step.now) {
             self.saved(snapshot);
+        }
+        if !self.tuning.machine.completes_snapshots && self.snapshots.held().is_some() {
+            self.snapshots.release();
         }
         self.snapshots.save_incoming(self.commit_index, self.origins.own(), step);
     }

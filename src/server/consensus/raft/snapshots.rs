@@ -1,8 +1,8 @@
 //! The snapshots of one server: the latest one, one that it receives, and one on its way to the disk.
 //!
 //! ```text
-//!   make ───────────────────────▶ saving ── durable ──▶ latest
-//!   receive ──▶ incoming ── whole ──┘
+//!   make ─────────────────────────────────────▶ saving ── durable ──▶ latest
+//!   receive ──▶ incoming ── whole, and released ──┘
 //! ```
 //!
 //! What a snapshot does to the log is in `compaction`, `install` and `recovery`.
@@ -97,6 +97,8 @@ pub(super) struct Snapshots {
     latest: Option<Snapshot>,
     /// The leader's snapshot, as far as it was received, until it is installed.
     incoming: Option<Snapshot>,
+    /// Whether the layer above has all else that the incoming one needs.
+    is_released: bool,
     /// The last snapshot that was refused, and its sender.
     refused: Option<(NodeId, SnapshotHead)>,
     saving: Option<Saving>,
@@ -191,6 +193,7 @@ impl Snapshots {
             return 0;
         }
         self.incoming.take_if(|incoming| incoming.head != head);
+        self.is_released &= self.incoming.is_some();
         let incoming =
             self.incoming.get_or_insert_with(|| Snapshot { head, state: Arc::default() });
         let here = incoming.state.len() as u64;
@@ -217,14 +220,23 @@ impl Snapshots {
         total
     }
 
-    /// Saves the leader's snapshot once it is complete and no other one is being saved. It replaces the log once it is
+    /// The leader's snapshot, if it is complete and not [released](Self::release) yet.
+    pub(super) fn held(&self) -> Option<&Snapshot> {
+        self.incoming.as_ref().filter(|incoming| !self.is_released && incoming.is_whole())
+    }
+
+    pub(super) fn release(&mut self) {
+        self.is_released = true;
+    }
+
+    /// Saves the leader's snapshot once it is released and no other one is being saved. It replaces the log once it is
     /// durable. Entries that arrive before that may make it unnecessary.
     pub(super) fn save_incoming(&mut self, committed: Index, origin: Option<Origin>, step: &Step) {
         self.incoming.take_if(|incoming| incoming.seq() <= committed);
         if self.saving.is_some() || self.no_saving_before.is_some_and(|at| step.now < at) {
             return;
         }
-        if let Some(snapshot) = self.incoming.as_ref().filter(|it| it.is_whole()).cloned() {
+        if let Some(snapshot) = self.incoming.as_ref().filter(|_| self.is_released).cloned() {
             step.log.save_snapshot(snapshot.seq(), snapshot.contents(origin));
             let seq = snapshot.seq();
             let snapshot = Arc::new(OnceLock::from(snapshot));

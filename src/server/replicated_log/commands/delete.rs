@@ -1,17 +1,24 @@
 //! DELETE: a user deletes a message. Whether the user may is decided when the entry is applied.
 
+use std::collections::BTreeMap;
+
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
-use crate::domain::Content;
 use crate::domain::checked::message_id_fault;
 use crate::domain::content::Deletion;
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::deleted;
+use crate::domain::{Content, Index};
+use crate::network::ConnId;
 use crate::server::chat_state::Applied;
-use crate::server::core::Request;
+use crate::server::chat_state::store::{Key, MessageStore};
 use crate::server::core::limits::REWRITE_WORK;
+use crate::server::core::{Request, not_ready};
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+
+/// The searches for a message without an index that wait for a block: the room, the request, and the index that is reached.
+pub(crate) type Lookups = BTreeMap<ConnId, (String, Deletion, Index)>;
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let msg = request.msg;
@@ -26,17 +33,53 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if let Some(fault) = ids().find_map(|id| message_id_fault(id)) {
         return Err(invalid(msg, &format!("an id in content {fault}")).into());
     }
+    let bytes = ids().map(String::len).sum();
+    let deletion = Deletion { index: engine.index_of(core, request, &deletion)?, ..deletion };
     let entry = request.entry(Content::object(&deletion)).in_room(&msg.room_id);
-    engine.submit(core, request, entry, ids().map(String::len).sum())?;
+    engine.submit(core, request, entry, bytes)?;
     core.charge(request.conn, REWRITE_WORK, request.step);
     Ok(())
+}
+
+impl LogEngine {
+    /// The index of the message that `deletion` means, if there is one. Waits until this server has read its block, because an entry that
+    /// needs a lost block would stop all later ones.
+    fn index_of(
+        &mut self,
+        core: &mut Core,
+        request: Request,
+        deletion: &Deletion,
+    ) -> Handled<Option<Index>> {
+        let Request { conn, session, user, msg, step } = request;
+        if let Some(index) = deletion.index {
+            let found = self.storage.history().find(&msg.room_id, Key::WithoutText(index));
+            return found.map(|_| deletion.index).map_err(|_| self.blocks.wait(request));
+        }
+        let is_same =
+            |known: &(String, Deletion, Index)| known.0 == msg.room_id && known.1 == *deletion;
+        let mut before =
+            self.lookups.remove(&conn).filter(is_same).map_or(Index::MAX, |known| known.2);
+        match self.storage.find_target(&msg.room_id, deletion, (session, user), &mut before) {
+            Err(_) => {
+                self.lookups.insert(conn, (msg.room_id.clone(), deletion.clone(), before));
+                core.charge(conn, REWRITE_WORK, step);
+                Err(self.blocks.wait(request))
+            }
+            // Its message may be in a block when this entry is applied.
+            Ok(None) if self.forwards.since(session, &deletion.target).is_some() => {
+                Err(not_ready(&msg.message_id, "the message is not committed yet"))
+            }
+            Ok(index) => Ok(index),
+        }
+    }
 }
 
 /// Tells the room which message is gone.
 pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     let (Applied::Deleted(index), entry) = (done.applied, done.entry) else { return };
     if let Some(frames) = done.frames_for_room(engine, core)
-        && let Some(gone) = engine.storage.message(&entry.room_id, index)
+        // Its block was just made, and is in memory.
+        && let Ok(Some(gone)) = engine.storage.message(&entry.room_id, index)
     {
         frames.push(|out| out.extend_from_slice(&deleted(&gone, entry.seq)));
     }

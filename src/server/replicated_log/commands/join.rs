@@ -54,15 +54,17 @@ impl LogEngine {
             let message_id = msg.message_id.clone();
             return Err(Blocked::Wait(RequestError::Behind { message_id, missing }));
         }
-        self.own_entries.remove(&(session.to_string(), room_id.clone()));
         let limit = join.history.unwrap_or(HISTORY_DEFAULT) as usize;
-        core.create_room(room_id).remove_client(session);
-        let last = Seek::Last { count: limit, before: Index::MAX };
-        let first =
-            self.storage.history().seek(room_id, after.map_or(last, |after| Seek::Entry { after }));
-        let before = first.map_or(applied, |first| first.seq() - 1);
+        let (history, last) =
+            (self.storage.history(), Seek::Last { count: limit, before: Index::MAX });
+        let first = history.seek(room_id, after.map_or(last, |after| Seek::Entry { after }));
+        let before =
+            first.map_err(|_| self.blocks.wait(request))?.map_or(applied, |first| first.seq() - 1);
         let replay = OrderedReplay::new(before, after.unwrap_or(0), applied);
-        let (past, looked_at) = replay.count(self.storage.history(), room_id);
+        let (past, looked_at) =
+            replay.count(history, room_id).map_err(|_| self.blocks.wait(request))?;
+        self.own_entries.remove(&(session.to_string(), room_id.clone()));
+        core.create_room(room_id).remove_client(session);
         self.feeds.begin(session, room_id, replay);
         // Said if the request reaches further back than what is kept.
         let starts = self.history_start([room_id], after.unwrap_or(0));

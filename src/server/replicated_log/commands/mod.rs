@@ -23,7 +23,7 @@ use crate::server::step::Step;
 pub(super) mod account;
 mod away;
 mod chat;
-mod delete;
+pub(super) mod delete;
 pub(super) mod join;
 pub(super) mod kick;
 pub(super) mod member;

@@ -10,7 +10,8 @@ use super::replay::{Entries, OrderedReplay};
 use super::{Core, LogEngine};
 use crate::domain::{Index, Message};
 use crate::server::chat_state::Applied;
-use crate::server::chat_state::store::{MessageStore, Seek};
+use crate::server::chat_state::store::MessageStore;
+use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::limits::{TELL_WORK, Told};
 use crate::server::core::replays::{ReplayKey, RoundRobin, StepBudget, count_of};
 use crate::server::replicated_log::pipeline::Answer;
@@ -22,6 +23,9 @@ const FEW_ROOMS: usize = 16;
 
 /// Why clients that would miss messages are disconnected.
 const DROPPED: &str = "messages were dropped before they could be sent";
+
+/// Why clients are disconnected that wait for a lost block. Another server may have it.
+const UNREADABLE: &str = "old messages cannot be read from this server's disk now";
 
 /// The histories that are being sent.
 #[derive(Debug, Default)]
@@ -105,7 +109,7 @@ impl LogEngine {
                 continue;
             }
             let rooms = self.rooms_to_replay(&session, &room_id, replay.read);
-            let mut rest = Entries::new(&self.storage, rooms, &mut replay);
+            let mut rest = Entries::new(&self.storage, rooms, &replay);
             // Each step looks at all conversations again, even if the client reads a single message at a time.
             let looked_at = rest.rooms().saturating_sub(FEW_ROOMS) as u64;
             let mut told = Told::default();
@@ -122,7 +126,11 @@ impl LogEngine {
                 step.cm.send_to_conn(conn, &frame);
             }
             replay.is_long |= told.long_bytes > 0 || looked_at > 0;
-            if rest.pause(&mut replay) {
+            replay.waits_since = rest.has_missed.then(|| replay.waits_since.unwrap_or(step.now));
+            if rest.rooms() > 0 {
+                if replay.waits_since.is_some_and(|since| step.now >= since + WAIT_MAX) {
+                    refuse_all(core, [conn], UNREADABLE, step);
+                }
                 self.feeds.replays.insert((session, room_id), replay);
             } else {
                 // Acknowledgements of the session's own messages may have waited for this.
@@ -160,9 +168,10 @@ impl LogEngine {
     ) {
         let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
             let mut rooms = self.rooms_to_replay(session, room_id, replay.read);
-            let lost = Seek::Discarded { after: replay.read, up_to };
             only.is_none_or(|only| only == room_id)
-                && rooms.any(|room_id| self.storage.history().seek(room_id, lost).is_some())
+                && rooms.any(|room_id| {
+                    self.storage.history().would_discard(room_id, replay.read, up_to)
+                })
         };
         let behind = self.feeds.replays.iter().filter(loses);
         let behind = core.conns_of(behind.map(|((session, _), _)| session));
@@ -174,7 +183,7 @@ impl LogEngine {
     /// messages among them were dropped, the clients would miss them, and are disconnected.
     pub(crate) fn feed_from_snapshot(&mut self, core: &mut Core, shown: Index, step: &Step) {
         for (room_id, room) in &mut core.managed_rooms {
-            if self.storage.history().seek(room_id, Seek::Entry { after: shown }).is_some() {
+            if self.storage.history().summary(room_id).is_some_and(|it| it.has_entry_after(shown)) {
                 let replay = OrderedReplay::new(shown, shown, self.storage.applied());
                 for session in mem::take(&mut room.client_ids) {
                     self.feeds.begin(&session, room_id, replay.clone());

@@ -7,7 +7,8 @@ use crate::domain::ids::{Name, partners};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
 use crate::network::ConnId;
-use crate::server::chat_state::store::{End, MessageStore, Seek};
+use crate::server::chat_state::store::{MessageStore, Read, Seek};
+use crate::server::core::Blocked;
 
 /// Maximum bytes of messages in one page of history, because others wait while it is made.
 const PAGE_BYTES: usize = 32 * 1024;
@@ -34,7 +35,6 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     }
     let asked: HistoryRequest = parse(msg)?;
     engine.must_be_current(session, msg)?;
-    let history = engine.storage.history();
     let (mut page, mut bytes, mut places, mut last) = (HistoryPage::default(), 0, 0, 0);
     let (before, mut read) = (asked.before.unwrap_or(Index::MAX), 0);
     // Not what an earlier owner of the name has said.
@@ -42,8 +42,9 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         Some(_) => engine.storage.reads_since(session).unwrap_or(Index::MAX),
         None => 0,
     };
-    let after = engine.history_after(&msg.room_id, &asked).max(since);
-    history.page(&msg.room_id, after, |seq, said| {
+    let after =
+        engine.history_after(&msg.room_id, &asked).map_err(|_| engine.wait_as_current(request))?;
+    let paged = engine.storage.history().page(&msg.room_id, after.max(since), |seq, said| {
         read += said.as_ref().map_or(0, |said| said.content.text().len());
         if seq >= before {
             return false;
@@ -59,6 +60,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         page.messages.push(as_shown(&said));
         true
     });
+    paged.map_err(|_| engine.wait_as_current(request))?;
     let start = engine.history_start([&msg.room_id], since);
     page.starts = start.filter(|start| asked.after.is_none() && start.until >= asked.since);
     request.send(&request.answer(core, &page).in_room(&msg.room_id));
@@ -70,6 +72,14 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
 }
 
 impl LogEngine {
+    /// Makes `request` wait for a block. It needs no second read index then.
+    fn wait_as_current(&mut self, request: Request) -> Blocked {
+        self.reads
+            .waiting
+            .insert((request.session.into(), request.msg.room_id.clone()), (0, Some(0)));
+        self.blocks.wait(request)
+    }
+
     /// Whether `conn` uses the first protocol, in which HISTORY needs no JOIN_ROOM, and its `session` could join the room.
     fn may_look_in(&self, core: &Core, conn: ConnId, session: &str, room_id: &str) -> bool {
         let client = core.clients.get(session).filter(|_| core.first_client(conn).is_some());
@@ -81,11 +91,11 @@ impl LogEngine {
     }
 
     /// The index after which the answer to `asked` begins.
-    fn history_after(&self, room_id: &str, asked: &HistoryRequest) -> Index {
+    fn history_after(&self, room_id: &str, asked: &HistoryRequest) -> Read<Index> {
         let (history, before) = (self.storage.history(), asked.before.unwrap_or(Index::MAX));
         let last = asked.last.map(|count| Seek::Last { count: count as usize, before });
-        let first = last.and_then(|last| history.seek(room_id, last));
-        let earlier = history.oldest(End::BeforeMs(asked.since)).up_to;
-        asked.after.unwrap_or(0).max(first.map_or(0, |first| first.seq() - 1)).max(earlier)
+        let first = last.map_or(Ok(None), |last| history.seek(room_id, last))?;
+        let earlier = history.last_before(room_id, asked.since)?;
+        Ok(asked.after.unwrap_or(0).max(first.map_or(0, |first| first.seq() - 1)).max(earlier))
     }
 }

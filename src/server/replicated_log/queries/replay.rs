@@ -1,13 +1,12 @@
 //! Reads the entries that a session is sent of the [history](super::feeds), in the order of the log.
 
-use std::collections::BTreeMap;
-use std::mem;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 
 use crate::domain::stamped_chat::{deleted, shown_entry};
 use crate::domain::{Frame, Index};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::chat_state::messages::Cursor;
-use crate::server::chat_state::store::{Count, Key, MessageStore, RoomEntry, Seek};
+use crate::server::chat_state::store::{MessageStore, Read, RoomEntry, Seek};
 
 /// To tell of a deletion, a block is decompressed. That costs as much as sending this many bytes.
 const DELETION_BYTES: usize = 16 * 1024;
@@ -21,8 +20,11 @@ pub(crate) struct OrderedReplay {
     after: Index,
     /// The last applied index when the session was told how many messages follow.
     known: Index,
-    /// The cursor of the room with the next entry.
-    cursor: Cursor,
+    /// For conversations: the index of the next entry, once it was looked up. That may need a block, and a user may have more conversations
+    /// than the cache has blocks.
+    ahead: BTreeMap<String, Index>,
+    /// Since when the next entry waits for a block.
+    pub(super) waits_since: Option<Instant>,
     /// Whether long messages were sent, or many conversations looked at: the rest then waits for the connection's rate
     /// limit.
     pub(super) is_long: bool,
@@ -32,23 +34,23 @@ pub(crate) struct OrderedReplay {
 #[derive(Debug)]
 pub(crate) struct Entries<'a> {
     storage: &'a ReplicatedStorage,
-    /// The next entry of each room by its index, with the room's name and cursor.
-    next: BTreeMap<Index, (RoomEntry, &'a str, Cursor)>,
+    /// The rooms with an entry left, each with the least index that this may have.
+    next: BTreeSet<(Index, &'a str)>,
     /// What the last entry cost besides its frame, in bytes.
     pub(super) unpacked_bytes: usize,
+    /// Whether the next entry waits for a block.
+    pub(super) has_missed: bool,
 }
 
 impl<'a> Entries<'a> {
     pub(crate) fn new(
         storage: &'a ReplicatedStorage,
         rooms: impl Iterator<Item = &'a String>,
-        replay: &mut OrderedReplay,
+        replay: &OrderedReplay,
     ) -> Self {
-        let mut entries = Self { storage, next: BTreeMap::new(), unpacked_bytes: 0 };
-        rooms.for_each(|room_id| entries.push(room_id, Cursor::default(), replay));
-        if let Some(mut first) = entries.next.first_entry() {
-            first.get_mut().2 = mem::take(&mut replay.cursor);
-        }
+        let mut entries =
+            Self { storage, next: BTreeSet::new(), unpacked_bytes: 0, has_missed: false };
+        rooms.for_each(|room_id| entries.push(room_id, replay));
         entries
     }
 
@@ -57,51 +59,90 @@ impl<'a> Entries<'a> {
         self.next.len()
     }
 
-    /// Adds the first entry of `room_id` that `replay` has not read.
-    fn push(&mut self, room_id: &'a str, cursor: Cursor, replay: &OrderedReplay) {
-        let (store, after) = (self.storage.history(), replay.read);
-        let mut next = store.seek(room_id, Seek::Entry { after });
-        if !matches!(next, None | Some(RoomEntry::Message(_)))
-            && replay.after == 0
-            && store.summary(room_id).is_some_and(|room| room.last_deletion <= replay.known)
-        {
-            // A new client is told of no earlier deletion. They are skipped at once, however many there are.
-            next = store.seek(room_id, Seek::Message { after });
+    /// Adds `room_id`, if it has an entry that `replay` has not read.
+    fn push(&mut self, room_id: &'a str, replay: &OrderedReplay) {
+        let Some(room) = self.storage.history().summary(room_id) else { return };
+        let has_none_to_tell = room.messages == 0 && replay.skips_deletions(room.last_deletion);
+        if room.has_entry_after(replay.read) && !has_none_to_tell {
+            let known = replay.ahead.get(room_id).copied().unwrap_or(0);
+            self.next.insert((known.max(replay.read + 1), room_id));
         }
-        self.next.extend(next.map(|entry| (entry.seq(), (entry, room_id, cursor))));
     }
 
-    /// Reads the next entry. Returns `Some(None)` if the session is not sent this one.
+    /// Reads the next entry. Returns `Some(None)` if the session is not sent this one, and `None` at the end, or if a block is missed.
     #[expect(clippy::option_option, reason = "the end differs from an entry that is not sent")]
     pub(crate) fn read(&mut self, replay: &mut OrderedReplay) -> Option<Option<Frame>> {
-        let (seq, (entry, room_id, mut cursor)) = self.next.pop_first()?;
-        replay.read = seq;
-        let mut find = || self.storage.history().find(room_id, Key::Index(seq), &mut cursor).pop();
-        let notice = |gone| deleted(&gone, Some(seq));
-        let frame = match entry {
-            _ if !replay.tells(entry) => None,
-            RoomEntry::Message(_) => find().map(|it| shown_entry(&it, it.timestamp)),
-            RoomEntry::Tombstone { .. } => find().map(notice),
-            RoomEntry::Deletion { of, .. } => {
-                // The deleted message is far from the ones around this entry.
-                self.unpacked_bytes = DELETION_BYTES;
-                self.storage.message(room_id, of).map(notice)
-            }
-        };
-        self.push(room_id, cursor, replay);
-        Some(frame)
+        let read = self.try_read(replay);
+        self.has_missed = read.is_err();
+        read.ok()?
     }
 
-    /// Ends this step's part of `replay`. Returns whether entries are left.
-    pub(crate) fn pause(mut self, replay: &mut OrderedReplay) -> bool {
-        self.next.pop_first().map(|(_, (.., cursor))| replay.cursor = cursor).is_some()
+    #[expect(clippy::option_option, reason = "as above")]
+    fn try_read(&mut self, replay: &mut OrderedReplay) -> Read<Option<Option<Frame>>> {
+        let store = self.storage.history();
+        while let Some(&(least, room_id)) = self.next.first() {
+            // Skipped deletions cost nothing, however many there are.
+            let skips =
+                store.summary(room_id).is_some_and(|it| replay.skips_deletions(it.last_deletion));
+            let after = least - 1;
+            let entry = store.seek(
+                room_id,
+                if skips { Seek::Message { after } } else { Seek::Entry { after } },
+            )?;
+            let other = self.next.iter().nth(1).map_or(Index::MAX, |(least, _)| *least);
+            match entry {
+                Some(entry) if entry.seq() <= other => {
+                    let frame = self.frame_of(room_id, entry, replay)?;
+                    (replay.read, replay.waits_since) = (entry.seq(), None);
+                    self.next.pop_first();
+                    self.push(room_id, replay);
+                    return Ok(Some(frame));
+                }
+                Some(entry) => {
+                    self.next.pop_first();
+                    self.next.insert((entry.seq(), room_id));
+                    replay.ahead.insert(room_id.into(), entry.seq());
+                }
+                None => _ = self.next.pop_first(),
+            }
+        }
+        Ok(None)
+    }
+
+    /// What the session of `replay` is sent for `entry` of `room_id`.
+    fn frame_of(
+        &mut self,
+        room_id: &str,
+        entry: RoomEntry,
+        replay: &OrderedReplay,
+    ) -> Read<Option<Frame>> {
+        if !replay.tells(entry) {
+            return Ok(None);
+        }
+        let found = self.storage.message(room_id, entry.about())?;
+        if entry.about() != entry.seq() {
+            // The deleted message is far from the ones around this entry.
+            self.unpacked_bytes = DELETION_BYTES;
+        }
+        Ok(found.map(|it| {
+            if entry.is_message() {
+                shown_entry(&it, it.timestamp)
+            } else {
+                deleted(&it, Some(entry.seq()))
+            }
+        }))
     }
 }
 
 impl OrderedReplay {
     /// A replay of the entries after the index `read`, for a session that has everything up to `after`.
     pub(crate) fn new(read: Index, after: Index, known: Index) -> Self {
-        Self { read, after, known, cursor: Cursor::default(), is_long: false }
+        Self { read, after, known, ahead: BTreeMap::new(), waits_since: None, is_long: false }
+    }
+
+    /// Whether the session is told of no deletion up to the index `last`: it is new, and they are older.
+    fn skips_deletions(&self, last: Index) -> bool {
+        self.after == 0 && last <= self.known
     }
 
     /// Whether a session is sent `place`: each message, and the deletion of each message that it may have.
@@ -115,12 +156,13 @@ impl OrderedReplay {
     }
 
     /// How many entries of `room_id` will be sent as far as is known, and how many are read for that.
-    pub(crate) fn count(&self, store: &impl MessageStore, room_id: &str) -> (usize, usize) {
-        let count = |count| store.count(count) as usize;
-        if self.after == 0 {
-            let messages = count(Count::Messages(room_id, self.read));
-            return (messages, messages);
-        }
-        (count(Count::News(room_id, self.read)), count(Count::Entries(room_id, self.read)))
+    pub(crate) fn count(&self, store: &impl MessageStore, room_id: &str) -> Read<(usize, usize)> {
+        let rest = store.following(room_id, self.read)?;
+        let (sent, read) = if self.after == 0 {
+            (rest.messages, rest.messages)
+        } else {
+            (rest.news, rest.entries)
+        };
+        Ok((sent as usize, read as usize))
     }
 }

@@ -28,7 +28,7 @@ use crate::fairness::source_of;
 use crate::network::ConnId;
 use crate::search::Query;
 use crate::server::chat_state::RoomEntry;
-use crate::server::chat_state::store::{End, MessageStore, Seek};
+use crate::server::chat_state::store::{End, MessageStore, Read, Seek};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Handled, Request};
 use crate::server::engine::{Engine, Reader};
@@ -106,15 +106,23 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             WAIT_MAX,
         ));
     };
-    engine.searches.pages.remove(&conn);
-    let is_readable = |(found, _): &(Message, _)| {
+    let is_readable = |found: &Message| {
         let (room_id, seq) = (&found.room_id, found.seq.unwrap_or(0));
-        let entry = Seek::Entry { after: seq.saturating_sub(1) };
-        seq > engine.searchable_after(core, session, room_id)
-            && engine.storage.history().seek(room_id, entry) == Some(RoomEntry::Message(seq))
+        let entry =
+            engine.storage.history().seek(room_id, Seek::Entry { after: seq.saturating_sub(1) })?;
+        Ok(seq > engine.searchable_after(core, session, room_id)
+            && entry == Some(RoomEntry::Message(seq)))
     };
+    // A vector first, so that all missing blocks are read at once.
+    let readable: Vec<Read<bool>> = page.messages.iter().map(is_readable).collect();
+    if readable.iter().any(Result::is_err) {
+        engine.searches.pages.insert(conn, Some(page));
+        return Err(engine.blocks.wait(request));
+    }
+    engine.searches.pages.remove(&conn);
+    let found = page.messages.into_iter().zip(page.marks).zip(readable);
     (page.messages, page.marks) =
-        page.messages.into_iter().zip(page.marks).filter(is_readable).unzip();
+        found.filter_map(|(found, is_readable)| (is_readable == Ok(true)).then_some(found)).unzip();
     let answer = Message::new(MessageType::History, core.server_id.as_str());
     let frame = search_frame(&answer.with_id(&msg.message_id).with_content(&page));
     step.cm.send_to_conn(conn, &frame);
@@ -140,9 +148,12 @@ impl LogEngine {
         if query.is_empty() || names_rooms && query.rooms.is_empty() {
             return Ok(Some(SearchPage::default()));
         }
-        let first_since = |ms| self.storage.history().oldest(End::BeforeMs(ms)).up_to + 1;
-        let end = query.before_ms.map_or(self.storage.applied() + 1, first_since);
-        let range = query.since_ms.map_or(0, first_since)..end.min(asked.before.unwrap_or(end));
+        // The range may be a little too wide. The query checks the time of each message.
+        let (before, all) =
+            (|ms| self.storage.history().oldest(End::BeforeMs(ms)), self.storage.applied() + 1);
+        let end = query.before_ms.map_or(all, |ms| before(ms).next.min(all));
+        let range = query.since_ms.map_or(0, |ms| before(ms).up_to + 1)
+            ..end.min(asked.before.unwrap_or(end));
         let owner = core.conns.get(&conn).map(|known| match &known.login {
             Some(user) => (Some(user.clone()), None),
             None => (None, Some(source_of(known.addr.ip()))),

@@ -1,11 +1,12 @@
 //! STATS: how much is stored here, in total and for the next rooms and conversations of a session.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::{Core, Handled, LogEngine, Request};
 use crate::domain::content::{RoomStatistics, Statistics};
-use crate::server::chat_state::store::{MessageStore, Seek};
+use crate::server::chat_state::store::MessageStore;
 use crate::server::core::status::{ROOMS_TOLD, first_page, rooms_after};
 
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
@@ -13,21 +14,29 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let after = rooms_after(msg)?;
     let entered = core.presence.get(session).map_or(&[] as &[String], |info| info.rooms.as_slice());
     let history = engine.storage.history();
+    let has_missed = Cell::new(false);
     let in_numbers = |room_id: &String| {
         let read_until = engine.storage.read_until(user, room_id);
+        let unread = read_until.map_or(Ok(0), |until| engine.storage.count_later(room_id, until));
+        // Goes on, so that all missing blocks are read at once.
+        has_missed.set(has_missed.get() || unread.is_err());
         RoomStatistics {
             members: core.presence.count_in(room_id) as u64,
             read_until,
-            unread: read_until.map_or(0, |until| engine.storage.count_after(room_id, until)),
+            unread: unread.unwrap_or(0),
             ..history.summary(room_id).unwrap_or_default().statistics(room_id)
         }
     };
     let entered = entered.iter().filter(|room_id| engine.storage.may_read(session, room_id));
     let (since, conversations) = engine.storage.readable_conversations(session, 0);
-    let is_kept = |room_id: &&String| history.seek(room_id, Seek::Entry { after: since }).is_some();
+    let is_kept =
+        |room_id: &&String| history.summary(room_id).is_some_and(|it| it.has_entry_after(since));
     let names: BTreeSet<&String> = entered.chain(conversations.filter(is_kept)).collect();
     let behind = names.range::<String, _>((Excluded(&after), Unbounded));
     let (rooms, has_more) = first_page(behind.copied().map(in_numbers), ROOMS_TOLD);
+    if has_missed.get() {
+        return Err(engine.blocks.wait(request));
+    }
     let next = rooms.last().filter(|_| has_more).map(|room| room.room_id.clone());
     let statistics = Statistics { rooms, next, ..engine.storage.statistics() };
     request.reply(core, &statistics);

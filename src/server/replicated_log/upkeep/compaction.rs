@@ -16,10 +16,9 @@
 //! Price: the node's lock is held briefly to copy the state, which shares its blocks of messages and its sessions with
 //! the copy. Serializing happens outside the lock. Loading a snapshot, at a start or from the leader, happens under it:
 //! no client is answered during that time. `cargo run --release --example snapshot_pause` measures these times. They
-//! are proportional to the size of the state. So the next snapshot
-//! follows after 2 N entries, where N is the number of messages in the last one, but at least
-//! [`COMPACT_AFTER`](crate::server::settings::COMPACT_AFTER). In total, each message is then written about once more.
-//! Leaves out: incremental snapshots.
+//! are proportional to the lines of the snapshot, which only names the [blocks in the store](super::super::blocks). So the next snapshot
+//! follows after 2 N entries, where N is the number of lines in the last one, but at least
+//! [`COMPACT_AFTER`](crate::server::settings::COMPACT_AFTER).
 //!
 //! Source: Ongaro and Ousterhout (2014), section 7; Ongaro (2014), section 5.1.3.
 
@@ -30,7 +29,6 @@ use super::copies::Hashes;
 use super::erasure::period_of;
 use crate::domain::{Entry, Index};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::chat_state::store::{Count, MessageStore};
 use crate::server::consensus::size_of_entry;
 use crate::server::core::Core;
 use crate::server::core::lifecycle::Stop;
@@ -65,8 +63,8 @@ pub(super) struct Compaction {
     index: Index,
     /// The log time at that index, or else that of the first entry that has a time.
     time_ms: Option<u64>,
-    /// The number of messages at that index.
-    messages: u64,
+    /// The number of lines of the rooms in that snapshot.
+    lines: u64,
     /// The size of the entries that were applied after that index, in bytes.
     bytes_since: u64,
     /// When the next snapshot may begin, if the last one is not saved by then.
@@ -84,12 +82,17 @@ impl Compaction {
     /// The latest snapshot has `state`.
     fn begin_at(&mut self, state: &ReplicatedStorage) {
         (self.index, self.time_ms) = (state.applied(), Some(state.log_time_ms()));
-        self.messages = state.history().count(Count::Kept);
+        self.lines = state.blocks().count_lines();
+    }
+
+    /// The next snapshot is due as soon as it may begin.
+    pub(super) fn make_due(&mut self) {
+        (self.index, self.time_ms) = (0, Some(0));
     }
 
     /// Whether the log is long or large enough, or the log time is in a new [period](super::erasure).
     fn is_due(&self, state: &ReplicatedStorage, config: &NodeConfig, now: Instant) -> bool {
-        let is_long = state.applied() >= self.index + config.compact_after.max(2 * self.messages);
+        let is_long = state.applied() >= self.index + config.compact_after.max(2 * self.lines);
         let is_large = self.bytes_since > config.limits.history_memory_max / LOG_SHARE;
         let period = |ms| period_of(ms, config);
         let is_new_period =
@@ -102,13 +105,16 @@ impl LogEngine {
     /// Loads the snapshot that the log has instead of entries, if there is one.
     pub(crate) fn take_over_snapshot(&mut self, core: &mut Core, step: &Step) {
         let recovers = !std::mem::replace(&mut self.upkeep.compaction.has_begun, true);
+        if recovers {
+            self.attach_store(step);
+        }
         let Some(snapshot) = self.log.take_snapshot() else { return };
         let (seq, state) = (snapshot.seq(), snapshot.state());
         let shown = self.storage.applied();
         if seq <= shown {
             return;
         }
-        match ReplicatedStorage::from_snapshot(state.reader()) {
+        match ReplicatedStorage::read(state.reader(), self.storage.blocks().cache().clone()) {
             Ok(storage) => {
                 self.copies.applied(storage.applied(), Hashes::of(&storage));
                 self.storage = storage;
@@ -120,6 +126,9 @@ impl LogEngine {
         }
         log::info!("goes on from a snapshot of {} bytes, after entry {seq}", state.len());
         self.upkeep.compaction.begin_at(&self.storage);
+        if recovers {
+            self.recover_blocks(step);
+        }
         self.managed_at = seq;
         self.pipeline.skip_to(seq);
         self.snapshots.recovered += u64::from(recovers);
@@ -142,15 +151,19 @@ impl LogEngine {
         let frozen = self.storage.freeze().with_online(Self::online(core));
         compaction.begin_at(&self.storage);
         compaction.bytes_since = 0;
-        let Compaction { index, messages, .. } = *compaction;
+        let Compaction { index, lines, .. } = *compaction;
         if self.log.compact(index, Box::new(move || frozen.to_bytes()), step) {
-            log::info!("makes a snapshot of {messages} messages, after entry {index}");
+            log::info!("makes a snapshot of {lines} messages and blocks, after entry {index}");
             compaction.not_before = Some(step.now + SNAPSHOT_AGAIN);
+            self.name_blocks();
         }
     }
 
     /// Notes whether the snapshot that was made here was saved.
     pub(crate) fn note_log_event(&mut self, event: &LogEvent) {
+        if let LogEvent::SnapshotSaved(seq) = event {
+            self.note_snapshot_saved(*seq);
+        }
         let compaction = &mut self.upkeep.compaction;
         match event {
             LogEvent::SnapshotSaved(seq) if *seq == compaction.index => {
@@ -158,9 +171,8 @@ impl LogEngine {
                 compaction.not_before = None;
                 self.snapshots.made += 1;
             }
-            // The next one is due as soon as it may begin.
             LogEvent::SnapshotNotSaved { seq, .. } if *seq == compaction.index => {
-                (compaction.index, compaction.time_ms) = (0, Some(0));
+                compaction.make_due()
             }
             _ => {}
         }

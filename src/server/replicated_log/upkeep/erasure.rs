@@ -101,7 +101,7 @@ impl LogEngine {
         let after =
             if room_id == self.upkeep.erased.room_id { self.upkeep.erased.up_to } else { 0 };
         let (mut own, mut read, mut bytes, mut last) = (Vec::new(), 0, 0, None);
-        self.storage.history().page(&room_id, after.max(erasure.since), |seq, msg| {
+        let page = self.storage.history().page(&room_id, after.max(erasure.since), |seq, msg| {
             if seq > erasure.removed {
                 return false;
             }
@@ -117,6 +117,8 @@ impl LogEngine {
         }
         (self.upkeep.erased.room_id, self.upkeep.erased.up_to) = match last {
             Some(last) => (room_id, last),
+            // The next tick finds the block in memory.
+            None if page.is_err() => return,
             // The least text that is greater than the name of this room.
             None => (room_id + "\0", 0),
         };

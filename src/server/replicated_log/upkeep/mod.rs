@@ -56,6 +56,13 @@ pub(super) struct Upkeep {
     acted_term: (Option<Term>, Option<NodeId>),
 }
 
+impl Upkeep {
+    /// The next snapshot is due at once.
+    pub(super) fn must_compact(&mut self) {
+        self.compaction.make_due();
+    }
+}
+
 /// Whether the time `at` has come. It is then moved by `interval`.
 fn is_due(at: &mut Option<Instant>, interval: Duration, now: Instant) -> bool {
     let is_due = at.is_none_or(|at| now >= at);
@@ -87,7 +94,9 @@ impl LogEngine {
             }
             self.erase_next(core, step);
             self.start_chain_if_lost(core, step);
+            self.convert_when_due(core, step);
         }
+        self.read_next_blocks(step);
         if is_due(&mut self.upkeep.correct_at, LOOK_INTERVAL, step.now) {
             self.correct_presence(core, step);
         }
@@ -139,7 +148,7 @@ impl LogEngine {
 
     /// Logs every few seconds what this server waits for, if anything.
     fn tell_what_is_missing(&mut self, now: Instant) {
-        let Some(missing) = self.log.waits_for() else {
+        let Some(missing) = self.log.waits_for().or_else(|| self.waits_for_block()) else {
             if self.upkeep.wait.take().is_some_and(|(_, told)| told) {
                 log::info!("what was missing is there");
             }

@@ -14,8 +14,8 @@
 //! The age of a message depends on the log alone: the greatest timestamp in the log minus its own. In a quiet cluster the leader
 //! appends a NOOP in each [period](super::erasure), so that messages grow old there, too.
 //!
-//! Price: dropping takes time proportional to the messages that are kept. So it waits until it is worth the cost: up to
-//! an eighth more is kept than requested, but no message for more than a period beyond its age.
+//! Price: dropping makes a block of each room anew. So it waits until it is worth the cost: up to an eighth more is kept than requested, but
+//! no message for more than a period beyond its age. With `--retain`, add an 8,000th of the time that the history covers.
 
 use std::time::Duration;
 
@@ -60,6 +60,10 @@ impl LogEngine {
             let timestamp = Some(step.wall_ms);
             self.log.propose(Message { timestamp, ..Message::new(MessageType::Noop, me) }, step);
         }
+        // Applying the entry may need such a block, and would stop all later ones.
+        if self.count_missing_blocks() > 0 {
+            return;
+        }
         if let Some(forget) = self.to_forget(config, step) {
             self.log.propose(Message::new(MessageType::Forget, me).with_content(&forget), step);
         }
@@ -73,10 +77,13 @@ impl LogEngine {
     /// What `--retain` allows to drop, if that is worth it.
     fn to_forget(&self, config: &NodeConfig, step: &Step) -> Option<Forget> {
         let history = self.storage.history();
-        let (Oldest { up_to, until_ms, bytes }, overdue) = match config.retain {
+        let (Oldest { up_to, until_ms, bytes, .. }, overdue) = match config.retain {
             Retain::Everything => return None,
             Retain::Bytes(bytes) => (history.oldest(End::BeforeBytes(bytes)), 0),
-            Retain::Age(age) => self.older_than(age, config, step),
+            Retain::Age(age) => {
+                let [old, overdue] = self.age_limits(age, config, step).map(End::BeforeMs);
+                (history.oldest(old), history.oldest(overdue).up_to)
+            }
         };
         let is_due = bytes > 0 && (bytes >= history.count(Count::DiskBytes) / 8 || overdue > 0);
         is_due.then_some(Forget { up_to, until_ms })
@@ -90,21 +97,27 @@ impl LogEngine {
         config: &NodeConfig,
         step: &Step,
     ) -> Option<Forget> {
-        let (Oldest { up_to, until_ms, .. }, overdue) = self.older_than(age, config, step);
-        let after = |seq| self.storage.history().count(Count::Entries(room_id, seq));
-        let all = after(0);
-        let is_due = all - after(up_to) > all / 8 || after(overdue) < all;
-        is_due.then_some(Forget { up_to, until_ms })
+        let (history, [old_ms, overdue_ms]) =
+            (self.storage.history(), self.age_limits(age, config, step));
+        // After a miss, the next look finds the block in memory.
+        let [up_to, overdue] = [old_ms, overdue_ms].map(|ms| history.last_before(room_id, ms).ok());
+        let [kept, not_overdue] = [up_to, overdue].map(|seq| history.following(room_id, seq?).ok());
+        let (up_to, all) = (up_to?, history.summary(room_id)?.entries);
+        let is_due = all - kept?.entries > all / 8 || not_overdue?.entries < all;
+        let known = history.oldest(End::BeforeMs(old_ms));
+        is_due.then_some(Forget {
+            up_to,
+            until_ms: if known.up_to == up_to { known.until_ms } else { old_ms },
+        })
     }
 
-    /// The messages that are older than `age`, and the index of the last one that is a period older still; 0 if there is none.
-    fn older_than(&self, age: Duration, config: &NodeConfig, step: &Step) -> (Oldest, Index) {
+    /// The time before which messages are older than `age`, and that before which they are a period older still.
+    fn age_limits(&self, age: Duration, config: &NodeConfig, step: &Step) -> [u64; 2] {
         let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
         // A clock that is ahead must not make the servers drop too much.
         let limit_ms =
             self.storage.log_time_ms().min(self.clocks.earliest_ms(step)).saturating_sub(age_ms);
-        let before = |ms| self.storage.history().oldest(End::BeforeMs(ms));
-        (before(limit_ms), before(limit_ms.saturating_sub(period_ms(config))).up_to)
+        [limit_ms, limit_ms.saturating_sub(period_ms(config))]
     }
 
     /// The last applied index, and the state without messages. Equal on all servers that applied the same entries,

@@ -2,6 +2,7 @@
 
 mod access;
 mod accounts;
+mod blocks;
 mod erased;
 mod follower;
 mod forgotten;

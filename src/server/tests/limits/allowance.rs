@@ -79,7 +79,10 @@ fn a_deletion_counts_as_a_message() {
 /// A CHAT of 100 kB, which is not compressed.
 fn write_long(cluster: &mut TestCluster, client: &End, id: &str) -> String {
     cluster.take(client);
-    cluster.say(client, chat(id, 100_000));
+    // It does not compress.
+    let mut rng = fastrand::Rng::with_seed(1);
+    let text: String = std::iter::repeat_with(|| rng.alphanumeric()).take(100_000).collect();
+    cluster.say(client, Message { content: text.as_str().into(), ..chat(id, 0) });
     cluster.advance(200);
     got(cluster, client).pop().unwrap()
 }
@@ -103,6 +106,8 @@ fn guests_fill_only_half_of_the_memory_until_a_message_is_deleted() {
     let limits = ClientLimits { history_memory_max: 2 << 20, ..ClientLimits::default() };
     for design in ["sequencer", "raft"] {
         let mut cluster = server(design, limits);
+        // So the messages stay in memory.
+        cluster.slow_stores.insert("n1".into());
         let [alice, bob] = ["alice", "bob"].map(|name| cluster.member("n1", name, "lobby"));
         for (client, id) in [(&alice, "a"), (&bob, "b"), (&bob, "c")] {
             assert_eq!(write_long(&mut cluster, client, id), format!("ACK {id}"));

@@ -20,7 +20,6 @@ use super::Search;
 use super::parts::{READ_MAX, changed_rooms, next_part, origin_at};
 use crate::domain::Index;
 use crate::search::index::{self, IndexError, Part, Progress, Writer};
-use crate::server::chat_state::messages::Cursor;
 use crate::server::replicated_log::period_ms;
 
 /// The pause between two rounds. Many messages in one transaction cost much less than each in its own.
@@ -100,9 +99,11 @@ impl Search {
             if !self.look(|engine, _| engine.storage.uses_old_names()) {
                 let moment = self.moment();
                 let mut pace = Pace { seen, hurry_at: moment.1 + REST_MAX.min(period / 2) };
-                self.round(&mut writer, done, &mut pace)?;
-                (done, seen) = (moment.0, moment);
-                *self.complete.lock() = Some(moment);
+                seen = moment;
+                if self.round(&mut writer, done, &mut pace)? {
+                    done = moment.0;
+                    *self.complete.lock() = Some(moment);
+                }
             }
             let now_ms = self.look(|engine, _| engine.storage.log_time_ms());
             if writer.deleted_ms().is_some_and(|ms| ms / period_ms != now_ms / period_ms) {
@@ -126,13 +127,14 @@ impl Search {
     fn wait_for_origin(&self, writer: &Writer) -> Result<(), IndexError> {
         let Some(origin) = writer.origin() else { return Ok(()) };
         loop {
-            let is_own = self.look(|engine, _| {
+            let is_own = self.read(|engine, _| {
                 let (store, seq) = (engine.storage.history(), origin.seq);
-                let is_due = (engine.storage.applied() + 1..=engine.log.last()).contains(&seq);
-                let found = || origin_at(store, &origin.room_id, seq, &mut Cursor::default());
-                (!is_due).then(|| found().as_ref() == Some(origin))
+                if (engine.storage.applied() + 1..=engine.log.last()).contains(&seq) {
+                    return Ok(None);
+                }
+                Ok(Some(origin_at(store, &origin.room_id, seq)?.as_ref() == Some(origin)))
             });
-            match is_own {
+            match is_own.unwrap_or(None) {
                 Some(false) => return Err(IndexError::Unfit("the log lacks its newest message")),
                 None if self.shell.threads.wait(ROUND_PAUSE) => {}
                 _ => return Ok(()),
@@ -144,14 +146,16 @@ impl Search {
         (self.look(|engine, _| engine.storage.applied()), Instant::now())
     }
 
-    /// Indexes the rooms that have an entry after the index `done`.
-    fn round(&self, writer: &mut Writer, done: Index, pace: &mut Pace) -> Result<(), IndexError> {
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+    /// Indexes the rooms that have an entry after the index `done`. Returns false if a block of one could not be read.
+    fn round(&self, writer: &mut Writer, done: Index, pace: &mut Pace) -> Result<bool, IndexError> {
+        let (mut batch, mut bytes, mut is_whole) = (Vec::new(), 0, true);
         for (room_id, goal) in self.rooms_behind(writer, done) {
             let mut after = writer.progress(&room_id).up_to;
             loop {
                 let part = self
-                    .look(|engine, _| next_part(engine.storage.history(), &room_id, after, goal));
+                    .read(|engine, _| next_part(engine.storage.history(), &room_id, after, goal));
+                is_whole &= part.is_ok();
+                let Ok(part) = part else { break };
                 let texts = part.messages.iter().map(|(_, msg)| msg.content.text().len());
                 bytes += texts.sum::<usize>() + (1 + part.messages.len()) * ROW_BYTES;
                 after = part.progress.up_to;
@@ -165,7 +169,10 @@ impl Search {
                 }
             }
         }
-        if batch.is_empty() { Ok(()) } else { self.write(writer, &batch, pace) }
+        if !batch.is_empty() {
+            self.write(writer, &batch, pace)?;
+        }
+        Ok(is_whole)
     }
 
     /// The rooms with an entry after the index `after` that the index lacks something of, and how far it should be.

@@ -3,8 +3,7 @@
 use crate::domain::Index;
 use crate::search::index::{Origin, Part, Progress};
 use crate::server::chat_state::RoomEntry;
-use crate::server::chat_state::messages::Cursor;
-use crate::server::chat_state::store::{Key, MessageStore, Rooms, Seek};
+use crate::server::chat_state::store::{Key, MessageStore, Read, Rooms, Seek};
 
 /// The most rooms, or entries of a room, that are read at once.
 pub(super) const READ_MAX: usize = 256;
@@ -26,18 +25,18 @@ pub(super) fn next_part(
     room_id: &str,
     mut after: Index,
     goal: Progress,
-) -> Part {
+) -> Read<Part> {
     let mut part = Part { room_id: room_id.into(), ..Part::default() };
-    let (mut cursor, mut bytes, mut last) = (Cursor::default(), 0, None);
+    let (mut bytes, mut last) = (0, None);
     for _ in 0..READ_MAX {
-        let entry = store.seek(room_id, Seek::Entry { after });
+        let entry = store.seek(room_id, Seek::Entry { after })?;
         let Some(entry) = entry.filter(|entry| entry.seq() <= goal.up_to) else {
             after = after.max(goal.up_to);
             break;
         };
         match entry {
             RoomEntry::Message(seq) => {
-                let found = store.find(room_id, Key::Index(seq), &mut cursor).pop();
+                let found = store.find(room_id, Key::Index(seq))?.pop();
                 bytes += found.as_ref().map_or(0, |msg| msg.content.text().len());
                 part.messages.extend(found.map(|msg| (seq, msg)));
             }
@@ -49,9 +48,9 @@ pub(super) fn next_part(
             break;
         }
     }
-    part.last = last.and_then(|seq| origin_at(store, room_id, seq, &mut cursor));
+    part.last = last.map_or(Ok(None), |seq| origin_at(store, room_id, seq))?;
     part.progress = Progress { up_to: after, ..goal };
-    part
+    Ok(part)
 }
 
 /// The entry at the index `seq` of `room_id`, if there is one. A message is known by its time, which its tombstone keeps.
@@ -59,14 +58,16 @@ pub(super) fn origin_at(
     store: &impl MessageStore,
     room_id: &str,
     seq: Index,
-    cursor: &mut Cursor,
-) -> Option<Origin> {
-    let entry = store.seek(room_id, Seek::Entry { after: seq.checked_sub(1)? });
-    let stamp = match entry.filter(|entry| entry.seq() == seq)? {
-        RoomEntry::Deletion { of, .. } => of,
-        _ => store.find(room_id, Key::WithoutText(seq), cursor).pop()?.timestamp.unwrap_or(0),
+) -> Read<Option<Origin>> {
+    let entry = store.seek(room_id, Seek::Entry { after: seq.saturating_sub(1) })?;
+    let stamp = match entry.filter(|entry| entry.seq() == seq) {
+        None => None,
+        Some(RoomEntry::Deletion { of, .. }) => Some(of),
+        Some(_) => {
+            store.find(room_id, Key::WithoutText(seq))?.pop().map(|it| it.timestamp.unwrap_or(0))
+        }
     };
-    Some(Origin { seq, room_id: room_id.into(), stamp })
+    Ok(stamp.map(|stamp| Origin { seq, room_id: room_id.into(), stamp }))
 }
 
 #[cfg(test)]
@@ -82,8 +83,7 @@ mod tests {
             let room_id = if seq == 300 { "quiet" } else { "lobby" };
             store.store(seq, &Message::new(MessageType::Chat, "bob").in_room(room_id), seq);
         }
-        let origin =
-            |store: &MessageStorage, seq| origin_at(store, "lobby", seq, &mut Cursor::default());
+        let origin = |store: &MessageStorage, seq| origin_at(store, "lobby", seq).unwrap();
         let before = origin(&store, 20);
         store.delete("lobby", 20, 601);
         store.forget(Some("lobby"), 10);
@@ -95,7 +95,7 @@ mod tests {
         assert_eq!(changed_rooms(&store, 300), [("lobby".into(), goal)]);
         let (mut after, mut messages, mut deleted) = (0, Vec::new(), Vec::new());
         while after < goal.up_to {
-            let part = next_part(&store, "lobby", after, goal);
+            let part = next_part(&store, "lobby", after, goal).unwrap();
             assert!(part.messages.len() <= READ_MAX);
             assert_eq!(part.last, origin(&store, part.progress.up_to));
             messages.extend(part.messages.iter().map(|(seq, _)| *seq));

@@ -1,0 +1,92 @@
+//! DELETE: which message an entry means, and whether its sender may delete it.
+//!
+//! Applying an entry must not search the whole store. So the server that proposes it [finds the index](ReplicatedStorage::find_target) of
+//! the message. An entry without an index means a message that is in no block for the store.
+
+use super::store::{Key, MessageStore, Needs, Read};
+use super::{Applied, Refusal, ReplicatedStorage};
+use crate::domain::content::Deletion;
+use crate::domain::ids::partners;
+use crate::domain::{Index, Message, MessageType};
+
+/// What applying `entry` reads, and in which room, if it is a DELETE.
+pub(super) fn needs(entry: &Message) -> Option<(Option<&str>, Needs)> {
+    let deletion: Deletion =
+        (entry.message_type == MessageType::Delete).then(|| entry.content.parse().ok())??;
+    Some((Some(&entry.room_id), Needs::Entry(deletion.index?)))
+}
+
+impl ReplicatedStorage {
+    /// Applies the DELETE at `seq`, which the session `id` has sent.
+    pub(super) fn delete(&mut self, entry: &Message, seq: Index, id: &str) -> Applied {
+        let Ok(deletion) = entry.content.parse::<Deletion>() else { return Applied::Nothing };
+        let (user, room_id) = (&entry.sender_id, &entry.room_id);
+        if !self.may_speak(id, user, room_id) {
+            return Applied::Refused(Refusal::NotAllowed);
+        }
+        let find = |key| self.history().find(room_id, key).expect("the entry was prepared");
+        let named = deletion.index.and_then(|at| find(Key::WithoutText(at)).pop());
+        let named = named.filter(|said| said.message_id == deletion.target);
+        // Before the conversion the answer must be that of version 0.2, which knows only the last few messages with an id.
+        let found = if deletion.index.is_some() && self.messages.has_shared_blocks() {
+            named.iter().filter(|said| said.sender_id == *user).cloned().collect()
+        } else {
+            find(Key::Id { user, message_id: &deletion.target })
+        };
+        // A moderator names the message by its index. In a conversation, everyone deletes only what they have said.
+        let moderated =
+            named.filter(|_| partners(room_id).is_none() && self.moderates(id, room_id));
+        let target = self.choose(found, &deletion, (id, user));
+        let place = match (target, moderated) {
+            (Some((true, said)), _) | (_, Some(said)) => said.seq.unwrap_or_default(),
+            (Some((false, said)), None) if said.message_type == MessageType::Chat => {
+                return Applied::Refused(Refusal::NotYours);
+            }
+            _ => return Applied::Refused(Refusal::NotFound),
+        };
+        let deleted = self.messages.delete(room_id, place, seq);
+        if deleted { Applied::Deleted(place) } else { Applied::Duplicate }
+    }
+
+    /// The message that `deletion` means among those `found` with its id, and whether it belongs to this session of this user.
+    fn choose(
+        &self,
+        mut found: Vec<Message>,
+        deletion: &Deletion,
+        (session, user): (&str, &str),
+    ) -> Option<(bool, Message)> {
+        found.retain(|said| {
+            deletion.session.as_ref().is_none_or(|of| said.session.as_ref() == Some(of))
+                && deletion.index.is_none_or(|at| said.seq == Some(at))
+        });
+        let (account, may_act) = (self.accounts.get(user), self.may_stay(session, user));
+        let is_own = |said: &Message| {
+            let of_user = account.is_some_and(|account| said.seq > Some(account.since));
+            may_act && (said.session.as_deref() == Some(session) || of_user)
+        };
+        let found = found.into_iter().map(|said| (is_own(&said), said));
+        found.min_by_key(|(is_own, said)| {
+            (!is_own, !is_own && said.message_type != MessageType::Chat)
+        })
+    }
+
+    /// The index of the message that `deletion` means in `room_id`, if it names none, and `sender` is this session of this user. Looks at
+    /// the blocks that begin `before` an index, and moves that index on, so a call after a miss continues.
+    pub(crate) fn find_target(
+        &self,
+        room_id: &str,
+        deletion: &Deletion,
+        sender: (&str, &str),
+        before: &mut Index,
+    ) -> Read<Option<Index>> {
+        let (user, message_id) = (sender.1, &*deletion.target);
+        let mut found = Some(self.history().find(room_id, Key::Id { user, message_id })?);
+        while let Some(messages) = found {
+            if let Some((_, said)) = self.choose(messages, deletion, sender) {
+                return Ok(said.seq);
+            }
+            found = self.history().find_older(room_id, (user, message_id), before)?;
+        }
+        Ok(None)
+    }
+}

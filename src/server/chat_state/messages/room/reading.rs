@@ -1,0 +1,218 @@
+//! The questions to a room. Each reads only the blocks whose numbers do not answer it: mostly one.
+
+use super::super::block::entry_of;
+use super::super::{Following, Key, Read, RoomEntry, Seek};
+use super::Room;
+use crate::domain::{Index, Message};
+use crate::server::packed::{Row, Rows};
+
+/// At most this many messages of one user with the same id, from different sessions, are found: the latest.
+const SAME_ID_MAX: usize = 8;
+/// How many blocks are read at once when a message is looked for by its id alone.
+const READ_AHEAD: usize = 8;
+
+impl Room {
+    /// The positions of the parts with an entry after the index `after`.
+    fn parts_after(&self, after: Index) -> impl DoubleEndedIterator<Item = usize> {
+        (self.part_after(after)..=self.blocks.len()).filter(move |at| self.head(*at).last > after)
+    }
+
+    /// The first entry after the index `after` in the part at `at` that `is_wanted`.
+    fn first_in(
+        &self,
+        at: usize,
+        after: Index,
+        is_wanted: impl Fn(&RoomEntry) -> bool,
+    ) -> Read<Option<RoomEntry>> {
+        let head = self.head(at);
+        let first = RoomEntry::Message(head.first);
+        if after < head.first && head.tombstones == 0 && head.deletions == 0 && is_wanted(&first) {
+            return Ok(Some(first));
+        }
+        Ok(self.rows(at)?.iter_from(after + 1).map(|row| entry_of(&row)).find(is_wanted))
+    }
+
+    /// See [`MessageStore::seek`](super::super::MessageStore::seek).
+    pub(in super::super) fn seek(&self, seek: Seek) -> Read<Option<RoomEntry>> {
+        let after = match seek {
+            Seek::Entry { after } | Seek::Message { after } => after,
+            Seek::Last { count, before } => return self.first_of_last_before_index(count, before),
+        };
+        let takes_any = matches!(seek, Seek::Entry { .. });
+        for at in self.parts_after(after).filter(|at| takes_any || self.head(*at).messages > 0) {
+            if let Some(found) = self.first_in(at, after, |it| takes_any || it.is_message())? {
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
+    }
+
+    fn first_of_last_before_index(
+        &self,
+        mut count: usize,
+        before: Index,
+    ) -> Read<Option<RoomEntry>> {
+        let Some(last) = before.checked_sub(1).filter(|_| count > 0) else {
+            return self.seek(Seek::Entry { after: before.saturating_sub(1) });
+        };
+        for at in (0..=self.part_after(last)).rev() {
+            let head = self.head(at);
+            let messages = head.messages as usize;
+            if head.first > last || messages == 0 {
+                continue;
+            } else if head.last <= last && messages < count {
+                count -= messages;
+                continue;
+            }
+            let rows = self.rows(at)?;
+            let entries =
+                rows.iter_from(0).take_while(|row| row.seq <= last).map(|it| entry_of(&it));
+            let said: Vec<RoomEntry> = entries.filter(|entry| entry.is_message()).collect();
+            match said.len().checked_sub(count) {
+                Some(first) => return Ok(said.get(first).copied()),
+                None => count -= said.len(),
+            }
+        }
+        self.seek(Seek::Entry { after: 0 })
+    }
+
+    /// See [`MessageStore::would_discard`](super::super::MessageStore::would_discard).
+    pub(in super::super) fn would_discard(&self, after: Index, up_to: Index) -> bool {
+        self.parts_after(after).filter(|at| self.head(*at).loses(up_to)).any(|at| {
+            let is_lost = |entry: &RoomEntry| entry.about() <= up_to;
+            self.head(at).last <= up_to || self.first_in(at, after, is_lost) != Ok(None)
+        })
+    }
+
+    /// The last index with a time before `ms`, if that is after `least`.
+    pub(in super::super) fn last_before(&self, ms: u64, least: Index) -> Read<Index> {
+        let is_early = |at: &usize| self.head(*at).has_times() && self.head(*at).ms.0 < ms;
+        let Some(at) = self.parts_after(least).rfind(is_early) else { return Ok(least) };
+        if self.head(at).ms.1 < ms && self.head(at).last != self.head(at).last_deletion {
+            return Ok(self.head(at).last);
+        }
+        let rows = self.rows(at)?;
+        let early = rows.iter_from(least + 1).filter(|row| !row.is_bare() && row.ms < ms);
+        Ok(early.last().map_or(least, |row| row.seq))
+    }
+
+    /// Counts the entries after the index `after`.
+    pub(in super::super) fn following(&self, after: Index) -> Read<Following> {
+        let mut amount = super::Amount::default();
+        for at in self.parts_after(after) {
+            if after < self.head(at).first {
+                amount = amount.plus(self.head(at).amount());
+                continue;
+            }
+            for row in self.rows(at)?.iter_from(after + 1) {
+                match entry_of(&row) {
+                    RoomEntry::Message(_) => amount.messages += 1,
+                    RoomEntry::Tombstone { .. } => amount.tombstones += 1,
+                    RoomEntry::Deletion { .. } => amount.deletions += 1,
+                }
+            }
+        }
+        // Each tombstone is followed by its deletion: neither is news.
+        let news = amount.messages + amount.deletions.saturating_sub(amount.tombstones);
+        Ok(Following { entries: amount.entries(), messages: amount.messages, news })
+    }
+
+    /// What `read` makes of the row at the index `seq`.
+    fn at_index(&self, seq: Index, read: fn(Row) -> Option<Message>) -> Read<Option<Message>> {
+        let Some(at) = self.part_of(seq) else { return Ok(None) };
+        Ok(self.rows(at)?.iter_from(seq).next().filter(|row| row.seq == seq).and_then(read))
+    }
+
+    pub(super) fn without_text_at(&self, seq: Index) -> Read<Option<Message>> {
+        self.at_index(seq, |row| row.without_text())
+    }
+
+    /// See [`MessageStore::find`](super::super::MessageStore::find).
+    pub(in super::super) fn find(&self, key: Key) -> Read<Vec<Message>> {
+        let (user, message_id) = match key {
+            Key::Index(seq) => {
+                return self.at_index(seq, |row| row.to_message()).map(Vec::from_iter);
+            }
+            Key::WithoutText(seq) => return self.without_text_at(seq).map(Vec::from_iter),
+            Key::Id { user, message_id } => (user, message_id),
+        };
+        let (own, mut found) = (self.blocks.partition_point(super::Block::is_shared), Vec::new());
+        for at in (own..=self.blocks.len()).rev() {
+            let may_have = self.blocks.get(at).is_none_or(|it| it.may_have(user, message_id));
+            if may_have && found.len() < SAME_ID_MAX {
+                found.splice(..0, with_id(&*self.rows(at)?, user, message_id));
+            }
+        }
+        Ok(found.split_off(found.len().saturating_sub(SAME_ID_MAX)))
+    }
+
+    /// See [`MessageStore::find_older`](super::super::MessageStore::find_older).
+    pub(in super::super) fn find_older(
+        &self,
+        (user, message_id): (&str, &str),
+        before: &mut Index,
+    ) -> Read<Option<Vec<Message>>> {
+        let end = self.blocks.partition_point(|it| it.is_shared() && it.head.first < *before);
+        let Some(at) = end.checked_sub(1) else { return Ok(None) };
+        let rows = self.rows(at).inspect_err(|_| {
+            (at.saturating_sub(READ_AHEAD - 1)..at).for_each(|earlier| _ = self.rows(earlier));
+        })?;
+        *before = self.head(at).first;
+        Ok(Some(with_id(&rows, user, message_id)))
+    }
+
+    /// Calls `visit` for the rows after the index `after`, in order, until it returns false. Skips the blocks that have only deletions, so that
+    /// the size of a page bounds the blocks that it needs.
+    pub(in super::super) fn visit_messages(
+        &self,
+        after: Index,
+        visit: impl FnMut(Row) -> bool,
+    ) -> Read<()> {
+        self.visit_parts(
+            self.parts_after(after).filter(|at| self.head(*at).has_times()),
+            after,
+            visit,
+        )
+    }
+
+    fn visit_parts(
+        &self,
+        parts: impl Iterator<Item = usize>,
+        after: Index,
+        mut visit: impl FnMut(Row) -> bool,
+    ) -> Read<()> {
+        for at in parts {
+            if !self.rows(at)?.iter_from(after + 1).all(&mut visit) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Like that, with all rows, for a caller that may wait for the disk. Ends at a block that [cannot be read](super::Cache::unreadable).
+    pub(in super::super) fn visit_patiently(
+        &self,
+        mut after: Index,
+        mut visit: impl FnMut(Row) -> bool,
+    ) {
+        let _ = self.cache.patiently(|| {
+            self.visit_parts(self.parts_after(after), after, |row| {
+                after = row.seq;
+                visit(row)
+            })
+        });
+    }
+
+    /// The answer to `question` for a caller that may wait for the disk; the default if a block cannot be read.
+    pub(in super::super) fn patiently<T: Default>(&self, question: impl FnMut() -> Read<T>) -> T {
+        self.cache.patiently(question).unwrap_or_default()
+    }
+}
+
+/// The last messages and tombstones of `user` with this id in `rows`, with empty texts.
+fn with_id(rows: &Rows, user: &str, message_id: &str) -> Vec<Message> {
+    let mut found: Vec<Row> =
+        rows.iter_from(0).filter(|row| row.has_id(user, message_id)).collect();
+    let last = found.split_off(found.len().saturating_sub(SAME_ID_MAX));
+    last.into_iter().filter_map(Row::without_text).collect()
+}
