@@ -50,10 +50,9 @@ pub(super) fn run_verify(args: &VerifyArgs) -> Result<Outcome, StartError> {
 /// Checks the hash chain of the folder, and prints its head.
 #[cfg(feature = "replicated-log")]
 fn check_chain(args: &VerifyArgs, key: Option<&crate::domain::Key>) -> Result<(), StartError> {
-    let (_, stored) = verify(&args.folder, key)?;
-    let head = offline::check_chain(&stored, args.head);
     let failed = |problem| StartError::Data { path: args.folder.clone(), problem, source: None };
-    if let Some(head) = head.map_err(failed)? {
+    let check = |stored| offline::check_chain(&stored, args.head).map_err(failed);
+    if let Some(head) = crate::storage::backup::with_stored(&args.folder, key, check)? {
         say!("the hash chain is intact up to its head {head}");
     }
     Ok(())

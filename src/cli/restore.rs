@@ -80,7 +80,16 @@ pub(super) fn run(args: &RestoreArgs) -> Result<Outcome, StartError> {
 pub(super) fn run_export(args: &ExportArgs) -> Result<Outcome, StartError> {
     let key = given_key(args.key_file.as_deref())?;
     let (_, log) = read(&args.folder, key.as_ref(), &Wanted::default())?;
-    if !log.into_state().export(&args.name, |line| show!("{}", json_line(&line))) {
+    let state = log.into_state();
+    let is_known =
+        state.fault().is_none() && state.export(&args.name, |line| show!("{}", json_line(&line)));
+    if let Some(fault) = state.fault() {
+        let problem = format!(
+            "{fault}, so this export is incomplete; its server may have replaced the block: try again, or export from a backup"
+        );
+        return Err(StartError::Data { path: args.folder.clone(), problem, source: None });
+    }
+    if !is_known {
         return Err(StartError::Other(format!("there is no account {}", args.name)));
     }
     Ok(Outcome::Done)

@@ -12,6 +12,9 @@
 //!
 //! Somebody may change the data folder at any moment. So the copy is made in `log.new`, with hard links to the files that the earlier
 //! backup has already. It replaces that backup only after it is [verified](verify).
+//!
+//! Of `history/` it copies blocks, not the file: those that the copied snapshots name, and that the backup lacks. They are added beside
+//! those of the earlier backup, which are removed only after that is replaced.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -23,7 +26,7 @@ use super::identity::Identity;
 use super::recovery::{self, unusable};
 use super::seal::Seal;
 use super::snapshot::Snapshot;
-use super::{LogOptions, Stored, files, first_format, segment, snapshot};
+use super::{LogOptions, NamedBlocks, Stored, files, first_format, segment, snapshot};
 use crate::domain::content::MembersContent;
 use crate::domain::{ClusterId, ClusterName, Key, Message, MessageType, NodeId};
 use crate::error::StartError;
@@ -81,7 +84,7 @@ pub fn back_up<R: Reader>(
     key: Option<&Key>,
 ) -> Result<Verified, StartError> {
     let (_locks, identity, seal) = copy_identity(from, to, key)?;
-    verify::<()>(from, key)?;
+    check_log::<(), ()>(from, key, |read, _| read.map(drop))?;
     let log = from.join("log");
     let [kept, new, old] = ["log", "log.new", "log.old"].map(|name| to.join(name));
     let prepare = || {
@@ -101,20 +104,26 @@ pub fn back_up<R: Reader>(
         let copied = copied.unwrap_or_else(|| Err(io::Error::other("its files change too fast")));
         copied.map_err(|error| unusable(&log, "copy", error))?;
         let remedy = "delete this backup and make a new one";
+        let [mut blocks, mut unused] =
+            [from, to].map(|it| NamedBlocks::new(it, identity.is_backup));
         // If the data folder has the same fault, the earlier backup is not to blame.
-        let (verified, _) = verify_log::<R>(&new, (&identity, &seal), remedy)
+        let (verified, _) = verify_log::<R>(&new, (&identity, &seal), &mut blocks, remedy)
             .map_err(|error| verify::<R>(from, key).err().unwrap_or(error))?;
         // Names and lengths of files prove nothing: anybody can make empty ones.
-        let earlier = verify_log::<()>(&kept, (&identity, &seal), "");
+        let earlier = verify_log::<()>(&kept, (&identity, &seal), &mut unused, "");
         if earlier.is_ok_and(|(earlier, ())| earlier.reach > verified.reach)
             || has_more(&kept, &new).map_err(|error| unusable(&kept, "read", error))?
         {
             let problem = "has more than the data folder, which was cut or is an old copy; keep it, and choose another folder for this backup".into();
             return Err(StartError::Data { path: to.into(), problem, source: None });
         }
-        Ok(verified)
+        blocks.copy_to(to)?;
+        // The first block raises the data format.
+        Identity { is_backup: true, ..identity.clone() }.write(to, &seal)?;
+        Ok((verified, blocks))
     };
-    let verified = copy().inspect_err(|_| _ = fs::remove_dir_all(&new))?;
+    let copied = repeat_if_changed(&log, copy);
+    let (verified, blocks) = copied.inspect_err(|_| _ = fs::remove_dir_all(&new))?;
     let replace = || {
         fs::rename(&kept, &old)?;
         fs::rename(&new, &kept)?;
@@ -122,26 +131,62 @@ pub fn back_up<R: Reader>(
         fs::remove_dir_all(&old)
     };
     replace().map_err(|error| unusable(&kept, "replace", error))?;
+    blocks.remove_others(to)?;
     Ok(verified)
 }
 
-/// Checks each line and each snapshot in the data folder `folder`, whose server may be running, and passes them to a reader. Changes
-/// nothing. The error names the first line that no server with `key` has written, or says what the reader misses.
+/// Checks each line and each snapshot in the data folder `folder`, whose server may be running, and passes them to a reader. Also reads
+/// each block of old messages that the last two snapshots name. The error names the first line that no server with `key` has written, or
+/// the first block that is missing or changed, or says what the reader misses.
+///
+/// Changes nothing, except that it undoes a transaction of the store that a crash has interrupted.
 ///
 /// Not detected: lines that are missing at the end. The other servers notice that when this one starts.
 pub fn verify<R: Reader>(folder: &Path, key: Option<&Key>) -> Result<(Verified, R), StartError> {
+    // A lost block comes first: it may be what the reader misses.
+    check_log(folder, key, |read, blocks| blocks.check().and(read))
+}
+
+/// The result of `work` for the contents of `folder`. Unlike [`verify`] it reads only the blocks that `work` needs. `work` is repeated if
+/// the server may have removed one of them.
+#[cfg(feature = "replicated-log")]
+pub(crate) fn with_stored<T>(
+    folder: &Path,
+    key: Option<&Key>,
+    work: impl Fn(Stored) -> Result<T, StartError>,
+) -> Result<T, StartError> {
+    check_log(folder, key, |read, _| work(read?.1))
+}
+
+/// Checks the log of the data folder `folder`, and lets `finish` go on with the result and with the blocks that its snapshots name.
+fn check_log<R: Reader, T>(
+    folder: &Path,
+    key: Option<&Key>,
+    finish: impl Fn(Result<(Verified, R), StartError>, &mut NamedBlocks) -> Result<T, StartError>,
+) -> Result<T, StartError> {
     let (identity, seal) = sealed_identity(folder, key)?;
-    let log = folder.join("log");
-    let names = || segment::names(&log).map_err(|error| unusable(&log, "list", error));
+    let (log, mut blocks) = (folder.join("log"), NamedBlocks::new(folder, identity.is_backup));
+    let remedy = "the next start of its server says what to do";
+    repeat_if_changed(&log, || {
+        blocks.clear();
+        finish(verify_log(&log, (&identity, &seal), &mut blocks, remedy), &mut blocks)
+    })
+}
+
+/// Repeats `work` if it fails while `log` gets other files. A server saves snapshots, and then removes the files and blocks that it no
+/// longer needs.
+fn repeat_if_changed<T>(
+    log: &Path,
+    mut work: impl FnMut() -> Result<T, StartError>,
+) -> Result<T, StartError> {
+    let names = || segment::names(log).map_err(|error| unusable(log, "list", error));
     let (mut before, mut tries) = (names()?, 0);
     loop {
         tries += 1;
-        let verified =
-            verify_log(&log, (&identity, &seal), "the next start of its server says what to do");
+        let done = work();
         let now = names()?;
-        // A server removes files that it no longer needs, and saves snapshots.
-        if verified.is_ok() || before == now || tries == TRIES {
-            return verified;
+        if done.is_ok() || before == now || tries == TRIES {
+            return done;
         }
         before = now;
     }
@@ -212,12 +257,13 @@ fn copy_file(from: &Path, kept: &Path, to: &Path) -> io::Result<()> {
 fn verify_log<R: Reader>(
     log: &Path,
     (identity, seal): (&Identity, &Seal),
+    blocks: &mut NamedBlocks,
     remedy: &str,
 ) -> Result<(Verified, R), StartError> {
     if !identity.has_first_format() {
-        return read_log(log, (identity, seal), remedy);
+        return read_log(log, (identity, seal), blocks, remedy);
     }
-    let (verified, mut stored) = read_log::<Stored>(log, (identity, seal), remedy)?;
+    let (verified, mut stored) = read_log::<Stored>(log, (identity, seal), blocks, remedy)?;
     let reader = first_format::convert(&mut stored).and_then(|()| stored.pass_to());
     reader.map(|reader| (verified, reader)).map_err(|reason| damaged(log, &reason, remedy))
 }
@@ -227,10 +273,11 @@ fn damaged(path: &Path, reason: &str, remedy: &str) -> StartError {
     StartError::Data { path: path.into(), problem, source: None }
 }
 
-/// Checks the log in the folder `log`, and passes it to a reader. Errors end with `remedy`.
+/// Checks the log in the folder `log`, and passes it to a reader. Adds what its snapshots name to `blocks`. Errors end with `remedy`.
 pub(super) fn read_log<R: Reader>(
     log: &Path,
     (identity, seal): (&Identity, &Seal),
+    blocks: &mut NamedBlocks,
     remedy: &str,
 ) -> Result<(Verified, R), StartError> {
     let Identity { node_id, cluster, design, .. } = identity;
@@ -241,11 +288,14 @@ pub(super) fn read_log<R: Reader>(
     if list("jsonl")?.is_empty() {
         return Err(damaged(log, "it has no segment"));
     }
-    for seq in list("snapshot")? {
+    for (later, seq) in list("snapshot")?.into_iter().rev().enumerate().rev() {
         let path = log.join(snapshot::file_name(seq));
         let read = snapshot::read(&path, seq, &seal);
         let read = read.map_err(|error| unusable(&path, "read", error))?;
-        reader.snapshot(read.map_err(|reason| damaged(&path, &reason))?);
+        let mut snapshot = read.map_err(|reason| damaged(&path, &reason))?;
+        if blocks.add(&mut snapshot, later < 2) {
+            reader.snapshot(snapshot);
+        }
     }
     let options = LogOptions { seal, forgets: design != "ring", ..LogOptions::default() };
     let checked = recovery::check(log, &options, &mut |record| {
@@ -283,181 +333,4 @@ impl Verified {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::thread;
-
-    use super::*;
-    use crate::storage::{DataFolder, LogEvent, OnDamage, Storage};
-
-    fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
-        let names = segment::names(folder).unwrap();
-        names.into_iter().map(|name| (name.clone(), fs::read(folder.join(name)).unwrap())).collect()
-    }
-
-    #[test]
-    fn a_log_is_copied_while_it_grows_and_loses_old_files() {
-        let parent = tempfile::tempdir().unwrap();
-        let (from, to) = (parent.path().join("n1"), parent.path().join("copy"));
-        let mut rng = fastrand::Rng::with_seed(7);
-        let options = LogOptions { segment_bytes: 4096, ..LogOptions::default() };
-        let mut folder =
-            DataFolder::open(&from, &"n1".into(), &"c".into(), "raft", &mut rng).unwrap();
-        let opened = folder.open_log(&options, |()| OnDamage::Refuse, &mut rng, |_| (), |(), _| ());
-        let (log, ()) = opened.unwrap();
-        let mut chat = Message::new(MessageType::Chat, "alice").in_room("lobby").with_id("a-1");
-        chat.timestamp = Some(7);
-        thread::scope(|scope| {
-            let (reports, synced) = crossbeam_channel::unbounded();
-            let log = &log;
-            scope.spawn(move || log.run_writer(|event| reports.send(event).unwrap()));
-            let server = scope.spawn(move || {
-                for _ in 0..30 {
-                    let last = (0..100).map(|_| log.append(&chat)).max().unwrap();
-                    log.forget_before(last - 50);
-                    log.wake();
-                    while synced.recv().unwrap() != LogEvent::Synced(last) {}
-                }
-                log.close();
-            });
-            while !server.is_finished() {
-                let copied = back_up::<()>(&from, &to, None).unwrap();
-                assert!(copied.records == 0 || copied.last_ms == Some(7), "{copied:?}");
-            }
-        });
-        let last = back_up::<()>(&from, &to, None).unwrap();
-        assert!((50..3000).contains(&last.records), "{last:?}");
-        assert_eq!(contents(&to.join("log")), contents(&from.join("log")));
-
-        // A server that used the backup may have written other records.
-        let used = DataFolder::open(&to, &"n1".into(), &"c".into(), "raft", &mut rng).unwrap();
-        assert!(
-            back_up::<()>(&from, &to, None)
-                .unwrap_err()
-                .to_string()
-                .contains("open in another process")
-        );
-        used.count_start().unwrap();
-        drop(used);
-        for (to, problem) in [(&to, "is the data folder of a server"), (&from, "is already open")] {
-            let refused = back_up::<()>(&from, to, None).unwrap_err().to_string();
-            assert!(refused.contains(problem), "{refused}");
-        }
-
-        let to = parent.path().join("second copy");
-        back_up::<()>(&from, &to, None).unwrap();
-        let other = parent.path().join("n2");
-        DataFolder::open(&other, &"n2".into(), &"c".into(), "raft", &mut rng).unwrap();
-        assert!(
-            back_up::<()>(&other, &to, None)
-                .unwrap_err()
-                .to_string()
-                .contains("another data folder")
-        );
-        assert!(back_up::<()>(&to.join("log"), &other, None).is_err());
-    }
-
-    /// Refuses a log with more than three records.
-    struct Short(usize);
-
-    impl Reader for Short {
-        fn new(_: &NodeId, _: &ClusterName, _: &str) -> Self {
-            Self(0)
-        }
-
-        fn snapshot(&mut self, _: Snapshot) {}
-
-        fn record(&mut self, _: Message) {
-            self.0 += 1;
-        }
-
-        fn finish(&mut self) -> Result<(), String> {
-            if self.0 > 3 { Err("it is too long".into()) } else { Ok(()) }
-        }
-    }
-
-    #[test]
-    fn only_a_verified_copy_that_continues_a_backup_replaces_it() {
-        let parent = tempfile::tempdir().unwrap();
-        let (from, to) = (parent.path().join("n1"), parent.path().join("copy"));
-        let mut rng = fastrand::Rng::with_seed(7);
-        DataFolder::open(&from, &"n1".into(), &"c".into(), "raft", &mut rng).unwrap();
-        let (log, kept) = (from.join("log"), to.join("log"));
-        fs::create_dir(&log).unwrap();
-        let write = |number, senders: &[&str]| {
-            let mut lines = Vec::new();
-            for sender in senders {
-                super::super::record::encode(&Message::new(MessageType::Noop, *sender), &mut lines);
-            }
-            fs::write(log.join(segment::file_name(number)), lines).unwrap();
-        };
-        write(1, &["a", "b"]);
-        back_up::<Short>(&from, &to, None).unwrap();
-        let before = contents(&kept);
-        for (senders, problem) in
-            [(&["a", "other", "c"][..], "has more than"), (&["a", "b", "c", "d"], "too long")]
-        {
-            write(1, senders);
-            let refused = back_up::<Short>(&from, &to, None).unwrap_err().to_string();
-            assert!(refused.contains(problem) && !refused.contains("delete"), "{refused}");
-            assert_eq!(contents(&kept), before);
-        }
-        // Files before the first segment are not copied. The previous backup ended between its two renames.
-        fs::rename(&kept, to.join("log.old")).unwrap();
-        write(3, &["c"]);
-        fs::write(log.join("00000003.first"), "").unwrap();
-        fs::write(log.join("00000001.jsonl"), "x".repeat(1000) + "\n").unwrap();
-        fs::create_dir(log.join("00000001.x-bytes")).unwrap();
-        assert_eq!(back_up::<Short>(&from, &to, None).unwrap().records, 1);
-        assert_eq!(contents(&kept).len(), 2);
-        assert!(!to.join("log.old").exists() && !to.join("log.new").exists());
-    }
-
-    #[test]
-    fn a_damaged_copy_is_found() {
-        let parent = tempfile::tempdir().unwrap();
-        let (from, to) = (parent.path().join("n1"), parent.path().join("copy"));
-        let mut rng = fastrand::Rng::with_seed(7);
-        DataFolder::open(&from, &"n1".into(), &"c".into(), "raft", &mut rng).unwrap();
-        let mut lines = Vec::new();
-        for _ in 0..3 {
-            super::super::record::encode(&Message::new(MessageType::Noop, "n1"), &mut lines);
-        }
-        fs::create_dir(from.join("log")).unwrap();
-        fs::write(from.join("log/00000001.jsonl"), &lines).unwrap();
-        assert_eq!(back_up::<()>(&from, &to, None).unwrap().records, 3);
-        // An unfinished line of a running server is no damage, and stays.
-        let unfinished = [&lines[..], b"{\"crc"].concat();
-        fs::write(from.join("log/00000001.jsonl"), &unfinished).unwrap();
-        assert_eq!(verify::<()>(&from, None).unwrap().0.records, 3);
-        assert_eq!(fs::read(from.join("log/00000001.jsonl")).unwrap(), unfinished);
-        // The backup stays as it is when the log is cut, damaged or gone.
-        let first = lines.split_inclusive(|byte| *byte == b'\n').next().unwrap();
-        let path = from.join("log/00000001.jsonl");
-        for (changed, problem) in [(first, "has more than"), (&lines[1..], "line 1: ")] {
-            fs::write(&path, changed).unwrap();
-            assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains(problem));
-        }
-        let next = from.join("log/00000002.jsonl");
-        fs::write(&path, first).and_then(|()| fs::write(&next, "")).unwrap();
-        assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains("has more than"));
-        fs::remove_file(&next).unwrap();
-        // After a crash the server writes another line in place of the unfinished one.
-        fs::write(&path, [&lines[..], b"{\"crc\":\"zz"].concat()).unwrap();
-        back_up::<()>(&from, &to, None).unwrap();
-        lines.extend(first.to_vec());
-        fs::write(&path, &lines).unwrap();
-        assert_eq!(back_up::<()>(&from, &to, None).unwrap().records, 4);
-        fs::remove_file(&path).unwrap();
-        assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains("no segment"));
-        let empty = ["jsonl", "first"].map(|kind| from.join(format!("log/00000099.{kind}")));
-        empty.iter().for_each(|path| fs::write(path, "").unwrap());
-        assert!(back_up::<()>(&from, &to, None).unwrap_err().to_string().contains("no record"));
-        empty.iter().for_each(|path| fs::remove_file(path).unwrap());
-        assert_eq!(verify::<()>(&to, None).unwrap().0.records, 4);
-        fs::write(&path, &lines).unwrap();
-        lines[12] ^= 1;
-        fs::write(to.join("log/00000001.jsonl"), &lines).unwrap();
-        let error = back_up::<()>(&from, &to, None).unwrap_err().to_string();
-        assert!(error.contains("line 1: ") && error.contains("delete this backup"), "{error}");
-    }
-}
+mod tests;

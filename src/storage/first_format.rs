@@ -25,7 +25,7 @@ use std::{fs, io};
 use super::backup::read_log;
 use super::data_folder::not_writable;
 use super::identity::{FORMAT, Identity};
-use super::{Reader, Seal, Stored, segment};
+use super::{NamedBlocks, Reader, Seal, Stored, segment};
 use crate::domain::ids::Name;
 use crate::error::StartError;
 
@@ -42,7 +42,8 @@ pub(super) fn convert_folder<R: Reader>(
     let (log, new) = (path.join("log"), path.join("log.converted"));
     let remedy =
         "nothing was converted; start version 0.1.0 on this folder once, which says what to do";
-    let (_, mut stored) = read_log::<Stored>(&log, (identity, seal), remedy)?;
+    let blocks = &mut NamedBlocks::new(path, false);
+    let (_, mut stored) = read_log::<Stored>(&log, (identity, seal), blocks, remedy)?;
     if identity.design == "ring" {
         tell_renamed(&stored);
     }

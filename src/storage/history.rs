@@ -14,6 +14,7 @@
 //! | [`BlockSource`] | the interface for those that may wait |
 //! | [`DiskStore`], [`Database`] | the queue of a server, and its SQLite file |
 //! | [`MemoryStore`] | the model for tests and the simulator |
+//! | `named` | checks and copies the blocks of a data folder without its server |
 
 use std::fmt::{self, Debug};
 use std::sync::Arc;
@@ -22,14 +23,17 @@ use blake2::{Blake2b256, Digest};
 use serde::{Deserialize, Serialize};
 
 use crate::domain::checked::MESSAGE_BYTES_LIMIT;
+use crate::error::StartError;
 
 mod database;
 mod disk;
 mod memory;
+mod named;
 
 pub use database::{Database, StoreError};
 pub use disk::{DiskSource, DiskStore};
 pub use memory::MemoryStore;
+pub(super) use named::NamedBlocks;
 
 /// The longest block, compressed or not, in bytes: the longest message, and the rows before it.
 pub const BLOCK_BYTES_MAX: usize = 2 * MESSAGE_BYTES_LIMIT;
@@ -158,6 +162,12 @@ pub trait BlockStore: Debug {
 pub trait BlockSource: Debug + Send + Sync {
     /// The block `id`; `None` if it is missing or damaged.
     fn get(&self, id: BlockId) -> Option<Block>;
+
+    /// The same, with an error for the operator.
+    fn require(&self, id: BlockId) -> Result<Block, StartError> {
+        let lost = || format!("the block {id} of the history is missing or damaged");
+        self.get(id).ok_or_else(|| StartError::Other(lost()))
+    }
 }
 
 /// Answers a [`Job::Read`] with what `get` finds.

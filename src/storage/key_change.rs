@@ -8,6 +8,8 @@
 //! First, all files are checked with the old key, or trusted if the operator says that it is lost. After a crash in between, the next
 //! start finishes the change. A file then counts if it has the new checksums, or the hash in `node.json`. So nobody can use the
 //! moment to add something.
+//!
+//! The store of old messages stays as it is: the snapshots name its blocks by their hashes.
 
 use std::collections::BTreeMap;
 use std::fs;

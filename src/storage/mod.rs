@@ -38,6 +38,12 @@ pub mod memory_log;
 
 #[cfg(feature = "replicated-log")]
 pub mod history;
+#[cfg(feature = "replicated-log")]
+use history::NamedBlocks;
+#[cfg(not(feature = "replicated-log"))]
+mod no_history;
+#[cfg(not(feature = "replicated-log"))]
+use no_history::NamedBlocks;
 
 pub mod data_folder;
 mod first_format;

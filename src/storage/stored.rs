@@ -5,13 +5,13 @@ use std::path::Path;
 use super::data_folder::not_writable;
 use super::snapshot::Snapshot;
 use super::{
-    DataFolder, FileLog, LogEvent, LogOptions, OnDamage, Reader, Seal, Storage, Verified, files,
-    verify,
+    DataFolder, FileLog, LogEvent, LogOptions, NamedBlocks, OnDamage, Reader, Seal, Storage,
+    Verified, files, verify,
 };
 use crate::domain::{ClusterName, Key, Message, NodeId};
 use crate::error::StartError;
 
-/// The contents of a data folder, as [`verify`] reads them.
+/// The contents of a data folder, as [`verify`] reads them. The blocks of old messages stay in that folder, and are read from there.
 #[derive(Debug)]
 pub struct Stored {
     /// Its server.
@@ -27,7 +27,8 @@ pub struct Stored {
 }
 
 impl Stored {
-    /// Writes a new data folder at `path`, with a disk id of its own, and verifies it. Refuses a folder that is not empty.
+    /// Writes a new data folder at `path`, with a disk id of its own and the blocks that the snapshots name, and verifies it. Refuses a
+    /// folder that is not empty.
     pub fn write(self, path: &Path, key: Option<&Key>) -> Result<Verified, StartError> {
         let refuse = |problem: &str| {
             Err(StartError::Data { path: path.into(), problem: problem.into(), source: None })
@@ -38,6 +39,13 @@ impl Stored {
         let rng = &mut fastrand::Rng::new();
         let mut folder = DataFolder::open(path, &self.node_id, &self.cluster, &self.design, rng)?;
         folder.check_seal(&Seal::new(key, &self.node_id))?;
+        // Before the log is opened, which writes the data format. A log keeps two snapshots.
+        for snapshot in self.snapshots.iter().rev().take(2) {
+            NamedBlocks::copy_of(snapshot, path).map_err(|error| {
+                let problem = format!("is incomplete, delete it: {error}");
+                StartError::Data { path: path.into(), problem, source: None }
+            })?;
+        }
         let options = LogOptions::default();
         let (log, ()) =
             folder.open_log(&options, |()| OnDamage::Refuse, rng, |_| (), |(), _| ())?;

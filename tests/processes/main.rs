@@ -19,6 +19,7 @@ mod old_names;
 mod raft_mishaps;
 mod raft_snapshots;
 mod restore;
+mod restore_blocks;
 #[cfg(feature = "search")]
 mod search;
 mod sequencer_bad_input;

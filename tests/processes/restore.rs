@@ -13,12 +13,12 @@ use crate::support::disks::{room_on, write_some};
 use crate::support::wire::RawClient;
 use crate::support::{ROOM, output_of, run, wait_until};
 
-fn text(path: &Path) -> &str {
+pub(crate) fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
 /// Makes a backup of n1, and returns its path.
-fn back_up(cluster: &Cluster) -> String {
+pub(crate) fn back_up(cluster: &Cluster) -> String {
     let backup = cluster.folder.path().join("backup");
     output_of(&["backup", text(&cluster.servers[0].data), text(&backup)]);
     text(&backup).into()
@@ -47,7 +47,7 @@ fn recover(cluster: &mut Cluster, cluster_id: &str) {
 }
 
 /// The messages of the room on n1.
-fn messages(cluster: &Cluster) -> Vec<Message> {
+pub(crate) fn messages(cluster: &Cluster) -> Vec<Message> {
     let mut reader = RawClient::join(cluster.address(0), "reader");
     let joined = reader.join_room(ROOM, u32::MAX);
     reader.chats(joined.history as usize)
@@ -120,7 +120,7 @@ fn the_last_of_three_disks_goes_on_and_the_old_ones_are_locked_out() {
 }
 
 /// The error of `roundtable verify` with `args`.
-fn refusal_of_verify(args: &[&str]) -> String {
+pub(crate) fn refusal_of_verify(args: &[&str]) -> String {
     let output = run(&[&["verify"], args].concat(), "");
     assert!(!output.status.success(), "{output:?}");
     String::from_utf8(output.stderr).unwrap()

@@ -124,6 +124,7 @@ pub fn check_chain(stored: &Stored, known: Option<ChainHead>) -> Result<Option<C
     for entry in [None].into_iter().chain(entries.iter().map(Some)) {
         if let Some(entry) = entry {
             state.apply(entry);
+            state.fault().map_or(Ok(()), Err)?;
             check_snapshot(stored, &state)?;
         }
         let index = state.applied();
@@ -152,7 +153,9 @@ fn check_snapshot(stored: &Stored, state: &ReplicatedStorage) -> Result<(), Stri
     let seq = state.applied();
     let Some(snapshot) = stored.snapshots.iter().find(|it| it.seq == seq) else { return Ok(()) };
     let saved = ReplicatedStorage::from_saved(&snapshot.contents.state);
-    let is_same = saved.map_err(|error| error.to_string())?.has_same_chat(state);
+    let saved = saved.map_err(|error| error.to_string())?;
+    let is_same = saved.has_same_chat(state);
+    saved.fault().or_else(|| state.fault()).map_or(Ok(()), Err)?;
     is_same
         .then_some(())
         .ok_or_else(|| format!("the snapshot of entry {seq} does not match the log"))
@@ -255,7 +258,8 @@ impl OfflineLog {
         Stored { snapshots: self.snapshot.into_iter().collect(), records, ..stored }
     }
 
-    /// The state after the last entry, with the names that a server would give it.
+    /// The state after the last entry, with the names that a server would give it. Ask for its [fault](ReplicatedStorage::fault) after
+    /// reading it: old messages come from the data folder, whose server may have removed them.
     pub fn into_state(mut self) -> ReplicatedStorage {
         self.entries.iter().for_each(|entry| _ = self.state.apply(entry));
         self.state.convert_names(true);

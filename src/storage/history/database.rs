@@ -88,6 +88,37 @@ impl Database {
         Self::open_file(&folder.join(FILE), OpenFlags::SQLITE_OPEN_READ_ONLY)
     }
 
+    /// Opens a temporary copy of the file in `folder`, and undoes there what a crash has interrupted. The copy has no name afterwards.
+    pub(super) fn open_copy(folder: &Path) -> Result<Self, StoreError> {
+        let name = format!("roundtable-{:016x}", fastrand::Rng::new().u64(..));
+        let temporary = std::env::temp_dir().join(name);
+        files::create_folder(&temporary)?;
+        let open = || -> Result<Self, StoreError> {
+            for name in [FILE, &format!("{FILE}-journal")] {
+                let mut copy = files::create_anew(&temporary.join(name))?;
+                io::copy(&mut files::read(&folder.join(name))?, &mut copy)?;
+            }
+            let db = Self::open(&temporary)?;
+            // The first read undoes it.
+            db.get(BlockId::default()).map(|_| db)
+        };
+        let db = open();
+        fs::remove_dir_all(&temporary)?;
+        db
+    }
+
+    /// Removes the damaged files that were set aside in `folder`, and an unfinished copy.
+    pub(super) fn remove_leftovers(folder: &Path) -> io::Result<()> {
+        let aside = format!("{FILE}.damaged-");
+        for file in fs::read_dir(folder)? {
+            let name = file?.file_name();
+            if name.to_str().is_some_and(|it| it.starts_with(&aside) || it.starts_with(COPY)) {
+                fs::remove_file(folder.join(name))?;
+            }
+        }
+        Ok(())
+    }
+
     fn open_file(path: &Path, flags: OpenFlags) -> Result<Self, StoreError> {
         // The file is not opened to check it: closing it would release the locks of all connections of this process.
         let found = fs::symlink_metadata(path)?;
