@@ -38,8 +38,9 @@ pub type Target = (NodeId, Term);
 /// The uncommitted messages of this server's clients.
 #[derive(Debug, Default)]
 pub struct ForwardQueue {
-    /// By number, in order of arrival.
-    queue: BTreeMap<u64, Outgoing>,
+    /// By number, in order of arrival. Boxed, because a tree copies its values on the stack, and each connection's thread keeps the pages of
+    /// its deepest call.
+    queue: BTreeMap<u64, Box<Outgoing>>,
     /// For each session, the number of each waiting message by its id, and the total size of their texts.
     sessions: BTreeMap<String, (BTreeMap<String, u64>, usize)>,
     last_number: u64,
@@ -62,7 +63,7 @@ impl ForwardQueue {
         self.last_number += 1;
         numbers.insert(outgoing.msg.message_id.clone(), self.last_number);
         *bytes += outgoing.msg.content.text().len();
-        self.queue.insert(self.last_number, outgoing);
+        self.queue.insert(self.last_number, outgoing.into());
         true
     }
 
@@ -74,7 +75,7 @@ impl ForwardQueue {
         if numbers.is_empty() {
             self.sessions.remove(session);
         }
-        Some(done)
+        Some(*done)
     }
 
     /// Removes the messages of a session whose connection has closed. The client repeats them, here or on another
@@ -128,7 +129,7 @@ impl ForwardQueue {
     pub fn due(&mut self) -> Option<(NodeId, Vec<Message>)> {
         let (leader, term) = self.target.clone()?;
         let fresh = self.queue.range(self.passed_on + 1..);
-        let mut fresh: Vec<(&u64, &Outgoing)> = fresh.collect();
+        let mut fresh: Vec<_> = fresh.collect();
         if planted::latest_forwarded_first() {
             // Registrations stay first: otherwise messages of unknown sessions would be refused, instead of being
             // appended in the wrong order.
