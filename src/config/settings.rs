@@ -191,7 +191,7 @@ pub struct Tuning {
     /// Size at which a new log file begins
     #[arg(long, value_name = "BYTES", default_value = "67108864", value_parser = bytes::<u64>(4096))]
     pub segment_bytes: u64,
-    /// Minimum number of entries between snapshots; it grows with the number of messages (designs sequencer and raft)
+    /// Minimum number of entries between snapshots; it grows with the size of the last one (designs sequencer and raft)
     #[arg(long, value_name = "ENTRIES", default_value_t = COMPACT_AFTER, value_parser = number::<u64>(1))]
     pub compact_after: u64,
     /// Size of the latest log records kept in memory, for new members and lagging servers (design ring)

@@ -16,7 +16,7 @@ pub use retain::{Retain, RoomAge, parse_age};
 /// The number of applied entries after which a snapshot replaces them. So a restart replays at most this many after the
 /// snapshot, in a fraction of a second. A follower that was offline only briefly still finds the missing entries in the
 /// log.
-pub const COMPACT_AFTER: u64 = 100_000;
+pub const COMPACT_AFTER: u64 = 50_000;
 
 /// How long a deleted text may stay on a disk. A backup reaches back at least a quarter of this time, so daily backups leave no gap.
 pub const ERASE_WITHIN: Duration = Duration::from_secs(7 * 24 * 60 * 60);

@@ -17,7 +17,7 @@
 //! the copy. Serializing happens outside the lock. Loading a snapshot, at a start or from the leader, happens under it:
 //! no client is answered during that time. `cargo run --release --example snapshot_pause` measures these times. They
 //! are proportional to the lines of the snapshot, which only names the [blocks in the store](super::super::blocks). So the next snapshot
-//! follows after 2 N entries, where N is the number of lines in the last one, but at least
+//! follows after as many entries as the last one has lines, but at least
 //! [`COMPACT_AFTER`](crate::server::settings::COMPACT_AFTER).
 //!
 //! Source: Ongaro and Ousterhout (2014), section 7; Ongaro (2014), section 5.1.3.
@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 use super::LogEngine;
 use super::copies::Hashes;
 use super::erasure::period_of;
-use crate::domain::{Entry, Index};
+use crate::domain::{Entry, Index, NodeId};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::size_of_entry;
 use crate::server::core::Core;
@@ -42,6 +42,9 @@ const SNAPSHOT_AGAIN: Duration = Duration::from_secs(30);
 /// A snapshot is due when the entries since the last one take this part of `--history-memory-max`. The log also holds texts that were
 /// deleted or dropped, so the limit on messages does not bound it. It reaches back two snapshots.
 const LOG_SHARE: u64 = 8;
+
+/// While a follower catches up, the log may get this many times as long. Otherwise it might need one snapshot after the other.
+const LAGGING_FACTOR: u64 = 8;
 
 /// How often snapshots were used in this incarnation of a server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -91,8 +94,16 @@ impl Compaction {
     }
 
     /// Whether the log is long or large enough, or the log time is in a new [period](super::erasure).
-    fn is_due(&self, state: &ReplicatedStorage, config: &NodeConfig, now: Instant) -> bool {
-        let is_long = state.applied() >= self.index + config.compact_after.max(2 * self.lines);
+    fn is_due(
+        &self,
+        state: &ReplicatedStorage,
+        config: &NodeConfig,
+        one_lags: impl Fn() -> bool,
+        now: Instant,
+    ) -> bool {
+        let lengths = state.applied().saturating_sub(self.index)
+            / config.compact_after.max(self.lines).max(1);
+        let is_long = lengths >= LAGGING_FACTOR || lengths >= 1 && !one_lags();
         let is_large = self.bytes_since > config.limits.history_memory_max / LOG_SHARE;
         let period = |ms| period_of(ms, config);
         let is_new_period =
@@ -145,7 +156,17 @@ impl LogEngine {
     /// Starts a snapshot if one is due.
     pub(super) fn compact_when_due(&mut self, core: &Core, step: &Step) {
         let compaction = &mut self.upkeep.compaction;
-        if !compaction.is_due(&self.storage, &core.config, step.now) || !self.log.may_compact() {
+        let is_linked =
+            |id: &NodeId| core.servers.get(id).is_some_and(|server| server.conn.is_some());
+        let one_lags = || {
+            self.log
+                .lags()
+                .iter()
+                .any(|(id, lag)| *lag > core.config.compact_after && is_linked(id))
+        };
+        if !compaction.is_due(&self.storage, &core.config, one_lags, step.now)
+            || !self.log.may_compact()
+        {
             return;
         }
         let frozen = self.storage.freeze().with_online(Self::online(core));
