@@ -142,6 +142,7 @@ impl MessageStore for MessageStorage {
         if only.is_none() {
             self.times.forget_up_to(seq);
         }
+        self.cache.pin(BTreeSet::new());
     }
 
     fn would_discard(&self, room_id: &str, after: Index, up_to: Index) -> bool {

@@ -14,6 +14,7 @@
 //! |---|---|
 //! | `keeping` | which blocks the disk must have, and the daily check that it has them |
 //! | `fetching` | gets blocks from other servers, and gives them |
+//! | `skipping` | gets a snapshot if no server has a block any more |
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
@@ -31,6 +32,7 @@ use crate::storage::history::{Block, BlockId, BlockStore, Done, Job, MemoryStore
 
 mod fetching;
 mod keeping;
+mod skipping;
 
 /// The first release that has the store.
 const STORE_SINCE: Release = Release(0, 3);
@@ -67,6 +69,7 @@ pub(super) struct Blocks {
     fault: Option<(String, Instant)>,
     keeping: keeping::Keeping,
     fetching: fetching::Fetching,
+    skipping: skipping::Skipping,
 }
 
 /// Why blocks are read.
@@ -119,6 +122,11 @@ impl Blocks {
         Blocked::WaitForAnswer(RequestError::NotReady { message_id, reason }, WAIT_MAX)
     }
 
+    /// `conn` has ended.
+    pub(super) fn forget(&mut self, conn: ConnId) {
+        self.waiting.remove(&conn);
+    }
+
     /// Whether the stand-in has an answer, for which no thread makes a step.
     pub(super) fn is_due(&self) -> bool {
         self.pending > 0 && self.stand_in.has_done()
@@ -138,7 +146,7 @@ impl LogEngine {
     }
 
     /// Handles the answers of the store.
-    pub(super) fn hear_store(&mut self, core: &mut Core, step: &Step) {
+    pub(super) fn hear_store(&mut self, core: &Core, step: &Step) {
         while self.blocks.pending > 0
             && let Some(done) = self.blocks.store(step).take_done()
         {
@@ -170,7 +178,10 @@ impl LogEngine {
             Some(Purpose::Cache) => {
                 let (read, missing): (Vec<_>, Vec<_>) =
                     found.into_iter().partition(|it| it.1.is_some());
-                missing.iter().for_each(|(id, _)| _ = self.blocks.wanted.remove(id));
+                for (id, _) in missing {
+                    self.blocks.wanted.remove(&id);
+                    self.blocks.fetching.hurry(id);
+                }
                 self.take_wanted(read.into_iter().filter_map(|(_, block)| block), step);
             }
             Some(Purpose::Peer(peer, asked)) => self.give_blocks(core, (&peer, asked), found, step),
@@ -188,7 +199,7 @@ impl LogEngine {
     }
 
     /// Gives the store its next jobs.
-    pub(super) fn ask_store(&mut self, core: &mut Core, step: &Step) {
+    pub(super) fn ask_store(&mut self, core: &Core, step: &Step) {
         let blocks = &mut self.blocks;
         for id in self.storage.blocks().cache().take_wanted() {
             if !blocks.fetching.hurry(id) {
@@ -203,6 +214,7 @@ impl LogEngine {
             self.remove_others(step);
         }
         self.fetch_blocks(core, step);
+        self.note_stuck();
     }
 
     /// Writes the blocks that were fetched, or else the next unsaved ones if they are due.

@@ -165,6 +165,7 @@ impl Engine for LogEngine {
                 self.passed_on.remove(&conn);
                 self.searches.forget(conn);
                 self.lookups.remove(&conn);
+                self.blocks.forget(conn);
                 // Changes that its operator requested are not forwarded again.
                 self.forwards.drop_session(&operator_session(core, conn));
             }

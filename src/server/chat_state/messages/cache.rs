@@ -99,7 +99,9 @@ impl Cache {
 
     /// Keeps the blocks `ids` from now on, instead of the former ones.
     pub(super) fn pin(&self, ids: BTreeSet<BlockId>) {
-        self.inner.lock().pinned = ids;
+        let mut inner = self.inner.lock();
+        inner.pinned = ids;
+        inner.shrink();
     }
 
     /// Repeats `read` until it misses no block, and waits for the disk meanwhile. Fails if a block cannot be read. A server never calls

@@ -80,7 +80,13 @@ impl RaftNode {
         if !self.tuning.machine.completes_snapshots && self.snapshots.held().is_some() {
             self.snapshots.release();
         }
-        self.snapshots.save_incoming(self.commit_index, self.origins.own(), step);
+        let latest = self.snapshots.replaced();
+        if self.snapshots.stuck_at.take_if(|applied| *applied < latest).is_some() {
+            self.last_applied = self.last_applied.max(latest);
+            self.snapshots.must_load();
+        }
+        let known = self.snapshots.stuck_at.unwrap_or(self.commit_index);
+        self.snapshots.save_incoming(known, self.origins.own(), step);
     }
 
     /// `snapshot` is durable: it may replace the entries before it.

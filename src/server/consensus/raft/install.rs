@@ -94,6 +94,34 @@ impl RaftNode {
         self.snapshots.receive(from, head, (offset, data), self.tuning.machine.check_snapshot)
     }
 
+    /// The layer above has `applied` the entries up to this index, and cannot apply the next one; `None` if it can.
+    pub(in crate::server) fn set_stuck(&mut self, applied: Option<Index>) {
+        self.snapshots.stuck_at = applied;
+    }
+
+    /// The head of the latest snapshot and its chunk at `offset`, for a server that is stuck. Any server may send it, because it is committed.
+    pub(in crate::server) fn chunk_of_snapshot(
+        &self,
+        offset: u64,
+    ) -> Option<(SnapshotHead, Vec<u8>)> {
+        let Snapshot { head, state } = self.snapshots.latest()?;
+        Some((head.clone(), state.get(usize::try_from(offset).ok()?, self.tuning.chunk_bytes)))
+    }
+
+    /// Takes such a chunk, if this server is [stuck](Self::set_stuck) before its snapshot, and has committed all its entries. Returns how many
+    /// bytes of the snapshot are here now.
+    pub(in crate::server) fn take_chunk_when_stuck(
+        &mut self,
+        from: &NodeId,
+        head: SnapshotHead,
+        chunk: (u64, &[u8]),
+    ) -> Option<u64> {
+        let helps =
+            (self.snapshots.stuck_at? + 1..=self.commit_index).contains(&head.last_included_index);
+        (helps && self.has_last_of(&head))
+            .then(|| self.snapshots.receive(from, head, chunk, self.tuning.machine.check_snapshot))
+    }
+
     /// Whether the log has the last entry that the snapshot replaces, and so all of them.
     pub(super) fn has_last_of(&self, head: &SnapshotHead) -> bool {
         self.log.term_at(head.last_included_index) == Some(head.last_included_term.as_ref())

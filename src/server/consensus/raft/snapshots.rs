@@ -99,6 +99,8 @@ pub(super) struct Snapshots {
     incoming: Option<Snapshot>,
     /// Whether the layer above has all else that the incoming one needs.
     is_released: bool,
+    /// The last applied index, if the layer above cannot apply the next entry. Any later snapshot then helps.
+    pub(super) stuck_at: Option<Index>,
     /// The last snapshot that was refused, and its sender.
     refused: Option<(NodeId, SnapshotHead)>,
     saving: Option<Saving>,
@@ -230,9 +232,9 @@ impl Snapshots {
     }
 
     /// Saves the leader's snapshot once it is released and no other one is being saved. It replaces the log once it is
-    /// durable. Entries that arrive before that may make it unnecessary.
-    pub(super) fn save_incoming(&mut self, committed: Index, origin: Option<Origin>, step: &Step) {
-        self.incoming.take_if(|incoming| incoming.seq() <= committed);
+    /// durable. It is unnecessary if the entries are `known` up to its index.
+    pub(super) fn save_incoming(&mut self, known: Index, origin: Option<Origin>, step: &Step) {
+        self.incoming.take_if(|incoming| incoming.seq() <= known);
         if self.saving.is_some() || self.no_saving_before.is_some_and(|at| step.now < at) {
             return;
         }

@@ -7,9 +7,6 @@
 //!
 //! Any server may answer, because the hash proves a block. One request is under way at a time, so heartbeats wait for one answer at most.
 //! What is saved stays saved, so a transfer resumes after a restart, and a follower that lags fetches only the new blocks.
-//!
-//! If an entry waits for a block that the others have replaced and removed long ago, this server can never apply it. It then starts again
-//! as a wiped one, and takes a snapshot. Its other blocks stay.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -17,11 +14,10 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, LogEngine, Purpose, Step};
-use crate::domain::raft_content::HexBytes;
+use crate::domain::raft_content::{HexBytes, SnapshotHead};
 use crate::domain::request_checks::parse;
 use crate::domain::{Index, Message, MessageType, NodeId, RequestError};
 use crate::server::core::PeerMessage;
-use crate::server::core::lifecycle::Stop;
 use crate::storage::history::{BLOCK_BYTES_MAX, Block, BlockId};
 
 /// The most blocks in a request.
@@ -36,16 +32,18 @@ const SERVED_MAX: usize = 16;
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 /// The pause after an answer without a block.
 const ASK_AGAIN: Duration = Duration::from_millis(200);
-/// How long an entry waits for a block that another server has replaced. A third one may still have it.
-const REPLACED_LIMIT: Duration = Duration::from_secs(5);
 
 /// The content of SYNC in the designs with a replicated log.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Transfer {
+pub(super) enum Transfer {
     Want(Vec<BlockId>, Asked),
     /// The answer about the first of these blocks.
     Blocks(Vec<(BlockId, Piece)>),
+    /// Asks for the latest snapshot from this offset on; see [`skipping`](super::skipping).
+    WantSnapshot(u64),
+    /// The answer: the head of the snapshot, the offset, and the bytes.
+    Snapshot(SnapshotHead, u64, HexBytes),
 }
 
 /// What a request says besides its blocks.
@@ -60,7 +58,7 @@ pub(super) struct Asked {
 /// What a server has of a block.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Piece {
+pub(super) enum Piece {
     /// Its compressed bytes from `offset` on, of `total` ones.
     Bytes {
         offset: usize,
@@ -91,8 +89,6 @@ pub(super) struct Fetching {
     ask_at: Option<(Instant, bool)>,
     /// Counts the changes of `peer`, to choose the next one.
     turns: u64,
-    /// The block that the next entry waits for, and since when another server is known to have replaced it.
-    replaced: Option<(BlockId, Instant)>,
 }
 
 impl Fetching {
@@ -204,7 +200,7 @@ impl LogEngine {
     }
 
     /// Sends the next request, if one is due.
-    pub(super) fn fetch_blocks(&mut self, core: &mut Core, step: &Step) {
+    pub(super) fn fetch_blocks(&mut self, core: &Core, step: &Step) {
         let fetching = &mut self.blocks.fetching;
         if fetching.missing.is_empty() {
             return;
@@ -256,7 +252,7 @@ impl LogEngine {
     /// Handles SYNC.
     pub(in super::super) fn handle_transfer(
         &mut self,
-        core: &mut Core,
+        core: &Core,
         peer: PeerMessage,
     ) -> Result<(), RequestError> {
         let PeerMessage { from, msg, step } = peer;
@@ -266,7 +262,20 @@ impl LogEngine {
                 self.blocks.read(ids, ANSWER_BYTES, Purpose::Peer(from.clone(), asked), step);
             }
             Transfer::Want(..) => {}
-            Transfer::Blocks(pieces) => self.take_blocks(core, pieces, step),
+            Transfer::Blocks(pieces) => {
+                let is_needed = |id| self.pipeline.waits_for == Some(id);
+                if pieces
+                    .iter()
+                    .any(|(id, piece)| matches!(piece, Piece::Replaced) && is_needed(*id))
+                {
+                    self.ask_for_snapshot(core, from, step);
+                }
+                self.take_blocks(pieces, step);
+            }
+            Transfer::WantSnapshot(offset) => self.give_chunk(core, from, offset, step),
+            Transfer::Snapshot(head, offset, data) => {
+                self.take_chunk(core, from, (head, offset, data), step)
+            }
         }
         Ok(())
     }
@@ -299,7 +308,7 @@ impl LogEngine {
         send(core, peer, &Transfer::Blocks(pieces.collect()), step);
     }
 
-    fn take_blocks(&mut self, core: &mut Core, pieces: Vec<(BlockId, Piece)>, step: &Step) {
+    fn take_blocks(&mut self, pieces: Vec<(BlockId, Piece)>, step: &Step) {
         let (fetching, mut has_progress) = (&mut self.blocks.fetching, false);
         for (id, piece) in pieces {
             if !fetching.missing.contains(&id) {
@@ -310,17 +319,6 @@ impl LogEngine {
             }
             let taken = match piece {
                 Piece::Bytes { offset, total, data } => fetching.take(id, (offset, total), &data.0),
-                Piece::Replaced if self.pipeline.waits_for == Some(id) => {
-                    let known = fetching.replaced.filter(|(known, _)| *known == id);
-                    let (_, since) = *fetching.replaced.insert(known.unwrap_or((id, step.now)));
-                    if step.now >= since + REPLACED_LIMIT {
-                        let reason = format!(
-                            "the next entry needs the block {id}, which no server has any more"
-                        );
-                        core.fail(Stop::Diverged, reason);
-                    }
-                    Err(())
-                }
                 Piece::Missing | Piece::Replaced => Err(()),
             };
             has_progress |= taken.is_ok();
@@ -330,7 +328,7 @@ impl LogEngine {
     }
 }
 
-fn send(core: &Core, peer: &NodeId, transfer: &Transfer, step: &Step) {
+pub(super) fn send(core: &Core, peer: &NodeId, transfer: &Transfer, step: &Step) {
     let msg = Message::new(MessageType::Sync, core.server_id.as_str()).with_content(transfer);
     step.cm.send_to_node(peer, &msg);
 }

@@ -196,3 +196,27 @@ fn a_block_that_nobody_has_fails_its_readers_and_stops_no_chat() {
     cluster.chat(&bob, "lobby", "next");
     assert_eq!(got(&mut cluster, &bob), ["ACK", "ACK", "CHAT next", "ACK next"]);
 }
+
+#[test]
+fn a_server_whose_next_entry_needs_a_block_that_nobody_has_any_more_takes_a_snapshot_and_keeps_its_log()
+ {
+    let (mut cluster, alice) = with_history(&IDS);
+    let block = blocks_with(&cluster, "n2", "text of m7")[0];
+    cluster.restart("n2");
+    cluster.slow_stores.insert("n2".into());
+    store(&cluster, "n2").lose(block);
+    cluster.advance(2000);
+    delete(&mut cluster, &alice, "d", "m7");
+    say(&mut cluster, &alice, 100..200);
+    assert!(IDS.iter().all(|id| !store(&cluster, id).ids().contains(&block)));
+    assert!(
+        engine(&cluster, "n2").storage.applied() + 100 < engine(&cluster, "n2").log.committed()
+    );
+    cluster.slow_stores.clear();
+    cluster.advance(3000);
+    assert_eq!((cluster.node("n2").fatal(), engine(&cluster, "n2").snapshots.installed), (None, 1));
+    assert_eq!(
+        replayed(&mut cluster, "n2", "bob"),
+        ids((0..60).filter(|it| *it != 7).chain(100..200))
+    );
+}
