@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 use roundtable::domain::{Frame, Incarnation, Message, NodeId};
 use roundtable::server::consensus::raft::RaftNode;
 use roundtable::server::{ServerNode, planted};
+use roundtable::storage::history::{BlockSource, BlockStore, Job, MemoryStore};
 use roundtable::storage::snapshot::Contents;
 use roundtable::storage::{LogEvent, LogIndex, Storage};
 
@@ -36,6 +37,8 @@ pub(crate) struct Disk {
     is_full: bool,
     /// Its random name.
     pub(crate) id: String,
+    /// The store of old messages, if it has one. Clones share it.
+    pub(crate) store: Option<MemoryStore>,
 }
 
 /// A task that runs after the records before it are synced.
@@ -51,6 +54,20 @@ impl Disk {
     /// An empty disk with the name `id`, which discards `segment` records at a time.
     pub(crate) fn new(id: String, segment: LogIndex) -> Self {
         Self { segment, id, ..Self::default() }
+    }
+
+    /// A copy that has its own store, with the sound blocks of this one.
+    pub(crate) fn copy(&self) -> Self {
+        let store = self.store.as_ref().map(|store| {
+            let copy = MemoryStore::slow();
+            copy.submit(Job::Write(
+                store.ids().into_iter().filter_map(|id| store.get(id)).collect(),
+            ));
+            copy.work();
+            copy.take_done();
+            copy
+        });
+        Self { store, ..self.clone() }
     }
 
     /// Starts a new incarnation, and durably counts the start.
@@ -121,11 +138,18 @@ impl Disk {
         self.records.borrow().len()
     }
 
-    /// The size of its records and snapshots, in bytes.
+    /// The size of its records, snapshots and blocks, in bytes.
     pub(crate) fn bytes(&self) -> u64 {
         let records: usize = self.records.borrow().iter().map(|record| record.len()).sum();
         let snapshots = self.snapshots.iter().map(|(_, file)| file.head.len() + file.state.len());
-        (records + snapshots.sum::<usize>()) as u64
+        let blocks =
+            self.store.iter().flat_map(|it| it.ids().into_iter().filter_map(|id| it.get(id)));
+        (records + snapshots.chain(blocks.map(|block| block.packed().len())).sum::<usize>()) as u64
+    }
+
+    /// Whether it is full.
+    pub(crate) fn is_full(&self) -> bool {
+        self.is_full
     }
 
     /// Fills the disk, or makes room on it.
@@ -248,6 +272,10 @@ fn decode(record: &Frame) -> Message {
 }
 
 impl Storage for Disk {
+    fn history(&self) -> Option<&dyn BlockStore> {
+        Some(self.store.as_ref()?)
+    }
+
     fn append(&self, msg: &Message) -> LogIndex {
         self.append_json(&msg.to_frame())
     }

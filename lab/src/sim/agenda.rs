@@ -48,6 +48,8 @@ pub(super) enum Event {
     Synced { host: Host, life: u64, index: LogIndex },
     /// The disk reports its events to the server.
     LogSaid { host: Host, life: u64 },
+    /// The store of old messages does its next job.
+    Stored { host: Host, life: u64 },
     /// A server crashes.
     Crash { host: Host, life: u64 },
     /// A crashed server restarts.

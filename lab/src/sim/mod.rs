@@ -18,7 +18,7 @@
 //! users have talked in a new room. If that takes more than 60 s, the guarantee *progress* is violated.
 //!
 //! Guarantee: the same seed gives the same run, byte for byte. Cost: a second of virtual time with five servers takes about a millisecond.
-//! Not covered: threads (tests of real processes look for races). Full disks and wrong wall clocks happen only in a [`year`].
+//! Not covered: threads (tests of real processes look for races). Full logs and wrong wall clocks happen only in a [`year`].
 //!
 //! # Proof that the checks can fail
 //!
@@ -138,7 +138,7 @@ pub struct Faults {
     pub reset: bool,
     /// Datagrams are lost and duplicated.
     pub udp: bool,
-    /// Syncs are slow.
+    /// Syncs are slow. Stores of old messages are slow or full, and lose blocks.
     pub disk: bool,
     /// Clients crash and leave.
     pub client: bool,
@@ -268,6 +268,20 @@ pub const EXPECTED: [&str; 20] = [
 /// Further required events in a design that makes snapshots.
 pub const EXPECTED_SNAPSHOTS: [&str; 4] =
     ["snapshot", "snapshot recovered", "snapshot installed", "snapshot damaged"];
+
+/// Further required events in a design with a store of old messages.
+const EXPECTED_BLOCKS: [&str; 10] = [
+    "block saved",
+    "block not saved",
+    "block read",
+    "block removed",
+    "block lost",
+    "block damaged",
+    "block healed",
+    "blocks installed",
+    "blocks forgotten",
+    "old message deleted",
+];
 
 /// The result of a run.
 #[derive(Debug, Default)]

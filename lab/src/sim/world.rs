@@ -1,7 +1,7 @@
 //! The event loop of the simulator: takes the next event and processes it.
 //!
 //! The methods are grouped in modules: [`servers`](self) (steps, ticks, disks, starts), `network` (packets, dials, datagrams, cuts),
-//! `people` (clients and their users), `operator` (cluster membership), `clerk` (accounts),
+//! `people` (clients and their users), `operator` (cluster membership), `clerk` (accounts), `stores` (old messages),
 //! `faults` (the plan, and the end of a run), `lasting_cut` (progress while links stay cut), `nights` (the days of a year).
 
 mod clerk;
@@ -12,6 +12,7 @@ mod nights;
 mod operator;
 mod people;
 mod servers;
+mod stores;
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -73,6 +74,9 @@ pub(super) struct World {
     may_crash: bool,
     operator: operator::Operator,
     clerk: clerk::Clerk,
+    drafts: people::drafts::Drafts,
+    /// One for each machine, in the designs that have them.
+    stores: Vec<stores::Store>,
     calendar: nights::Calendar,
     /// The random generators of the delays, one per direction.
     routes: Vec<fastrand::Rng>,
@@ -144,6 +148,8 @@ impl World {
             may_crash: options.faults.crash,
             operator: operator::Operator::new(seed, options, nodes),
             clerk: clerk::Clerk::new(seed, options),
+            drafts: people::drafts::Drafts::new(seed, options),
+            stores: stores::Store::all(seed, &plan, options),
             calendar: nights::Calendar::new(options.year),
             routes,
             rng: stream(seed, "world", 0),
@@ -241,6 +247,7 @@ impl World {
             Event::Timeouts { host, life } => self.tick_timeouts(host, life),
             Event::Synced { host, life, index } => self.synced(host, life, index),
             Event::LogSaid { host, life } => self.hear_log(host, life),
+            Event::Stored { host, life } => self.stored(host, life),
             Event::Crash { host, life } => self.crash_life(host, life),
             Event::Restart { host, life } => self.restart(host, life),
             Event::Wake { host, life } => self.wake(host, life),

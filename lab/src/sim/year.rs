@@ -19,7 +19,7 @@
 //! | messages | those that `--retain` keeps, those of one more day, and an eighth of all that are stored |
 //! | sessions | those of three days: a session is kept for a day after its last use, and a clock may be wrong |
 //! | log entries in memory | those of a week (`--erase-within`) |
-//! | bytes on disk | these entries, and two snapshots |
+//! | bytes on disk | these entries, two snapshots, and the blocks that they name |
 //!
 //! The leader must also have *at least* the acknowledged messages that `--retain` keeps, except those of the oldest day. The
 //! [checker](super::checker) judges what users saw, once a month and at the end.

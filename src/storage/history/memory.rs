@@ -39,6 +39,16 @@ impl MemoryStore {
         !self.0.lock().done.is_empty()
     }
 
+    /// The job that is done next.
+    pub fn next_job(&self) -> Option<Job> {
+        self.0.lock().jobs.front().cloned()
+    }
+
+    /// Lets the queued reads overtake the other jobs.
+    pub fn put_reads_first(&self) {
+        self.0.lock().jobs.make_contiguous().sort_by_key(|job| !matches!(job, Job::Read(..)));
+    }
+
     /// Does the oldest job, if there is one.
     pub fn work(&self) {
         let inner = &mut *self.0.lock();

@@ -32,7 +32,7 @@
 //! returned by a read. This check also counts every delivery to a member, which is stricter than Herlihy and Wing. A write without an
 //! acknowledgement may have taken effect or not, so it may be in the order or not.
 //!
-//! Not covered: deletions, which simulated users never request.
+//! Not covered: deletions. Simulated users delete only in a room that the checker does not see.
 
 use std::collections::BTreeMap;
 

@@ -6,6 +6,7 @@ use super::super::agenda::{Event, Host, MS, Micros, SECOND};
 use super::super::checker::{Order, Promise, Violation, check, check_answered, order_of};
 use super::super::person::Stay;
 use super::super::plan::{Class, Fault, FaultKind, Plan};
+use super::people::drafts;
 use super::{Stage, World};
 use roundtable::domain::NodeId;
 use roundtable::server::replicated_log::LogEngine;
@@ -58,6 +59,7 @@ impl World {
         let now = self.agenda.now();
         self.operate();
         self.manage_accounts();
+        self.look_at_stores();
         self.check_day_ends();
         match self.stage {
             Stage::Faults if now >= self.plan.lasts || self.events >= self.steps_max => {
@@ -112,7 +114,7 @@ impl World {
 
     fn begin(&mut self, number: usize, fault: &Fault) {
         self.injector.active = Some(number);
-        let copies: Vec<_> = self.machines.iter().map(|machine| machine.disk.clone()).collect();
+        let copies: Vec<_> = self.machines.iter().map(|machine| machine.disk.copy()).collect();
         match &fault.kind {
             FaultKind::Crash(host) => self.doom(*host),
             FaultKind::Wipe(host) => {
@@ -370,7 +372,7 @@ impl World {
             let reads_on = reader.record.acts.last().is_some_and(|(at, _)| now < at + READ_PAUSE);
             joined < rooms || reads_on || got < reader.expects || reader.status.is_none()
         });
-        let reading = reading.map(|reader| reader.user.clone());
+        let reading = reading.map(|reader| reader.user.clone()).or_else(|| self.lacks_blocks());
         if let Some(user) = reading {
             if now > since + READ_LIMIT {
                 self.violate(
@@ -429,6 +431,7 @@ impl World {
             let here = node.presence.all().filter(|(_, info)| info.away_since.is_none());
             let mut told: Vec<_> =
                 here.map(|(_, info)| (info.user.clone(), info.rooms.clone())).collect();
+            told.iter_mut().for_each(|(_, rooms)| rooms.retain(|room| room != drafts::ROOM));
             told.sort();
             let is_same = *known.entry(log.storage.applied()).or_insert_with(|| all.clone()) == all;
             if told != there || !is_same {
@@ -461,7 +464,8 @@ impl World {
         }
         let judged =
             check(&self.history, self.promise()).and_then(|()| check_answered(&self.history));
-        self.violation = judged.err();
+        let stored = || self.compare_stores().map_err(|why| Violation::new("history", why, &[]));
+        self.violation = judged.and_then(|()| stored()).err();
     }
 
     /// The guarantees that the plan leaves.

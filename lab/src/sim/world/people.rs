@@ -14,6 +14,7 @@ use roundtable::client::session::{Next, Question, Session, Step};
 use roundtable::domain::content::JoinRoom;
 use roundtable::domain::{Frame, Message, MessageType, NodeId};
 
+pub(super) mod drafts;
 mod rereading;
 
 /// How many unacknowledged messages a user may have.
@@ -69,6 +70,7 @@ impl World {
                 continue;
             }
             match event {
+                _ if self.told_of_drafts(&event) => {}
                 Told::Delivered(shown) => {
                     let (room, text, sender) = (shown.room, shown.text, shown.sender);
                     self.record(host, Act::Shown { room, text, sender });
@@ -339,6 +341,7 @@ impl World {
         if matches!(self.stage, Stage::Reading(_)) || self.is_quiet() || self.is_probing() {
             return;
         }
+        self.use_drafts(host);
         let habits = self.plan.habits;
         let person = self.person(host);
         let pause = person.rng.u64(0..2 * habits.pause);

@@ -69,6 +69,7 @@ impl World {
         }
         self.begin_sync(host);
         self.await_log(host);
+        self.await_store(host);
         if fatal.is_some() && has_old_copy {
             self.start_as_wiped(host);
         } else if let Some(reason) = fatal {
@@ -128,6 +129,8 @@ impl World {
             ("snapshot recovered", now.recovered > before.recovered),
             ("snapshot installed", now.installed > before.installed),
             ("forgot", now.forgot > before.forgot),
+            ("blocks installed", now.installed > before.installed && self.names_blocks(host)),
+            ("blocks forgotten", now.forgot > before.forgot && self.names_blocks(host)),
         ];
         for (what, _) in kinds.into_iter().filter(|(_, happened)| *happened) {
             self.tell(|| format!("n{}: {what}", host + 1));
@@ -289,6 +292,7 @@ impl World {
         }
         self.tell(|| format!("n{} has synced {index}", host + 1));
         self.machines[host].disk.end_sync(index);
+        self.check_new_snapshot(host);
         self.step(host, |node, step| {
             step.trace_log(&LogEvent::Synced(index));
             node.on_synced(index);
@@ -384,6 +388,8 @@ impl World {
             lost = machine.disk.recover(&mut node, damaged).err();
         }
         machine.disk.set_aside(damaged);
+        self.open_store(host, &mut node);
+        let machine = &mut self.machines[host];
         let recovered = machine.disk.kept();
         let tracing = self.tracing.as_ref();
         let running = Running {
@@ -425,6 +431,7 @@ impl World {
         self.note(host, Kind::Crash, None, || {
             if wipe { "crashes and loses its disk" } else { "crashes" }.into()
         });
+        self.crash_store(host);
         let machine = &mut self.machines[host];
         if machine.running.take().is_none() {
             return;

@@ -37,6 +37,7 @@ impl World {
             | Event::Heartbeat { host, .. }
             | Event::Timeouts { host, .. }
             | Event::Synced { host, .. }
+            | Event::Stored { host, .. }
             | Event::LogSaid { host, .. } => *host,
             _ => return None,
         };
