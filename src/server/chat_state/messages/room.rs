@@ -136,7 +136,8 @@ impl Room {
                 Vec::from_iter(self.part_of(seq).and_then(|at| self.blocks.get(at)))
             }
             Needs::Forgetting(seq) => {
-                self.blocks().filter(|it| it.head.loses(seq) && it.head.last > seq).collect()
+                let read = self.blocks().skip_while(|it| it.head.last <= seq && it.is_shared());
+                read.filter(|it| it.head.loses(seq)).collect()
             }
         };
         blocks.into_iter().filter(is_saved).map(|block| block.id).collect()

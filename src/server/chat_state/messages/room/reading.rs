@@ -29,7 +29,11 @@ impl Room {
         if after < head.first && head.tombstones == 0 && head.deletions == 0 && is_wanted(&first) {
             return Ok(Some(first));
         }
-        Ok(self.rows(at)?.iter_from(after + 1).map(|row| entry_of(&row)).find(is_wanted))
+        Ok(self
+            .rows(at)?
+            .iter_from(after.saturating_add(1))
+            .map(|row| entry_of(&row))
+            .find(is_wanted))
     }
 
     /// See [`MessageStore::seek`](super::super::MessageStore::seek).
@@ -104,7 +108,7 @@ impl Room {
                 amount = amount.plus(self.head(at).amount());
                 continue;
             }
-            for row in self.rows(at)?.iter_from(after + 1) {
+            for row in self.rows(at)?.iter_from(after.saturating_add(1)) {
                 match entry_of(&row) {
                     RoomEntry::Message(_) => amount.messages += 1,
                     RoomEntry::Tombstone { .. } => amount.tombstones += 1,
@@ -182,7 +186,7 @@ impl Room {
         mut visit: impl FnMut(Row) -> bool,
     ) -> Read<()> {
         for at in parts {
-            if !self.rows(at)?.iter_from(after + 1).all(&mut visit) {
+            if !self.rows(at)?.iter_from(after.saturating_add(1)).all(&mut visit) {
                 break;
             }
         }
