@@ -15,7 +15,7 @@ use crate::input::{self, address::TypedAddress};
 use crate::network::Batch;
 use crate::network::framing::Decoder;
 use crate::server::settings::{Retain, RoomAge};
-pub use crate::server::test_cluster::fuzzing::{cluster, folder};
+pub use crate::server::test_cluster::fuzzing::{cluster, folder, history};
 
 /// Decodes the bytes of a connection. The messages must not depend on how the bytes are divided into reads.
 pub fn frames(data: &[u8]) {
@@ -186,6 +186,7 @@ mod tests {
         ("first", first),
         ("folder", folder),
         ("frames", frames),
+        ("history", history),
         #[cfg(feature = "irc")]
         ("irc", irc),
         #[cfg(feature = "replicated-log")]

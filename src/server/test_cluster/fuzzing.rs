@@ -6,10 +6,12 @@ use std::{fs, io};
 
 use serde_json::Value;
 
+use crate::domain::content::Deletion;
 use crate::domain::{Incarnation, Key, Message, MessageType, NodeId};
 use crate::fuzzing::memory;
 use crate::network::transport::Outbox;
 use crate::server::election::ElectionKind;
+use crate::server::replicated_log::LogEngine;
 use crate::server::server_node::recovery::LogOpening;
 use crate::server::settings::NodeConfig;
 use crate::server::test_cluster::{End, Forgery, TestCluster, config};
@@ -17,6 +19,10 @@ use crate::server::{ServerNode, Step};
 use crate::storage::snapshot::{self, Contents};
 use crate::storage::{DataFolder, FileLog, LogOptions, Storage, record};
 use crate::testing::{processor_time, start};
+
+mod history;
+
+pub use history::history;
 
 /// The most processor time that one step of a server may take. Fuzzing builds are about ten times slower than others.
 const STEP_MAX: Duration = Duration::from_millis(200);
@@ -59,6 +65,9 @@ fn known_config(id: &'static str, peers: &[&str], design: &[u8]) -> NodeConfig {
 ///   ~4 7 {"a":1}   in the 4th message from now on that the other server says, the 7th value is this one
 /// ```
 ///
+/// After a design such as `raft blocks` the servers have old messages in their stores, and the first one keeps asking for a block that
+/// both have lost. `BLOCK` in what the other server says stands for its id.
+///
 /// No step may take long. Unless the other server sent false messages, a new client must be served afterwards.
 pub fn cluster(data: &[u8]) {
     let mut lines = data.split(|byte| *byte == b'\n');
@@ -81,22 +90,65 @@ struct Play {
     alice: End,
     stranger: End,
     has_lied: bool,
+    /// The id of the block that the servers lack, if any.
+    lost: String,
 }
 
 impl Play {
-    fn new(design: &[u8]) -> Self {
+    /// Two servers with a leader, and `with_blocks` that are small.
+    fn start(design: &[u8], with_blocks: bool) -> TestCluster {
         let mut cluster = TestCluster::default();
         cluster.set_wall_ahead(WALL_MS);
+        cluster.history_bytes = with_blocks.then_some((150, 1 << 20));
         for id in ["n1", "n2"] {
-            cluster.start(known_config(id, &["n1", "n2"], design));
+            let config = known_config(id, &["n1", "n2"], design);
+            let compact_after = if with_blocks { 5 } else { config.compact_after };
+            cluster.start(NodeConfig { compact_after, ..config });
         }
         cluster.advance(2000);
+        cluster
+    }
+
+    /// Two servers to which bob has said twenty messages, and deleted two of them.
+    fn with_blocks(design: &[u8]) -> TestCluster {
+        let mut cluster = Self::start(design, true);
+        let bob = cluster.member("n2", "bob", "lobby");
+        for number in 0..20 {
+            cluster.chat(&bob, "lobby", &format!("m{number}"));
+            if number % 7 == 6 {
+                let deletion =
+                    Deletion { target: format!("m{}", number - 5), ..Deletion::default() };
+                let delete = Message::new(MessageType::Delete, "").with_id(format!("d{number}"));
+                cluster.say(&bob, delete.in_room("lobby").with_content(&deletion));
+            }
+            cluster.advance(200);
+        }
+        cluster.advance(1200);
+        cluster
+    }
+
+    /// Takes the same block from both servers, and lets the first one notice. Returns its id.
+    fn lose_block(cluster: &mut TestCluster) -> String {
+        let engine = cluster.node("n1").log_engine().expect("it has a log");
+        let id = engine.storage.blocks().block_ids(false)[0];
+        cluster.stores.values().for_each(|store| store.lose(id));
+        cluster.restart("n1");
+        cluster.advance(3000);
+        assert_eq!(cluster.node("n1").log_engine().map(LogEngine::count_missing_blocks), Some(1));
+        id.to_string()
+    }
+
+    fn new(design: &[u8]) -> Self {
+        let with_blocks =
+            design.strip_suffix(b" blocks").filter(|it| matches!(*it, b"raft" | b"sequencer"));
+        let mut cluster = with_blocks.map_or_else(|| Self::start(design, false), Self::with_blocks);
+        let lost = with_blocks.map(|_| Self::lose_block(&mut cluster)).unwrap_or_default();
         let alice = cluster.client("n1", "alice");
         cluster.join(&alice, "lobby", crate::domain::content::JoinRoom::default());
         let stranger = cluster.connect("n1");
         cluster.advance(100);
         cluster.longest_step = Duration::ZERO;
-        Self { cluster, alice, stranger, has_lied: false }
+        Self { cluster, alice, stranger, has_lied: false, lost }
     }
 
     fn act(&mut self, speaker: u8, words: &[u8]) {
@@ -115,7 +167,8 @@ impl Play {
                 self.has_lied = true;
                 if let Some(conn) = self.cluster.nodes[&n1].peers.get(&"n2".into()) {
                     let link = (n1, *conn);
-                    self.say(link, words);
+                    let named = str::from_utf8(words).map(|it| it.replace("BLOCK", &self.lost));
+                    self.say(link, named.as_ref().map_or(words, String::as_bytes));
                 }
             }
             b'~' => {
