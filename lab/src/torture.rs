@@ -25,7 +25,7 @@
 //! Lost disks are different. A second disk must not be lost before the first one has all its data again: that is the *time to repair
 //! between* that the designs require. So after a fault that loses a disk, the users pause until all replicas are complete. Then all
 //! messages are read from every server and checked. There is also a pause before such a fault, if servers were partitioned since the last
-//! one, because each side may have acknowledged messages that the other has not fetched yet. A full disk and a torn last record lose no
+//! one, because each side may have acknowledged messages that the other has not fetched yet. A damaged store of old messages counts as a lost disk. A full disk and a torn last record lose no
 //! synced data, and a killed server returns with its disk. These faults need no pause.
 //!
 //! Reading order: [`fault`] (the faults), [`proxies`] (the network), `access` (TLS and accounts), `people`, `convergence` (when the
@@ -69,6 +69,8 @@ const REST_LIMIT: Duration = Duration::from_secs(40);
 const SETTLE_LIMIT: Duration = Duration::from_secs(60);
 /// How long to wait for duplicate deliveries.
 const AFTERMATH: Duration = Duration::from_millis(500);
+/// The entries between two snapshots. Without snapshots a start would make all blocks of the history anew from the log.
+const COMPACT_AFTER: u64 = 500;
 /// After every third fault a user leaves and returns with a new session.
 const NEWCOMER_EVERY: u64 = 3;
 
@@ -176,10 +178,16 @@ impl<'a> Torture<'a> {
         let no_fronts = |error| StartError::Other(format!("no port of 127.0.0.1 is free: {error}"));
         let fronts = Fronts::open(settings.servers).map_err(no_fronts)?;
         let has_key = cfg!(target_os = "linux");
+        let mut flags = [settings.flags.clone(), access::flags(settings.design, has_key)].concat();
+        if settings.design != Design::Ring
+            && !flags.iter().any(|it| it.starts_with("--compact-after"))
+        {
+            flags.push(format!("--compact-after={COMPACT_AFTER}"));
+        }
         let common = ClusterSettings {
             servers: settings.servers,
             design: settings.design.to_string(),
-            flags: [settings.flags.clone(), access::flags(settings.design, has_key)].concat(),
+            flags,
             has_key,
         };
         let cluster = LocalCluster::start(&common, stop, |place| {

@@ -9,6 +9,10 @@ use super::proxies::{Fronts, Healing};
 use crate::local_cluster::LocalCluster;
 use roundtable::trace::writer::old_file;
 
+mod store;
+
+use store::{STORE, damage_store_of};
+
 /// Something that is done to a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum Fault {
@@ -24,7 +28,7 @@ pub enum Fault {
     Loss,
     /// A server is killed while it writes: its log ends in half a record.
     Truncate,
-    /// A server is killed, and one bit of its log flips.
+    /// A server is killed, and one bit of its log flips. Or its store of old messages is damaged, cut or removed.
     Bitflip,
     /// A server is killed, and comes back with an empty data folder.
     Wipe,
@@ -153,6 +157,11 @@ pub(super) fn begin(
             kill(cluster, fronts, place)?;
             tear_last_record(&data, rng)?;
             underway(id, seconds(rng, 0.2, 2.0), End::Start(place, &[]))
+        }
+        Fault::Bitflip if data.join(STORE).exists() && rng.u8(..4) > 0 => {
+            let what = damage_store_of(cluster, fronts, place, rng)?;
+            // The restart empties the cache, so the readers after this fault make the server read each block.
+            underway(what, seconds(rng, 0.2, 4.0), End::Restart(place))
         }
         Fault::Bitflip => {
             kill(cluster, fronts, place)?;
