@@ -51,7 +51,7 @@ SERVER_OPTIONS = --design '$(DESIGN)' --discovery-port '$(DISCOVERY)' $(OPTIONS)
 SERVER = exec $(PROGRAM) server --peers '$(ADDRESSES)' $(SERVER_OPTIONS)
 
 .PHONY: help demo classroom cluster node1 node2 node3 client status explain build install test sim year planted scale elections soak torture
-.PHONY: bench fuzz pages growth check build-tests test-units test-processes lint-last compare compare-ack
+.PHONY: bench fuzz pages growth history check build-tests test-units test-processes lint-last compare compare-ack
 .PHONY: package package-test upgrade-test deploy-test deploy-check alerts-test https-test lint docs clean
 
 help: ## print this list
@@ -212,6 +212,9 @@ pages: ## measure the chat page in a browser: the time until the first messages,
 
 growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg
 	@$(LABORATORY) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
+
+history: ## measure raft with 1 and 10 million messages, for some ten minutes: memory, start, disk, search and catch-up
+	@$(LABORATORY) -- bench history
 
 compare: ## measure the three designs under the same load and faults: a table, and a picture in SVG=compare.svg
 	@$(LABORATORY) -- compare --nodes $(if $(filter file,$(origin NODES)),3,$(NODES)) --svg '$(SVG)'

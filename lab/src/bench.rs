@@ -41,6 +41,7 @@
 //! of this machine. The rooms `bench-…` stay in the logs of such servers.
 //!
 //! `roundtable-lab bench growth` uses the same clients to measure how the cost per unit changes as one quantity grows: [`growth`].
+//! `roundtable-lab bench history` measures servers with millions of messages.
 //!
 //! Reading order: [`speech`] (frames), [`poller`], [`links`] (connections), [`gather`] (joining), [`load`] (messages), [`chat`], [`idle`],
 //! [`failover`], [`bare`], [`gauge`] (CPU and memory), [`figures`], [`growth`].
@@ -63,6 +64,7 @@ mod format;
 mod gather;
 mod gauge;
 pub mod growth;
+pub(crate) mod history;
 mod idle;
 mod links;
 mod load;

@@ -29,7 +29,7 @@ pub(super) fn thread_cpu() -> f64 {
 }
 
 /// The CPU seconds that the process `pid` has used: all threads, user and system.
-fn cpu_of(pid: u32) -> Option<f64> {
+pub(super) fn cpu_of(pid: u32) -> Option<f64> {
     cpu_in_stat(&fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)
 }
 
@@ -51,9 +51,18 @@ fn machine_cpu() -> Option<f64> {
 }
 
 /// The resident memory of the process `pid`, in KiB.
-fn resident_kib(pid: u32) -> Option<u64> {
+pub(super) fn resident_kib(pid: u32) -> Option<u64> {
+    kib_in_status(pid, "VmRSS:")
+}
+
+/// The most resident memory that the process `pid` has had, in KiB.
+pub(super) fn peak_kib(pid: u32) -> Option<u64> {
+    kib_in_status(pid, "VmHWM:")
+}
+
+fn kib_in_status(pid: u32, key: &str) -> Option<u64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+    let line = status.lines().find_map(|line| line.strip_prefix(key))?;
     line.split_ascii_whitespace().next()?.parse().ok()
 }
 

@@ -55,7 +55,8 @@ pub(super) fn put_heartbeat(out: &mut Vec<u8>) {
     put(r#"{"type":"HEARTBEAT"}"#, out);
 }
 
-fn put(body: &str, out: &mut Vec<u8>) {
+/// Appends the frame of `body` to `out`.
+pub(super) fn put(body: &str, out: &mut Vec<u8>) {
     Framing::LengthPrefixed.put(body.as_bytes(), out);
 }
 

@@ -16,6 +16,8 @@ pub mod growth;
 
 mod files;
 
+mod history;
+
 mod line;
 
 use std::ffi::OsString;
@@ -26,12 +28,14 @@ use line::Line;
 
 /// Parses `words` (the program's name first), runs the command, and returns the exit code.
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
-    roundtable::cli::run(words, |Line { common, vote_listen }| match common.cli.command {
+    roundtable::cli::run(words, |Line { common, vote_listen, history }| match common.cli.command {
         Subcommand::Demo(args) => demo::run(&args),
         Subcommand::Classroom(args) => classroom::run_with_class(&args, vote_listen),
         Subcommand::Torture(args) => torture::run(&args),
         Subcommand::Compare(args) => compare::run(&args),
-        Subcommand::Bench(args) => bench::run(&args),
+        Subcommand::Bench(args) => {
+            history.map_or_else(|| bench::run(&args), |it| history::run(&it))
+        }
         Subcommand::Sim(args) => crate::sim::command::run(&args),
         Subcommand::Trace(args) => crate::trace::command::run(&args),
         Subcommand::Chat(command) => roundtable::cli::dispatch_with(command, common.more),

@@ -136,6 +136,22 @@ fn soak_growth_tells_what_a_unit_costs() {
 }
 
 #[test]
+fn history_checks_and_measures_each_size_and_a_wiped_server() {
+    let output = bench(&["history", "--messages", "1000,2000", "--samples", "2"]);
+    let said = String::from_utf8(output.stdout).unwrap();
+    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
+    let rows = [
+        ("memory after the start", 2),
+        ("search: phrase", 2),
+        ("further message", 1),
+        ("longest acknowledgement", 1),
+    ];
+    for (row, count) in rows {
+        assert_eq!(said.matches(row).count(), count, "{row} in\n{said}");
+    }
+}
+
+#[test]
 fn servers_that_run_are_measured_where_they_are() {
     let cluster = Cluster::start(3, &["--design", "sequencer"]);
     let pids: Vec<String> = cluster.servers.iter().map(|server| server.pid().to_string()).collect();
@@ -173,6 +189,7 @@ fn what_cannot_be_measured_is_said() {
         (&["dance"], 2, "fan-out"),
         (&["growth", "--only", "hair"], 2, "members"),
         (&["growth", "--into", "no/such/folder"], 1, "cannot write no/such/folder/growth.txt"),
+        (&["history", "--messages", "2000,1000"], 2, "must ascend"),
         (&["--for", "soon"], 2, "is not a duration"),
         (&["failover", "--connect", &nobody], 2, "are not killed"),
         (&["failover", "--nodes", "1"], 2, "raise --nodes"),
