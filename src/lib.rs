@@ -60,8 +60,7 @@ mod old_paths;
 pub mod open_files;
 
 #[cfg(feature = "replicated-log")]
-#[doc(hidden)]
-pub mod search;
+mod search;
 pub mod server;
 pub mod storage;
 pub mod system_limits;

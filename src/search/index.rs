@@ -1,21 +1,24 @@
 //! The index: a SQLite file that finds the log indexes of messages by their words.
 //!
 //! ```text
-//!   words      FTS5, without the texts    812: @bob #lobby green tea
+//!   words      FTS5, without the texts    812: 0_@bob 0_#lobby 0_green 0_tea
 //!   messages   the room of each message   812: 3
 //!   rooms      how far each is indexed    3: lobby, up to 815, dropped up to 40
 //!   about      one row: the [`Origin`], and since when words of deleted messages are in the file
 //! ```
 //!
-//! It is derived from the stored messages. So the answer to every fault is to [`remove`] it, and to build it again.
+//! It is derived from the stored messages. So the answer to every fault is to [`remove`] it, and to build it again. Damage is
+//! noticed when it is read: a check at each start would take as long as the file is.
 //!
 //! **Erasure.** A deleted row is not found any more, but its words stay in the file. SQLite's options for secure deletion leave some of
 //! them. [`Writer::erase`] merges the index, and copies what is left to a new file.
 //!
-//! Price: the beginnings of two and three letters have lists of their own, which about doubles the file. Otherwise a search for `th` would
-//! merge the lists of all such words before it finds the first message.
+//! **Spans.** For the beginning of a word, FTS5 merges the lists of all such words before it finds the first message. So each word begins
+//! with the number of its *span* of the log, and a search reads one span after the other until its page is full. Lists for the beginnings
+//! would double the file, and help only the short ones. Price: a rare word is looked up once for each span.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -30,22 +33,26 @@ use crate::storage::files;
 
 mod reader;
 
-pub use reader::{Loaded, Reader};
+pub(crate) use reader::{Loaded, Reader};
 
 /// The name of the index in its folder. SQLite keeps two more files beside it.
 const FILE: &str = "index.sqlite";
 /// The name of the copy that replaces it.
 const COPY: &str = "copy.sqlite";
 /// Increase it when the tables or the [words](super::words) change. An index of another version is built again.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
+/// The number of log indexes in a span. Merging the lists of a frequent beginning in one takes about 10 ms.
+const SPAN: Index = 1 << 17;
 /// The free space that the index leaves to the log, in bytes.
 const SPARE_BYTES: u64 = 64 << 20;
 /// SQLite asks whether to stop after this many of its instructions. Reading a page of the index takes a few.
 const INSTRUCTIONS: i32 = 100;
 
+/// With this `hashsize` a transaction writes one segment, not several that must be merged.
 const TABLES: &str = "
     CREATE VIRTUAL TABLE words USING fts5(
-        row, content='', contentless_delete=1, prefix='2 3', tokenize=\"ascii tokenchars '@#+-_'\");
+        row, content='', contentless_delete=1, tokenize=\"ascii tokenchars '@#+-_'\");
+    INSERT INTO words (words, rank) VALUES ('hashsize', 4194304);
     CREATE TABLE messages (seq INTEGER PRIMARY KEY, room INTEGER NOT NULL);
     CREATE TABLE rooms (id INTEGER PRIMARY KEY, name TEXT NOT NULL, up_to INTEGER NOT NULL, forgotten INTEGER NOT NULL);
     CREATE TABLE about (json TEXT NOT NULL);
@@ -53,7 +60,7 @@ const TABLES: &str = "
 
 /// Why the index cannot be used.
 #[derive(Debug, thiserror::Error)]
-pub enum IndexError {
+pub(crate) enum IndexError {
     /// SQLite has failed.
     #[error(transparent)]
     Sql(#[from] rusqlite::Error),
@@ -76,7 +83,7 @@ impl IndexError {
 
 /// The newest entry in the index. A log that has it is the one from which the index was made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Origin {
+pub(crate) struct Origin {
     pub(crate) seq: Index,
     pub(crate) room_id: String,
     /// Distinguishes it from another entry at that index.
@@ -95,7 +102,7 @@ struct About {
 
 /// How far a room is indexed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Progress {
+pub(crate) struct Progress {
     /// The index of the last entry.
     pub up_to: Index,
     /// The messages up to this index are dropped.
@@ -104,7 +111,7 @@ pub struct Progress {
 
 /// The next entries of one room.
 #[derive(Debug, Default)]
-pub struct Part {
+pub(crate) struct Part {
     /// The room.
     pub room_id: String,
     /// Its new messages, with their indexes.
@@ -119,7 +126,7 @@ pub struct Part {
 
 /// The connection that changes the index. After an error it must not be used again.
 #[derive(Debug)]
-pub struct Writer {
+pub(crate) struct Writer {
     db: Connection,
     folder: PathBuf,
     about: About,
@@ -129,7 +136,7 @@ pub struct Writer {
 
 impl Writer {
     /// Opens or creates the index in `folder`, for the log on the disk `disk_id`.
-    pub fn open(folder: &Path, disk_id: &str) -> Result<Self, IndexError> {
+    pub(crate) fn open(folder: &Path, disk_id: &str) -> Result<Self, IndexError> {
         // SQLite takes a relative path that begins with `file:` for a URI.
         let folder = std::path::absolute(folder)?;
         let is_new = prepare_folder(&folder)?;
@@ -173,14 +180,8 @@ impl Writer {
         Ok(self.db.progress_handler(INSTRUCTIONS, Some(is_stopped))?)
     }
 
-    /// Reads the whole file, and fails if its structure is damaged.
-    pub(crate) fn check(&self) -> Result<(), IndexError> {
-        let verdict: String = self.db.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
-        if verdict == "ok" { Ok(()) } else { Err(IndexError::Unfit("it is damaged")) }
-    }
-
     /// Opens a connection for searches. It keeps reading the same file, even if that is removed or replaced.
-    pub fn reader(&self) -> Result<Reader, IndexError> {
+    pub(crate) fn reader(&self) -> Result<Reader, IndexError> {
         Reader::open(&self.folder.join(FILE))
     }
 
@@ -200,7 +201,7 @@ impl Writer {
     }
 
     /// Adds `parts` in one transaction, at the log time `now_ms`.
-    pub fn write(&mut self, parts: &[Part], now_ms: u64) -> Result<(), IndexError> {
+    pub(crate) fn write(&mut self, parts: &[Part], now_ms: u64) -> Result<(), IndexError> {
         must_have_space(&self.folder, 0)?;
         let change = self.db.transaction()?;
         let (mut messages, mut dropped) = (Vec::new(), Vec::new());
@@ -210,8 +211,9 @@ impl Writer {
             let unknown = (next_id, Progress::default());
             let (id, known) = self.rooms.entry(room_id.clone()).or_insert(unknown);
             note_room.execute(params![*id, room_id, progress.up_to, progress.forgotten])?;
-            if progress.forgotten > std::mem::replace(known, *progress).forgotten {
-                dropped.push((room_id, progress.forgotten));
+            let forgotten = std::mem::replace(known, *progress).forgotten;
+            if progress.forgotten > forgotten {
+                dropped.push((room_id, forgotten + 1..progress.forgotten + 1));
             }
             messages.extend(new.iter().map(|(seq, msg)| (*seq, *id, msg)));
             if last.as_ref().map(|it| it.seq) > self.about.origin.as_ref().map(|it| it.seq) {
@@ -221,12 +223,14 @@ impl Writer {
         drop(note_room);
         insert(&change, messages)?;
         let mut deleted: Vec<Index> = parts.iter().flat_map(|it| &it.deleted).copied().collect();
-        for (room_id, up_to) in dropped {
-            let sql = "SELECT rowid FROM words WHERE words MATCH ? AND rowid <= ?";
+        for (room_id, range) in dropped {
+            let sql = "SELECT rowid FROM words WHERE words MATCH ? AND rowid < ?";
             let mut select = change.prepare(sql)?;
-            let room = format!("\"#{room_id}\"");
-            for seq in select.query_map(params![room, up_to], |row| row.get(0))? {
-                deleted.push(seq?);
+            for span in spans(&change, range)? {
+                let room = format!("\"{}#{room_id}\"", tag_of(span.start));
+                for seq in select.query_map(params![room, span.end], |row| row.get(0))? {
+                    deleted.push(seq?);
+                }
             }
         }
         if delete(&change, deleted)? {
@@ -257,6 +261,25 @@ impl Writer {
     }
 }
 
+/// What the words of the message at the index `seq` begin with.
+fn tag_of(seq: Index) -> String {
+    format!("{}_", seq / SPAN)
+}
+
+/// Splits `range` at the ends of the spans, the newest first. Leaves out the parts without a message.
+fn spans(db: &Connection, range: Range<Index>) -> rusqlite::Result<Vec<Range<Index>>> {
+    let mut newest = db.prepare("SELECT max(seq) FROM messages WHERE seq < ?")?;
+    let (mut spans, mut end) = (Vec::new(), range.end.min(i64::MAX.cast_unsigned()));
+    loop {
+        let last: Option<Index> = newest.query_row([end], |row| row.get(0))?;
+        let Some(last) = last.filter(|last| (range.start..end).contains(last)) else {
+            return Ok(spans);
+        };
+        end = range.start.max(last - last % SPAN);
+        spans.push(end..last + 1);
+    }
+}
+
 /// Adds `messages`, each with its index and the id of its room.
 fn insert(db: &Connection, mut messages: Vec<(Index, i64, &Message)>) -> rusqlite::Result<()> {
     // FTS5 writes a new segment whenever the index of a row is less than the one before.
@@ -265,7 +288,7 @@ fn insert(db: &Connection, mut messages: Vec<(Index, i64, &Message)>) -> rusqlit
     let mut add_words = db.prepare("INSERT INTO words (rowid, row) VALUES (?, ?)")?;
     for (seq, room, msg) in messages {
         add_message.execute(params![seq, room])?;
-        add_words.execute(params![seq, row_of(msg)])?;
+        add_words.execute(params![seq, row_of(msg, &tag_of(seq))])?;
     }
     Ok(())
 }

@@ -2,14 +2,13 @@
 //!
 //! Must not know: the server, or who may read what. The index only names candidates, and its caller loads each one.
 //!
-//! Reading order: `words`, `query`, `index`. `docs/search.md` describes search for users and operators. This module is public only for
-//! `examples/search.rs`, and may change in any release.
+//! Reading order: `words`, `query`, `index`. `docs/search.md` describes search for users and operators.
 
 #[cfg(feature = "search")]
-pub mod index;
+pub(crate) mod index;
 mod query;
 mod words;
 
+pub(crate) use query::Query;
 #[cfg(any(test, fuzzing))]
 pub(crate) use query::check;
-pub use query::{Query, QueryFault};

@@ -27,7 +27,7 @@ const MARKS_MAX: usize = 100;
 
 /// Why a query is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum QueryFault {
+pub(crate) enum QueryFault {
     /// It has too many characters.
     #[error("the query has more than {CHARS_MAX} characters; shorten it")]
     TooLong,
@@ -61,7 +61,7 @@ impl Phrase {
 
 /// What a user searches for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Query {
+pub(crate) struct Query {
     /// All of them must occur.
     phrases: Vec<Phrase>,
     /// One of them must be the sender, unless there are none.
@@ -76,7 +76,7 @@ pub struct Query {
 
 impl Query {
     /// Parses the `text` of `user`, whose clock is `utc_offset_min` minutes ahead of UTC.
-    pub fn parse(text: &str, user: &str, utc_offset_min: i32) -> Result<Self, QueryFault> {
+    pub(crate) fn parse(text: &str, user: &str, utc_offset_min: i32) -> Result<Self, QueryFault> {
         if text.chars().count() > CHARS_MAX {
             return Err(QueryFault::TooLong);
         }
@@ -140,17 +140,22 @@ impl Query {
         *self == Self::default()
     }
 
-    /// The query in the language of FTS5, for [rows](row_of). Empty if it has only dates.
-    pub(super) fn expression(&self) -> String {
+    /// What a [row](row_of) with this `tag` must match, in the language of FTS5. Empty if the query has only dates. The beginning of a word
+    /// ends with `*`.
+    pub(super) fn conditions(&self, tag: &str) -> Vec<String> {
         let phrases = self.phrases.iter().map(|Phrase { words, is_open }| {
-            format!("\"{}\"{}", words.join(" "), if *is_open { "*" } else { "" })
+            format!(
+                "\"{tag}{}\"{}",
+                words.join(&format!(" {tag}")),
+                if *is_open { "*" } else { "" }
+            )
         });
         let any = |sign: char, names: &[String]| {
-            let names: Vec<String> = names.iter().map(|name| format!("\"{sign}{name}\"")).collect();
+            let names: Vec<String> =
+                names.iter().map(|name| format!("\"{tag}{sign}{name}\"")).collect();
             (!names.is_empty()).then(|| format!("({})", names.join(" OR ")))
         };
-        let all = phrases.chain(any('@', &self.senders)).chain(any('#', &self.rooms));
-        all.collect::<Vec<_>>().join(" AND ")
+        phrases.chain(any('@', &self.senders)).chain(any('#', &self.rooms)).collect()
     }
 
     /// The parts of the content of `msg` that match, in order and apart. `None` if its words, sender, room or time do not match.
@@ -186,11 +191,11 @@ impl Query {
     }
 }
 
-/// What the index stores about `msg`: its words, `@sender` and `#room`.
-pub(super) fn row_of(msg: &Message) -> String {
-    let mut row = format!("@{} #{}", msg.sender_id, msg.room_id);
+/// What the index stores about `msg`: its words, `@sender` and `#room`, each after `tag`.
+pub(super) fn row_of(msg: &Message, tag: &str) -> String {
+    let mut row = format!("{tag}@{} {tag}#{}", msg.sender_id, msg.room_id);
     for word in words(msg.content.text()) {
-        row.extend([" ", &word.folded]);
+        row.extend([" ", tag, &word.folded]);
     }
     row
 }
@@ -242,7 +247,7 @@ mod tests {
             ("in:alice+bob", r#""in alice bob"*"#),
         ];
         for (text, expression) in table {
-            assert_eq!(parse(text).expression(), expression, "{text}");
+            assert_eq!(parse(text).conditions("").join(" AND "), expression, "{text}");
         }
     }
 

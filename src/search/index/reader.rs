@@ -6,7 +6,7 @@ use std::path::Path;
 
 use rusqlite::{Connection, OpenFlags, params};
 
-use super::{INSTRUCTIONS, IndexError};
+use super::{INSTRUCTIONS, IndexError, spans, tag_of};
 use crate::domain::content::SearchPage;
 use crate::domain::{Index, Message};
 use crate::search::Query;
@@ -15,6 +15,10 @@ use crate::search::Query;
 const PAGE_MESSAGES: usize = 20;
 /// A page ends after this many bytes of text.
 const PAGE_BYTES: usize = 32 * 1024;
+/// A beginning is frequent if this many messages of a span have it: about every 13th.
+pub(super) const FREQUENT: usize = 10_000;
+/// Loading this many candidates costs about as much as merging the lists of a frequent beginning in a span.
+const FEW: usize = 64;
 
 /// The candidates and their rooms, the newest first. CROSS JOIN keeps the order of the tables, so nothing is sorted.
 const BY_WORDS: &str = "
@@ -26,7 +30,7 @@ const BY_DATES: &str = "
 
 /// What the caller has found out about a candidate.
 #[derive(Debug)]
-pub enum Loaded {
+pub(crate) enum Loaded {
     /// The user may read it.
     Message(Box<Message>),
     /// It is deleted.
@@ -37,7 +41,7 @@ pub enum Loaded {
 
 /// The connection that searches.
 #[derive(Debug)]
-pub struct Reader(Connection);
+pub(crate) struct Reader(Connection);
 
 impl Reader {
     pub(super) fn open(file: &Path) -> Result<Self, IndexError> {
@@ -52,7 +56,7 @@ impl Reader {
     ///
     /// `load` is given the room and the index of each candidate. The page depends only on the messages that it returns: `next` is the index
     /// of one of them, and is present only if another one follows, or the time was over.
-    pub fn search(
+    pub(crate) fn search(
         &mut self,
         query: &Query,
         range: Range<Index>,
@@ -95,27 +99,57 @@ impl Reader {
         range: Range<Index>,
         mut visit: impl FnMut(&str, Index) -> Visit,
     ) -> rusqlite::Result<bool> {
-        let expression = query.expression();
-        let mut select = self.0.prepare(if expression.is_empty() { BY_DATES } else { BY_WORDS })?;
-        let [start, end] = [range.start, range.end].map(|it| i64::try_from(it).unwrap_or(i64::MAX));
-        let mut rows = select.query(params![expression, start, end])?;
+        let has_words = !query.conditions("").is_empty();
+        let mut select = self.0.prepare(if has_words { BY_WORDS } else { BY_DATES })?;
         let mut skipped = BTreeSet::new();
-        while let Some(row) = rows.next()? {
-            let room_id = row.get_ref(1)?.as_str()?;
-            if skipped.contains(room_id) {
-                continue;
+        let mut stops = |(seq, room_id): (Index, String)| {
+            if skipped.contains(&room_id) {
+                return false;
             }
-            match visit(room_id, row.get(0)?) {
-                Visit::Next => {}
-                Visit::SkipRoom => _ = skipped.insert(room_id.to_string()),
-                Visit::Stop => return Ok(true),
+            let next = visit(&room_id, seq);
+            skipped.extend((next == Visit::SkipRoom).then_some(room_id));
+            next == Visit::Stop
+        };
+        let mut frequent = Vec::new();
+        for (number, span) in spans(&self.0, range)?.into_iter().enumerate() {
+            let all = query.conditions(&tag_of(span.start));
+            // The first span may have only begun.
+            if number == 1 && all.len() > 1 {
+                frequent = all.iter().map(|it| self.is_frequent(it)).collect::<Result<_, _>>()?;
+            }
+            // If the other conditions leave few candidates, their texts tell faster which have the frequent beginnings.
+            let others = all.iter().zip(&frequent).filter(|(_, is_frequent)| !**is_frequent);
+            let others: Vec<&str> = others.map(|(condition, _)| condition.as_str()).collect();
+            if (1..all.len()).contains(&others.len()) {
+                let asked = params![others.join(" AND "), span.start, span.end];
+                let found = select.query_map(asked, |row| row.try_into())?.take(FEW + 1);
+                let found = found.collect::<Result<Vec<_>, _>>()?;
+                if found.len() <= FEW {
+                    if found.into_iter().any(&mut stops) {
+                        return Ok(true);
+                    }
+                    continue;
+                }
+            }
+            let asked = params![all.join(" AND "), span.start, span.end];
+            for found in select.query_map(asked, |row| row.try_into())? {
+                if stops(found?) {
+                    return Ok(true);
+                }
             }
         }
         Ok(false)
     }
+
+    /// Whether `condition` is the beginning of a word, and [frequent](FREQUENT).
+    fn is_frequent(&self, condition: &str) -> rusqlite::Result<bool> {
+        let sql = "SELECT 1 FROM words WHERE words MATCH ? LIMIT 1 OFFSET ?";
+        Ok(condition.ends_with('*') && self.0.prepare(sql)?.exists(params![condition, FREQUENT])?)
+    }
 }
 
 /// How to go on after a candidate.
+#[derive(PartialEq, Eq)]
 enum Visit {
     Next,
     SkipRoom,

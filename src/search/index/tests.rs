@@ -15,9 +15,14 @@ struct Indexed {
 impl Indexed {
     /// Has `texts` at the indexes from 1 on: the odd ones in the room `odd`, the others in `even`.
     fn of(texts: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
+        Self::at((1..).zip(texts))
+    }
+
+    /// The same with an index for each text.
+    fn at(texts: impl IntoIterator<Item = (Index, impl AsRef<str>)>) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let mut writer = Writer::open(&folder.path().join("search"), "disk").unwrap();
-        let chats = (1..).zip(texts).map(|(seq, text)| {
+        let chats = texts.into_iter().map(|(seq, text)| {
             let room_id = if seq % 2 == 1 { "odd" } else { "even" };
             let chat = Message::new(MessageType::Chat, "bob").in_room(room_id);
             (seq, Message { content: text.as_ref().into(), seq: Some(seq), ..chat })
@@ -111,6 +116,32 @@ fn pages_skip_and_repeat_nothing_and_tell_nothing_of_closed_rooms() {
 }
 
 #[test]
+fn searching_and_dropping_reach_all_spans() {
+    let (first, last) = (SPAN - 1, 40 * SPAN + 1);
+    let texts = [(1, "tea"), (first, "green teapot"), (SPAN, "green tea"), (last, "teas, green")];
+    let mut index = Indexed::at(texts);
+    assert_eq!(index.find("tea"), [last, SPAN, first, 1]);
+    assert_eq!(index.find("after:2026-01-01"), [last, SPAN, first, 1]);
+    assert_eq!(index.find("gr te #odd"), [last, first]);
+    assert_eq!(index.find("\"green tea\""), [SPAN]);
+    assert_eq!(indexes(&index.page("tea", SPAN, "")), [first, 1]);
+    for (forgotten, left) in [(1, &[last, SPAN, first][..]), (last, &[SPAN])] {
+        let progress = Progress { up_to: last, forgotten };
+        index.writer.write(&[Part { progress, ..part("odd") }], 0).unwrap();
+        assert_eq!(index.find("tea"), left);
+    }
+}
+
+#[test]
+fn a_frequent_beginning_counts_also_where_the_index_is_not_asked_for_it() {
+    let frequent = (SPAN..).take(reader::FREQUENT + 1).map(|seq| (seq, "the"));
+    let others = [(1, "then rare"), (2, "rare"), (2 * SPAN - 1, "rare"), (2 * SPAN, "rare theme")];
+    let index = Indexed::at(frequent.chain(others));
+    assert_eq!(index.find("th rare"), [2 * SPAN, 1]);
+    assert_eq!(index.find("th #odd").len(), 20);
+}
+
+#[test]
 fn a_search_ends_when_its_time_is_over() {
     let index = Indexed::of(["tea"; 200]);
     let query = Query::parse("tea", "alice", 0).unwrap();
@@ -139,7 +170,8 @@ fn erasing_leaves_no_word_of_a_deleted_or_dropped_message() {
     index.writer.write(&[Part { deleted: vec![4], ..part("even") }], 8).unwrap();
     index.writer = index.writer.erase().unwrap();
     assert_eq!((words(), index.find("@bob")), ([false, false, true, false], vec![3]));
-    index.writer.check().unwrap();
+    let verdict = index.writer.db.query_row("PRAGMA quick_check", [], |row| row.get(0));
+    assert_eq!(verdict, Ok("ok".to_string()));
     for file in fs::read_dir(&folder).unwrap() {
         assert_eq!(file.unwrap().metadata().unwrap().permissions().mode() & 0o777, 0o600);
     }

@@ -17,7 +17,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use super::Search;
-use super::parts::{READ_MAX, changed_rooms, next_part, origin_at};
+use super::parts::{READ_MAX, WINDOW, changed_rooms, next_part, origin_at};
 use crate::domain::Index;
 use crate::search::index::{self, IndexError, Part, Progress, Writer};
 use crate::server::replicated_log::period_ms;
@@ -26,8 +26,8 @@ use crate::server::replicated_log::period_ms;
 const ROUND_PAUSE: Duration = Duration::from_millis(200);
 /// How often a round looks at all rooms, to find the messages that were dropped; more often if a period is shorter.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
-/// A transaction ends after this size of its messages, in bytes.
-const BATCH_BYTES: usize = 2 << 20;
+/// A transaction ends after this size of its messages, in bytes; at the end of a [window](WINDOW) after a quarter of it.
+const BATCH_BYTES: usize = 4 << 20;
 /// What a message or a part counts besides its text, in bytes.
 const ROW_BYTES: usize = 300;
 /// The longest pause before a failed index is built again. It begins at [`ROUND_PAUSE`], and grows with each failure.
@@ -84,7 +84,6 @@ impl Search {
         let (disk_id, period_ms) =
             self.look(|_, core| (core.config.disk_id.clone(), period_ms(&core.config)));
         let mut writer = self.adopt(Writer::open(folder, &disk_id)?)?;
-        writer.check()?;
         self.wait_for_origin(&writer)?;
         let period = Duration::from_millis(period_ms);
         let (mut done, mut swept, mut seen) = (0, Instant::now(), self.moment());
@@ -149,28 +148,29 @@ impl Search {
     /// Indexes the rooms that have an entry after the index `done`. Returns false if a block of one could not be read.
     fn round(&self, writer: &mut Writer, done: Index, pace: &mut Pace) -> Result<bool, IndexError> {
         let (mut batch, mut bytes, mut is_whole) = (Vec::new(), 0, true);
-        for (room_id, goal) in self.rooms_behind(writer, done) {
-            let mut after = writer.progress(&room_id).up_to;
-            loop {
-                let part = self
-                    .read(|engine, _| next_part(engine.storage.history(), &room_id, after, goal));
-                is_whole &= part.is_ok();
-                let Ok(part) = part else { break };
-                let texts = part.messages.iter().map(|(_, msg)| msg.content.text().len());
-                bytes += texts.sum::<usize>() + (1 + part.messages.len()) * ROW_BYTES;
-                after = part.progress.up_to;
-                batch.push(part);
-                if bytes >= BATCH_BYTES {
-                    self.write(writer, &std::mem::take(&mut batch), pace)?;
-                    bytes = 0;
+        let behind = self.rooms_behind(writer, done).into_iter();
+        let mut behind: BTreeMap<(Index, String), Progress> = behind
+            .map(|(room_id, goal)| ((writer.progress(&room_id).up_to, room_id), goal))
+            .collect();
+        while let Some(((after, room_id), goal)) = behind.pop_first() {
+            match self.read(|engine, _| next_part(engine.storage.history(), &room_id, after, goal))
+            {
+                Ok(part) => {
+                    let texts = part.messages.iter().map(|(_, msg)| msg.content.text().len());
+                    bytes += texts.sum::<usize>() + (1 + part.messages.len()) * ROW_BYTES;
+                    if part.progress.up_to < goal.up_to {
+                        behind.insert((part.progress.up_to, room_id), goal);
+                    }
+                    batch.push(part);
                 }
-                if after >= goal.up_to {
-                    break;
-                }
+                Err(_) => is_whole = false,
             }
-        }
-        if !batch.is_empty() {
-            self.write(writer, &batch, pace)?;
+            let next = behind.first_key_value().map(|((after, _), _)| after / WINDOW);
+            let ends_window = next != Some(after / WINDOW) && bytes >= BATCH_BYTES / 4;
+            if bytes >= BATCH_BYTES || ends_window || next.is_none() && bytes > 0 {
+                self.write(writer, &std::mem::take(&mut batch), pace)?;
+                bytes = 0;
+            }
         }
         Ok(is_whole)
     }

@@ -9,6 +9,8 @@ use crate::server::chat_state::store::{Key, MessageStore, Read, Rooms, Seek};
 pub(super) const READ_MAX: usize = 256;
 /// The same in bytes of text.
 const READ_BYTES_MAX: usize = 128 * 1024;
+/// All rooms are indexed up to a multiple of this index before any goes on. So rows are appended to the index, which is much faster.
+pub(super) const WINDOW: Index = 8192;
 
 /// The next rooms with an entry after the index `after`, by their last entry. For each, the progress of a complete index.
 pub(super) fn changed_rooms(store: &impl MessageStore, after: Index) -> Vec<(String, Progress)> {
@@ -19,7 +21,7 @@ pub(super) fn changed_rooms(store: &impl MessageStore, after: Index) -> Vec<(Str
     rooms.collect()
 }
 
-/// The next entries of `room_id` after the index `after`, on the way to `goal`.
+/// The next entries of `room_id` after the index `after`, on the way to `goal`. They are all in one [window](WINDOW).
 pub(super) fn next_part(
     store: &impl MessageStore,
     room_id: &str,
@@ -28,12 +30,17 @@ pub(super) fn next_part(
 ) -> Read<Part> {
     let mut part = Part { room_id: room_id.into(), ..Part::default() };
     let (mut bytes, mut last) = (0, None);
+    let window = after / WINDOW;
     for _ in 0..READ_MAX {
         let entry = store.seek(room_id, Seek::Entry { after })?;
         let Some(entry) = entry.filter(|entry| entry.seq() <= goal.up_to) else {
             after = after.max(goal.up_to);
             break;
         };
+        if (entry.seq() - 1) / WINDOW > window {
+            after = entry.seq() - 1;
+            break;
+        }
         match entry {
             RoomEntry::Message(seq) => {
                 let found = store.find(room_id, Key::Index(seq))?.pop();
@@ -104,5 +111,21 @@ mod tests {
         }
         let kept = (11..=600).filter(|seq| ![20, 300].contains(seq));
         assert_eq!((messages, deleted), (kept.collect(), vec![20]));
+    }
+
+    #[test]
+    fn a_part_ends_with_its_window_and_skips_the_empty_ones() {
+        let mut store = MessageStorage::default();
+        let all = [1, WINDOW, WINDOW + 1, 9 * WINDOW];
+        for seq in all {
+            store.store(seq, &Message::new(MessageType::Chat, "bob").in_room("lobby"), seq);
+        }
+        let (goal, mut after) = (Progress { up_to: all[3], forgotten: 0 }, 0);
+        for expected in [&all[..2], &all[2..3], &all[3..]] {
+            let part = next_part(&store, "lobby", after, goal).unwrap();
+            assert!(part.messages.iter().map(|(seq, _)| seq).eq(expected), "after {after}");
+            after = part.progress.up_to;
+        }
+        assert_eq!(after, goal.up_to);
     }
 }
