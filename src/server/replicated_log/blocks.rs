@@ -173,7 +173,7 @@ impl LogEngine {
 
     fn take_read(&mut self, core: &Core, found: Vec<(BlockId, Option<Block>)>, step: &Step) {
         let missing = found.iter().filter(|(_, block)| block.is_none());
-        self.note_missing(missing.map(|(id, _)| *id).collect());
+        self.note_unreadable(missing.map(|(id, _)| *id).collect(), step);
         match self.blocks.reads.pop_front() {
             Some(Purpose::Cache) => {
                 let (read, missing): (Vec<_>, Vec<_>) =

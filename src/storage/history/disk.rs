@@ -149,9 +149,10 @@ impl<F: FnMut()> Worker<'_, F> {
         work: impl Fn(&mut Database) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let mut db = match self.db.take() {
+            // A file that was removed while it was open is lost at the next start.
+            _ if !Database::exists(&self.folder) => return Ok(T::default()),
             Some(db) => db,
-            None if Database::exists(&self.folder) => Database::open(&self.folder)?,
-            None => return Ok(T::default()),
+            None => Database::open(&self.folder)?,
         };
         let result = work(&mut db)?;
         self.db = Some(db);

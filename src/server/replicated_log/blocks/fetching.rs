@@ -105,7 +105,8 @@ impl Fetching {
     pub(super) fn note_missing(&mut self, ids: Vec<BlockId>) {
         if self.missing.is_empty() && !ids.is_empty() {
             log::warn!(
-                "lacks {} blocks of the history: fetching them from other servers",
+                "lacks {} blocks of the history: fetching them from other servers; if none has them, restore a backup, or \
+                 start a server that has no others with --repair to go on without their messages",
                 ids.len()
             );
         }

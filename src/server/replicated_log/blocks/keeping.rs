@@ -2,8 +2,8 @@
 //!
 //! All others are removed whenever a snapshot has been saved. So a deleted text leaves the store together with the last snapshot that had it.
 //!
-//! A start checks that no block is missing. Then all of them are read, a few at a time, and again each day: a disk may damage what nobody
-//! reads, and the other servers must still have it when that is noticed.
+//! A start, each snapshot and a read that fails check which blocks are missing. After a start all are read, a few at a time, and again
+//! each day: a disk may damage what nobody reads, and the other servers must still have it when that is noticed.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -71,6 +71,16 @@ impl LogEngine {
         if std::mem::take(&mut self.blocks.keeping.must_remove) {
             self.blocks.submit(Job::KeepOnly(self.kept_blocks(true)), step);
             self.drop_unneeded();
+            self.check_blocks(self.storage.blocks().block_ids(false), step);
+        }
+    }
+
+    /// A read has not found the blocks `ids`. If that is news, the store may have lost others with them.
+    pub(super) fn note_unreadable(&mut self, ids: Vec<BlockId>, step: &Step) {
+        let was_whole = self.count_missing_blocks() == 0;
+        self.note_missing(ids);
+        if was_whole && self.count_missing_blocks() > 0 {
+            self.check_blocks(self.storage.blocks().block_ids(false), step);
         }
     }
 
@@ -94,7 +104,7 @@ impl LogEngine {
     }
 
     /// The store has not found the blocks `ids`. Fetches those that it should have.
-    pub(super) fn note_missing(&mut self, mut ids: Vec<BlockId>) {
+    fn note_missing(&mut self, mut ids: Vec<BlockId>) {
         if !ids.is_empty() {
             let kept = union(&self.kept_blocks(false));
             ids.retain(|id| kept.binary_search(id).is_ok());
