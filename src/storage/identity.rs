@@ -12,7 +12,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::Path;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::data_folder::not_writable;
 use super::seal::Seal;
@@ -31,6 +31,8 @@ const ID_DIGITS: usize = 16;
 pub(super) const FORMAT: u32 = 1;
 /// The format of a folder that has such a log, and old messages in [`HISTORY`]. Until it has, version 0.2.0 can use the folder.
 const FORMAT_WITH_HISTORY: u32 = 2;
+/// Follows the number of starts in such a folder. Earlier versions ignore the format, but refuse a text in that field, and show it.
+const TO_EARLIER_VERSIONS: &str = "; nothing is damaged: start version 0.3 or later";
 /// The name of the folder with the store of old messages.
 pub(super) const HISTORY: &str = "history";
 
@@ -47,6 +49,7 @@ pub(super) struct Identity {
     /// See [`FORMAT`]. Absent in format 0. Version 0.2.0 wrote 0 into such a folder, and went on in it with format 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) format: Option<u32>,
+    #[serde(deserialize_with = "read_starts")]
     pub(super) starts: u64,
     /// The folder is a backup that no server has used yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -179,9 +182,12 @@ impl Identity {
         identity.sealed_by = identity.signature(seal);
         let (path, new) = (folder.join("node.json"), folder.join("node.json.new"));
         let write = |mut file: File| -> io::Result<()> {
-            let mut text = serde_json::to_vec_pretty(&identity)?;
-            text.push(b'\n');
-            file.write_all(&text)?;
+            let mut text = serde_json::to_string_pretty(&identity)? + "\n";
+            if identity.format == Some(FORMAT_WITH_HISTORY) {
+                let noted = format!("\"starts\": \"{}{TO_EARLIER_VERSIONS}\"", self.starts);
+                text = text.replacen(&format!("\"starts\": {}", self.starts), &noted, 1);
+            }
+            file.write_all(text.as_bytes())?;
             file.set_len(text.len() as u64)?;
             file.sync_all()
         };
@@ -199,6 +205,13 @@ impl Identity {
         });
         written.map_err(|error| not_writable(folder, error))
     }
+}
+
+/// Reads a number, or a text that begins with one: see [`TO_EARLIER_VERSIONS`].
+fn read_starts<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
+    let value = serde_json::Value::deserialize(from)?;
+    let starts = value.as_u64().or_else(|| value.as_str()?.split(';').next()?.parse().ok());
+    starts.ok_or_else(|| serde::de::Error::custom("the number of starts is invalid"))
 }
 
 fn draw_id(rng: &mut fastrand::Rng) -> String {
