@@ -23,6 +23,7 @@ mod restore_blocks;
 #[cfg(feature = "search")]
 mod search;
 mod sequencer_bad_input;
+mod store;
 #[path = "../support/mod.rs"]
 mod support;
 mod systemd;

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::old_clients::OldClient;
+use crate::store::blocks;
 use crate::support::cluster::{Server, free_address};
 use crate::support::{DEADLINE, output_of, program, wait_until};
 
@@ -54,7 +55,7 @@ impl Sample {
     }
 
     /// Starts a server on the folder `data`, and compares what it serves.
-    fn check(&self, data: &str, flags: &[&str]) {
+    fn check(&self, data: &str, flags: &[&str]) -> Server {
         let mut server = self.server(data, flags);
         server.start();
         wait_until("it takes clients", || server.status().filter(|it| it.not_ready.is_none()));
@@ -90,11 +91,12 @@ impl Sample {
             };
             assert_eq!(texts(&page["messages"], "content"), texts(&talk["messages"], "text"));
         }
+        server
     }
 }
 
 /// All files below `folder`, with their contents.
-fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(crate) fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let read = |path: PathBuf| {
         if path.is_dir() { files(&path) } else { [(path.clone(), fs::read(path).unwrap())].into() }
@@ -222,4 +224,27 @@ fn format_1_opens_whole() {
         let sealed = Sample::unpack("e7d39548-raft-key");
         sealed.check("data", &["--key-file", &sealed.path("throw-away.key")]);
     }
+}
+
+#[test]
+fn a_long_history_of_format_0_or_1_moves_to_the_store() {
+    for name in ["07c76bc-sequencer-long", "e7d39548-raft-long"] {
+        let sample = Sample::unpack(name);
+        let server = sample.check("data", &[]);
+        wait_until("it has blocks", || blocks(&server).filter(|it| it.len() >= 2));
+        drop(server);
+        let node = fs::read_to_string(sample.path("data/node.json")).unwrap();
+        assert!(node.contains("\"format\": 2"), "{node}");
+        // Earlier versions ignore the format. They refuse the folder because this is no number.
+        assert!(serde_json::from_str::<Value>(&node).unwrap()["starts"].is_string(), "{node}");
+        sample.check("data", &[]);
+        output_of(&["verify", &sample.path("data")]);
+    }
+}
+
+#[test]
+fn format_2_opens_whole() {
+    let sample = Sample::unpack("format-2-raft");
+    output_of(&["verify", &sample.path("data")]);
+    sample.check("data", &[]);
 }

@@ -32,7 +32,7 @@ fn texts(page: &SearchPage) -> Vec<String> {
     page.messages.iter().map(|msg| msg.content.text().to_string()).collect()
 }
 
-fn find(client: &mut RawClient, query: &str) -> Vec<String> {
+pub(crate) fn find(client: &mut RawClient, query: &str) -> Vec<String> {
     texts(&page(client, query, None))
 }
 

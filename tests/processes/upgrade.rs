@@ -2,16 +2,22 @@
 
 use std::fs::{self, File};
 use std::io::Write;
-use std::process::{Child, Stdio};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
+use crate::old_data::files;
 use crate::raft_mishaps::wait_voters;
-use crate::support::cluster::Cluster;
+use crate::store::{blocks, long_text, store_file};
+use crate::support::cluster::{Cluster, Server};
 use crate::support::disks::room_on;
-use crate::support::{DEADLINE, PROGRAM, ROOM, output_of, program, run, wait_until};
+use crate::support::wire::RawClient;
+use crate::support::{DEADLINE, PROGRAM, ROOM, output_of, program, run, wait_until, wait_within};
 
 const ROUNDS: usize = 10;
+/// The conversion of so many long texts takes three entries.
+const LONG_TEXTS: usize = 280;
 
 /// Stops the server at `index` as systemd does, and starts it with `program`.
 fn replace(cluster: &mut Cluster, index: usize, program: &str) {
@@ -21,6 +27,48 @@ fn replace(cluster: &mut Cluster, index: usize, program: &str) {
     server.program = program.into();
     cluster.restart(index);
     cluster.wait_ready();
+}
+
+/// Three servers of the previous release, with these `flags`.
+fn old_cluster(flags: &[&str]) -> Cluster {
+    let mut cluster = Cluster::start(3, &[&["--design", "raft"], flags].concat());
+    cluster.stop_all();
+    for server in &mut cluster.servers {
+        fs::remove_dir_all(&server.data).unwrap();
+        server.program = std::env::var("PREVIOUS_PROGRAM").unwrap().into();
+    }
+    cluster.restart_all();
+    cluster
+}
+
+fn has_store(server: &Server) -> bool {
+    server.data.join("history").exists()
+}
+
+/// The servers to replace, each with its next program. In each round two go forth and back, and at last all are upgraded.
+fn steps(previous: &str) -> Vec<(usize, &str)> {
+    let round = |old: usize| {
+        [PROGRAM, previous].map(|program| [1, 2].map(|next| ((old + next) % 3, program))).concat()
+    };
+    (0..ROUNDS).flat_map(round).chain([0, 1, 2].map(|index| (index, PROGRAM))).collect()
+}
+
+/// Stops all servers. Their folders must be sound, and the previous release must refuse them without a change.
+fn assert_converted(cluster: &mut Cluster) {
+    wait_until("all servers have the same head", || {
+        let heads: Option<Vec<_>> =
+            cluster.servers.iter().map(|server| server.status()?.storage?.head).collect();
+        heads.filter(|heads| heads.iter().all(|head| *head == heads[0]))
+    });
+    cluster.stop_all();
+    for server in &mut cluster.servers {
+        output_of(&["verify", server.data.to_str().unwrap()]);
+        let before = files(&server.data);
+        server.program = std::env::var("PREVIOUS_PROGRAM").unwrap().into();
+        let (code, told) = server.start_in_vain();
+        assert!(code == Some(1) && told.contains("start version 0.3 or later"), "{told}");
+        assert!(files(&server.data) == before, "{} was changed", server.id);
+    }
 }
 
 /// Starts the client `c<index>`. It writes its messages and its notices to files.
@@ -36,22 +84,22 @@ fn client(cluster: &Cluster, index: usize) -> Child {
 #[ignore = "needs the program of the previous release: make upgrade-test"]
 fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
     let previous = std::env::var("PREVIOUS_PROGRAM").unwrap();
-    let mut cluster = Cluster::start(3, &["--design", "raft", "--compact-after", "200"]);
+    let mut cluster = old_cluster(&["--compact-after", "200"]);
     let mut clients: Vec<Child> = (0..3).map(|index| client(&cluster, index)).collect();
     cluster.wait_members(ROOM, &["c0", "c1", "c2"]);
     let folder = cluster.folder.path().to_owned();
     let read =
         |index: usize, kind| fs::read_to_string(folder.join(format!("c{index}.{kind}"))).unwrap();
+    // They fill a block within two seconds.
+    let text = |index: usize, number: usize| format!("c{index} {number:0100}");
     let sent = thread::scope(|scope| {
         let upgrades = scope.spawn(|| {
             // The messages follow the notices that the clients have joined, which no restart has caused.
             wait_until("each client has shown a message", || {
                 (0..3).all(|client| !read(client, "out").is_empty()).then_some(())
             });
-            let steps = [&*previous, PROGRAM]
-                .into_iter()
-                .flat_map(|program| [0, 1, 2].map(|index| (index, program)));
-            for (index, program) in steps.cycle().take(6 * ROUNDS) {
+            for (index, program) in steps(&previous) {
+                assert!(!cluster.servers.iter().any(has_store), "a member is still old");
                 let before = [0, 1, 2].map(|client| read(client, "err").len());
                 replace(&mut cluster, index, program);
                 // A slow client may only now report the stop of the server before.
@@ -64,11 +112,12 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
                     assert!(lines.count() <= 1, "c{client} noticed:\n{notices}");
                 }
             }
+            wait_until("all have a store", || cluster.servers.iter().all(has_store).then_some(()));
         });
         let mut sent = 0;
         while !upgrades.is_finished() {
             for (index, client) in clients.iter_mut().enumerate() {
-                writeln!(client.stdin.as_ref().unwrap(), "c{index} {sent}").unwrap();
+                writeln!(client.stdin.as_ref().unwrap(), "{}", text(index, sent)).unwrap();
             }
             sent += 1;
             // The load: 150 messages a second.
@@ -86,20 +135,72 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
     let history = room_on(&cluster, 0);
     for index in 0..3 {
         let own = history.iter().filter(|text| text.starts_with(&format!("c{index} "))).cloned();
-        assert!(own.eq((0..sent).map(|number| format!("c{index} {number}"))));
+        assert!(own.eq((0..sent).map(|number| text(index, number))));
         let text_of =
             |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["content"].clone();
         assert!(read(index, "out").lines().map(text_of).eq(history.iter().map(String::as_str)));
     }
-    wait_until("all servers have the same head", || {
-        let heads: Option<Vec<_>> =
-            cluster.servers.iter().map(|server| server.status()?.storage?.head).collect();
-        heads.filter(|heads| heads.iter().all(|head| *head == heads[0]))
+    assert_converted(&mut cluster);
+    println!("{} restarts, {} messages", steps(&previous).len(), history.len());
+}
+
+fn copy(from: &Path, to: &Path) {
+    assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
+}
+
+/// Starts the servers that do not run, and kills some of them at a random time of the conversion. Returns the sizes of their stores.
+fn kill_some(cluster: &mut Cluster) -> Vec<u64> {
+    let size = |server: &Server| fs::metadata(store_file(server)).map_or(0, |it| it.len());
+    cluster.servers.iter_mut().filter(|it| !it.runs()).for_each(Server::start);
+    wait_until("the conversion has begun", || {
+        let has_begun = |it: &Server| has_store(it) || it.log().contains("move to the store");
+        cluster.servers.iter().any(has_begun).then_some(())
     });
-    for server in &cluster.servers {
-        output_of(&["verify", server.data.to_str().unwrap()]);
+    // Mostly after the next write to a store, so that a slow machine gets past the first entry, too.
+    let sizes = |cluster: &Cluster| cluster.servers.iter().map(size).collect::<Vec<_>>();
+    let (before, limit) = (sizes(cluster), fastrand::Rng::new().u64(..20_000));
+    wait_within(Duration::from_millis(limit), || (sizes(cluster) != before).then_some(()));
+    thread::sleep(Duration::from_millis(fastrand::Rng::new().u64(..300)));
+    let chosen = fastrand::Rng::new().usize(1..8);
+    let victims = || (0..3).filter(|index| chosen & (1 << index) != 0);
+    victims().for_each(|index| cluster.servers[index].kill());
+    victims().map(|index| size(&cluster.servers[index])).collect()
+}
+
+#[test]
+#[ignore = "needs the program of the previous release: make upgrade-test"]
+fn kills_at_any_time_of_the_conversion_lose_nothing() {
+    let mut cluster = old_cluster(&["--request-share", "100", "--server-timeout-ms", "5000"]);
+    let texts = (0..LONG_TEXTS).flat_map(|number| [long_text(number), format!("short {number}")]);
+    let texts: Vec<String> = texts.collect();
+    let mut writer = RawClient::join(cluster.address(0), "writer");
+    writer.join_room(ROOM, 0);
+    texts.iter().enumerate().for_each(|(id, it)| _ = writer.chat_acked(ROOM, &id.to_string(), it));
+    drop(writer);
+    cluster.stop_all();
+    for server in &mut cluster.servers {
+        copy(&server.data, &server.data.with_extension("old"));
+        // Frequent snapshots, so that some have a part of the conversion.
+        server.args.extend(["--erase-within".into(), "2s".into()]);
     }
-    println!("{} restarts, {} messages", 6 * ROUNDS, history.len());
+    for _ in 0..2 {
+        for server in &mut cluster.servers {
+            fs::remove_dir_all(&server.data).unwrap();
+            copy(&server.data.with_extension("old"), &server.data);
+            server.program = PROGRAM.into();
+        }
+        let had: Vec<_> = (0..5).map(|_| kill_some(&mut cluster)).collect();
+        println!("the stores of the killed servers had {had:?} bytes");
+        cluster.restart_all();
+        for (index, server) in cluster.servers.iter().enumerate() {
+            // The last short text is the room's tail.
+            wait_until("all is converted", || {
+                blocks(server).filter(|it| it.len() == texts.len() - 1)
+            });
+            assert!(room_on(&cluster, index) == texts, "{} has another history", server.id);
+        }
+        assert_converted(&mut cluster);
+    }
 }
 
 #[test]
