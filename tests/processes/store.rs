@@ -250,11 +250,14 @@ fn a_server_alone_goes_on_without_a_lost_block_only_when_told_so() {
     });
     cluster.assert_serves();
 
+    // From now on only the repair causes a snapshot.
+    cluster.servers[0].args.iter_mut().filter(|it| *it == "2s").for_each(|it| *it = "7d".into());
     cluster.servers[0].args.push("--repair".into());
     cluster.restart(0);
     wait_until("it gives the block up, and saves that", || {
         let log = cluster.servers[0].log();
-        log.split_once("goes on without 1 old messages")?.1.contains(" is saved").then_some(())
+        let later = log.split_once("goes on without 1 old messages")?.1;
+        later.split_once("makes a snapshot")?.1.contains(" is saved").then_some(())
     });
     cluster.servers[0].args.pop();
     cluster.restart(0);

@@ -74,6 +74,8 @@ pub(super) struct Compaction {
     not_before: Option<Instant>,
     /// Whether this incarnation has loaded its recovered snapshot.
     has_begun: bool,
+    /// Whether the state was changed without an entry since the last snapshot began.
+    pub(super) is_repaired: bool,
 }
 
 impl Compaction {
@@ -89,7 +91,7 @@ impl Compaction {
     }
 
     /// The next snapshot is due as soon as it may begin.
-    pub(super) fn make_due(&mut self) {
+    fn make_due(&mut self) {
         (self.index, self.time_ms) = (0, Some(0));
     }
 
@@ -108,7 +110,8 @@ impl Compaction {
         let period = |ms| period_of(ms, config);
         let is_new_period =
             self.time_ms.is_some_and(|ms| period(ms) != period(state.log_time_ms()));
-        (is_long || is_large || is_new_period) && self.not_before.is_none_or(|at| now >= at)
+        (is_long || is_large || is_new_period || self.is_repaired && state.applied() > self.index)
+            && self.not_before.is_none_or(|at| now >= at)
     }
 }
 
@@ -176,6 +179,7 @@ impl LogEngine {
         if self.log.compact(index, Box::new(move || frozen.to_bytes()), step) {
             log::info!("makes a snapshot of {lines} messages and blocks, after entry {index}");
             compaction.not_before = Some(step.now + SNAPSHOT_AGAIN);
+            compaction.is_repaired = false;
             self.name_blocks();
         }
     }

@@ -57,9 +57,9 @@ pub(super) struct Upkeep {
 }
 
 impl Upkeep {
-    /// The next snapshot is due at once.
+    /// The next snapshot is due as soon as there is an entry after the last one.
     pub(super) fn must_compact(&mut self) {
-        self.compaction.make_due();
+        self.compaction.is_repaired = true;
     }
 }
 
