@@ -158,7 +158,9 @@ impl LogEngine {
                     self.blocks.note_change(written.as_ref().err().cloned(), step.now);
                     if let Ok(blocks) = written {
                         self.storage.blocks_mut().note_saved(&blocks);
-                        self.blocks.fetching.note_saved(&blocks);
+                        if self.blocks.fetching.note_saved(&blocks) {
+                            self.note_whole();
+                        }
                     }
                 }
                 Done::Checked(missing) => self.note_checked(missing),

@@ -125,7 +125,8 @@ impl Fetching {
         self.received.values()
     }
 
-    pub(super) fn note_saved(&mut self, blocks: &[Block]) {
+    /// The store has `blocks` now. Returns whether they were the last ones that it lacked.
+    pub(super) fn note_saved(&mut self, blocks: &[Block]) -> bool {
         let lacked = !self.missing.is_empty();
         for id in blocks.iter().map(Block::id) {
             self.missing.remove(&id);
@@ -135,6 +136,7 @@ impl Fetching {
         if lacked && self.missing.is_empty() {
             log::info!("has all blocks of the history");
         }
+        lacked && self.missing.is_empty()
     }
 
     /// Gives up all blocks but `kept`, which are in ascending order.
@@ -264,12 +266,15 @@ impl LogEngine {
             }
             Transfer::Want(..) => {}
             Transfer::Blocks(pieces) => {
-                let is_needed = |id| self.pipeline.waits_for == Some(id);
-                if pieces
-                    .iter()
-                    .any(|(id, piece)| matches!(piece, Piece::Replaced) && is_needed(*id))
-                {
+                let replaced = pieces.iter().filter(|(_, piece)| matches!(piece, Piece::Replaced));
+                let replaced: Vec<BlockId> = replaced.map(|(id, _)| *id).collect();
+                if self.pipeline.waits_for.is_some_and(|id| replaced.contains(&id)) {
                     self.ask_for_snapshot(core, from, step);
+                }
+                for id in self.only_in_old_snapshots(replaced) {
+                    self.blocks.fetching.missing.remove(&id);
+                    self.blocks.fetching.urgent.remove(&id);
+                    self.upkeep.must_compact();
                 }
                 self.take_blocks(pieces, step);
             }

@@ -44,6 +44,26 @@ impl LogEngine {
         lists.chain([self.storage.blocks().block_ids(with_unsaved)]).collect()
     }
 
+    /// Those of the missing blocks among `ids` that neither the state nor the leader's snapshot needs.
+    pub(super) fn only_in_old_snapshots(&self, mut ids: Vec<BlockId>) -> Vec<BlockId> {
+        ids.retain(|id| self.blocks.fetching.lacks_any(&[*id]));
+        if !ids.is_empty() {
+            let incoming = self.blocks.keeping.incoming.iter().map(|(_, ids)| ids.clone());
+            let needed: Vec<BlockIds> =
+                incoming.chain([self.storage.blocks().block_ids(false)]).collect();
+            ids.retain(|id| !needed.iter().any(|needed| needed.contains(id)));
+        }
+        ids
+    }
+
+    /// The store has all blocks again. If it had lost some, the older snapshot may name others, which this incarnation does not know. The
+    /// next snapshot removes it, so that the folder can be verified and backed up.
+    pub(super) fn note_whole(&mut self) {
+        if self.blocks.keeping.incoming.is_none() {
+            self.upkeep.must_compact();
+        }
+    }
+
     /// A snapshot of the present state is being made.
     pub(in super::super) fn name_blocks(&mut self) {
         let named = self.blocks.keeping.named.entry(self.storage.applied()).or_default();

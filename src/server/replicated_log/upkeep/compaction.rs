@@ -74,7 +74,7 @@ pub(super) struct Compaction {
     not_before: Option<Instant>,
     /// Whether this incarnation has loaded its recovered snapshot.
     has_begun: bool,
-    /// Whether the state was changed without an entry since the last snapshot began.
+    /// Whether blocks were given up or fetched again since the last snapshot began.
     pub(super) is_repaired: bool,
 }
 
