@@ -214,7 +214,7 @@ growth: ## measure how cost grows, for some five minutes: tables, and a picture 
 	@$(LABORATORY) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
 
 history: ## measure raft with 1 and 10 million messages, for some ten minutes: memory, start, disk, search and catch-up
-	@$(LABORATORY) -- bench history
+	@MALLOC_ARENA_MAX=2 $(LABORATORY) -- bench history
 
 compare: ## measure the three designs under the same load and faults: a table, and a picture in SVG=compare.svg
 	@$(LABORATORY) -- compare --nodes $(if $(filter file,$(origin NODES)),3,$(NODES)) --svg '$(SVG)'

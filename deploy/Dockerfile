@@ -32,6 +32,8 @@ RUN groupadd --gid 10001 roundtable \
 COPY --from=builder /build/target/release/roundtable /usr/local/bin/roundtable
 # Inside a container the loopback is nobody else's.
 ENV ROUNDTABLE_LISTEN=0.0.0.0:7001
+# Otherwise glibc keeps freed memory in eight pools for each core, which doubles the memory after a burst.
+ENV MALLOC_ARENA_MAX=2
 # Servers and clients; discovery.
 EXPOSE 7001/tcp 5007/udp
 # The default data folder is data/ID, so each server has one of its own on the volume.
