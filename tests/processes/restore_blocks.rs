@@ -238,7 +238,7 @@ fn old_messages_stay_through_a_new_key_and_a_restore_with_it() {
         ["1.key", "2.key", "backup"].map(|it| cluster.folder.path().join(it));
     [&first, &second]
         .into_iter()
-        .for_each(|path| _ = roundtable::config::key_file::create_key(path).unwrap());
+        .for_each(|path| roundtable::config::key_file::create_key(path).unwrap());
     let data = cluster.servers[0].data.clone();
     let (data, backup, key) = (text(&data), text(&backup), ["--key-file", text(&second)]);
     let with_key = |words: &[&str]| output_of(&[words, &key].concat());

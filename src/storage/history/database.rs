@@ -182,7 +182,7 @@ impl Database {
         drop(copy);
         let copied = copied.inspect_err(|_| _ = fs::remove_file(folder.join(COPY)))?;
         let name = |number| folder.join(format!("{FILE}.damaged-{number}"));
-        let aside = (1..).map(name).find(|path| fs::symlink_metadata(path).is_err());
+        let aside = (1..u32::MAX).map(name).find(|path| fs::symlink_metadata(path).is_err());
         let aside = aside.unwrap_or_default();
         fs::rename(folder.join(FILE), &aside)?;
         replace_by_copy(folder)?;

@@ -30,6 +30,7 @@ const VOWELS: &[u8] = b"eeeeaaaoooiiiu";
 pub(super) struct Corpus(Vec<String>);
 
 /// A number below `count`, by Zipf's law.
+#[expect(clippy::cast_sign_loss, reason = "a power of a positive number")]
 fn zipf(count: usize, rng: &mut Rng) -> usize {
     (((count + 1) as f64).powf(rng.f64()) as usize).clamp(1, count) - 1
 }

@@ -166,9 +166,9 @@ impl World {
             return;
         }
         if is_lost {
-            blocks.lose(id)
+            blocks.lose(id);
         } else {
-            blocks.damage(id)
+            blocks.damage(id);
         }
         self.stores[host].hurt.insert(id, block);
         let what = if is_lost { "block lost" } else { "block damaged" };

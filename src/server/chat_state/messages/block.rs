@@ -148,7 +148,7 @@ impl Part {
         match (entry, msg) {
             (RoomEntry::Message(seq), Some((msg, ms))) => rows.push(seq, msg, ms, None),
             (RoomEntry::Tombstone { seq, by }, Some((msg, ms))) => {
-                rows.push(seq, msg, ms, Some(by))
+                rows.push(seq, msg, ms, Some(by));
             }
             (RoomEntry::Deletion { seq, of }, _) => rows.push_link(seq, of),
             (_, None) => return,

@@ -202,7 +202,7 @@ impl Room {
         rows.iter_from(0).for_each(|row| copy(self, &mut part, row));
         match self.blocks.get(at).map(Block::is_shared) {
             Some(is_shared) => {
-                self.set_block(at, (!part.rows.is_empty()).then(|| part.seal(is_shared)))
+                self.set_block(at, (!part.rows.is_empty()).then(|| part.seal(is_shared)));
             }
             None => self.tail = part,
         }
@@ -251,7 +251,7 @@ impl Room {
     fn keep_unless_forgotten(&mut self, seq: Index, part: &mut Part, row: Row) {
         match entry_of(&row) {
             RoomEntry::Message(at) if at <= seq => {
-                self.uncount_sender(&row.said().unwrap_or_default().0)
+                self.uncount_sender(&row.said().unwrap_or_default().0);
             }
             entry if entry.about() > seq => part.push_row(row),
             _ => {}

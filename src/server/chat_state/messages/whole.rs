@@ -100,7 +100,7 @@ impl Loader {
     pub(in super::super) fn new(history: Option<SavedHistory>, cache: Arc<Cache>) -> Self {
         let block_bytes = history.as_ref().map(|it| it.block_bytes.max(BLOCK_BYTES_LEAST));
         let times = history.map(|it| it.times).unwrap_or_default();
-        let messages = MessageStorage { block_bytes, times, cache, ..MessageStorage::default() };
+        let messages = MessageStorage { times, block_bytes, cache, ..MessageStorage::default() };
         Self { messages, places: Vec::new(), gone: BTreeMap::new() }
     }
 
@@ -114,7 +114,7 @@ impl Loader {
         let index_of = |msg: &Message| msg.seq.unwrap_or_default();
         match line {
             Saved::Said(msg) => {
-                self.entry(room_id, RoomEntry::Message(index_of(&msg)), Some(&msg))?
+                self.entry(room_id, RoomEntry::Message(index_of(&msg)), Some(&msg))?;
             }
             Saved::Gone { entry, by } => {
                 self.entry(
@@ -124,7 +124,7 @@ impl Loader {
                 )?;
             }
             Saved::Deletion { seq, of } => {
-                self.entry(room_id, RoomEntry::Deletion { seq, of }, None)?
+                self.entry(room_id, RoomEntry::Deletion { seq, of }, None)?;
             }
             _ if self.messages.block_bytes.is_none() => {
                 return Err("this version has no blocks".into());

@@ -280,7 +280,7 @@ impl LogEngine {
             }
             Transfer::WantSnapshot(offset) => self.give_chunk(core, from, offset, step),
             Transfer::Snapshot(head, offset, data) => {
-                self.take_chunk(core, from, (head, offset, data), step)
+                self.take_chunk(core, from, (head, offset, data), step);
             }
         }
         Ok(())

@@ -197,7 +197,7 @@ impl LogEngine {
                 self.snapshots.made += 1;
             }
             LogEvent::SnapshotNotSaved { seq, .. } if *seq == compaction.index => {
-                compaction.make_due()
+                compaction.make_due();
             }
             _ => {}
         }

@@ -143,9 +143,9 @@ fn damaged_and_lost_blocks_are_fetched_from_whichever_server_has_them() {
     let (mut cluster, _) = with_history(&IDS);
     for (at, block) in store(&cluster, "n1").ids().into_iter().enumerate() {
         if at % 2 == 0 {
-            store(&cluster, "n1").damage(block)
+            store(&cluster, "n1").damage(block);
         } else {
-            store(&cluster, "n1").lose(block)
+            store(&cluster, "n1").lose(block);
         }
         store(&cluster, IDS[1 + at % 2]).lose(block);
     }

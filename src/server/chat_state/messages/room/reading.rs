@@ -64,7 +64,8 @@ impl Room {
             let messages = head.messages as usize;
             if head.first > last || messages == 0 {
                 continue;
-            } else if head.last <= last && messages < count {
+            }
+            if head.last <= last && messages < count {
                 count -= messages;
                 continue;
             }
@@ -121,21 +122,26 @@ impl Room {
         Ok(Following { entries: amount.entries(), messages: amount.messages, news })
     }
 
-    /// What `read` makes of the row at the index `seq`.
-    fn at_index(&self, seq: Index, read: fn(Row) -> Option<Message>) -> Read<Option<Message>> {
+    /// The message or tombstone at the index `seq`.
+    fn at_index(&self, seq: Index, has_text: bool) -> Read<Option<Message>> {
         let Some(at) = self.part_of(seq) else { return Ok(None) };
-        Ok(self.rows(at)?.iter_from(seq).next().filter(|row| row.seq == seq).and_then(read))
+        Ok(self
+            .rows(at)?
+            .iter_from(seq)
+            .next()
+            .filter(|row| row.seq == seq)
+            .and_then(|row| if has_text { row.to_message() } else { row.without_text() }))
     }
 
     pub(super) fn without_text_at(&self, seq: Index) -> Read<Option<Message>> {
-        self.at_index(seq, |row| row.without_text())
+        self.at_index(seq, false)
     }
 
     /// See [`MessageStore::find`](super::super::MessageStore::find).
     pub(in super::super) fn find(&self, key: Key) -> Read<Vec<Message>> {
         let (user, message_id) = match key {
             Key::Index(seq) => {
-                return self.at_index(seq, |row| row.to_message()).map(Vec::from_iter);
+                return self.at_index(seq, true).map(Vec::from_iter);
             }
             Key::WithoutText(seq) => return self.without_text_at(seq).map(Vec::from_iter),
             Key::Id { user, message_id } => (user, message_id),
