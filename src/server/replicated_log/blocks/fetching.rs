@@ -102,6 +102,11 @@ impl Fetching {
         !self.missing.is_empty() && ids.iter().any(|id| self.missing.contains(id))
     }
 
+    /// Whether the store lacks a block besides `ids`, which are in ascending order.
+    pub(super) fn lacks_others(&self, ids: &[BlockId]) -> bool {
+        self.missing.iter().any(|id| ids.binary_search(id).is_err())
+    }
+
     pub(super) fn note_missing(&mut self, ids: Vec<BlockId>) {
         if self.missing.is_empty() && !ids.is_empty() {
             log::warn!(
@@ -266,15 +271,12 @@ impl LogEngine {
             }
             Transfer::Want(..) => {}
             Transfer::Blocks(pieces) => {
-                let replaced = pieces.iter().filter(|(_, piece)| matches!(piece, Piece::Replaced));
-                let replaced: Vec<BlockId> = replaced.map(|(id, _)| *id).collect();
-                if self.pipeline.waits_for.is_some_and(|id| replaced.contains(&id)) {
+                let is_needed = |id: &BlockId| self.pipeline.waits_for == Some(*id);
+                if pieces
+                    .iter()
+                    .any(|(id, piece)| matches!(piece, Piece::Replaced) && is_needed(id))
+                {
                     self.ask_for_snapshot(core, from, step);
-                }
-                for id in self.only_in_old_snapshots(replaced) {
-                    self.blocks.fetching.missing.remove(&id);
-                    self.blocks.fetching.urgent.remove(&id);
-                    self.upkeep.must_compact();
                 }
                 self.take_blocks(pieces, step);
             }

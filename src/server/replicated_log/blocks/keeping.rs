@@ -44,16 +44,17 @@ impl LogEngine {
         lists.chain([self.storage.blocks().block_ids(with_unsaved)]).collect()
     }
 
-    /// Those of the missing blocks among `ids` that neither the state nor the leader's snapshot needs.
-    pub(super) fn only_in_old_snapshots(&self, mut ids: Vec<BlockId>) -> Vec<BlockId> {
-        ids.retain(|id| self.blocks.fetching.lacks_any(&[*id]));
-        if !ids.is_empty() {
+    /// Makes new snapshots while a missing block is named only by old ones. No other server may have it any more, and a follower could never
+    /// complete such a snapshot.
+    pub(in super::super) fn outlive_broken_snapshots(&mut self) {
+        if self.count_missing_blocks() > 0 {
             let incoming = self.blocks.keeping.incoming.iter().map(|(_, ids)| ids.clone());
             let needed: Vec<BlockIds> =
-                incoming.chain([self.storage.blocks().block_ids(false)]).collect();
-            ids.retain(|id| !needed.iter().any(|needed| needed.contains(id)));
+                incoming.chain([self.storage.blocks().block_ids(true)]).collect();
+            if self.blocks.fetching.lacks_others(&union(&needed)) {
+                self.upkeep.must_compact();
+            }
         }
-        ids
     }
 
     /// The store has all blocks again. If it had lost some, the older snapshot may name others, which this incarnation does not know. The

@@ -74,7 +74,7 @@ pub(super) struct Compaction {
     not_before: Option<Instant>,
     /// Whether this incarnation has loaded its recovered snapshot.
     has_begun: bool,
-    /// Whether blocks were given up or fetched again since the last snapshot began.
+    /// Whether blocks were lost, given up or fetched again since the last snapshot began.
     pub(super) is_repaired: bool,
 }
 
@@ -88,6 +88,11 @@ impl Compaction {
     fn begin_at(&mut self, state: &ReplicatedStorage) {
         (self.index, self.time_ms) = (state.applied(), Some(state.log_time_ms()));
         self.lines = state.blocks().count_lines();
+    }
+
+    /// Whether a snapshot is wanted, and `state` has no entry after the last one.
+    pub(super) fn needs_entry(&self, state: &ReplicatedStorage) -> bool {
+        self.is_repaired && state.applied() == self.index
     }
 
     /// The next snapshot is due as soon as it may begin.

@@ -99,6 +99,7 @@ impl LogEngine {
         self.read_next_blocks(step);
         if is_due(&mut self.upkeep.correct_at, LOOK_INTERVAL, step.now) {
             self.correct_presence(core, step);
+            self.outlive_broken_snapshots();
         }
         self.end_lost_sessions(core, step);
         if self.logins.expires_by(self.storage.log_time_ms()) {

@@ -56,7 +56,8 @@ impl LogEngine {
         let is_quiet = self.storage.applied() == self.log.last();
         let is_new_period =
             period_of(step.wall_ms, config) > period_of(self.storage.log_time_ms(), config);
-        if is_quiet && (is_new_period || self.logins.expires_by(step.wall_ms)) {
+        let must_compact = self.upkeep.compaction.needs_entry(&self.storage);
+        if is_quiet && (is_new_period || must_compact || self.logins.expires_by(step.wall_ms)) {
             let timestamp = Some(step.wall_ms);
             self.log.propose(Message { timestamp, ..Message::new(MessageType::Noop, me) }, step);
         }

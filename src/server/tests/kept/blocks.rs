@@ -2,12 +2,14 @@
 
 use super::*;
 use crate::domain::{Content, NodeId};
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::replicated_log::LogEngine;
+use crate::server::settings::NodeConfig;
 use crate::storage::history::{BlockId, BlockSource, MemoryStore};
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
 
-fn settings(id: &str, ids: &[&str]) -> crate::server::settings::NodeConfig {
+fn settings(id: &str, ids: &[&str]) -> NodeConfig {
     let mut config = config(id, ids, 1);
     (config.design, config.compact_after) = ("sequencer".into(), 20);
     config
@@ -122,10 +124,7 @@ fn a_wiped_server_has_the_leaders_snapshot_only_when_it_has_the_blocks() {
     say(&mut cluster, &alice, 61..130);
     cluster.crash("n2");
     cluster.stores.remove(&NodeId::from("n2"));
-    cluster.start(crate::server::settings::NodeConfig {
-        disk_id: "new".into(),
-        ..settings("n2", &IDS)
-    });
+    cluster.start(NodeConfig { disk_id: "new".into(), ..settings("n2", &IDS) });
     store(&cluster, "n2").set_full(true);
     cluster.advance(5000);
     assert!(
@@ -219,4 +218,21 @@ fn a_server_whose_next_entry_needs_a_block_that_nobody_has_any_more_takes_a_snap
         replayed(&mut cluster, "n2", "bob"),
         ids((0..60).filter(|it| *it != 7).chain(100..200))
     );
+}
+
+#[test]
+fn a_wiped_server_catches_up_although_the_leaders_snapshot_names_a_block_that_nobody_has_any_more()
+{
+    let (mut cluster, alice) = with_history(&IDS);
+    let block = blocks_with(&cluster, "n3", "text of m7")[0];
+    cluster.crash("n2");
+    cluster.stores.remove(&NodeId::from("n2"));
+    delete(&mut cluster, &alice, "d", "m7");
+    cluster.advance(1500);
+    let (_, snapshot) = cluster.log_of("n3").snapshot().unwrap();
+    assert!(ReplicatedStorage::blocks_named_by(&snapshot.state).contains(&block));
+    ["n1", "n3"].iter().for_each(|id| store(&cluster, id).lose(block));
+    cluster.start(NodeConfig { disk_id: "new".into(), ..settings("n2", &IDS) });
+    cluster.advance(10_000);
+    assert_eq!(replayed(&mut cluster, "n2", "bob"), ids((0..60).filter(|it| *it != 7)));
 }
