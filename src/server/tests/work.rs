@@ -110,9 +110,9 @@ fn requests(message_type: MessageType, number: usize, is_ring: bool) -> Vec<Mess
             vec![chat]
         }
         MessageType::Delete => {
-            vec![
-                big.with_content(&Deletion { target: format!("m{number}"), ..Deletion::default() }),
-            ]
+            // Four entries precede the messages. Without an index the room is searched from its end, at the sender's expense.
+            let (target, index) = (format!("m{number}"), Some(number as u64 + 5));
+            vec![big.with_content(&Deletion { target, index, session: None })]
         }
         MessageType::History => vec![big.with_content(&HistoryRequest::default())],
         MessageType::Status => vec![plain, big],
