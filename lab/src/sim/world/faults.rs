@@ -44,12 +44,21 @@ pub(super) struct Injector {
     cut: Vec<bool>,
     /// Which faults are over.
     over: Vec<bool>,
+    /// Until when an election counts as the handover that the end of the run has waited for.
+    hands_over_until: Micros,
 }
 
 impl Injector {
     pub(super) fn new(plan: &Plan) -> Self {
         let none = vec![false; plan.faults.len()];
-        Self { next: 0, active: None, since: None, cut: none.clone(), over: none }
+        Self {
+            next: 0,
+            active: None,
+            since: None,
+            cut: none.clone(),
+            over: none,
+            hands_over_until: 0,
+        }
     }
 }
 
@@ -291,7 +300,11 @@ impl World {
         if let Some(unrest) = self.unrest(self.rightful_leader()) {
             let awaits_handover =
                 self.design == Design::Sequencer && self.unrest(self.leader_of_first()).is_none();
-            let limit = REST_LIMIT + if awaits_handover { HANDOVER_LIMIT } else { 0 };
+            if awaits_handover {
+                self.injector.hands_over_until = now + SECOND;
+            }
+            let is_late_by_design = now < self.injector.hands_over_until;
+            let limit = REST_LIMIT + if is_late_by_design { HANDOVER_LIMIT } else { 0 };
             if now > since + limit {
                 let seconds = limit / SECOND;
                 self.violate("rest", format!("{seconds} s after the last fault {unrest}"), &[]);
