@@ -72,7 +72,7 @@ fn a_backup_of_one_server_restores_the_cluster() {
 
 #[test]
 fn a_cluster_is_restored_as_it_was_at_a_time_and_without_an_entry() {
-    let mut cluster = Cluster::start(3, &[&FLAGS[..], &["--compact-after", "80"]].concat());
+    let mut cluster = Cluster::start(3, &[&FLAGS[..], &["--compact-after", "40"]].concat());
     write_some(&cluster, 0, "alice", 260);
     let all = messages(&cluster);
     cluster.stop_all();
