@@ -32,7 +32,7 @@ RUN groupadd --gid 10001 roundtable \
 COPY --from=builder /build/target/release/roundtable /usr/local/bin/roundtable
 # Inside a container the loopback is nobody else's.
 ENV ROUNDTABLE_LISTEN=0.0.0.0:7001
-# Otherwise glibc keeps freed memory in eight pools for each core, which doubles the memory after a burst.
+# Otherwise glibc keeps freed memory in eight pools for each core, so a burst leaves more memory in use.
 ENV MALLOC_ARENA_MAX=2
 # Servers and clients; discovery.
 EXPOSE 7001/tcp 5007/udp
