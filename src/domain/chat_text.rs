@@ -96,6 +96,12 @@ impl<'a> ChatText<'a> {
         tags.take(TAGS_MAX).map(|tag| tag.split_once('=').unwrap_or((tag, "")))
     }
 
+    /// The index of the message to which this text replies. Tags without a text, such as a reaction, are no reply.
+    pub fn reply_to(&self) -> Option<u64> {
+        let mut tags = self.client_tags().filter(|_| !self.text.is_empty());
+        tags.find(|(name, _)| matches!(*name, "+draft/reply" | "+reply"))?.1.parse().ok()
+    }
+
     /// What the sender does, if it says nothing.
     pub fn action(&self) -> Option<Cow<'a, str>> {
         let is_reaction = |tag: &(&str, &str)| matches!(tag.0, "+draft/react" | "+react");

@@ -16,6 +16,7 @@ use super::secret::Secret;
 use super::vector_clock::VectorClock;
 
 mod account;
+mod account_rooms;
 mod chat_store;
 mod cluster;
 mod election;
@@ -23,14 +24,20 @@ mod held_back;
 mod limits;
 mod link;
 mod member;
+mod people;
 mod room;
 mod rule;
 mod search;
 mod status;
+mod team;
 mod user;
 
 pub use account::{
     AccessChange, AccountContent, AccountStatus, NewLogin, NewToken, Role, TokenStatus,
+};
+pub use account_rooms::{
+    Create, Follow, InboxItem, InboxPage, InboxRequest, Invite, ListedRoom, Notify, ReadThread,
+    Reason, RoomList, UnreadThread,
 };
 #[cfg(feature = "replicated-log")]
 pub(crate) use chat_store::is_authenticated;
@@ -46,6 +53,7 @@ pub use link::{ClusterIds, Heartbeat, Hello};
 pub use member::{
     Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, UNANSWERED,
 };
+pub use people::{Device, Devices, Naming, OwnLogin, People, PeopleRequest, Person};
 pub use room::{
     Away, Entrance, JoinRoom, Joined, Kick, Mode, ModeChange, NewName, ReadMarker, Rename, Topic,
     TopicChange,
@@ -56,6 +64,7 @@ pub(in crate::domain) use status::is_zero;
 pub use status::{
     Lateness, Liveness, LoginStatus, RoomStatus, ServerStatus, Status, StatusRequest, TimeState,
 };
+pub use team::{Accepts, Cause, Edit, React, Reaction, ThreadRequest, Typing, Update, emoji_of};
 pub(crate) use user::Entrant;
 pub use user::{ClientHeartbeat, Leave, Profile, UserStatus, Users, UsersRequest};
 

@@ -25,10 +25,13 @@ use super::ids::{Incarnation, Term};
 use super::request_error::RequestError;
 use super::vector_clock::VectorClock;
 
+mod json;
 mod message_type;
 pub(crate) mod rules;
+mod team_type;
 
 pub use message_type::MessageType;
+pub use team_type::TeamType;
 
 /// A message that was serialised once (JSON, without framing) and is shared by all its receivers.
 pub type Frame = Arc<[u8]>;
@@ -162,49 +165,35 @@ impl<'de> Deserialize<'de> for Content {
 ///
 /// The diagram's `String content` is a [`Content`]; its `timestamp` relation (`*-- VectorClock`) is
 /// [`vector_clock`](Self::vector_clock).
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Message {
     /// Chosen by the sender. Together with the session it identifies duplicates. Answers repeat it.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub message_id: String,
-    /// The type of the message.
-    #[serde(rename = "type")]
+    /// The type of the message, unless it has a [`team_type`](Self::team_type).
     pub message_type: MessageType,
     /// The user name of a client, or the id of a server.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub sender_id: String,
     /// The room that the message is about, empty if none.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub room_id: String,
     /// A text in CHAT, a typed object elsewhere.
-    #[serde(default, skip_serializing_if = "Content::is_empty")]
     pub content: Content,
     /// The incarnation that stamped a CHAT (between servers and in the log).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Incarnation>,
     /// The stamp of a CHAT: the entries that changed since the previous message of `origin`, including its own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vector_clock: Option<VectorClock>,
     /// The session that sent a CHAT (between servers and in the log).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<String>,
     /// The index in the log (designs `sequencer` and `raft`).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seq: Option<u64>,
     /// The election in which the sender acts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term: Option<Term>,
     /// When the message was stamped, in milliseconds since 1970, by the clock of the server that stamped it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timestamp: Option<u64>,
     /// To clients: how far the session has read this room, to send back as `content.after`. Opaque to them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<Position>,
     /// To the leader: when a forwarded change reached the server that forwards it. The log does not store it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub arrival: Option<Box<Arrival>>,
     /// Between servers that [trace](crate::trace): the frame's name. It is parsed and never serialised, so it is not forwarded.
-    #[serde(default, skip_serializing)]
     pub trace: Option<Box<str>>,
 }
 
@@ -246,7 +235,11 @@ impl Message {
     /// Sets `value`, a typed content.
     #[must_use]
     pub fn with_content<T: Serialize>(mut self, value: &T) -> Self {
-        self.content = Content::object(value);
+        let content = Content::object(value);
+        self.content = match self.team_type() {
+            Some(team_type) => team_type.mark(&content),
+            None => content,
+        };
         self
     }
 
@@ -355,7 +348,7 @@ fn diagnose(frame: &[u8], error: &serde_json::Error) -> RequestError {
     let message_id = outline.message_id();
     match outline.message_type.map(RawValue::get) {
         None => RequestError::MissingField { message_id, field: "type" },
-        Some(name) if serde_json::from_str::<MessageType>(name).is_err() => {
+        Some(name) if serde_json::from_str::<json::AnyType>(name).is_err() => {
             let name = serde_json::from_str(name).unwrap_or_else(|_| name.to_string());
             RequestError::UnknownType { message_id, name: name.chars().take(64).collect() }
         }

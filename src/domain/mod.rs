@@ -17,6 +17,7 @@ pub mod vector_clock;
 pub mod chat;
 mod chat_text;
 pub(crate) mod formatting;
+pub mod mentions;
 pub mod message;
 
 pub mod content;
@@ -50,7 +51,7 @@ pub use history::{History, MessageSummary};
 pub use hold_back::HoldBackQueue;
 pub use ids::{Incarnation, NodeId, Term};
 pub use key::Key;
-pub use message::{Content, Frame, Message, MessageType};
+pub use message::{Content, Frame, Message, MessageType, TeamType};
 pub(crate) use request_error::RequestError;
 pub use room::Room;
 pub use secret::Secret;

@@ -12,7 +12,7 @@ pub(crate) fn parse<T: serde::de::DeserializeOwned>(msg: &Message) -> Result<T, 
         if msg.message_type == MessageType::ClientJoin && problem.contains('"') {
             problem = format!("invalid content at byte {}", error.column());
         }
-        let reason = format!("content of {}: {problem}", msg.message_type);
+        let reason = format!("content of {}: {problem}", msg.type_name());
         RequestError::InvalidField { message_id: msg.message_id.clone(), reason }
     })
 }

@@ -17,10 +17,13 @@ use crate::domain::content::{
 };
 use crate::domain::content::{ClusterIds, Join, JoinAck, MembersContent};
 use crate::domain::content::{SearchPage, SearchRequest, search_frame};
-use crate::domain::{Address, Content, Incarnation, Message, MessageType, raft_content};
+use crate::domain::{
+    Address, Content, Incarnation, Message, MessageType, TeamType, content, raft_content,
+};
 use crate::error::RequestError;
 
-const MESSAGES: &str = include_str!("../../docs/messages.md");
+const MESSAGES: &str =
+    concat!(include_str!("../../docs/team-messages.md"), include_str!("../../docs/messages.md"));
 const PROTOCOL: &str = include_str!("../../docs/protocol.md");
 
 /// The code block of the protocol's page that begins with `start`, without `start`.
@@ -106,6 +109,22 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "Erase" => rewrite::<raft_content::Erase>(content),
         "ReadIndex" => rewrite::<raft_content::ReadIndex>(content),
         "Configuration" => rewrite::<raft_content::Configuration>(content),
+        "Accepts" => rewrite::<content::Accepts>(content),
+        "Edit" => rewrite::<content::Edit>(content),
+        "React" => rewrite::<content::React>(content),
+        "Update" => rewrite::<content::Update>(content),
+        "ThreadRequest" => rewrite::<content::ThreadRequest>(content),
+        "Typing" => rewrite::<content::Typing>(content),
+        "Follow" => rewrite::<content::Follow>(content),
+        "RoomList" => rewrite::<content::RoomList>(content),
+        "ReadThread" => rewrite::<content::ReadThread>(content),
+        "InboxPage" => rewrite::<content::InboxPage>(content),
+        "Create" => rewrite::<content::Create>(content),
+        "Invite" => rewrite::<content::Invite>(content),
+        "Naming" => rewrite::<content::Naming>(content),
+        "People" => rewrite::<content::People>(content),
+        "OwnLogin" => rewrite::<content::OwnLogin>(content),
+        "Devices" => rewrite::<content::Devices>(content),
         other => panic!("{other} is no content"),
     }
 }
@@ -117,6 +136,11 @@ fn every_example_reads_and_writes_back_the_same() {
         assert_eq!(String::from_utf8_lossy(&search_frame(&message)), line);
         match (content_type, &message.content) {
             (_, Content::Empty) | ("no type", Content::Text(_)) => {}
+            ("no type", _) if message.team_type().is_some() => {}
+            (content_type, content) if message.team_type().is_some() => {
+                let written = rewrite_as(content_type, content).unwrap();
+                assert_eq!(message.clone().with_content(&written), message);
+            }
             (content_type, content) => {
                 assert_eq!(rewrite_as(content_type, content).as_ref(), Ok(content), "{line}");
             }
@@ -213,12 +237,13 @@ fn types_of_other_designs() -> BTreeSet<&'static str> {
 fn every_type_has_an_example_or_belongs_to_another_design() {
     let shown: BTreeSet<&str> = examples()
         .iter()
-        .map(|(_, line)| Message::deserialize(line).unwrap().message_type.as_str())
+        .map(|(_, line)| Message::deserialize(line).unwrap().type_name())
         .collect();
     let others = types_of_other_designs();
     assert_eq!(shown.intersection(&others).count(), 0, "both an example and a row");
     let named: BTreeSet<&str> = shown.union(&others).copied().collect();
-    assert_eq!(named, MessageType::ALL.iter().map(|kind| kind.as_str()).collect());
+    let for_teams = TeamType::ALL.iter().map(|kind| kind.as_str());
+    assert_eq!(named, MessageType::ALL.iter().map(|kind| kind.as_str()).chain(for_teams).collect());
 }
 
 #[test]

@@ -14,7 +14,13 @@ fn words(text: &str) -> usize {
 
 #[test]
 fn the_manual_is_short() {
-    let apart = ["docs/learn", "docs/protocol.md", "docs/messages.md", "CHANGELOG.md"];
+    let apart = [
+        "docs/learn",
+        "docs/protocol.md",
+        "docs/messages.md",
+        "docs/team-messages.md",
+        "CHANGELOG.md",
+    ];
     let mut pages = manual();
     pages.retain(|page| !apart.iter().any(|path| page.path.starts_with(path)));
     let counts: Vec<_> = pages.iter().map(|page| (&page.path, words(&page.text))).collect();

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr, VariantArray};
 
 /// The type of a message; on the wire in SCREAMING_SNAKE_CASE. Each says how a loss between servers is repaired.
-/// `docs/development.md` lists what to change to add one.
+/// Newer types are a [`TeamType`](super::TeamType).
 #[derive(
     Clone,
     Copy,

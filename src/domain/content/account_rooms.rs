@@ -1,0 +1,181 @@
+//! Contents about the rooms of an account, and about its inbox.
+
+use serde::{Deserialize, Serialize};
+
+use super::is_zero;
+use crate::domain::ids::Name;
+use crate::domain::{Index, Message};
+
+/// What an account wants to be told of a room.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Notify {
+    /// Each message.
+    All,
+    /// Mentions, and replies in its threads.
+    #[default]
+    Mentions,
+    /// The room is muted.
+    Nothing,
+}
+
+/// FOLLOW.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Follow {
+    /// Default: as before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notify: Option<Notify>,
+    /// Whether the room is taken off the list.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub remove: bool,
+}
+
+/// ROOMS, the answer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RoomList {
+    /// The rooms and conversations, by name.
+    pub rooms: Vec<ListedRoom>,
+    /// Present if there are more: send it back as `after`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+/// A room in a [`RoomList`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
+pub struct ListedRoom {
+    /// Its name.
+    pub room_id: String,
+    /// Whether it is on the account's list.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub followed: bool,
+    /// What the account wants to be told.
+    pub notify: Notify,
+    /// The number of unread messages, without replies.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub unread: u64,
+    /// The index after which they begin, if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub read_index: Option<Index>,
+    /// The number of unread mentions and invitations.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub mentions: u64,
+    /// The threads with unread replies.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub threads: Vec<UnreadThread>,
+    /// The time of its last message, in milliseconds since 1970.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_ms: Option<u64>,
+    /// Whether only invited accounts may read it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub private: bool,
+    /// Whether it is a conversation of three or more.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub group: bool,
+    /// Who may write: `invited` or `nobody`. Absent if all readers may.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub writers: Option<String>,
+    /// Whether the account moderates it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub moderates: bool,
+    /// The invited accounts: for a group, and in the answer about one room.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub invited: Vec<String>,
+}
+
+/// A thread in a [`ListedRoom`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnreadThread {
+    /// The index of its root.
+    pub index: Index,
+    /// The number of unread replies.
+    pub unread: u64,
+}
+
+/// READ_THREAD.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReadThread {
+    /// The index of the root.
+    pub index: Index,
+    /// The index of the last reply that was read.
+    pub up_to: Index,
+}
+
+/// INBOX from a client.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InboxRequest {
+    /// Only items before this index: `next` of the previous page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<Index>,
+}
+
+/// INBOX, the answer.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct InboxPage {
+    /// The newest first.
+    pub items: Vec<InboxItem>,
+    /// Present if there are more: send it back as `before`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<Index>,
+}
+
+/// Something that concerns an account.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct InboxItem {
+    /// The index of the message or the invitation.
+    pub index: Index,
+    /// Its room.
+    pub room_id: String,
+    /// Why it concerns the account.
+    pub reason: Reason,
+    /// Its sender; empty for an operator.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub by: String,
+    /// Its time, in milliseconds since 1970.
+    pub ms: u64,
+    /// If it is a reply: the index of the root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub thread: Option<Index>,
+    /// Whether the account has read it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_read: bool,
+    /// In an [`InboxPage`]: the CHAT, unless it is an invitation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<Box<Message>>,
+}
+
+/// Why an [`InboxItem`] concerns an account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Reason {
+    /// The message mentions it.
+    Mention,
+    /// The message is a reply in one of its threads.
+    Reply,
+    /// It was invited to the room.
+    Invitation,
+}
+
+/// CREATE.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Create {
+    /// The accounts besides that of the sender.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub members: Vec<Name>,
+}
+
+/// INVITE.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Invite {
+    /// The account.
+    pub user: Name,
+    /// Whether the invitation to a private room is taken back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub remove: bool,
+}
