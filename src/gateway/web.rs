@@ -33,6 +33,7 @@ use crate::trace::live::Watch;
 
 #[cfg(feature = "tls")]
 mod certificate;
+mod emoji;
 mod files;
 pub mod hosts;
 mod metrics;
@@ -286,6 +287,9 @@ impl WebGateway {
             },
             "/metrics" => Response::metrics(metrics::text(status)),
             "/cluster/servers" => Response::servers(status),
+            path if let Some(full_name) = path.strip_prefix("/user-name/") => {
+                Response::user_name(full_name)
+            }
             #[cfg(feature = "tls")]
             path if certificate::has(path) => {
                 certificate::answer(head, self.private.as_deref(), status)
@@ -297,7 +301,7 @@ impl WebGateway {
                         is_proxied: head.is_proxied,
                         offers_authority: self.offers_authority(),
                     };
-                    Response::file(file, facts, is_fixed, request, &hosts)
+                    Response::file(file, facts, is_fixed, head, &hosts)
                 }
                 None => Response::text(404, "There is no such page. The chat is at /".into()),
             },

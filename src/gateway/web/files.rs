@@ -5,14 +5,29 @@
 //! are relative, so that a proxy can serve the pages under any path.
 
 use std::borrow::Cow;
-use std::sync::LazyLock;
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::sync::{LazyLock, OnceLock};
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+
+use super::emoji;
 
 /// The version of all files: a checksum.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     let mut sum = crc32fast::Hasher::new();
-    FILES.iter().for_each(|file| sum.update(file.bytes));
+    all().for_each(|file| sum.update(file.bytes));
     format!("{:08x}", sum.finalize())
 });
+
+/// It is not below `/chat/`, so the service worker does not fetch it in advance.
+static EMOJI: LazyLock<File> =
+    LazyLock::new(|| File { path: "/emoji/table.txt", bytes: emoji::TABLE.as_bytes() });
+
+/// The results of [`File::gzipped`], by path. Each file is compressed when it is first asked for.
+static GZIPPED: LazyLock<BTreeMap<&str, OnceLock<Option<Vec<u8>>>>> =
+    LazyLock::new(|| all().map(|file| (file.path, OnceLock::new())).collect());
 
 /// A file of a page.
 #[derive(Debug)]
@@ -40,7 +55,7 @@ macro_rules! file {
     };
 }
 
-/// All files that are served.
+/// All files that are served, except [`EMOJI`].
 const FILES: &[File] = &[
     File { path: "/", bytes: include_bytes!("chat/index.html") },
     File { path: "/manifest.webmanifest", bytes: include_bytes!("chat/manifest.webmanifest") },
@@ -49,6 +64,17 @@ const FILES: &[File] = &[
     file!("/chat/chat.css"),
     file!("/chat/icon.png"),
     file!("/chat/icon.svg"),
+    file!("/chat/parts.css"),
+    file!("/chat/account.js"),
+    file!("/chat/admin.js"),
+    file!("/chat/admin_people.js"),
+    file!("/chat/admin_rooms.js"),
+    file!("/chat/device.js"),
+    file!("/chat/dialog.js"),
+    file!("/chat/emoji.js"),
+    file!("/chat/markdown.js"),
+    file!("/chat/picker.js"),
+    file!("/chat/suggestions.js"),
     file!("/chat/answers.js"),
     file!("/chat/attention.js"),
     file!("/chat/clock.js"),
@@ -100,11 +126,15 @@ const FILES: &[File] = &[
     file!("/cluster/streams.js"),
 ];
 
+fn all() -> impl Iterator<Item = &'static File> {
+    FILES.iter().chain([&*EMOJI])
+}
+
 /// The file at `path`, and whether `path` has its version, so that it never changes.
 pub(super) fn find(path: &str) -> Option<(&'static File, bool)> {
     let versioned = path.strip_prefix('/').and_then(|path| path.strip_prefix(VERSION.as_str()));
     let path = versioned.unwrap_or(path);
-    let file = FILES.iter().find(|file| file.path == path)?;
+    let file = all().find(|file| file.path == path)?;
     Some((file, versioned.is_some() && !file.is_template()))
 }
 
@@ -130,11 +160,23 @@ impl File {
         text.into_bytes().into()
     }
 
+    /// The content in the format gzip, if that is shorter. A template has none, because it differs between requests.
+    pub(super) fn gzipped(&self) -> Option<&'static [u8]> {
+        let compress = || {
+            let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
+            encoder.write_all(self.bytes).ok()?;
+            encoder.finish().ok().filter(|short| short.len() < self.bytes.len())
+        };
+        let known = GZIPPED.get(self.path).filter(|_| !self.is_template())?;
+        known.get_or_init(compress).as_deref()
+    }
+
     /// The media type, by the ending of the path.
     pub(super) fn media_type(&self) -> &'static str {
         match self.path.rsplit_once('.') {
             Some((_, "js")) => "text/javascript; charset=utf-8",
             Some((_, "css")) => "text/css; charset=utf-8",
+            Some((_, "txt")) => "text/plain; charset=utf-8",
             Some((_, "png")) => "image/png",
             Some((_, "svg")) => "image/svg+xml",
             Some((_, "webmanifest")) => "application/manifest+json",

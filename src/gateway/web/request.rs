@@ -55,6 +55,8 @@ pub(super) struct Head {
     pub(super) forwarded_for: Vec<Option<IpAddr>>,
     /// Whether the client has asked for a WebSocket, even if a proxy has dropped the header `Upgrade`.
     pub(super) wants_web_socket: bool,
+    /// Whether the client can read an answer in the format gzip.
+    pub(super) accepts_gzip: bool,
 }
 
 /// Why a request cannot be parsed.
@@ -133,8 +135,15 @@ impl Head {
         let forwarded_for: Vec<_> = headers.list("x-forwarded-for").map(forwarded_ip).collect();
         let is_proxied = !forwarded_for.is_empty() || headers.all("forwarded").next().is_some();
         let is_options = head.method == Some("OPTIONS");
-        Ok(Self { request, is_options, is_proxied, forwarded_for, wants_web_socket })
+        let accepts_gzip = headers.list("accept-encoding").any(is_gzip);
+        Ok(Self { request, is_options, is_proxied, forwarded_for, wants_web_socket, accepts_gzip })
     }
+}
+
+/// Whether an item of `Accept-Encoding` accepts gzip. The weight 0 refuses it.
+fn is_gzip(item: &str) -> bool {
+    let (coding, weight) = item.split_once(';').unwrap_or((item, "q=1"));
+    coding.trim().eq_ignore_ascii_case("gzip") && weight.contains(|c| matches!(c, '1'..='9'))
 }
 
 /// The host and the path of a request's target. Only a whole URL has a host, which then counts instead of the header (RFC 9112, 3.2.2).

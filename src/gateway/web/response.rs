@@ -1,5 +1,6 @@
 //! Answers to HTTP requests.
 
+use std::borrow::Cow;
 use std::fmt::Write;
 
 use jiff::Timestamp;
@@ -9,8 +10,9 @@ use tungstenite::handshake::derive_accept_key;
 
 use super::files::{Facts, File};
 use super::hosts::Hosts;
-use super::request::{Fault, HEAD_BYTES_MAX, Request};
+use super::request::{Fault, HEAD_BYTES_MAX, Head, Request};
 use crate::domain::content::Status;
+use crate::domain::ids::Name;
 
 /// Headers of every answer. The browser must not guess the media type, show the page inside another one, or tell its address to others.
 const SECURITY: &str = "X-Content-Type-Options: nosniff\r\n\
@@ -22,6 +24,9 @@ const SECURITY: &str = "X-Content-Type-Options: nosniff\r\n\
 /// The answer to a request for a WebSocket that lacks the headers of one.
 pub(super) const NO_UPGRADE: &str = "This address takes only a WebSocket (version 13). \
     A proxy in front of the server must use HTTP/1.1, and pass on the headers Upgrade and Connection.";
+
+/// The longest full name for which a user name is proposed: that of a display name.
+const FULL_NAME_BYTES_MAX: usize = 200;
 
 /// An answer.
 #[derive(Debug)]
@@ -68,21 +73,42 @@ impl Response {
         Self::new(200, "application/json", body.to_string().into())
     }
 
+    /// The user name that the page proposes for a full name, which is given in `hex`. It does not say whether the name is taken.
+    pub(super) fn user_name(hex: &str) -> Self {
+        let bytes = hex::decode(hex).ok().filter(|bytes| bytes.len() <= FULL_NAME_BYTES_MAX);
+        match bytes.and_then(|bytes| String::from_utf8(bytes).ok()) {
+            Some(full) => {
+                Self::text(200, Name::resembling(&deunicode::deunicode(&full)).to_string())
+            }
+            None => Self::text(
+                400,
+                format!(
+                    "Give a name of at most {FULL_NAME_BYTES_MAX} bytes of UTF-8, as hexadecimal digits."
+                ),
+            ),
+        }
+    }
+
     /// A file of a page, or 304 if the browser already has it. `is_fixed` says that the file at this path never changes.
     pub(super) fn file(
         file: &File,
         facts: Facts,
         is_fixed: bool,
-        request: &Request,
+        head: &Head,
         hosts: &Hosts,
     ) -> Self {
-        let bytes = file.bytes(facts);
+        let gzipped = head.accepts_gzip.then(|| file.gzipped()).flatten();
+        let bytes = gzipped.map_or_else(|| file.bytes(facts), Cow::Borrowed);
         let tag = format!("\"{:08x}\"", crc32fast::hash(&bytes));
-        let is_known = request.has_version(&tag);
+        let is_known = head.request.has_version(&tag);
         let body = if is_known { Vec::new() } else { bytes.into_owned() };
         let mut response = Self::new(if is_known { 304 } else { 200 }, file.media_type(), body);
         if is_fixed {
             response.headers = response.headers.replace("no-cache", "max-age=31536000, immutable");
+        }
+        response = response.with_header("Vary", "Accept-Encoding");
+        if gzipped.is_some() && !is_known {
+            response = response.with_header("Content-Encoding", "gzip");
         }
         // Scripts and styles come from this server alone. The page may connect to the other servers of the cluster.
         let policy = format!(

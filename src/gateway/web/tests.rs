@@ -26,9 +26,13 @@ fn status() -> Status {
 
 /// The answer to `request`, with its head and body as text.
 fn answer(request: &str) -> String {
+    String::from_utf8(answer_bytes(request)).unwrap()
+}
+
+fn answer_bytes(request: &str) -> Vec<u8> {
     let gateway = WebGateway::new(vec!["chat.example".into()], true, false);
     let answer = gateway.answer(&Head::parse(request.as_bytes()).unwrap().0.unwrap(), &status());
-    String::from_utf8(answer.to_bytes(false, true)).unwrap()
+    answer.to_bytes(false, true)
 }
 
 #[test]
@@ -142,6 +146,46 @@ fn a_browser_keeps_the_files_that_a_page_names_and_asks_for_the_page_itself() {
         assert!(kept.contains("\r\nCache-Control: max-age=31536000, immutable\r\n"), "{kept}");
         assert_eq!(named.len(), "3f2a90c1".len() + script.len());
         assert!(answer(&get(&format!("/00000000{script}"), "")).starts_with("HTTP/1.1 404 "));
+    }
+}
+
+#[test]
+fn a_file_is_compressed_for_a_client_that_accepts_it() {
+    let accepting = |codings| get("/chat/main.js", &format!("Accept-Encoding: {codings}\r\n"));
+    let script = include_str!("chat/main.js");
+    for codings in ["gzip, deflate, br", "br;q=1.0, GZIP ; q=0.5"] {
+        let bytes = answer_bytes(&accepting(codings));
+        let (head, body) =
+            bytes.split_at(bytes.windows(4).position(|it| it == b"\r\n\r\n").unwrap() + 4);
+        let head = str::from_utf8(head).unwrap();
+        assert!(head.contains("Vary: Accept-Encoding\r\nContent-Encoding: gzip\r\n"), "{head}");
+        assert_eq!(io::read_to_string(flate2::read::GzDecoder::new(body)).unwrap(), script);
+    }
+    for codings in ["identity", "br, gzip;q=0.0", ""] {
+        assert!(answer(&accepting(codings)).ends_with(script), "{codings}");
+    }
+}
+
+#[test]
+fn the_table_of_emoji_has_all_of_them_in_their_groups() {
+    let table = answer(&get("/emoji/table.txt", ""));
+    assert_eq!(table.matches("\n\n").count(), 9, "picker.js names the groups");
+    for line in ["\n🎉\ttada\tparty popper\n", "\n🚀\trocket\n", "\n👍\t+1 thumbsup\tthumbs up\n"]
+    {
+        assert!(table.contains(line), "{line}");
+    }
+    assert!(emojis::iter().all(|emoji| table.contains(&format!("\n{emoji}\t"))));
+}
+
+#[test]
+fn a_user_name_is_proposed_for_a_full_name_in_any_script() {
+    let proposed = |full: &[u8]| answer(&get(&format!("/user-name/{}", hex::encode(full)), ""));
+    for (full, name) in [("José Müller", "jose-muller"), ("李雷", "li-lei"), ("Анна", "anna")]
+    {
+        assert!(proposed(full.as_bytes()).ends_with(&format!("\r\n\r\n{name}\n")), "{full}");
+    }
+    for wrong in [proposed(&[0xff]), proposed(&[b'a'; 201]), answer(&get("/user-name/x", ""))] {
+        assert!(wrong.starts_with("HTTP/1.1 400 "), "{wrong}");
     }
 }
 

@@ -49,7 +49,7 @@ function changing(session, change) {
 }
 
 // A new token and its id, as in src/domain/token.rs. Undefined on a page without TLS, for which the browser computes no hash.
-async function newToken() {
+export async function newToken() {
   const digits = randomHex(16);
   const bits = digits.match(/../g).map((byte) => Number.parseInt(byte, 16));
   const hashed = new Uint8Array([...new TextEncoder().encode("roundtable session secret, token\0"), ...bits]);

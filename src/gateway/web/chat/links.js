@@ -1,9 +1,9 @@
-// Finds where an address ends in the middle of a sentence, in any language.
+// Finds where an address ends in the middle of a sentence, in any language, and decides whether it becomes a link.
 
 // What no address has: spaces, emoji, and the quotes, brackets and full stops of other scripts. U+2019 is also an apostrophe.
 const STOP = /[\s<>"`\p{Cc}\p{Bidi_Control}\u200b…]|(?![\p{ASCII}’])[\p{Terminal_Punctuation}\p{Ps}\p{Pe}\p{Pi}\p{Pf}\p{Extended_Pictographic}\p{Regional_Indicator}]/u;
 // Scripts in which a word can follow an address without a space.
-const UNSPACED = "[\\p{sc=Han}\\p{sc=Hiragana}\\p{sc=Katakana}\\p{sc=Hangul}\\p{sc=Thai}\\p{sc=Lao}\\p{sc=Khmer}\\p{sc=Myanmar}]";
+export const UNSPACED = "[\\p{sc=Han}\\p{sc=Hiragana}\\p{sc=Katakana}\\p{sc=Hangul}\\p{sc=Thai}\\p{sc=Lao}\\p{sc=Khmer}\\p{sc=Myanmar}]";
 const ENDS_UNSPACED = new RegExp(`${UNSPACED}$`, "u");
 // The last Latin letter or digit before such a word: anywhere, in the host's last label, or before a particle of Japanese or Korean.
 const BEFORE_WORD = new RegExp(`[a-z0-9](?=${UNSPACED})`, "iu");
@@ -13,7 +13,7 @@ const TRAILING = ".,;:!?'*’–—";
 const OPENING = { ")": "(", "]": "[", "}": "{" };
 
 // The text before the first closing bracket that it has not opened.
-function balanced(text) {
+export function balanced(text) {
   const open = { "(": 0, "[": 0, "{": 0 };
   for (const { 0: bracket, index } of text.matchAll(/[()[\]{}]/g)) {
     if (bracket in open) open[bracket] += 1;
@@ -36,4 +36,16 @@ export function addressIn(text, before) {
   let { length } = address;
   while (TRAILING.includes(address[length - 1])) length -= 1;
   return address.slice(0, length);
+}
+
+/**
+ * The target of a link to `address`, if there may be one.
+ * @param {string} address
+ * @returns {URL | undefined}
+ */
+export function urlOf(address) {
+  const url = URL.canParse(address) ? new URL(address) : undefined;
+  if (url?.protocol === "mailto:") return /^[^/]+@./.test(url.pathname) ? url : undefined;
+  // A user name before "@" could be mistaken for the host.
+  return ["http:", "https:"].includes(url?.protocol) && !url.username && !url.password ? url : undefined;
 }

@@ -2,63 +2,90 @@
 
 import { element } from "./dom.js";
 import { styleRuns, withoutStyles } from "./irc_styles.js";
-import { addressIn } from "./links.js";
+import { atomsOf, parse } from "./markdown.js";
 
-// A block of code, code in a line, the start of an address, and a name that is not the host of an e-mail address.
-const PARTS = /```(?:[\w+-]*\r?\n)?([^]*?)```|`([^`\n]+)`|(https?:\/\/)|(?<![\w@/-])@([a-z][a-z0-9_-]*)/gi;
-// A longer address is no link.
-const ADDRESS_MAX = 8192;
+// The names that mention several people.
+const GROUPS = ["here", "channel"];
+const means = (name, me) => name === me || GROUPS.includes(name);
 
-// The text of a message, with code, links, names and the styles of IRC. `me` is the user's own name. It ends after about `length`
-// characters: a link stays whole, and a block of code that is cut stays a block.
-export function formatted(styled, me, length = Infinity) {
+/**
+ * The text of a message, with its Markdown, links, names and the styles of IRC.
+ * @param {string} styled
+ * @param {string} me The user's own name.
+ * @param {number} length It ends after about this many characters: a link stays whole, and a block of code that is cut stays a block.
+ * @param {(name: string) => boolean} isKnown Whether "@name" is a mention.
+ * @returns {(Node | string)[]}
+ */
+export function formatted(styled, me, length = Infinity, isKnown = () => false) {
   const text = withoutStyles(styled);
-  const runs = styleRuns(styled);
-  const parts = new RegExp(PARTS);
-  const nodes = [];
-  let end = 0;
-  for (let part = parts.exec(text); part && part.index < length; part = parts.exec(text)) {
-    const made = partOf(part, me, length - part.index);
-    if (!made) continue;
-    nodes.push(...inStyles(text, runs, end, part.index), made);
-    end = part.index + (part[3] ? made.textContent.length : part[0].length);
-    // A code block already ends its line.
-    if (part[1] !== undefined && text[end] === "\n") end += 1;
-    parts.lastIndex = end;
-  }
-  nodes.push(...inStyles(text, runs, end, cut(text, length).length));
-  return nodes;
+  const end = cut(text, length).length;
+  const inStyles = styler(text, styleRuns(styled));
+  const made = (nodes) => nodes.flatMap(madeOf);
+  const madeOf = (node) => {
+    const { tag, inner, children, number, label } = node;
+    if (!tag) return inStyles(node);
+    if (children) return holding(tag, number === undefined ? {} : { value: number }, made(children));
+    const typed = text.slice(inner.from, inner.to);
+    if (tag === "a") return label ? labelledLink(node.url, made(label)) : link(node.url, { dir: "ltr" }, [typed]);
+    if (tag === "name") return element("span", { className: means(typed.toLowerCase(), me) ? "at me" : "at", dir: "ltr" }, `@${typed}`);
+    const code = cut(typed, Math.max(0, end - node.from));
+    return tag === "pre" ? element("pre", { tabIndex: 0, dir: "ltr" }, element("code", {}, code)) : element("code", { dir: "ltr" }, code);
+  };
+  return joined(made(parse(text, end, (name) => means(name, me) || isKnown(name))));
 }
 
 // The first `length` units of `text`, without half a character at the end.
 const cut = (text, length) => (text.length > length ? text.slice(0, length).replace(/[\ud800-\udbff]$/, "") : text);
 
-function inStyles(text, runs, from, to) {
-  return runs.flatMap(({ from: start, className }, at) => {
-    const piece = text.slice(Math.max(start, from), Math.min(runs[at + 1]?.from ?? to, to));
-    if (piece === "") return [];
-    return className ? element("span", { className }, piece) : piece;
-  });
+// A function that gives a range of `text` the styles of its `runs`. It must get the ranges in order.
+function styler(text, runs) {
+  let at = 0;
+  return ({ from, to }) => {
+    const nodes = [];
+    for (let start = from; start < to; ) {
+      while (runs[at + 1]?.from <= start) at += 1;
+      const { className } = runs[at];
+      const piece = text.slice(start, Math.min(runs[at + 1]?.from ?? to, to));
+      nodes.push(className ? element("span", { className }, piece) : piece);
+      start += piece.length;
+    }
+    return nodes;
+  };
 }
 
-function partOf({ 1: block, 2: code, 4: name, index, input }, me, length) {
-  if (block !== undefined) return element("pre", { tabIndex: 0, dir: "ltr" }, element("code", {}, cut(block.replace(/\r?\n$/, ""), length)));
-  if (code !== undefined) return element("code", { dir: "ltr" }, cut(code, length));
-  if (name !== undefined) return element("span", { className: name.toLowerCase() === me ? "at me" : "at", dir: "ltr" }, `@${name}`);
-  return link(addressIn(input.slice(index, index + ADDRESS_MAX), input.slice(Math.max(0, index - 2), index)));
+// `nodes` with neighbouring texts as one.
+function joined(nodes) {
+  const all = [];
+  for (const node of nodes) {
+    if (typeof node === "string" && typeof all.at(-1) === "string") all[all.length - 1] += node;
+    else all.push(node);
+  }
+  return all;
 }
 
-function link(shown) {
-  const url = shown.length < ADDRESS_MAX && URL.canParse(shown) ? new URL(shown) : null;
-  // A user name before "@" could be mistaken for the host.
-  if (!["http:", "https:"].includes(url?.protocol) || url.username) return null;
-  return element("a", { href: url.href, target: "_blank", rel: "noopener noreferrer", dir: "ltr" }, shown);
+const holding = (tag, properties, nodes) => element(tag, properties, ...joined(nodes));
+const link = (url, properties, nodes) => holding("a", { href: url.href, target: "_blank", rel: "noopener noreferrer", ...properties }, nodes);
+
+// A label that looks like another address gets the real host beside it, because few people read a title.
+function labelledLink(url, label) {
+  const made = link(url, { title: url.href, dir: "auto" }, label);
+  const host = url.host || url.pathname;
+  const shown = made.textContent.normalize("NFKC");
+  const isTrue = [host, url.href, url.href.replace(/\/$/, "")].includes(shown);
+  if (!isTrue && /\S[.。@]\S|\/\//.test(shown)) made.dataset.host = host;
+  return made;
 }
 
-// Whether `text` mentions `me`: "@me" anywhere, or "me:" at its start.
-export function mentions(text, me) {
+/**
+ * Whether a message mentions `me`: "@me", "@here" or "@channel" outside code and links, or "me:" at its start.
+ * @param {string} styled
+ * @param {string} me
+ */
+export function mentions(styled, me) {
+  const text = withoutStyles(styled);
+  const atoms = text.includes("@") ? atomsOf(text, Infinity, (name) => means(name, me)) : [];
   // Names contain no special characters of regular expressions.
-  return new RegExp(`(?<![\\w@/-])@${me}(?![\\w-])|^${me}[:,：，]`, "i").test(withoutStyles(text));
+  return new RegExp(`^${me}[:,：，]`, "i").test(text) || atoms.some(({ tag }) => tag === "name");
 }
 
 // A user's text inside a sentence of the page. Its direction of writing does not spread to the sentence.

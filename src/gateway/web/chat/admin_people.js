@@ -1,0 +1,152 @@
+// The views in which an admin invites a person, and changes an account. They do what `roundtable user` does: src/cli/user.rs.
+
+import { displayNameForm, displayNameIn } from "./account.js";
+import { choice, confirmed, form, hint, labelled } from "./dialog.js";
+import { element } from "./dom.js";
+import { newToken } from "./errands.js";
+import { hex } from "./session_state.js";
+import { isName } from "./text.js";
+
+/**
+ * @typedef {import("./admin.js").Administration} Administration
+ * @typedef {import("./admin.js").Person} Person
+ */
+
+const INVITATION_MS = 7 * 24 * 60 * 60 * 1000;
+const PROPOSAL_MS = 2000;
+const NAME_MAX = 32;
+const ROLES = {
+  guest: "Guest: only public rooms",
+  member: "Member: also private rooms",
+  moderator: "Moderator: also manages rooms",
+  admin: "Admin: also manages people",
+};
+
+// The user name that the page's server proposes for `fullName`. Without that server, it is made of the Latin letters.
+async function proposal(fullName) {
+  try {
+    const answer = await fetch(`user-name/${hex(new TextEncoder().encode(fullName))}`, { signal: AbortSignal.timeout(PROPOSAL_MS) });
+    if (answer.ok) return (await answer.text()).trim();
+  } catch {
+    // The chat may be on another server by now.
+  }
+  const words = fullName.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase().match(/[a-z][a-z0-9]*/g) ?? [];
+  return words.join("-").slice(0, NAME_MAX);
+}
+
+// `name`, with a number if it is `taken`.
+function unused(name, taken) {
+  let free = name;
+  for (let number = 2; taken.has(free); number += 1) free = `${name.slice(0, NAME_MAX - `-${number}`.length)}-${number}`;
+  return free;
+}
+
+// Makes the `change` of an account with a new invitation as its login, and resolves to the link. The servers get only a hash.
+async function invite(admin, change) {
+  const token = await newToken();
+  if (!token) throw new Error("Invitations need a page with https. `roundtable user` makes them, too.");
+  try {
+    await admin.ask("ACCOUNT", { ...change, login: { invitation: { id: token.id, lasts_ms: INVITATION_MS } } });
+  } catch (error) {
+    // The connection may have been lost after the change was made.
+    const account = (await admin.accounts()).find(({ name }) => name === change.name);
+    if (!account?.tokens?.some(({ id }) => id === token.id)) throw error;
+  }
+  return `${new URL(".", location.href)}#invitation=${change.name}:${token.text}`;
+}
+
+function showLink(admin, name, link, ...more) {
+  const field = element("input", { name: "link", value: link, readOnly: true, autofocus: true, onfocus: () => field.select() });
+  const copy = form({ name: "copy", verb: "Copy", className: "primary" }, [labelled(`The link for @${name}`, field)], async () => {
+    field.select();
+    await navigator.clipboard.writeText(link).catch(() => Promise.reject(new Error("The browser refused. Copy the selected link yourself.")));
+    return "The link is copied.";
+  });
+  const about = hint("With it, the person chooses a password. It works once, within 7 days, and is shown only now.");
+  admin.sheet.show("Send this link", () => [copy, about, ...more], () => admin.showPeople());
+}
+
+/**
+ * @param {Administration} admin
+ * @param {Person[]} people
+ */
+export function invitationView(admin, people) {
+  const taken = new Set(people.map(({ name }) => name));
+  const full = element("input", { name: "full", dir: "auto", autocomplete: "off", autofocus: true, maxLength: 200 });
+  const user = element("input", { name: "user", autocomplete: "off", autocapitalize: "none", spellcheck: false, maxLength: NAME_MAX });
+  const role = choice("role", ROLES, "member");
+  // A name that the admin has typed is not replaced.
+  let [isTyped, proposing] = [false, undefined];
+  user.oninput = () => {
+    isTyped = user.value !== "";
+  };
+  const propose = async (text) => {
+    const name = text.trim() && (await proposal(text));
+    if (!isTyped && text === full.value) user.value = unused(name, taken);
+  };
+  full.oninput = () => {
+    proposing = propose(full.value);
+  };
+  const fields = [labelled("Full name", full), labelled("User name, for logins and @mentions", user), labelled("Role", role)];
+  const work = async () => {
+    await proposing;
+    const [name, shown] = [user.value.trim().toLowerCase(), displayNameIn(full)];
+    if (!isName(name)) throw new Error("A user name has up to 32 of the characters a-z, 0-9, - and _, and begins with a letter.");
+    if (taken.has(name)) throw new Error(`@${name} is taken. @${unused(name, taken)} is free.`);
+    const link = await invite(admin, { kind: "add", name, role: role.value });
+    // The link must be shown even if the display name is refused.
+    const unnamed = ({ reason }) => [element("p", { className: "error" }, `The display name was not saved: ${reason}`)];
+    const more = shown ? await admin.ask("PERSON", { user: name, display_name: shown }).then(() => [], unnamed) : [];
+    showLink(admin, name, link, ...more);
+  };
+  return [form({ name: "invite", verb: "Make the invitation", className: "primary" }, fields, work)];
+}
+
+/**
+ * @param {Administration} admin
+ * @param {Person} person
+ */
+export function personView(admin, person) {
+  const forms = [displayNameForm(admin.ask, person), roleForm(admin, person)];
+  // Both would end the admin's own session at once.
+  return person.name === admin.me ? forms : [...forms, element("h3", {}, "Login"), resetForm(admin, person), disableForm(admin, person)];
+}
+
+function roleForm(admin, person) {
+  const { name } = person;
+  const role = choice("role", ROLES, person.role);
+  return form({ name: "role", verb: "Save" }, [labelled("Role", role)], async () => {
+    const resigns = name === admin.me && role.value !== "admin";
+    const question = [
+      resigns && "Give up your role? Only another admin or an operator can give it back.",
+      role.value === "admin" && `Make @${name} an admin? Admins manage all accounts, and can read private rooms.`,
+      role.value === "guest" && `Make @${name} a guest? Guests cannot be in private rooms.`,
+    ].find(Boolean);
+    if (question && role.value !== person.role && !(await confirmed(question, "Change the role"))) return undefined;
+    await admin.ask("ACCOUNT", { kind: "role", name, role: role.value });
+    person.role = role.value;
+    if (resigns) admin.sheet.dialog.close();
+    return `The role is ${role.value} now.`;
+  });
+}
+
+function resetForm(admin, { name }) {
+  return form({ name: "reset", verb: "Reset password" }, [hint("Makes a link with which the person chooses a new password.")], async () => {
+    if (!(await confirmed(`Reset the password of @${name}? It stops working, and all devices are logged out.`, "Reset password"))) return;
+    showLink(admin, name, await invite(admin, { kind: "reset", name }));
+  });
+}
+
+function disableForm(admin, person) {
+  const { name } = person;
+  const verb = () => (person.disabled ? "Enable account" : "Disable account");
+  const made = form({ name: "disable", verb: verb() }, [hint("A disabled account cannot log in. Its messages stay.")], async () => {
+    const disabled = !person.disabled;
+    if (disabled && !(await confirmed(`Disable @${name}? All its sessions end now.`, "Disable account"))) return undefined;
+    await admin.ask("ACCOUNT", { kind: "disable", name, disabled });
+    person.disabled = disabled;
+    made.querySelector("button").textContent = verb();
+    return `The account is ${disabled ? "disabled" : "enabled"}.`;
+  });
+  return made;
+}

@@ -1,0 +1,16 @@
+// Names this device for the list of an account's logins.
+
+// The first match counts: most browsers also claim to be those further down.
+const BROWSERS = { Edge: /Edg\w*\//, Opera: /OPR\//, "Samsung Internet": /SamsungBrowser/, Firefox: /Firefox|FxiOS/, Chrome: /Chrom|CriOS/, Safari: /Safari/ };
+const SYSTEMS = { iPhone: /iPhone/, iPad: /iPad/, Android: /Android/, ChromeOS: /CrOS/, Windows: /Windows/, macOS: /Macintosh/, Linux: /Linux/ };
+
+/**
+ * @param {{userAgent: string, maxTouchPoints: number}} browser
+ * @returns {string} Such as "Firefox on Linux".
+ */
+export function deviceName({ userAgent, maxTouchPoints } = navigator) {
+  const first = (patterns) => Object.keys(patterns).find((name) => patterns[name].test(userAgent));
+  // An iPad claims to be a Mac, which has no touch screen.
+  const system = first(SYSTEMS) === "macOS" && maxTouchPoints > 1 ? "iPad" : first(SYSTEMS);
+  return [first(BROWSERS) ?? "A browser", system].filter(Boolean).join(" on ");
+}

@@ -1,0 +1,104 @@
+// A list above a text field that completes what the user is typing. The focus stays in the field.
+
+import { element, isComposing } from "./dom.js";
+
+/**
+ * @typedef {{text: string, label: string, note?: string}} Item `text` is inserted.
+ * @typedef {{length: number, items: Item[]}} Offer An item replaces `length` characters before the caret.
+ * @typedef {(before: string) => Offer | undefined | Promise<Offer | undefined>} Source
+ */
+
+const ITEMS_MAX = 8;
+
+/**
+ * Offers what the first of `sources` has for the text before the caret. After a choice, `field` fires "input".
+ * @param {HTMLTextAreaElement} field
+ * @param {Source[]} sources
+ */
+export function suggest(field, ...sources) {
+  const list = new Suggestions(field);
+  field.ariaAutoComplete = "list";
+  field.addEventListener("input", async ({ isTrusted }) => {
+    list.close();
+    if (!isTrusted) return;
+    const before = list.before;
+    for (const source of sources) {
+      const offer = await source(before);
+      if (before !== list.before || document.activeElement !== field) return;
+      if (!offer?.items.length) continue;
+      list.open(offer);
+      return;
+    }
+  });
+  field.addEventListener("keydown", (event) => list.onKey(event), { capture: true });
+  for (const type of ["blur", "pointerdown"]) field.addEventListener(type, () => list.close());
+}
+
+class Suggestions {
+  // While the list is shown: {box, before, length, items, at}.
+  #shown = null;
+
+  /** @param {HTMLTextAreaElement} field */
+  constructor(field) {
+    this.field = field;
+  }
+
+  get before() {
+    return this.field.value.slice(0, this.field.selectionStart);
+  }
+
+  /** @param {Offer} offer */
+  open({ length, items }) {
+    this.close();
+    const options = items.slice(0, ITEMS_MAX).map(({ label, note = "" }, at) => {
+      const properties = { id: `suggestion-${at}`, role: "option", onclick: () => this.#choose(at) };
+      return element("li", properties, element("bdi", {}, label), " ", element("small", {}, note));
+    });
+    const box = element("ul", { id: "suggestions", role: "listbox", aria: { label: "Suggestions" } }, ...options);
+    // A tap must not take the focus, or a phone would hide its keyboard.
+    box.onmousedown = (event) => event.preventDefault();
+    document.body.append(box);
+    const { left, top, bottom } = this.field.getBoundingClientRect();
+    const isAbove = top > innerHeight - bottom;
+    box.style.maxHeight = `${(isAbove ? top : innerHeight - bottom) - 16}px`;
+    box.style.top = `${isAbove ? top - box.offsetHeight - 10 : bottom + 10}px`;
+    box.style.left = `${Math.max(8, Math.min(left, innerWidth - box.offsetWidth - 8))}px`;
+    this.field.setAttribute("aria-controls", box.id);
+    this.#shown = { box, before: this.before, length, items, at: 0 };
+    this.#select(0);
+  }
+
+  close() {
+    this.#shown?.box.remove();
+    this.#shown = null;
+    for (const name of ["aria-controls", "aria-activedescendant"]) this.field.removeAttribute(name);
+  }
+
+  /** @param {KeyboardEvent} event */
+  onKey(event) {
+    const { key, shiftKey, altKey } = event;
+    if (this.#shown?.before !== this.before || altKey || ["ArrowLeft", "ArrowRight", "Home", "End"].includes(key)) this.close();
+    if (!this.#shown || isComposing(event) || shiftKey) return;
+    if (key === "ArrowDown" || key === "ArrowUp") this.#select(this.#shown.at + (key === "ArrowUp" ? -1 : 1));
+    else if (key === "Enter" || key === "Tab") this.#choose(this.#shown.at);
+    else if (key === "Escape") this.close();
+    else return;
+    event.preventDefault();
+    event.stopImmediatePropagation();
+  }
+
+  #select(wanted) {
+    const options = [...this.#shown.box.children];
+    const option = options.at(wanted % options.length);
+    this.#shown.at = options.indexOf(option);
+    for (const one of options) one.ariaSelected = String(one === option);
+    this.field.setAttribute("aria-activedescendant", option.id);
+    option.scrollIntoView({ block: "nearest" });
+  }
+
+  #choose(at) {
+    const { before, length, items } = this.#shown;
+    if (before === this.before) this.field.setRangeText(items[at].text, before.length - length, before.length, "end");
+    this.field.dispatchEvent(new Event("input", { bubbles: true }));
+  }
+}
