@@ -67,7 +67,7 @@ pub enum RequestError {
         fault: String,
     },
     /// `JOIN_FIRST`: only STATUS, DISCOVERY, MEMBER and HELLO are answered before CLIENT_JOIN.
-    #[error("{message_type} came before CLIENT_JOIN; send CLIENT_JOIN first")]
+    #[error("{} came before CLIENT_JOIN; send CLIENT_JOIN first", .message_type.in_errors())]
     JoinFirst {
         /// The id of the request.
         message_id: String,
@@ -75,7 +75,7 @@ pub enum RequestError {
         message_type: MessageType,
     },
     /// `UNEXPECTED_TYPE`: a type that clients cannot send.
-    #[error("clients cannot send {message_type}")]
+    #[error("clients cannot send {}", .message_type.in_errors())]
     UnexpectedType {
         /// The id of the request.
         message_id: String,

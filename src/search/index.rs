@@ -116,6 +116,8 @@ pub(crate) struct Part {
     pub room_id: String,
     /// Its new messages, with their indexes.
     pub messages: Vec<(Index, Message)>,
+    /// The messages that were edited, with their current texts.
+    pub edited: BTreeMap<Index, Message>,
     /// The indexes of the messages that were deleted.
     pub deleted: Vec<Index>,
     /// How far the room is indexed with this part.
@@ -204,9 +206,9 @@ impl Writer {
     pub(crate) fn write(&mut self, parts: &[Part], now_ms: u64) -> Result<(), IndexError> {
         must_have_space(&self.folder, 0)?;
         let change = self.db.transaction()?;
-        let (mut messages, mut dropped) = (Vec::new(), Vec::new());
+        let (mut messages, mut edited, mut dropped) = (Vec::new(), BTreeMap::new(), Vec::new());
         let mut note_room = change.prepare("REPLACE INTO rooms VALUES (?, ?, ?, ?)")?;
-        for Part { room_id, progress, messages: new, last, .. } in parts {
+        for Part { room_id, progress, messages: new, last, edited: anew, .. } in parts {
             let next_id = i64::try_from(self.rooms.len()).unwrap_or(i64::MAX);
             let unknown = (next_id, Progress::default());
             let (id, known) = self.rooms.entry(room_id.clone()).or_insert(unknown);
@@ -216,12 +218,15 @@ impl Writer {
                 dropped.push((room_id, forgotten + 1..progress.forgotten + 1));
             }
             messages.extend(new.iter().map(|(seq, msg)| (*seq, *id, msg)));
+            edited.extend(anew.iter().map(|(seq, msg)| (*seq, (*seq, *id, msg))));
             if last.as_ref().map(|it| it.seq) > self.about.origin.as_ref().map(|it| it.seq) {
                 self.about.origin.clone_from(last);
             }
         }
         drop(note_room);
         insert(&change, messages)?;
+        let had_former = delete(&change, edited.keys().copied().collect())?;
+        insert(&change, edited.into_values().collect())?;
         let mut deleted: Vec<Index> = parts.iter().flat_map(|it| &it.deleted).copied().collect();
         for (room_id, range) in dropped {
             let sql = "SELECT rowid FROM words WHERE words MATCH ? AND rowid < ?";
@@ -233,7 +238,7 @@ impl Writer {
                 }
             }
         }
-        if delete(&change, deleted)? {
+        if delete(&change, deleted)? || had_former {
             self.about.deleted_ms.get_or_insert(now_ms);
         }
         commit(change, &self.about)

@@ -130,7 +130,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
             MessageType::Heartbeat => Ok(()),
             MessageType::Users => core.answer_users(request, |_, _| {}),
             _ if request.msg.is_search() => Err(core.unsupported(request.msg, "search").into()),
-            other => Err(core.unsupported(request.msg, other.rules().feature).into()),
+            _ => Err(core.unsupported(request.msg, request.msg.rules().feature).into()),
         }
     }
 

@@ -109,7 +109,7 @@ impl Packed {
             self.seal_tail();
         }
         let tail = Arc::make_mut(&mut self.tail);
-        tail.push(seq, msg, ms, None);
+        tail.push(seq, msg, ms, (None, &[]));
         if tail.bytes() >= BLOCK_BYTES {
             self.seal_tail();
         }

@@ -118,7 +118,7 @@ impl ServerNode {
         let role = self.core.hear(conn, step);
         let sender: &dyn Display =
             if let Some(Role::Peer(node_id)) = &role { node_id } else { &conn };
-        log_message(sender, msg.message_type, &msg.room_id, &msg.message_id);
+        log_message(sender, msg.type_name(), &msg.room_id, &msg.message_id);
         let flow = match role {
             None => Flow::Close,
             Some(Role::New) => self.process_request(conn, "", msg, step),

@@ -197,7 +197,7 @@ fn meet(event: &mut TraceEvent, who: &Who) {
 }
 
 fn describe(mut event: TraceEvent, msg: &Message, user: Option<&str>) -> TraceEvent {
-    event.message_type = Some(msg.message_type.as_str().into());
+    event.message_type = Some(msg.type_name().into());
     if partners(&msg.room_id).is_some() {
         // Not even an operator learns who talks with whom.
         event.clients.clear();

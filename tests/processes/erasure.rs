@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use roundtable::domain::MessageType;
-use roundtable::domain::content::Deletion;
+use roundtable::domain::content::{Deletion, Edit};
+use roundtable::domain::{Message, MessageType, TeamType};
 
 use crate::accounts::{done, log_in};
 use crate::support::cluster::{Cluster, Server};
@@ -43,22 +43,20 @@ fn an_account_is_exported_and_then_leaves_every_disk_of_a_quiet_cluster() {
     alice.chat_acked(ROOM, "a", "by alice: zanzibar");
     bob.chat_acked("alice+bob", "b", "for alice");
     bob.chat_acked(ROOM, "c", "a mistake: xylophone");
-    bob.chat_acked(ROOM, "d", "it stays");
+    bob.chat_acked(ROOM, "d", "a typo: quokka");
 
-    let texts = ["by alice", "a mistake", "$argon2id$"];
+    let texts = ["by alice", "a mistake", "a typo", "$argon2id$"];
     let all_have = |text| cluster.servers.iter().all(|server| has(server, text));
-    wait_until("all disks have it", || {
-        (texts.into_iter().all(all_have) && all_have("it stays")).then_some(())
-    });
+    wait_until("all disks have it", || texts.into_iter().all(all_have).then_some(()));
     // The index leaves out the beginning that a word shares with the one before it.
     #[cfg(feature = "search")]
-    let wait_for_index = |expected: [bool; 3]| {
-        let found = |server| ["zibar", "ophone", "ays"].map(|word| index_has(server, word));
+    let wait_for_index = |expected: [bool; 4]| {
+        let found = |server| ["zibar", "ophone", "okka", "ays"].map(|word| index_has(server, word));
         let all_agree = || cluster.servers.iter().all(|server| found(server) == expected);
         wait_until("the indexes have these words", || all_agree().then_some(()));
     };
     #[cfg(feature = "search")]
-    wait_for_index([true; 3]);
+    wait_for_index([true, true, true, false]);
     let export = output_of(&["export", cluster.servers[2].data.to_str().unwrap(), "alice"]);
     let kinds: Vec<&str> = export.lines().map(|line| line.split('"').nth(1).unwrap()).collect();
     assert_eq!(kinds, ["account", "session", "room", "message", "message"], "{export}");
@@ -69,13 +67,17 @@ fn an_account_is_exported_and_then_leaves_every_disk_of_a_quiet_cluster() {
     let deletion = Deletion { target: "c".into(), ..Deletion::default() };
     bob.send(&bob.message(MessageType::Delete, "e").in_room(ROOM).with_content(&deletion));
     bob.wait_ack("e");
+    let typo = alice.wait_for("the typo", |msg| msg.message_id == "d").seq.unwrap();
+    let edit = Edit { index: typo, text: "it stays".into() };
+    bob.send(&Message::team(TeamType::Edit, "").with_id("f").in_room(ROOM).with_content(&edit));
+    bob.wait_ack("f");
     done(&cluster, 2, &["remove", "alice", "--messages"], "");
     drop(bob);
     for server in &cluster.servers {
         wait_until("it is erased", || (!texts.iter().any(|text| has(server, text))).then_some(()));
     }
     #[cfg(feature = "search")]
-    wait_for_index([false, false, true]);
+    wait_for_index([false, false, false, true]);
     cluster.stop_all();
     cluster.restart_all();
     assert_eq!(room_on(&cluster, 1), ["it stays"]);

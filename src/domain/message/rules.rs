@@ -2,7 +2,7 @@
 //!
 //! The `match` has no default, so a new type does not compile until it has a row.
 
-use super::MessageType;
+use super::{Message, MessageType, TeamType};
 
 /// The greatest [effort](Rules::effort) of the entries that one step applies: about three milliseconds.
 pub(crate) const EFFORT_MAX: usize = 64;
@@ -116,5 +116,31 @@ impl MessageType {
             T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => INTERNAL,
             T::AppendEntries | T::InstallSnapshot | T::TimeoutNow | T::ReadIndex => INTERNAL,
         }
+    }
+}
+
+impl TeamType {
+    /// The row of this type.
+    pub(crate) const fn rules(self) -> Rules {
+        use TeamType as T;
+        let rules = match self {
+            T::Edit | T::React => Rules { effort: ONE_BLOCK, ..COMMAND },
+            T::Follow | T::ReadThread => COMMAND,
+            T::Create | T::Invite => Rules { effort: ALL_CLIENTS, ..COMMAND },
+            T::Person => {
+                let forwarded = Forwarded::ForAnybody;
+                Rules { forwarded, is_timely: true, effort: MANY_ROOMS, ..COMMAND }
+            }
+            T::Typing | T::Thread | T::Rooms | T::Inbox | T::People => QUESTION,
+            T::Update => INTERNAL,
+        };
+        Rules { feature: "features for teams; start all servers with --design raft", ..rules }
+    }
+}
+
+impl Message {
+    /// The row of its type.
+    pub(crate) fn rules(&self) -> Rules {
+        self.team_type().map_or_else(|| self.message_type.rules(), TeamType::rules)
     }
 }

@@ -70,6 +70,13 @@ impl TeamType {
     }
 }
 
+impl MessageType {
+    /// How an error that knows only this type names its request.
+    pub(crate) fn in_errors(self) -> &'static str {
+        if self == CARRIER { "this type" } else { self.as_str() }
+    }
+}
+
 impl Message {
     /// A message of `team_type` from `sender_id`. Give it a content only by [`with_content`](Self::with_content).
     pub fn team(team_type: TeamType, sender_id: impl Into<String>) -> Self {

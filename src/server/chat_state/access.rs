@@ -14,7 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{Refusal, ReplicatedStorage};
-use crate::domain::content::{AccessChange, Role};
+use crate::domain::content::{AccessChange, ListedRoom, Role};
+use crate::domain::ids::{partner, partners};
 
 /// Who may write in a room, among those who may read it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,15 +37,26 @@ pub struct Access {
     /// The names of accounts.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) invited: BTreeSet<String>,
+    /// Whether a CREATE has made the room. Then the first user who joins it does not become its moderator.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_created: bool,
+    /// Whether it is a [group](super::invitations).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_group: bool,
 }
 
 /// The access lists by room.
 pub(super) type AccessLists = BTreeMap<String, Access>;
 
 impl Access {
+    /// That of a private room which a CREATE makes.
+    pub(super) fn created(invited: BTreeSet<String>, is_group: bool) -> Self {
+        Self { is_private: true, invited, is_created: true, is_group, writers: Writers::Readers }
+    }
+
     /// Whether an account with this name and role may read the room. Without an account the role is `None`.
     fn may_read(&self, name: &str, role: Option<Role>) -> bool {
-        !self.is_private || role == Some(Role::Admin) || self.invites(name, role)
+        !self.is_private || role == Some(Role::Admin) && !self.is_group || self.invites(name, role)
     }
 
     /// Like [`may_read`](Self::may_read), for writing.
@@ -86,6 +98,42 @@ impl ReplicatedStorage {
         })
     }
 
+    /// Whether `user` is an account that may read the room or conversation `room_id`.
+    pub(super) fn is_reader(&self, user: &str, room_id: &str) -> bool {
+        self.accounts.get(user).is_some_and(|account| match self.access.get(room_id) {
+            Some(access) => access.may_read(user, Some(account.role)),
+            None => partners(room_id).is_none() || partner(room_id, user).is_some(),
+        })
+    }
+
+    /// The members of `room_id`, if it is a group.
+    pub(super) fn group_members(&self, room_id: &str) -> Option<&BTreeSet<String>> {
+        self.access.get(room_id).filter(|access| access.is_group).map(|access| &access.invited)
+    }
+
+    /// The accounts that are invited to `room_id`.
+    pub(crate) fn invited(&self, room_id: &str) -> Vec<String> {
+        self.access.get(room_id).into_iter().flat_map(|access| &access.invited).cloned().collect()
+    }
+
+    /// What a list of rooms says about the access list of `room_id`.
+    pub(super) fn access_of(&self, room_id: &str) -> ListedRoom {
+        let Some(access) = self.access.get(room_id) else { return ListedRoom::default() };
+        let writers = match access.writers {
+            Writers::Readers => None,
+            Writers::Invited => Some("invited".into()),
+            Writers::Nobody => Some("nobody".into()),
+        };
+        let invited = if access.is_group { self.invited(room_id) } else { Vec::new() };
+        ListedRoom {
+            private: access.is_private,
+            group: access.is_group,
+            writers,
+            invited,
+            ..ListedRoom::default()
+        }
+    }
+
     /// Whether any room has an access list.
     pub fn has_access_lists(&self) -> bool {
         !self.access.is_empty()
@@ -106,7 +154,9 @@ impl ReplicatedStorage {
         let (name, role) = session.map_or(("", None), |session| self.account_of(session));
         let name = name.to_string();
         let mut access = self.access.get(room_id).cloned().unwrap_or_default();
-        if session.is_some() && !(role >= Some(Role::Moderator) && access.may_read(&name, role)) {
+        if access.is_group
+            || session.is_some() && !(role >= Some(Role::Moderator) && access.may_read(&name, role))
+        {
             return Err(Refusal::NotAllowed);
         }
         match change {

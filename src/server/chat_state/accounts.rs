@@ -20,7 +20,8 @@ use super::sessions::Session;
 use super::{Applied, Erasure, Refusal, ReplicatedStorage};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
-    AccountContent, AccountStatus, NewLogin, NewToken, Registration, Role, TokenStatus,
+    AccessChange, AccountContent, AccountStatus, Device, NewLogin, NewToken, Registration, Role,
+    TokenStatus,
 };
 use crate::domain::{Index, Message, TokenId};
 
@@ -46,9 +47,12 @@ pub struct Account {
     password_since: Index,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     tokens: BTreeMap<TokenId, KnownToken>,
+    /// How its owner is shown; empty for the user name.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) display_name: String,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct KnownToken {
     /// In milliseconds of log time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -56,12 +60,24 @@ struct KnownToken {
     /// Whether it is an invitation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     invites: bool,
+    /// For a lasting login: what its client has called it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    device: String,
+}
+
+/// An ACCOUNT entry. That of a lasting login names its device.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct AccountEntry {
+    #[serde(flatten)]
+    pub(crate) change: AccountContent,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) device: String,
 }
 
 impl KnownToken {
     fn new(token: NewToken, invites: bool, now_ms: u64) -> Self {
         let end = |lasts_ms| now_ms.saturating_add(lasts_ms).min(NUMBER_MAX);
-        Self { expires_ms: token.lasts_ms.map(end), invites }
+        Self { expires_ms: token.lasts_ms.map(end), invites, device: String::new() }
     }
 
     fn is_over(&self, now_ms: u64) -> bool {
@@ -88,7 +104,15 @@ impl Login {
 impl Account {
     fn new(since: Index, role: Role) -> Self {
         let (verifier, tokens) = (None, BTreeMap::new());
-        Self { verifier, since, role, is_disabled: false, password_since: since, tokens }
+        Self {
+            verifier,
+            since,
+            role,
+            is_disabled: false,
+            password_since: since,
+            tokens,
+            display_name: String::new(),
+        }
     }
 
     /// The hash that passwords are checked against. `None` if there is no password, or logins are refused.
@@ -107,11 +131,31 @@ impl Account {
         self.tokens.values().filter(|token| !token.is_over(now_ms)).count()
     }
 
+    /// Its lasting logins at the log time `now_ms`, for a session that has logged in with the token `used`.
+    pub(crate) fn devices(&self, used: Option<TokenId>, now_ms: u64) -> Vec<Device> {
+        let lasting = self.tokens.iter().filter(|(id, it)| id.is_lasting() && !it.is_over(now_ms));
+        let device = |(id, known): (&TokenId, &KnownToken)| Device {
+            token: *id,
+            device: known.device.clone(),
+            expires_ms: known.expires_ms.unwrap_or(NUMBER_MAX),
+            is_this: used == Some(*id),
+        };
+        lasting.map(device).collect()
+    }
+
     /// Whether a session with this login may act at the log time `now_ms`.
     fn accepts(&self, login: &Login, now_ms: u64) -> bool {
         match &login.token {
             Some(token) => self.token(token, now_ms) == Some(false),
             None => !self.is_disabled && login.checked >= self.password_since,
+        }
+    }
+
+    /// Whether a login with `token`, or with the password, that was checked at the index `checked` may set the password.
+    fn may_choose_password(&self, token: Option<TokenId>, checked: Index, now_ms: u64) -> bool {
+        match token {
+            Some(token) => self.token(&token, now_ms) == Some(true),
+            None => checked >= self.since && self.accepts(&Login { checked, token }, now_ms),
         }
     }
 
@@ -234,7 +278,8 @@ impl ReplicatedStorage {
                 self.accounts.insert(user.into(), account);
                 Ok(login)
             }
-            (Some(account), Some(token)) if account.token(&token, now_ms) == Some(true) => {
+            // With the invitation, or with the password that is replaced.
+            (Some(account), token) if account.may_choose_password(token, checked, now_ms) => {
                 account.set_login(&NewLogin::Verifier(verifier), seq, now_ms);
                 Ok(Some(Login { checked: seq, token: None }))
             }
@@ -244,7 +289,8 @@ impl ReplicatedStorage {
 
     /// Applies an ACCOUNT entry. One without a sender is an operator's.
     pub(super) fn manage(&mut self, entry: &Message) -> Applied {
-        let (Some(seq), Ok(change)) = (entry.seq, entry.content.parse::<AccountContent>()) else {
+        let (Some(seq), Ok(AccountEntry { change, device })) = (entry.seq, entry.content.parse())
+        else {
             return Applied::Nothing;
         };
         let session = entry.session.as_deref().filter(|_| !entry.sender_id.is_empty());
@@ -252,13 +298,24 @@ impl ReplicatedStorage {
             return Applied::Refused(Refusal::NotAllowed);
         }
         let changed = match change {
-            AccountContent::Access { room, change } => self.change_access(session, &room, change),
-            change => self.change_account(change, seq),
+            AccountContent::Access { room, change } => {
+                self.change_access(session, &room, change.clone()).map(|()| match change {
+                    _ if !self.has_teams() => {}
+                    AccessChange::Invite(user) => self.tell_invited(&user, &room, entry),
+                    _ => self.note_access_changed(&room),
+                })
+            }
+            change => self.change_account(change, device, seq),
         };
         changed.map_or_else(Applied::Refused, |()| Applied::Managed)
     }
 
-    fn change_account(&mut self, change: AccountContent, seq: Index) -> Result<(), Refusal> {
+    fn change_account(
+        &mut self,
+        change: AccountContent,
+        device: String,
+        seq: Index,
+    ) -> Result<(), Refusal> {
         let now_ms = self.log_time_ms;
         match change {
             AccountContent::Add { name, role, login } => match self.accounts.get(&*name) {
@@ -295,7 +352,12 @@ impl ReplicatedStorage {
                 if account.tokens.len() >= TOKENS_MAX {
                     return Err(Refusal::TooManyTokens);
                 }
-                account.tokens.insert(token.id, KnownToken::new(token, false, now_ms));
+                let renewed = account.tokens.remove(&token.id).filter(|_| device.is_empty());
+                let device = renewed.map_or(device, |known| known.device);
+                account.tokens.insert(
+                    token.id,
+                    KnownToken { device, ..KnownToken::new(token, false, now_ms) },
+                );
                 Ok(())
             }
             AccountContent::Revoke { name, token } => {

@@ -9,14 +9,24 @@ use crate::domain::content::Deletion;
 use crate::domain::ids::partners;
 use crate::domain::{Index, Message, MessageType};
 
-/// What applying `entry` reads, and in which room, if it is a DELETE.
-pub(super) fn needs(entry: &Message) -> Option<(Option<&str>, Needs)> {
-    let deletion: Deletion =
-        (entry.message_type == MessageType::Delete).then(|| entry.content.parse().ok())??;
-    Some((Some(&entry.room_id), Needs::Entry(deletion.index?)))
-}
-
 impl ReplicatedStorage {
+    /// What applying `entry` reads, and in which room, if it is a DELETE.
+    pub(super) fn needs_of_deletion<'a>(
+        &self,
+        entry: &'a Message,
+    ) -> Option<(Option<&'a str>, Needs)> {
+        let deletion: Deletion =
+            (entry.message_type == MessageType::Delete).then(|| entry.content.parse().ok())??;
+        // A message without an index is in memory, but the root of its thread may not be.
+        let in_memory = || {
+            let (user, session) = (&*entry.sender_id, entry.session.as_deref()?);
+            let key = Key::Id { user, message_id: &deletion.target };
+            let found = self.history().find(&entry.room_id, key).ok()?;
+            self.choose(found, &deletion, (session, user))?.1.seq
+        };
+        Some((Some(&entry.room_id), Needs::Entry(deletion.index.or_else(in_memory)?)))
+    }
+
     /// Applies the DELETE at `seq`, which the session `id` has sent.
     pub(super) fn delete(&mut self, entry: &Message, seq: Index, id: &str) -> Applied {
         let Ok(deletion) = entry.content.parse::<Deletion>() else { return Applied::Nothing };
@@ -59,15 +69,16 @@ impl ReplicatedStorage {
             deletion.session.as_ref().is_none_or(|of| said.session.as_ref() == Some(of))
                 && deletion.index.is_none_or(|at| said.seq == Some(at))
         });
-        let (account, may_act) = (self.accounts.get(user), self.may_stay(session, user));
-        let is_own = |said: &Message| {
-            let of_user = account.is_some_and(|account| said.seq > Some(account.since));
-            may_act && (said.session.as_deref() == Some(session) || of_user)
-        };
-        let found = found.into_iter().map(|said| (is_own(&said), said));
+        let found = found.into_iter().map(|said| (self.is_own(&said, (session, user)), said));
         found.min_by_key(|(is_own, said)| {
             (!is_own, !is_own && said.message_type != MessageType::Chat)
         })
+    }
+
+    /// Whether `said`, a message under the name of `user`, belongs to this session or to its account.
+    pub(super) fn is_own(&self, said: &Message, (session, user): (&str, &str)) -> bool {
+        let of_user = self.accounts.get(user).is_some_and(|account| said.seq > Some(account.since));
+        self.may_stay(session, user) && (said.session.as_deref() == Some(session) || of_user)
     }
 
     /// The index of the message that `deletion` means in `room_id`, if it names none, and `sender` is this session of this user. Looks at

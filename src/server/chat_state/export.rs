@@ -15,6 +15,14 @@ impl ReplicatedStorage {
         let Some(account) = self.account(name) else { return false };
         write(json!({ "account": account.status(name) }));
         self.user_notes(name).into_iter().for_each(|notes| write(json!({ "notes": notes })));
+        if !account.display_name.is_empty() {
+            write(json!({ "display_name": account.display_name }));
+        }
+        self.account_rooms
+            .by_user
+            .get(name)
+            .into_iter()
+            .for_each(|it| write(json!({ "rooms": it })));
         let sessions = self.sessions.iter().filter(|session| session.user == name);
         for session in sessions.filter(|session| session.login.is_some()) {
             write(json!({ "session": { "id": session.id(), "used_ms": session.used_ms } }));

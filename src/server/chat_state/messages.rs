@@ -7,7 +7,7 @@
 //!
 //! When the tail of a room reaches [`BLOCK_BYTES`], applying the entry cuts it off as a block. So all servers have the same blocks, with
 //! the same hashes. A deletion makes the block of its message anew; the former one leaves the store with the last snapshot that names it.
-//! An edit or a reaction can do the same.
+//! An edit, a reaction and a reply do [the same](super::details).
 //!
 //! Why blocks, and not a row of SQL for each message: the hashes in a snapshot prove the whole history, a server fetches only the blocks
 //! that it lacks, from any other one, and 250 messages cost one insertion and compress together. Price: an entry that changes an old block
@@ -30,10 +30,11 @@ use std::sync::Arc;
 use block::{Amount, Block, entry_of};
 use times::Times;
 
-pub use super::store::RoomEntry;
+use super::details::Details;
 use super::store::{
-    Count, End, Following, Key, MessageStore, Needs, Oldest, Read, RoomSummary, Rooms, Seek,
+    Count, End, Following, Item, Key, MessageStore, Needs, Oldest, Read, RoomSummary, Rooms, Seek,
 };
+use crate::domain::content::Cause;
 use crate::domain::ids::partners;
 use crate::domain::{Index, Message};
 use crate::server::packed::Row;
@@ -47,6 +48,7 @@ mod times;
 mod whole;
 
 pub(crate) use cache::Cache;
+pub use old_methods::RoomEntry;
 #[doc(hidden)]
 pub use room::Room;
 pub(super) use whole::{FrozenRooms, Loader, Saved, SavedHistory};
@@ -123,10 +125,29 @@ impl MessageStore for MessageStorage {
         ids.into_iter().map(|id| self.cache.get(id).map(drop)).fold(Ok(()), Result::and)
     }
 
-    fn store(&mut self, seq: Index, msg: &Message, ms: u64) {
+    fn store_with(&mut self, seq: Index, msg: &Message, ms: u64, details: &Details) {
         self.times.push(ms, seq, size_of(msg));
         let (said, block_bytes) = (Some((msg, Some(ms))), self.block_bytes.unwrap_or(BLOCK_BYTES));
-        self.change(&msg.room_id, |room| room.append(RoomEntry::Message(seq), said, block_bytes));
+        self.change(&msg.room_id, |room| {
+            room.append(Item::Message(seq), said, details, block_bytes)
+        });
+    }
+
+    fn revise(&mut self, msg: &Message, details: &Details) {
+        let block_bytes = self.block_bytes.unwrap_or(BLOCK_BYTES);
+        self.change(&msg.room_id, |room| room.revise(msg, details, None, block_bytes));
+    }
+
+    fn note_change(&mut self, room_id: &str, of: Index, seq: Index, cause: Cause) {
+        let details = Details { cause: Some(cause), ..Details::default() };
+        let block_bytes = self.block_bytes.unwrap_or(BLOCK_BYTES);
+        self.change(room_id, |room| {
+            room.append(Item::Change { seq, of }, None, &details, block_bytes)
+        });
+    }
+
+    fn details(&self, room_id: &str, seq: Index) -> Read<Details> {
+        self.ask(room_id, |room| room.details(seq))
     }
 
     fn delete(&mut self, room_id: &str, of: Index, seq: Index) -> bool {
@@ -171,7 +192,7 @@ impl MessageStore for MessageStorage {
         self.ask(room_id, |room| room.visit_messages(after, |row| as_page(row, &mut take)))
     }
 
-    fn seek(&self, room_id: &str, seek: Seek) -> Read<Option<RoomEntry>> {
+    fn seek(&self, room_id: &str, seek: Seek) -> Read<Option<Item>> {
         self.ask(room_id, |room| room.seek(seek))
     }
 
@@ -226,12 +247,12 @@ impl MessageStore for MessageStorage {
     }
 }
 
-/// Passes `row` to the `take` of a [page](MessageStore::page), unless it is a deletion. Returns whether the page goes on.
+/// Passes `row` to the `take` of a [page](MessageStore::page), unless it is a deletion or a change. Returns whether the page goes on.
 fn as_page(row: Row, take: &mut impl FnMut(Index, Option<Message>) -> bool) -> bool {
     match entry_of(&row) {
-        RoomEntry::Message(seq) => take(seq, row.to_message()),
-        RoomEntry::Tombstone { seq, .. } => take(seq, None),
-        RoomEntry::Deletion { .. } => true,
+        Item::Message(seq) => take(seq, row.to_message()),
+        Item::Tombstone { seq, .. } => take(seq, None),
+        Item::Deletion { .. } | Item::Change { .. } => true,
     }
 }
 

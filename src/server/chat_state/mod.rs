@@ -7,6 +7,7 @@
 //!                              ├─ ERASE ───────▶ like FORGET for one room, or like DELETE for a removed account
 //!                              ├─ CLIENT_JOIN ─▶ Sessions: the last 1,024 ids of each, for a day of log time
 //!                              ├─ ACCOUNT ─────▶ Accounts: roles, passwords and tokens
+//!                              ├─ EDIT, REACT, FOLLOW … ─▶ `teams`: details of messages, rooms and inboxes of accounts
 //!                              └─ TOPIC, MODE, KICK, AWAY, READ ─▶ [`rooms`]: topics, moderators, absence, read markers
 //! ```
 //!
@@ -32,25 +33,36 @@ use crate::domain::{ChainHead, Entry, Index, Message, MessageType, timestamp};
 use crate::server::planted;
 
 mod access;
+mod account_rooms;
 pub mod accounts;
 mod chain;
 mod deletion;
+mod details;
 mod dropped;
 mod export;
+mod inbox;
+mod invitations;
 pub mod messages;
 mod names;
 mod removals;
+pub(crate) mod revisions;
 pub mod rooms;
 mod rules;
 pub mod sessions;
 mod snapshot;
 pub(crate) mod store;
+mod teams;
 
 pub use access::Access;
 use access::AccessLists;
+use account_rooms::AllAccountRooms;
+pub(crate) use account_rooms::FOLLOWED_MAX;
 pub use accounts::{Account, Login};
 use chain::Chain;
+use details::Details;
 pub use dropped::{Erasure, dropped_by};
+pub(crate) use inbox::mentioned_in;
+pub(crate) use invitations::members_of;
 #[doc(hidden)]
 pub use messages::Room;
 pub use messages::{MessageStorage, RoomEntry};
@@ -141,6 +153,7 @@ pub struct ReplicatedStorage {
     accounts: BTreeMap<String, Account>,
     access: AccessLists,
     notes: Notes,
+    account_rooms: AllAccountRooms,
     applied: Index,
     /// The log time: the [timestamp] of the last entry that was applied, in milliseconds since 1970.
     log_time_ms: u64,
@@ -171,7 +184,8 @@ impl ReplicatedStorage {
     /// Makes sure that [applying](Self::apply) `entry` next does not wait for the disk.
     pub(crate) fn prepare(&self, entry: &Entry) -> Read<()> {
         let seq = entry.seq.unwrap_or_default();
-        let needs = deletion::needs(entry).or_else(|| dropped::needs(entry, seq));
+        let needs = self.needs_of_deletion(entry).or_else(|| dropped::needs(entry, seq));
+        let needs = needs.or_else(|| self.needs_of_revision(entry));
         needs.map_or(Ok(()), |(only, needs)| self.messages.prepare(only, needs))
     }
 
@@ -195,6 +209,9 @@ impl ReplicatedStorage {
         self.log_time_ms = timestamp::after(self.log_time_ms, entry.timestamp);
         self.chain.add(seq, entry);
         let applied = self.dispatch(entry, seq, before_ms).unwrap_or(Applied::Nothing);
+        if let Applied::Deleted(index) = applied {
+            self.remove_from_inboxes(index);
+        }
         // Expire sessions only now: a session that is still known when it sends again is safe, however long it was
         // silent.
         for user in self.sessions.forget(self.log_time_ms) {
@@ -208,6 +225,9 @@ impl ReplicatedStorage {
     #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
     fn dispatch(&mut self, entry: &Entry, seq: Index, before_ms: u64) -> Option<Applied> {
         use MessageType as T;
+        if let Some(team_type) = entry.team_type() {
+            return Some(self.dispatch_team(team_type, entry, seq));
+        }
         let id = entry.session.as_deref();
         Some(match entry.message_type {
             T::Noop => {
@@ -241,30 +261,45 @@ impl ReplicatedStorage {
     }
 
     fn say(&mut self, entry: &Entry, seq: Index, id: &str) -> Applied {
-        let message_id = &entry.message_id;
-        let known = self.sessions.get(id).filter(|known| known.user == entry.sender_id);
-        let Some(session) = known else { return Applied::Refused(Refusal::Expired) };
-        if !self.is_valid(session) {
-            return Applied::Refused(Refusal::NotAuthenticated);
+        if let Some(applied) = self.unless_new(entry, id) {
+            return applied;
         }
-        if session.contains(message_id) && !planted::no_duplicate_check() {
-            return Applied::Duplicate;
-        }
-        if session.has_forgotten(message_id) {
-            return Applied::Refused(Refusal::Expired);
-        }
-        if Self::is_of_others(&entry.room_id, &session.user) && !self.old_names.are_in_use()
-            || !self.may_speak(id, &session.user, &entry.room_id)
+        if Self::is_of_others(&entry.room_id, &entry.sender_id) && !self.old_names.are_in_use()
+            || !self.may_speak(id, &entry.sender_id, &entry.room_id)
         {
             return Applied::Refused(Refusal::NotAllowed);
         }
-        if let Some(session) = self.sessions.get_mut(id) {
-            session.remember(message_id, self.log_time_ms);
-        }
+        self.remember(entry, id);
+        let thread = if self.has_teams() { self.join_thread(entry, seq) } else { None };
+        let details = Details { thread: thread.as_ref().map(|it| it.root), ..Details::default() };
         // Not the entry's own time: a new leader does not know the timestamps of entries that its predecessor has not
         // committed.
-        self.messages.store(seq, entry, self.log_time_ms);
+        self.messages.store_with(seq, entry, self.log_time_ms, &details);
+        if self.has_teams() && !self.accounts.is_empty() {
+            self.announce(entry, thread);
+        }
         Applied::Stored
+    }
+
+    /// The effect of `entry` of the session `id`, unless that may act, and has certainly not sent this entry before.
+    fn unless_new(&self, entry: &Message, id: &str) -> Option<Applied> {
+        let message_id = &entry.message_id;
+        let known = self.sessions.get(id).filter(|known| known.user == entry.sender_id);
+        let Some(session) = known else { return Some(Applied::Refused(Refusal::Expired)) };
+        if !self.is_valid(session) {
+            return Some(Applied::Refused(Refusal::NotAuthenticated));
+        }
+        if session.contains(message_id) && !planted::no_duplicate_check() {
+            return Some(Applied::Duplicate);
+        }
+        session.has_forgotten(message_id).then_some(Applied::Refused(Refusal::Expired))
+    }
+
+    /// Notes that `entry` of the session `id` is applied.
+    fn remember(&mut self, entry: &Message, id: &str) {
+        if let Some(session) = self.sessions.get_mut(id) {
+            session.remember(&entry.message_id, self.log_time_ms);
+        }
     }
 
     /// `before_ms` is the log time before this entry. Sessions have expired by that time only. With the entry's own

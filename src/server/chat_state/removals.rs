@@ -33,6 +33,7 @@ impl ReplicatedStorage {
         if let Some(access) = self.access.get_mut(&entry.room_id) {
             access.shut_out(&user);
         }
+        self.unfollow(&user, &entry.room_id);
         self.change_rules(&entry.room_id, |rules| {
             rules.remove(&Rule::Invited(user.clone()));
             let removed = &mut rules.removed;

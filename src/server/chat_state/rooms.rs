@@ -106,7 +106,8 @@ impl ReplicatedStorage {
         let Some(unused_at) = unused_at else { return Applied::Duplicate };
         let room_id = &entry.room_id;
         let is_new = self.rules(room_id).is_none_or(|rules| rules.made <= unused_at);
-        if self.has_room(room_id) || !is_new {
+        let is_created = self.access.get(room_id).is_some_and(|access| access.is_created);
+        if self.has_room(room_id) || !is_new || is_created {
             return Applied::Duplicate;
         }
         if self.notes.rooms.len() >= RULES_MAX {
@@ -241,6 +242,9 @@ impl ReplicatedStorage {
         let Ok(ReadMarker { until }) = entry.content.parse() else { return false };
         // Otherwise later messages would never count as unread.
         let until = until.min(self.log_time_ms);
+        self.mark_read(&entry.sender_id, |item| {
+            item.room_id == entry.room_id && item.thread.is_none() && item.ms <= until
+        });
         let is_news = self.read_until(&entry.sender_id, &entry.room_id) < Some(until);
         if is_news {
             self.change_notes(&entry.sender_id, |notes| {
@@ -296,6 +300,7 @@ impl ReplicatedStorage {
     /// The name `user` has another owner from now on.
     pub(super) fn forget_notes(&mut self, user: &str) {
         self.notes.users.remove(user);
+        self.account_rooms.by_user.remove(user);
     }
 
     /// The index since which the name `user` has its present owner: an account, or else a guest.
@@ -344,7 +349,7 @@ impl ReplicatedStorage {
     /// Whether `session` may change the rules of `room_id`.
     pub fn moderates(&self, session: &str, room_id: &str) -> bool {
         let name = self.sessions.get(session).map_or("", |known| &known.user);
-        self.account_of(session).1 >= Some(Role::Moderator)
+        self.account_of(session).1 >= Some(Role::Moderator) && self.group_members(room_id).is_none()
             || self.reads_since(session).is_some()
                 && self.moderators(room_id).any(|known| known == name)
     }

@@ -4,6 +4,7 @@
 //!   {"version":4,"applied":42,"log_time_ms":…,"digest":…,"chain":{…},"accounts":{…}}       the first line
 //!   {"session":["5f1c0a9e",{…}]}                                                 one line per session,
 //!   {"user":["alice",{…}]}                                                       per user who is away or has read something,
+//!   {"account_rooms":["alice",{…}]}                                              per account with a list of rooms or an inbox,
 //!   {"rules":["lobby",{…}]}                                                      per room with a topic, moderators or rules,
 //!   {"online":["5f1c0a9e",{…}]}                                                  per session that is online,
 //!   {"forgotten":["lobby",12]}                                                   per room with discarded entries,
@@ -21,6 +22,7 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::account_rooms::AccountRooms;
 use super::chain::{Chain, Link};
 use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory};
 use super::rooms::{Notes, RoomRules, UserNotes};
@@ -84,6 +86,7 @@ struct Head {
 enum Line<'a> {
     Session(String, SavedSession),
     User(String, Arc<UserNotes>),
+    AccountRooms(String, Arc<AccountRooms>),
     Rules(String, Arc<RoomRules>),
     Online(String, Online),
     /// There is one for each message, so the name of the room is borrowed for writing.
@@ -113,6 +116,7 @@ pub struct FrozenStorage {
     /// In no order.
     sessions: Vec<Arc<Session>>,
     notes: Notes,
+    account_rooms: BTreeMap<String, Arc<AccountRooms>>,
     online: BTreeMap<String, Online>,
     rooms: FrozenRooms,
 }
@@ -143,6 +147,9 @@ impl FrozenStorage {
         for (user, notes) in &self.notes.users {
             lines.write(&Line::User(user.clone(), notes.clone()));
         }
+        for (user, rooms) in &self.account_rooms {
+            lines.write(&Line::AccountRooms(user.clone(), rooms.clone()));
+        }
         for (room_id, rules) in &self.notes.rooms {
             lines.write(&Line::Rules(room_id.clone(), rules.clone()));
         }
@@ -161,7 +168,8 @@ impl ReplicatedStorage {
     pub fn freeze(&self) -> FrozenStorage {
         let mut rooms = self.messages.freeze();
         let of_rooms = rooms.forgotten().count() + self.messages.count_lines() as usize;
-        let notes = self.notes.users.len() + self.notes.rooms.len();
+        let notes =
+            self.notes.users.len() + self.notes.rooms.len() + self.account_rooms.by_user.len();
         let history = rooms.history.take();
         let head = Head {
             version: if history.is_some() { VERSION } else { VERSION_WITHOUT_BLOCKS },
@@ -181,6 +189,7 @@ impl ReplicatedStorage {
             head,
             sessions: self.sessions.iter().cloned().collect(),
             notes: self.notes.clone(),
+            account_rooms: self.account_rooms.by_user.clone(),
             online: BTreeMap::new(),
             rooms,
         }
@@ -258,6 +267,7 @@ impl ReplicatedStorage {
             match line {
                 Line::Session(id, session) => storage.sessions.restore(id, session),
                 Line::User(user, notes) => _ = storage.notes.users.insert(user, notes),
+                Line::AccountRooms(user, it) => _ = storage.account_rooms.by_user.insert(user, it),
                 Line::Rules(room_id, it) => _ = storage.notes.rooms.insert(room_id, it),
                 Line::Online(session, online) => _ = storage.online.insert(session, online),
                 Line::Forgotten(room_id, up_to) => {

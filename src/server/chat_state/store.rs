@@ -16,7 +16,8 @@
 
 use std::ops::Bound;
 
-use crate::domain::content::RoomStatistics;
+use super::details::Details;
+use crate::domain::content::{Cause, RoomStatistics};
 use crate::domain::{Index, Message};
 use crate::storage::history::BlockId;
 
@@ -33,7 +34,21 @@ pub(crate) trait MessageStore {
     fn prepare(&self, only: Option<&str>, needs: Needs) -> Read<()>;
 
     /// Appends `msg`, a CHAT, to its room, with the timestamp `ms`. Needs nothing.
-    fn store(&mut self, seq: Index, msg: &Message, ms: u64);
+    fn store(&mut self, seq: Index, msg: &Message, ms: u64) {
+        self.store_with(seq, msg, ms, &Details::default());
+    }
+
+    /// The same with `details`.
+    fn store_with(&mut self, seq: Index, msg: &Message, ms: u64, details: &Details);
+
+    /// Replaces the message or tombstone that has the room and the index of `msg` by that, with `details`.
+    fn revise(&mut self, msg: &Message, details: &Details);
+
+    /// Appends at `seq` that the message at `of` was revised. Needs nothing.
+    fn note_change(&mut self, room_id: &str, of: Index, seq: Index, cause: Cause);
+
+    /// The details of the entry at the index `seq`.
+    fn details(&self, room_id: &str, seq: Index) -> Read<Details>;
 
     /// Replaces the message at `of` by a tombstone, and appends the deletion at `seq`. Returns false if there is no such message.
     fn delete(&mut self, room_id: &str, of: Index, seq: Index) -> bool;
@@ -66,7 +81,7 @@ pub(crate) trait MessageStore {
     ) -> Read<()>;
 
     /// Finds an entry.
-    fn seek(&self, room_id: &str, seek: Seek) -> Read<Option<RoomEntry>>;
+    fn seek(&self, room_id: &str, seek: Seek) -> Read<Option<Item>>;
 
     /// An index up to which the messages of the room are before the time `ms`, and after which they are not.
     fn last_before(&self, room_id: &str, ms: u64) -> Read<Index>;
@@ -89,7 +104,7 @@ pub(crate) trait MessageStore {
 
 /// An entry of a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RoomEntry {
+pub(crate) enum Item {
     /// A message.
     Message(Index),
     /// The tombstone of a deleted message, with sender and time. It has the type of a deletion, and no content.
@@ -106,19 +121,24 @@ pub enum RoomEntry {
         /// The index of the deleted message.
         of: Index,
     },
+    /// An edit of the earlier message at `of`, or a reaction to it.
+    Change { seq: Index, of: Index },
 }
 
-impl RoomEntry {
+impl Item {
     /// The index of this entry.
-    pub fn seq(self) -> Index {
+    pub(crate) fn seq(self) -> Index {
         match self {
-            Self::Message(seq) | Self::Tombstone { seq, .. } | Self::Deletion { seq, .. } => seq,
+            Self::Message(seq)
+            | Self::Tombstone { seq, .. }
+            | Self::Deletion { seq, .. }
+            | Self::Change { seq, .. } => seq,
         }
     }
 
-    /// The index of the message that this entry is, was, or has deleted.
+    /// The index of the message that this entry is, was, or has changed.
     pub(crate) fn about(self) -> Index {
-        if let Self::Deletion { of, .. } = self { of } else { self.seq() }
+        if let Self::Deletion { of, .. } | Self::Change { of, .. } = self { of } else { self.seq() }
     }
 
     /// Whether this is a message.
@@ -130,7 +150,7 @@ impl RoomEntry {
 /// What a change reads; see [`MessageStore::prepare`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Needs {
-    /// The entry at this index.
+    /// The entry at this index, and the root of its thread.
     Entry(Index),
     /// What stays beside the entries that are forgotten up to this index.
     Forgetting(Index),
@@ -185,8 +205,12 @@ pub(crate) struct Oldest {
 pub(crate) struct Following {
     /// Their number.
     pub(crate) entries: u64,
+    /// The edits and reactions among them.
+    pub(crate) changes: u64,
     /// The messages among them.
     pub(crate) messages: u64,
+    /// These messages without replies.
+    pub(crate) unread: u64,
     /// These messages, and the deletions of messages up to the index.
     pub(crate) news: u64,
 }
@@ -238,7 +262,7 @@ pub(crate) struct RoomSummary {
     pub(crate) last_ms: Option<u64>,
     /// The index of the last entry, or else of the last one that was discarded.
     pub(crate) last: Index,
-    /// The index of the last deletion; 0 if there is none.
+    /// The index of the last deletion or change; 0 if there is none.
     pub(crate) last_deletion: Index,
     /// The last index that was discarded; 0 if none was.
     pub(crate) forgotten: Index,

@@ -208,9 +208,10 @@ impl Core {
 /// Whether the names of the user and the room in a message of another server are valid. Log records inside a message
 /// may have older names, and are not checked here.
 pub(crate) fn has_valid_names(msg: &Message) -> bool {
-    let is_of_user = msg.message_type.rules().forwarded == Forwarded::ForUser;
-    // Only messages for the replicated log have an index.
-    let is_private = msg.seq.is_some() && partners(&msg.room_id).is_some();
+    let is_of_user = msg.rules().forwarded == Forwarded::ForUser;
+    // Only the replicated log has conversations.
+    let is_private =
+        (msg.seq.is_some() || msg.team_type().is_some()) && partners(&msg.room_id).is_some();
     (msg.room_id.is_empty() || Name::is_valid(&msg.room_id) || is_private)
         && (!is_of_user || Name::is_valid(&msg.sender_id))
 }

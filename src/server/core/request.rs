@@ -29,7 +29,7 @@ impl Request<'_> {
 
     /// An answer of the request's own type.
     pub(crate) fn answer(&self, core: &Core, content: &impl Serialize) -> Message {
-        let answer = Message::new(self.msg.message_type, core.server_id.as_str());
+        let answer = self.msg.of_same_type(core.server_id.as_str());
         answer.with_id(&self.msg.message_id).with_content(content)
     }
 

@@ -1,14 +1,14 @@
 //! The byte format of [packed](super) entries. The blocks of the history have it on disk, too, so it must not change.
 //!
 //! ```text
-//!   form   index      [link]   [term]          [room]   time    length   session  message id  sender  text
-//!   1 byte + to the   an index counter leader  text     + ms    of what ▸ text     text        text    the rest
-//!          one before          └ if not as before ─┘            follows            └ without session and "-", if it begins with them
+//!   form   index      [link]   [details]  [term]          [room]   time    length   session  message id  sender  text
+//!   1 byte + to the   an index text       counter leader  text     + ms    of what ▸ text     text        text    the rest
+//!          one before                     └ if not as before ─┘            follows            └ without session and "-", if it begins with them
 //! ```
 //!
 //! Numbers are [LEB128](https://en.wikipedia.org/wiki/LEB128); a text follows its length in bytes. A message that does not fit this form is
-//! stored as JSON after the length, so a row has room for any field. A row that changes an earlier message ends after its link. The highest
-//! bit of the form is not used yet.
+//! stored as JSON after the length, so a row has room for any field. A row that changes an earlier message ends after its link and its
+//! details, whose bytes mean nothing here.
 //!
 //! The same rows in the same order always give the same bytes.
 
@@ -33,6 +33,8 @@ const GONE: u8 = 16;
 const LINK: u8 = 32;
 /// The row has nothing else.
 const BARE: u8 = 64;
+/// The row has details.
+const DETAILS: u8 = 128;
 
 /// A growing sequence of rows.
 #[derive(Clone, Debug, Default)]
@@ -94,15 +96,15 @@ impl Rows {
         self.last
     }
 
-    /// Appends `msg` at `seq`, after all other rows, with the timestamp `ms` instead of its own, and with a `link` to another index.
+    /// Appends `msg` at `seq`, after all other rows, with the timestamp `ms` instead of its own, with a `link` to another index, and `details`.
     pub(in crate::server) fn push(
         &mut self,
         seq: Index,
         msg: &Message,
         ms: Option<u64>,
-        link: Option<Index>,
+        (link, details): (Option<Index>, &[u8]),
     ) {
-        let row = Row { seq, ms: ms.unwrap_or(0), link, ..BLANK };
+        let row = Row { seq, ms: ms.unwrap_or(0), link, details, ..BLANK };
         let Some(session) = msg.session.as_ref().filter(|_| ms.is_some() && fits(seq, msg)) else {
             let json = if msg.timestamp == ms && msg.seq == Some(seq) {
                 msg.serialize()
@@ -127,9 +129,9 @@ impl Rows {
         self.bytes.extend_from_slice(text.as_bytes());
     }
 
-    /// Appends a row at `seq` that only names the index `link`.
-    pub(in crate::server) fn push_link(&mut self, seq: Index, link: Index) {
-        self.push_row(Row { seq, link: Some(link), form: BARE, ..BLANK });
+    /// Appends a row at `seq` that only names the index `link`, and has `details`.
+    pub(in crate::server) fn push_link(&mut self, seq: Index, link: Index, details: &[u8]) {
+        self.push_row(Row { seq, link: Some(link), details, form: BARE, ..BLANK });
     }
 
     /// Appends a copy of `row`.
@@ -159,10 +161,15 @@ impl Rows {
         let has_room = is_compact && row.room_id != self.room_id;
         let flag = |is_set, flag| if is_set { flag } else { 0 };
         let flags = flag(has_term, TERM) | flag(has_room, ROOM) | flag(row.link.is_some(), LINK);
-        self.bytes.push(row.form & !(TERM | ROOM | LINK) | flags);
+        let flags = flags | flag(!row.details.is_empty(), DETAILS);
+        self.bytes.push(row.form & !(TERM | ROOM | LINK | DETAILS) | flags);
         put_number(&mut self.bytes, row.seq.wrapping_sub(self.last));
         self.last = row.seq;
         row.link.into_iter().for_each(|link| put_number(&mut self.bytes, link));
+        if !row.details.is_empty() {
+            put_number(&mut self.bytes, row.details.len() as u64);
+            self.bytes.extend_from_slice(row.details);
+        }
         if has_term {
             put_number(&mut self.bytes, row.term.0);
             put_text(&mut self.bytes, row.term.1);
@@ -216,6 +223,8 @@ pub(in crate::server) struct Row<'a> {
     pub(in crate::server) ms: u64,
     /// The other index that the row names.
     pub(in crate::server) link: Option<Index>,
+    /// Empty in most rows.
+    pub(in crate::server) details: &'a [u8],
     form: u8,
     term: (u64, &'a str),
     room_id: &'a str,
@@ -224,7 +233,7 @@ pub(in crate::server) struct Row<'a> {
 
 /// What a complete row is compared with.
 const BLANK: Row =
-    Row { seq: 0, ms: 0, link: None, form: 0, term: (0, ""), room_id: "", body: &[] };
+    Row { seq: 0, ms: 0, link: None, details: &[], form: 0, term: (0, ""), room_id: "", body: &[] };
 
 impl<'a> Row<'a> {
     /// Whether the row has only its link, and no message.
@@ -332,6 +341,7 @@ fn take_row<'a>(rest: &mut &'a [u8], before: Row<'a>) -> Option<Row<'a>> {
     let mut row = Row { form: *rest.split_off_first()?, ..before };
     row.seq = row.seq.wrapping_add(take_number(rest)?);
     row.link = if row.form & LINK == 0 { None } else { Some(take_number(rest)?) };
+    row.details = if row.form & DETAILS == 0 { &[] } else { take_text(rest)? };
     if row.is_bare() {
         return Some(Row { body: &[], ..row });
     }

@@ -24,6 +24,7 @@ use crate::domain::content::Release;
 use crate::domain::{Index, Message, MessageType, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
+use crate::server::chat_state::revisions::target_of;
 use crate::server::chat_state::store::{Count, MessageStore};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Request};
@@ -116,8 +117,12 @@ impl Blocks {
 
     /// Makes `request` wait until blocks have been read. It is then handled again.
     pub(super) fn wait(&mut self, request: Request) -> Blocked {
-        self.waiting.insert(request.conn);
-        let message_id = request.msg.message_id.clone();
+        self.wait_on(request.conn, request.msg.message_id.clone())
+    }
+
+    /// The same for the request `message_id` of `conn`.
+    pub(super) fn wait_on(&mut self, conn: ConnId, message_id: String) -> Blocked {
+        self.waiting.insert(conn);
         let reason = "old messages cannot be read from this server's disk now".into();
         Blocked::WaitForAnswer(RequestError::NotReady { message_id, reason }, WAIT_MAX)
     }
@@ -246,7 +251,7 @@ impl LogEngine {
 
     /// Leader: converts the next part of the history to shared blocks, once a room is long enough and all members know them. Until then
     /// each server can go back to version 0.2.
-    pub(super) fn convert_when_due(&mut self, core: &Core, step: &Step) {
+    pub(super) fn convert_when_due(&mut self, step: &Step) {
         let block_bytes = self.blocks.block_bytes.unwrap_or(BLOCK_BYTES);
         let is_under_way =
             (self.storage.applied() + 1..=self.log.last()).contains(&self.blocks.converted);
@@ -257,7 +262,32 @@ impl LogEngine {
         {
             return;
         }
-        let entry = Message::new(MessageType::Noop, core.server_id.as_str());
+        self.convert(step);
+    }
+
+    /// Refuses `msg`, which needs the [features for teams](crate::server::chat_state::ReplicatedStorage::has_teams), while a member lacks them.
+    pub(super) fn must_have_teams(&self, msg: &Message) -> Result<(), RequestError> {
+        let old = self.log.member_before(STORE_SINCE).filter(|_| !self.storage.has_teams());
+        let Some(old) = old else { return Ok(()) };
+        let reason = format!("this needs version 0.3 on all servers; upgrade {old} first");
+        Err(RequestError::ChangeRefused {
+            message_id: msg.message_id.clone(),
+            reason,
+            later: false,
+        })
+    }
+
+    /// Leader: appends the first conversion if `entry`, which follows, needs these features. A second one does no harm.
+    pub(super) fn begin_teams_for(&mut self, entry: &Message, step: &Step) {
+        let is_reply = || target_of(entry).is_some() && self.must_have_teams(entry).is_ok();
+        if !self.storage.has_teams() && (entry.team_type().is_some() || is_reply()) {
+            self.convert(step);
+        }
+    }
+
+    fn convert(&mut self, step: &Step) {
+        let block_bytes = self.blocks.block_bytes.unwrap_or(BLOCK_BYTES);
+        let entry = Message::new(MessageType::Noop, self.log.membership.node_id.as_str());
         let Some(index) = self.log.propose(entry.with_id(Conversion { block_bytes }.id()), step)
         else {
             return;

@@ -15,7 +15,7 @@ use crate::domain::content::{
 use crate::domain::ids::{Name, Named, partners};
 use crate::domain::message::rules;
 use crate::domain::request_checks::parse;
-use crate::domain::{MessageType, NodeId, RequestError};
+use crate::domain::{MessageType, NodeId, RequestError, TeamType};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::lifecycle::Stop;
 use crate::server::core::presence::SessionInfo;
@@ -45,6 +45,7 @@ impl Engine for LogEngine {
             return Err(RequestError::SessionExpired { message_id: msg.message_id.clone() }.into());
         }
         self.check_login(core, Request { step: &self.clocks.corrected(step), ..request }, join)
+            .inspect(|_| self.listeners.add(request))
     }
 
     fn welcome(&mut self, core: &Core, session: &str, join: &ClientJoin, welcome: &mut Welcome) {
@@ -81,12 +82,15 @@ impl Engine for LogEngine {
 
     fn request(&mut self, core: &mut Core, request: Request) -> Handled {
         let Request { session, msg, .. } = request;
-        let only_asks = msg.message_type.rules().request == rules::Handling::Question;
+        let only_asks = msg.rules().request == rules::Handling::Question;
         if !only_asks && self.count_replays(session, None) > 0 {
             let reason = "the history of a room is still being sent";
             return Err(core.must_read_first(session, &msg.message_id, reason));
         }
-        (handler_of(msg.message_type).request)(self, core, request)
+        if msg.team_type().is_some() {
+            self.must_have_teams(msg)?;
+        }
+        (handler_of(msg).request)(self, core, request)
     }
 
     fn peer_message(&mut self, core: &mut Core, peer: PeerMessage) -> Result<bool, RequestError> {
@@ -103,6 +107,10 @@ impl Engine for LogEngine {
             MessageType::Member => self.handle_member(core, peer).map(|()| true),
             _ if is_forwarded(msg) => {
                 self.handle_forwarded(core, peer, is_late);
+                Ok(true)
+            }
+            _ if msg.team_type() == Some(TeamType::Typing) => {
+                self.show_typing(core, msg, step);
                 Ok(true)
             }
             MessageType::Heartbeat => {
@@ -166,6 +174,7 @@ impl Engine for LogEngine {
                 self.searches.forget(conn);
                 self.lookups.remove(&conn);
                 self.blocks.forget(conn);
+                self.listeners.forget(conn);
                 // Changes that its operator requested are not forwarded again.
                 self.forwards.drop_session(&operator_session(core, conn));
             }

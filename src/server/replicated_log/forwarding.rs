@@ -62,7 +62,7 @@ impl ForwardQueue {
         }
         self.last_number += 1;
         numbers.insert(outgoing.msg.message_id.clone(), self.last_number);
-        *bytes += outgoing.msg.content.text().len();
+        *bytes += outgoing.msg.content.text_or_json().len();
         self.queue.insert(self.last_number, outgoing.into());
         true
     }
@@ -71,7 +71,7 @@ impl ForwardQueue {
     pub fn done(&mut self, session: &str, message_id: &str) -> Option<Outgoing> {
         let (numbers, bytes) = self.sessions.get_mut(session)?;
         let done = self.queue.remove(&numbers.remove(message_id)?)?;
-        *bytes -= done.msg.content.text().len();
+        *bytes -= done.msg.content.text_or_json().len();
         if numbers.is_empty() {
             self.sessions.remove(session);
         }

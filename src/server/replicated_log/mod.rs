@@ -16,6 +16,7 @@
 //! | `pipeline`, [`forwarding`] | the path of every command: to the leader, into the log, and back to the clients |
 //! | `commands` | one file for each command |
 //! | `queries` | history, search, statistics, and what else only reads |
+//! | `notices` | what a client gets only if it has asked for it |
 //! | [`login`] | who may use a name |
 //! | `blocks` | old messages on their way to the store, back, and between servers |
 //! | `upkeep` | snapshots, retention, and the regular checks |
@@ -38,6 +39,7 @@ mod commands;
 mod engine;
 pub mod forwarding;
 pub mod login;
+mod notices;
 pub mod offline;
 mod pipeline;
 mod queries;
@@ -78,6 +80,7 @@ pub struct LogEngine {
     copies: upkeep::copies::Copies,
     blocks: blocks::Blocks,
     lookups: commands::delete::Lookups,
+    listeners: notices::Listeners,
 }
 
 impl LogEngine {
@@ -103,6 +106,7 @@ impl LogEngine {
             copies: Default::default(),
             blocks: Default::default(),
             lookups: Default::default(),
+            listeners: Default::default(),
         }
     }
 

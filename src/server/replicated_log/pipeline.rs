@@ -71,6 +71,25 @@ impl Committed<'_> {
             receivers.get_or_insert_with(|| engine.receivers(core, &self.entry.room_id));
         (!receivers.is_empty()).then_some(frames)
     }
+
+    /// Sends `updates` to those in the entry's room that accept them, after the frames of earlier entries.
+    pub(super) fn send_updates(
+        &mut self,
+        engine: &LogEngine,
+        core: &mut Core,
+        updates: impl IntoIterator<Item = Message>,
+    ) {
+        for update in updates.into_iter().filter(|_| !engine.listeners.is_empty()) {
+            let Some(earlier) = self.frames_for_room(engine, core).map(std::mem::take) else {
+                return;
+            };
+            let receivers = self.unsent.receivers.as_deref().unwrap_or_default();
+            if !earlier.is_empty() {
+                self.step.cm.send_to_conns(receivers, earlier);
+            }
+            engine.listeners.send(receivers.iter().copied(), &update, self.step);
+        }
+    }
 }
 
 /// What applied entries of one room have left to send: with a hundred members, each write to all of them costs more than all the rest.
@@ -177,7 +196,7 @@ impl LogEngine {
 
     /// Leader: appends `msg`, which `from` has forwarded, unless it is a copy. Returns false if the log cannot take it now.
     fn append(&mut self, from: &NodeId, mut msg: Cow<Message>, step: &Step) -> bool {
-        if self.is_superseded(&msg) || !(handler_of(msg.message_type).append)(self, &mut msg) {
+        if self.is_superseded(&msg) || !(handler_of(&msg).append)(self, &mut msg) {
             return true;
         }
         if !step.log.takes_more() || !self.log.takes_proposals() {
@@ -188,6 +207,7 @@ impl LogEngine {
             return true;
         }
         let mut entry = msg.into_owned();
+        self.begin_teams_for(&entry, step);
         (entry.seq, entry.term, entry.position, entry.arrival) = (None, None, None, None);
         entry.timestamp = Some(not_before(self.storage.log_time_ms(), step.wall_ms));
         self.log.propose(entry, step).is_some()
@@ -214,6 +234,7 @@ impl LogEngine {
             core.agenda.note_progress();
         }
         self.send_applied(core, &mut unsent, step);
+        self.tell_changed_accounts(core, step);
         core.tell_departures(step);
         self.pump_feeds(core, step);
         self.keep_up(core, step);
@@ -236,7 +257,7 @@ impl LogEngine {
             self.pipeline.acked_early = seq;
             let Some(entry) = self.log.log().read(seq) else { continue };
             let Some((session, message_id)) = entry.duplicate_key() else { continue };
-            if handler_of(entry.message_type).is_certain
+            if handler_of(&entry).is_certain
                 && self.storage.session(session).is_some()
                 && let Some(Outgoing { conn, .. }) = self.forwards.done(session, message_id)
             {
@@ -247,8 +268,7 @@ impl LogEngine {
 
     /// Applies a committed entry. Entries of a room's history leave their frames and answers in `unsent`.
     fn apply(&mut self, core: &mut Core, entry: &Entry, unsent: &mut Unsent, step: &Step) {
-        let (handler, in_history) =
-            (handler_of(entry.message_type), entry.message_type.rules().in_history);
+        let (handler, in_history) = (handler_of(entry), entry.rules().in_history);
         if !in_history || unsent.room_id != entry.room_id {
             self.send_applied(core, unsent, step);
             unsent.room_id.clone_from(&entry.room_id);
@@ -287,7 +307,5 @@ impl LogEngine {
 /// Whether a message between servers is an entry that was forwarded to the leader.
 pub(super) fn is_forwarded(msg: &Message) -> bool {
     // Questions about sessions between servers have no number.
-    msg.session.is_some()
-        && msg.seq.is_some()
-        && msg.message_type.rules().forwarded != Forwarded::Never
+    msg.session.is_some() && msg.seq.is_some() && msg.rules().forwarded != Forwarded::Never
 }

@@ -28,7 +28,7 @@ pub(in crate::server) fn first_of_term(leader: &NodeId, wall_ms: u64) -> Message
 fn count_for_step(entries: &[Entry]) -> usize {
     let mut effort = 0;
     let fits = |entry: &&Entry| {
-        effort += entry.message_type.rules().effort;
+        effort += entry.rules().effort;
         effort <= EFFORT_MAX
     };
     entries.iter().take_while(fits).count()

@@ -34,7 +34,7 @@ impl ServerNode {
         }
         let (count, flow) = self.handle_chats(ChatRequest { conn, session: &session, chats, step });
         for chat in &chats[..count] {
-            log_message(&conn, MessageType::Chat, chat.room_id, chat.message_id);
+            log_message(&conn, MessageType::Chat.as_str(), chat.room_id, chat.message_id);
         }
         if let Some(trace) = step.trace {
             trace.received_with_it(conn, &chats[1..count]);

@@ -107,7 +107,7 @@ impl ServerNode {
                 }
                 self.core.charge(conn, REQUEST_WORK, step);
             }
-            message_type => match message_type.rules().request {
+            message_type => match msg.rules().request {
                 Handling::Question | Handling::Command => {
                     self.engine.request(&mut self.core, request)?;
                 }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::fmt::Display;
 
 use crate::domain::ids::partners;
-use crate::domain::{Message, MessageType, RequestError};
+use crate::domain::{Message, MessageType, RequestError, TeamType};
 use crate::network::{Batch, ConnId, Inbound};
 use crate::server::ServerNode;
 use crate::server::core::{Blocked, Handled, Request};
@@ -95,6 +95,9 @@ impl ServerNode {
             MessageType::Member | MessageType::Account => {
                 return self.engine.request(&mut self.core, request);
             }
+            _ if msg.team_type() == Some(TeamType::Person) => {
+                return self.engine.request(&mut self.core, request);
+            }
             MessageType::Discovery => self.answer_discovery(request, reader),
             // The other side of a dialled connection explains why it refuses it.
             MessageType::Error => self.core.handle_refusal(request),
@@ -129,11 +132,11 @@ fn with_small_names(msg: &Message) -> Cow<'_, Message> {
 /// Logs one line for a message from `sender`: at debug level, or at trace level for frequent types.
 pub(super) fn log_message(
     sender: &dyn Display,
-    message_type: MessageType,
+    message_type: &str,
     room_id: &str,
     message_id: &str,
 ) {
-    let often = matches!(message_type, MessageType::Heartbeat | MessageType::Ack);
+    let often = matches!(message_type, "HEARTBEAT" | "ACK");
     let level = if often { log::Level::Trace } else { log::Level::Debug };
     let room = || if partners(room_id).is_some() { "(private)" } else { room_id };
     log::log!(level, "{sender}: {message_type} {} {message_id}", room());

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::RoomEntry;
+use super::{Details, Item};
 use crate::domain::columns::keys::hash_of;
 use crate::domain::{Index, Message};
 use crate::server::packed::{Row, Rows};
@@ -17,12 +17,13 @@ const ESCAPE_BYTES: u64 = 12;
 /// The memory of a block without its rows, with its copies, in bytes.
 const HEAD_BYTES: u64 = 400;
 
-/// The entry that `row` is. A tombstone names its deletion, and a deletion its target.
-pub(super) fn entry_of(row: &Row) -> RoomEntry {
+/// The entry that `row` is. A tombstone names its deletion, and a deletion or a change its target.
+pub(super) fn entry_of(row: &Row) -> Item {
     match row.link {
-        None => RoomEntry::Message(row.seq),
-        Some(of) if row.is_bare() => RoomEntry::Deletion { seq: row.seq, of },
-        Some(by) => RoomEntry::Tombstone { seq: row.seq, by },
+        None => Item::Message(row.seq),
+        Some(of) if row.is_bare() && row.details.is_empty() => Item::Deletion { seq: row.seq, of },
+        Some(of) if row.is_bare() => Item::Change { seq: row.seq, of },
+        Some(by) => Item::Tombstone { seq: row.seq, by },
     }
 }
 
@@ -32,6 +33,9 @@ pub(super) struct Amount {
     pub(super) messages: u64,
     pub(super) tombstones: u64,
     pub(super) deletions: u64,
+    pub(super) changes: u64,
+    /// The messages that never count as unread.
+    pub(super) quiet: u64,
     pub(super) text_bytes: u64,
     /// The most memory that they need, in bytes.
     pub(super) memory_bytes: u64,
@@ -53,6 +57,8 @@ impl Amount {
             messages: join(self.messages, other.messages),
             tombstones: join(self.tombstones, other.tombstones),
             deletions: join(self.deletions, other.deletions),
+            changes: join(self.changes, other.changes),
+            quiet: join(self.quiet, other.quiet),
             text_bytes: join(self.text_bytes, other.text_bytes),
             memory_bytes: join(self.memory_bytes, other.memory_bytes),
             unsaved_bytes: join(self.unsaved_bytes, other.unsaved_bytes),
@@ -60,7 +66,7 @@ impl Amount {
     }
 
     pub(super) fn entries(self) -> u64 {
-        self.messages + self.tombstones + self.deletions
+        self.messages + self.tombstones + self.deletions + self.changes
     }
 }
 
@@ -77,11 +83,15 @@ pub(in crate::server::chat_state) struct Head {
     pub(super) tombstones: u32,
     #[serde(skip_serializing_if = "is_zero")]
     pub(super) deletions: u32,
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) changes: u32,
+    #[serde(skip_serializing_if = "is_zero")]
+    quiet: u32,
     #[serde(rename = "bytes")]
     text_bytes: u32,
     /// The least and the greatest time of the messages and tombstones, in milliseconds since 1970.
     pub(super) ms: (u64, u64),
-    /// The least target of the deletions, and the index of the last one; 0 if there is none.
+    /// The least target of the deletions and changes, and the index of the last one; 0 if there is none.
     #[serde(skip_serializing_if = "is_zero")]
     pub(super) first_deleted: Index,
     #[serde(skip_serializing_if = "is_zero")]
@@ -108,24 +118,29 @@ impl Head {
             messages: self.messages.into(),
             tombstones: self.tombstones.into(),
             deletions: self.deletions.into(),
+            changes: self.changes.into(),
+            quiet: self.quiet.into(),
             text_bytes: self.text_bytes.into(),
             ..Amount::default()
         }
     }
 
-    fn add(&mut self, entry: RoomEntry, ms: u64, text: &str) {
+    pub(super) fn add(&mut self, entry: Item, ms: u64, text: &str, details: &[u8]) {
         self.last = entry.seq();
         if self.first == 0 {
             self.first = self.last;
         }
-        if let RoomEntry::Deletion { seq, of } = entry {
-            self.first_deleted = if self.deletions == 0 { of } else { of.min(self.first_deleted) };
-            (self.deletions, self.last_deletion) = (self.deletions + 1, seq);
+        if let Item::Deletion { seq, of } | Item::Change { seq, of } = entry {
+            self.first_deleted =
+                if self.last_deletion == 0 { of } else { of.min(self.first_deleted) };
+            self.last_deletion = seq;
+            *(if details.is_empty() { &mut self.deletions } else { &mut self.changes }) += 1;
             return;
         }
         self.ms = if self.has_times() { (self.ms.0.min(ms), self.ms.1.max(ms)) } else { (ms, ms) };
-        let is_message = matches!(entry, RoomEntry::Message(_));
+        let is_message = matches!(entry, Item::Message(_));
         self.messages += u32::from(is_message);
+        self.quiet += u32::from(is_message && Details::are_quiet(details));
         self.tombstones += u32::from(!is_message);
         // Fits: a block is much shorter than 4 GiB.
         self.text_bytes += text.len() as u32;
@@ -143,28 +158,35 @@ pub(super) struct Part {
 
 impl Part {
     /// Appends `entry`, with its message or tombstone and the time of that.
-    pub(super) fn push(&mut self, entry: RoomEntry, msg: Option<(&Message, Option<u64>)>) {
-        let rows = Arc::make_mut(&mut self.rows);
+    pub(super) fn push(
+        &mut self,
+        entry: Item,
+        msg: Option<(&Message, Option<u64>)>,
+        details: &Details,
+    ) {
+        let (rows, details) = (Arc::make_mut(&mut self.rows), &*details.to_bytes());
         match (entry, msg) {
-            (RoomEntry::Message(seq), Some((msg, ms))) => rows.push(seq, msg, ms, None),
-            (RoomEntry::Tombstone { seq, by }, Some((msg, ms))) => {
-                rows.push(seq, msg, ms, Some(by));
+            (Item::Message(seq), Some((msg, ms))) => rows.push(seq, msg, ms, (None, details)),
+            (Item::Tombstone { seq, by }, Some((msg, ms))) => {
+                rows.push(seq, msg, ms, (Some(by), details));
             }
-            (RoomEntry::Deletion { seq, of }, _) => rows.push_link(seq, of),
+            (Item::Deletion { seq, of } | Item::Change { seq, of }, _) => {
+                rows.push_link(seq, of, details)
+            }
             (_, None) => return,
         }
         let (text, ms) = msg.map_or(("", None), |(msg, ms)| (msg.content.text(), ms));
-        self.count(entry, ms.unwrap_or(0), text);
+        self.count(entry, ms.unwrap_or(0), text, details);
     }
 
     /// Appends a copy of `row`.
     pub(super) fn push_row(&mut self, row: Row) {
         Arc::make_mut(&mut self.rows).push_row(row);
-        self.count(entry_of(&row), row.ms, &row.said().unwrap_or_default().1);
+        self.count(entry_of(&row), row.ms, &row.said().unwrap_or_default().1, row.details);
     }
 
-    fn count(&mut self, entry: RoomEntry, ms: u64, text: &str) {
-        self.head.add(entry, ms, text);
+    fn count(&mut self, entry: Item, ms: u64, text: &str, details: &[u8]) {
+        self.head.add(entry, ms, text, details);
         let escaped = text.bytes().filter(|byte| matches!(byte, ..b' ' | b'"' | b'\\'));
         self.escapes += escaped.count() as u64;
     }

@@ -4,12 +4,35 @@
 
 use std::ops::Bound;
 
-use super::{
-    Count, Key, MessageStorage, MessageStore, Room, RoomEntry, Rooms, Seek, as_page, entry_of,
-};
+use super::{Count, Item, Key, MessageStorage, MessageStore, Room, Rooms, Seek, as_page, entry_of};
 use crate::domain::content::RoomStatistics;
 use crate::domain::{Index, Message};
 use crate::server::chat_state::ReplicatedStorage;
+
+/// An entry of a room, other than an edit or a reaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RoomEntry {
+    Message(Index),
+    Tombstone { seq: Index, by: Index },
+    Deletion { seq: Index, of: Index },
+}
+
+impl RoomEntry {
+    pub fn seq(self) -> Index {
+        match self {
+            Self::Message(seq) | Self::Tombstone { seq, .. } | Self::Deletion { seq, .. } => seq,
+        }
+    }
+
+    fn of(item: Item) -> Option<Self> {
+        Some(match item {
+            Item::Message(seq) => Self::Message(seq),
+            Item::Tombstone { seq, by } => Self::Tombstone { seq, by },
+            Item::Deletion { seq, of } => Self::Deletion { seq, of },
+            Item::Change { .. } => return None,
+        })
+    }
+}
 
 #[doc(hidden)]
 impl ReplicatedStorage {
@@ -117,7 +140,7 @@ impl MessageStorage {
 #[doc(hidden)]
 impl Room {
     pub fn len(&self) -> usize {
-        self.amount().entries() as usize
+        (self.amount().entries() - self.amount().changes) as usize
     }
 
     pub fn is_empty(&self) -> bool {
@@ -131,11 +154,15 @@ impl Room {
     pub fn place(&self, index: usize) -> Option<RoomEntry> {
         let (mut left, mut after, mut found) = (index as u64, 0, None);
         for block in self.blocks() {
-            let Some(rest) = left.checked_sub(block.amount().entries()) else { break };
+            let Some(rest) = left.checked_sub(block.amount().entries() - block.amount().changes)
+            else {
+                break;
+            };
             (left, after) = (rest, block.head.last);
         }
         self.visit_patiently(after, |row| {
-            found = (left == 0).then(|| entry_of(&row));
+            let Some(entry) = RoomEntry::of(entry_of(&row)) else { return true };
+            found = (left == 0).then_some(entry);
             left = left.saturating_sub(1);
             found.is_none()
         });
@@ -144,11 +171,12 @@ impl Room {
 
     pub fn places(&self) -> impl Iterator<Item = RoomEntry> {
         let next = |after| self.patiently(|| self.seek(Seek::Entry { after }));
-        std::iter::successors(next(0), move |entry| next(entry.seq()))
+        std::iter::successors(next(0), move |entry| next(entry.seq())).filter_map(RoomEntry::of)
     }
 
     pub fn first_after(&self, seq: Index) -> usize {
-        self.len().saturating_sub(self.patiently(|| self.following(seq)).entries as usize)
+        let rest = self.patiently(|| self.following(seq));
+        self.len().saturating_sub((rest.entries - rest.changes) as usize)
     }
 
     /// The log index after which the entries from the position `index` on follow.
@@ -183,7 +211,7 @@ impl Room {
     }
 
     pub fn first_of_last_before(&self, before: Index, limit: usize) -> Index {
-        self.patiently(|| self.seek(Seek::Last { count: limit, before })).map_or(0, RoomEntry::seq)
+        self.patiently(|| self.seek(Seek::Last { count: limit, before })).map_or(0, Item::seq)
     }
 
     pub fn has_deletion_after(&self, seq: Index) -> bool {

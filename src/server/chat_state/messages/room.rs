@@ -14,7 +14,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::block::{Amount, Block, Head, Part, entry_of};
-use super::{Cache, Needs, Read, RoomEntry, RoomSummary};
+use super::{Cache, Details, Item, Needs, Read, RoomSummary};
 use crate::domain::{Content, Index, Message, MessageType};
 use crate::server::packed::{Row, Rows};
 use crate::storage::history::{self, BlockId};
@@ -34,7 +34,7 @@ pub struct Room {
     pub(super) notes: RoomNotes,
     /// The last index that was discarded; 0 if none was.
     pub(super) forgotten: Index,
-    /// The index of the last deletion; 0 if there is none.
+    /// The index of the last deletion or change; 0 if there is none.
     last_deletion: Index,
     cache: Arc<Cache>,
 }
@@ -133,7 +133,10 @@ impl Room {
         let is_saved = |block: &&Block| block.packed().is_none();
         let blocks = match needs {
             Needs::Entry(seq) => {
-                Vec::from_iter(self.part_of(seq).and_then(|at| self.blocks.get(at)))
+                // The root is known once the entry is read.
+                let root = self.details(seq).ok().and_then(|it| it.thread);
+                let parts = [seq].into_iter().chain(root).filter_map(|seq| self.part_of(seq));
+                parts.filter_map(|at| self.blocks.get(at)).collect::<Vec<_>>()
             }
             Needs::Forgetting(seq) => {
                 let read = self.blocks().skip_while(|it| it.head.last <= seq && it.is_shared());
@@ -146,18 +149,19 @@ impl Room {
     /// Appends `entry`, with its message or tombstone and the time of that. The tail becomes a block at `block_bytes`.
     pub(super) fn append(
         &mut self,
-        entry: RoomEntry,
+        entry: Item,
         msg: Option<(&Message, Option<u64>)>,
+        details: &Details,
         block_bytes: usize,
     ) {
         match (entry, msg) {
-            (RoomEntry::Message(seq), Some((msg, _))) => self.count_sender(&msg.sender_id, seq),
-            (RoomEntry::Deletion { seq, .. }, _) => self.last_deletion = seq,
+            (Item::Message(seq), Some((msg, _))) => self.count_sender(&msg.sender_id, seq),
+            (Item::Deletion { seq, .. } | Item::Change { seq, .. }, _) => self.last_deletion = seq,
             _ => {}
         }
         self.notes.last_ms = msg.map_or(self.notes.last_ms, |(_, ms)| ms);
         let text_bytes = msg.map_or(0, |(msg, _)| msg.content.text().len());
-        self.grow(text_bytes, block_bytes, |tail| tail.push(entry, msg));
+        self.grow(text_bytes, block_bytes, |tail| tail.push(entry, msg, details));
     }
 
     /// Lets `push` add a row with a text of `text_bytes` to the tail. A long text gets its own block, so that reading others is cheap.
@@ -196,33 +200,72 @@ impl Room {
         self.sealed = self.sealed.plus(added).minus(old.map(|it| it.amount()).unwrap_or_default());
     }
 
-    /// Makes the part at `at` anew, from what `copy` pushes for each of its rows. The old rows survive only in copies of the room.
-    fn rewrite(&mut self, at: usize, mut copy: impl FnMut(&mut Self, &mut Part, Row)) {
+    /// Makes the part at `at` anew, from what `copy` pushes for each of its rows. It is split where it has grown to `bytes_max`. The old rows
+    /// survive only in copies of the room.
+    fn rewrite(
+        &mut self,
+        at: usize,
+        bytes_max: usize,
+        mut copy: impl FnMut(&mut Self, &mut Part, Row),
+    ) {
         let (rows, mut part) = (self.rows(at).expect("the change was prepared"), Part::default());
-        rows.iter_from(0).for_each(|row| copy(self, &mut part, row));
-        match self.blocks.get(at).map(Block::is_shared) {
-            Some(is_shared) => {
-                self.set_block(at, (!part.rows.is_empty()).then(|| part.seal(is_shared)));
+        let is_shared = self.blocks.get(at).map_or(self.notes.is_converted, Block::is_shared);
+        let mut at = at;
+        for row in rows.iter_from(0) {
+            if part.rows.bytes() >= bytes_max {
+                let block = std::mem::take(&mut part).seal(is_shared);
+                self.sealed = self.sealed.plus(block.amount());
+                self.blocks.insert(at, block);
+                at += 1;
             }
-            None => self.tail = part,
+            copy(self, &mut part, row);
+        }
+        if at < self.blocks.len() {
+            self.set_block(at, (!part.rows.is_empty()).then(|| part.seal(is_shared)));
+        } else {
+            self.tail = part;
         }
     }
 
-    /// Replaces the message at `of` by a tombstone, and appends the deletion at `seq`. Returns false if there is no such message.
-    pub(super) fn delete(&mut self, of: Index, seq: Index, block_bytes: usize) -> bool {
-        let found = self.without_text_at(of).expect("the change was prepared");
-        let found = found.filter(|msg| msg.message_type == MessageType::Chat);
-        let (Some(at), Some(mut gone)) = (self.part_of(of), found) else { return false };
-        (gone.message_type, gone.content) = (MessageType::Delete, Content::Empty);
-        self.uncount_sender(&gone.sender_id);
-        self.rewrite(at, |_, part, row| {
-            if row.seq == of {
-                part.push(RoomEntry::Tombstone { seq: of, by: seq }, Some((&gone, gone.timestamp)));
+    /// Replaces the row with the index of `msg` by that, with `details`. It becomes a tombstone if it is deleted `by` an entry.
+    pub(super) fn revise(
+        &mut self,
+        msg: &Message,
+        details: &Details,
+        by: Option<Index>,
+        block_bytes: usize,
+    ) {
+        let seq = msg.seq.unwrap_or_default();
+        let Some(at) = self.part_of(seq) else { return };
+        self.rewrite(at, block_bytes.saturating_mul(2), |_, part, row| {
+            if row.seq == seq {
+                let entry = by.map_or(entry_of(&row), |by| Item::Tombstone { seq, by });
+                part.push(entry, Some((msg, msg.timestamp)), details);
             } else {
                 part.push_row(row);
             }
         });
-        self.append(RoomEntry::Deletion { seq, of }, None, block_bytes);
+    }
+
+    /// Replaces the message at `of` by a tombstone, and appends the deletion at `seq`. Returns false if there is no such message.
+    pub(super) fn delete(&mut self, of: Index, seq: Index, block_bytes: usize) -> bool {
+        const PREPARED: &str = "the change was prepared";
+        let found = self.without_text_at(of).expect(PREPARED);
+        let Some(mut gone) = found.filter(|msg| msg.message_type == MessageType::Chat) else {
+            return false;
+        };
+        (gone.message_type, gone.content) = (MessageType::Delete, Content::Empty);
+        self.uncount_sender(&gone.sender_id);
+        let details = self.details(of).expect(PREPARED).of_tombstone();
+        self.revise(&gone, &details, Some(seq), usize::MAX);
+        if let Some(root) = details.thread
+            && let Some(said) = self.at_index(root, true).expect(PREPARED)
+        {
+            let mut thread = self.details(root).expect(PREPARED);
+            thread.remove_reply(of);
+            self.revise(&said, &thread, None, usize::MAX);
+        }
+        self.append(Item::Deletion { seq, of }, None, &Details::default(), block_bytes);
         true
     }
 
@@ -238,7 +281,9 @@ impl Room {
         // From the end, because a block may be removed.
         for at in (0..=self.blocks.len()).rev() {
             if self.head(at).loses(seq) {
-                self.rewrite(at, |room, part, row| room.keep_unless_forgotten(seq, part, row));
+                self.rewrite(at, usize::MAX, |room, part, row| {
+                    room.keep_unless_forgotten(seq, part, row)
+                });
             }
         }
         if self.amount().entries() != before {
@@ -250,7 +295,7 @@ impl Room {
     /// Copies `row` to `part`, unless it is discarded with the entries up to `seq`.
     fn keep_unless_forgotten(&mut self, seq: Index, part: &mut Part, row: Row) {
         match entry_of(&row) {
-            RoomEntry::Message(at) if at <= seq => {
+            Item::Message(at) if at <= seq => {
                 self.uncount_sender(&row.said().unwrap_or_default().0);
             }
             entry if entry.about() > seq => part.push_row(row),

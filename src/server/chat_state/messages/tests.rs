@@ -20,18 +20,17 @@ fn chat(seq: Index, room_id: &str, text: &str) -> Message {
 /// A room as a plain list of its entries.
 #[derive(Default)]
 struct Plain {
-    places: Vec<RoomEntry>,
+    places: Vec<Item>,
     texts: BTreeMap<Index, String>,
 }
 
 impl Plain {
     fn delete(&mut self, of: Index, by: Index) -> bool {
-        let Some(place) = self.places.iter_mut().find(|place| **place == RoomEntry::Message(of))
-        else {
+        let Some(place) = self.places.iter_mut().find(|place| **place == Item::Message(of)) else {
             return false;
         };
-        *place = RoomEntry::Tombstone { seq: of, by };
-        self.places.push(RoomEntry::Deletion { seq: by, of });
+        *place = Item::Tombstone { seq: of, by };
+        self.places.push(Item::Deletion { seq: by, of });
         self.texts.insert(of, String::new());
         true
     }
@@ -41,11 +40,11 @@ impl Plain {
         self.texts.retain(|at, _| *at > seq);
     }
 
-    fn after(&self, after: Index) -> impl Iterator<Item = RoomEntry> {
+    fn after(&self, after: Index) -> impl Iterator<Item = Item> {
         self.places.iter().copied().filter(move |place| place.seq() > after)
     }
 
-    fn seek(&self, seek: Seek) -> Option<RoomEntry> {
+    fn seek(&self, seek: Seek) -> Option<Item> {
         match seek {
             Seek::Entry { after } => self.after(after).next(),
             Seek::Message { after } => self.after(after).find(is_message),
@@ -58,13 +57,13 @@ impl Plain {
     }
 }
 
-fn is_message(place: &RoomEntry) -> bool {
-    matches!(place, RoomEntry::Message(_))
+fn is_message(place: &Item) -> bool {
+    matches!(place, Item::Message(_))
 }
 
 /// The index of the message that `place` is, was, or has deleted.
-fn about(place: &RoomEntry) -> Index {
-    if let RoomEntry::Deletion { of, .. } = place { *of } else { place.seq() }
+fn about(place: &Item) -> Index {
+    if let Item::Deletion { of, .. } = place { *of } else { place.seq() }
 }
 
 /// Messages whose blocks go to a store, with a cache that is as small as can be.
@@ -138,7 +137,8 @@ fn check(store: &MessageStorage, plain: &Plain, after: Index) {
     let messages = plain.after(after).filter(is_message).count() as u64;
     let undone = plain.after(after).filter(|place| about(place) <= after).count() as u64;
     let entries = plain.after(after).count() as u64;
-    let following = Following { entries, messages, news: messages + undone };
+    let following =
+        Following { changes: 0, unread: messages, entries, messages, news: messages + undone };
     assert_eq!(read(store, |it| it.following("lobby", after)), following);
 
     let text_of = |msg: Message| msg.content.text().to_string();
@@ -174,7 +174,7 @@ fn check_totals(store: &impl MessageStore, plain: &Plain) {
     assert_eq!((room.messages, room.bytes), (messages, bytes));
     assert!((messages.min(1)..=1).contains(&room.senders));
     let deletions = plain.after(0).filter(|place| about(place) < place.seq());
-    assert_eq!(room.last_deletion, deletions.last().map_or(0, RoomEntry::seq));
+    assert_eq!(room.last_deletion, deletions.last().map_or(0, Item::seq));
     let totals = [Count::Kept, Count::Tombstones, Count::TextBytes].map(|it| store.count(it));
     assert_eq!(totals, [kept, kept - messages, bytes]);
 }
@@ -206,7 +206,7 @@ proptest! {
                 _ => {
                     let text = "x".repeat(1 + about as usize);
                     servers.iter_mut().for_each(|it| it.messages.store(seq, &chat(seq, "lobby", &text), seq));
-                    plain.places.push(RoomEntry::Message(seq));
+                    plain.places.push(Item::Message(seq));
                     plain.texts.insert(seq, text);
                 }
             }
@@ -251,7 +251,7 @@ fn a_long_room_is_read_deleted_in_and_forgotten_block_by_block() {
     for seq in 1..=6000 {
         let text = format!("text {seq} {}", "words ".repeat(6));
         storage.store(seq, &chat(seq, "lobby", &text), seq);
-        plain.places.push(RoomEntry::Message(seq));
+        plain.places.push(Item::Message(seq));
         plain.texts.insert(seq, text);
     }
     for (of, by) in [(3, 6001), (4000, 6002), (5999, 6003), (3, 6004)] {
@@ -275,14 +275,14 @@ fn a_long_room_is_read_deleted_in_and_forgotten_block_by_block() {
 #[test]
 fn what_is_shown_of_a_room_takes_no_longer_for_many_deletions() {
     let (mut loader, count) = (Loader::new(None, Arc::default()), 50_000);
-    loader.entry("lobby", RoomEntry::Message(1), Some(&chat(1, "lobby", "text"))).unwrap();
+    loader.entry("lobby", Item::Message(1), Some(&chat(1, "lobby", "text"))).unwrap();
     for seq in 2..2 + count {
         let mut gone = chat(seq, "lobby", "");
         (gone.message_type, gone.content) = (MessageType::Delete, Content::Empty);
-        loader.entry("lobby", RoomEntry::Tombstone { seq, by: seq + count }, Some(&gone)).unwrap();
+        loader.entry("lobby", Item::Tombstone { seq, by: seq + count }, Some(&gone)).unwrap();
     }
     for of in 2..2 + count {
-        loader.entry("lobby", RoomEntry::Deletion { seq: of + count, of }, None).unwrap();
+        loader.entry("lobby", Item::Deletion { seq: of + count, of }, None).unwrap();
     }
     let storage = loader.finish().unwrap();
     let (room, began) = (storage.room("lobby").unwrap(), processor_time());
@@ -333,15 +333,15 @@ fn an_id_of_two_sessions_is_found_twice_and_one_that_only_looks_alike_is_not() {
 #[test]
 fn places_of_a_snapshot_that_do_not_ascend_are_refused() {
     let (mut loader, msg) = (Loader::new(None, Arc::default()), chat(7, "lobby", "text"));
-    assert_eq!(loader.entry("lobby", RoomEntry::Message(7), Some(&msg)), Ok(()));
-    let again = loader.entry("lobby", RoomEntry::Message(7), Some(&msg)).unwrap_err();
+    assert_eq!(loader.entry("lobby", Item::Message(7), Some(&msg)), Ok(()));
+    let again = loader.entry("lobby", Item::Message(7), Some(&msg)).unwrap_err();
     assert_eq!(again, "the place 7 of lobby stands behind 7");
-    assert!(loader.entry("lobby", RoomEntry::Message(8), None).is_err());
+    assert!(loader.entry("lobby", Item::Message(8), None).is_err());
     let mut gone = chat(9, "lobby", "");
     (gone.message_type, gone.content) = (MessageType::Delete, Content::Empty);
-    assert_eq!(loader.entry("lobby", RoomEntry::Tombstone { seq: 9, by: 10 }, Some(&gone)), Ok(()));
-    assert!(loader.entry("lobby", RoomEntry::Deletion { seq: 10, of: 7 }, None).is_err());
-    assert_eq!(loader.entry("lobby", RoomEntry::Deletion { seq: 10, of: 9 }, None), Ok(()));
+    assert_eq!(loader.entry("lobby", Item::Tombstone { seq: 9, by: 10 }, Some(&gone)), Ok(()));
+    assert!(loader.entry("lobby", Item::Deletion { seq: 10, of: 7 }, None).is_err());
+    assert_eq!(loader.entry("lobby", Item::Deletion { seq: 10, of: 9 }, None), Ok(()));
     let storage = loader.finish().unwrap();
     assert_eq!((storage.len(), storage.deleted(), storage.count("lobby")), (2, 1, 1));
 }

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use super::block::{Block, Head, Part, entry_of};
 use super::room::RoomNotes;
 use super::times::Times;
-use super::{BLOCK_BYTES, BLOCK_BYTES_LEAST, Cache, MessageStorage, Room, RoomEntry, size_of};
+use super::{BLOCK_BYTES, BLOCK_BYTES_LEAST, Cache, Details, Item, MessageStorage, Room, size_of};
 use crate::domain::ids::Name;
 use crate::domain::{Entry, Index, Message, MessageType};
-use crate::server::packed::Rows;
+use crate::server::packed::{Row, Rows};
 use crate::storage::history::{BlockId, BlockIds};
 
 /// What a snapshot says about all rooms, from the first conversion on.
@@ -31,6 +31,10 @@ pub(in super::super) enum Saved {
     Gone { entry: Message, by: Index },
     /// A deletion.
     Deletion { seq: Index, of: Index },
+    /// An edit or a reaction.
+    Change { seq: Index, of: Index },
+    /// One of these with its details.
+    With(Box<Details>, Box<Saved>),
     /// A block in the store.
     Block(BlockId, Head),
     /// The entries since the last block are a block that is still in memory.
@@ -40,12 +44,17 @@ pub(in super::super) enum Saved {
 }
 
 impl Saved {
-    /// Returns `None` if the entry needs a message and there is none.
-    fn of(entry: RoomEntry, msg: Option<Message>) -> Option<Self> {
-        Some(match entry {
-            RoomEntry::Message(_) => Self::Said(msg?),
-            RoomEntry::Tombstone { by, .. } => Self::Gone { entry: msg?, by },
-            RoomEntry::Deletion { seq, of } => Self::Deletion { seq, of },
+    /// Returns `None` if the row needs a message and has none.
+    fn of(row: Row) -> Option<Self> {
+        let saved = match entry_of(&row) {
+            Item::Message(_) => Self::Said(row.to_message()?),
+            Item::Tombstone { by, .. } => Self::Gone { entry: row.to_message()?, by },
+            Item::Deletion { seq, of } => Self::Deletion { seq, of },
+            Item::Change { seq, of } => Self::Change { seq, of },
+        };
+        Some(match row.details {
+            [] => saved,
+            details => Self::With(Details::of_bytes(details).into(), saved.into()),
         })
     }
 }
@@ -68,7 +77,7 @@ impl FrozenRooms {
     /// Passes `write` the lines of each room, in order.
     pub(in super::super) fn visit(&self, mut write: impl FnMut(&str, Saved)) {
         fn entries(rows: &Rows) -> impl Iterator<Item = Saved> {
-            rows.iter_from(0).filter_map(|row| Saved::of(entry_of(&row), row.to_message()))
+            rows.iter_from(0).filter_map(Saved::of)
         }
         let has_blocks = self.has_blocks;
         for (room_id, room) in &self.rooms {
@@ -112,20 +121,20 @@ impl Loader {
     /// Takes the next line of `room_id`. Returns the last index of the room.
     pub(in super::super) fn line(&mut self, room_id: &str, line: Saved) -> Result<Index, String> {
         let index_of = |msg: &Message| msg.seq.unwrap_or_default();
+        let (details, line) = match line {
+            Saved::With(details, line) if self.messages.has_shared_blocks() => (*details, *line),
+            line => (Details::default(), line),
+        };
+        let mut take =
+            |entry, msg: Option<&Message>| self.entry_with(room_id, entry, msg, &details);
         match line {
-            Saved::Said(msg) => {
-                self.entry(room_id, RoomEntry::Message(index_of(&msg)), Some(&msg))?;
-            }
+            Saved::Said(msg) => take(Item::Message(index_of(&msg)), Some(&msg))?,
             Saved::Gone { entry, by } => {
-                self.entry(
-                    room_id,
-                    RoomEntry::Tombstone { seq: index_of(&entry), by },
-                    Some(&entry),
-                )?;
+                take(Item::Tombstone { seq: index_of(&entry), by }, Some(&entry))?
             }
-            Saved::Deletion { seq, of } => {
-                self.entry(room_id, RoomEntry::Deletion { seq, of }, None)?;
-            }
+            Saved::Deletion { seq, of } => take(Item::Deletion { seq, of }, None)?,
+            Saved::Change { seq, of } => take(Item::Change { seq, of }, None)?,
+            Saved::With(..) => return Err("these details belong to no entry".into()),
             _ if self.messages.block_bytes.is_none() => {
                 return Err("this version has no blocks".into());
             }
@@ -145,8 +154,18 @@ impl Loader {
     pub(super) fn entry(
         &mut self,
         room_id: &str,
-        entry: RoomEntry,
+        entry: Item,
         msg: Option<&Message>,
+    ) -> Result<(), String> {
+        self.entry_with(room_id, entry, msg, &Details::default())
+    }
+
+    fn entry_with(
+        &mut self,
+        room_id: &str,
+        entry: Item,
+        msg: Option<&Message>,
+        details: &Details,
     ) -> Result<(), String> {
         let (seq, last) = (entry.seq(), self.messages.rooms.get(room_id).map_or(0, Room::last));
         if seq <= last {
@@ -155,14 +174,16 @@ impl Loader {
         let has_blocks = self.messages.block_bytes.is_some();
         let is_a = |kind| msg.is_some_and(|it| it.message_type == kind && it.room_id == room_id);
         let is_valid = match entry {
-            RoomEntry::Message(_) => is_a(MessageType::Chat),
-            RoomEntry::Tombstone { by, .. } => {
+            Item::Message(_) => is_a(MessageType::Chat),
+            Item::Tombstone { by, .. } => {
                 self.gone.extend((!has_blocks).then(|| (seq, (room_id.into(), by))));
                 is_a(MessageType::Delete)
             }
+            Item::Change { of, .. } => details.cause.is_some() && (1..seq).contains(&of),
+            Item::Deletion { .. } if !details.is_empty() => false,
             // With blocks its tombstone may be in the store.
-            RoomEntry::Deletion { of, .. } if has_blocks => (1..seq).contains(&of),
-            RoomEntry::Deletion { of, .. } => self.gone.remove(&of) == Some((room_id.into(), seq)),
+            Item::Deletion { of, .. } if has_blocks => (1..seq).contains(&of),
+            Item::Deletion { of, .. } => self.gone.remove(&of) == Some((room_id.into(), seq)),
         };
         if !is_valid {
             return Err(format!("the place {seq} of {room_id} has not what belongs there"));
@@ -171,7 +192,7 @@ impl Loader {
         self.places.extend((!has_blocks).then_some((seq, time_and_size)));
         let block_bytes = if has_blocks { usize::MAX } else { BLOCK_BYTES };
         let msg = msg.map(|msg| (msg, msg.timestamp));
-        self.messages.change(room_id, |room| room.append(entry, msg, block_bytes));
+        self.messages.change(room_id, |room| room.append(entry, msg, details, block_bytes));
         Ok(())
     }
 
@@ -304,7 +325,7 @@ fn as_one_part(room: &Room) -> Part {
     part
 }
 
-/// A hash of the index, time, sender and text of each message of `room` after the index `after`.
+/// A hash of the index, time, sender, text and details of each message of `room` after the index `after`.
 fn said_after(room: &Room, after: Index) -> impl PartialEq + use<> {
     use blake2::Digest;
     let mut hash = blake2::Blake2b256::new();
@@ -312,6 +333,7 @@ fn said_after(room: &Room, after: Index) -> impl PartialEq + use<> {
         if let Some(msg) = row.to_message() {
             let said = (msg.seq, msg.timestamp, &msg.sender_id, msg.content.text_or_json());
             hash.update(serde_json::to_vec(&said).unwrap_or_default());
+            hash.update(row.details);
         }
         true
     });

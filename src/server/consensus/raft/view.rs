@@ -31,7 +31,7 @@ impl RaftNode {
         EntryView {
             index,
             term: self.term_number(index).unwrap_or_default(),
-            message_type: entry.map(|entry| entry.message_type.as_str()),
+            message_type: entry.map(|entry| entry.type_name()),
             author: entry.and_then(|entry| (self.tuning.machine.public_author)(entry)),
         }
     }

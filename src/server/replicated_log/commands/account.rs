@@ -18,7 +18,7 @@ use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, P
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::timestamp::not_before;
-use crate::domain::{Content, Entry, Message, MessageType, RequestError, Secret};
+use crate::domain::{Content, Entry, Message, MessageType, RequestError, Secret, TeamType};
 use crate::network::ConnId;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
@@ -38,12 +38,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return engine.handle_own_login(core, request, asked);
     }
     let asked: AccountContent = parse(msg)?;
-    let session = match request.session {
-        "" if core.is_operator(request) => &operator_session(core, conn),
-        "" => return Err(RequestError::KeyNeeded.into()),
-        session if engine.storage.may_request(session, &asked) => session,
-        _ => return Err(not_allowed(msg.message_id.clone()).into()),
-    };
+    let session = &core.author_of(request)?;
+    if !request.session.is_empty() && !engine.storage.may_request(session, &asked) {
+        return Err(not_allowed(msg.message_id.clone()).into());
+    }
     if let AccountContent::List { after } = asked {
         // On a server that lags, the list would be old, and the admin's rights may have ended.
         engine.must_be_current(&conn.to_string(), msg)?;
@@ -72,6 +70,9 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied == Applied::Managed {
         engine.managed_at = engine.storage.applied();
         engine.end_invalid_sessions(core, done.step);
+        if !matches!(done.entry.content.parse(), Ok(AccountContent::Token { .. })) {
+            engine.listeners.ask_all_again(core, TeamType::People, done.step);
+        }
     }
 }
 
@@ -182,11 +183,17 @@ impl LogEngine {
 }
 
 impl Core {
-    /// Whether the sender of `request`, a first message, may manage accounts.
-    fn is_operator(&self, request: Request) -> bool {
+    /// The session under which the change that `request` asks for is forwarded. Without a session, it must come from an operator.
+    pub(super) fn author_of(&self, request: Request) -> Result<String, RequestError> {
         let addr = self.conns.get(&request.conn).map(|conn| conn.addr.ip().to_canonical());
-        request.is_trusted(self)
-            && (self.config.key.is_some() || addr.is_some_and(|addr| addr.is_loopback()))
+        let is_local = addr.is_some_and(|addr| addr.is_loopback());
+        match request.session {
+            "" if request.is_trusted(self) && (self.config.key.is_some() || is_local) => {
+                Ok(operator_session(self, request.conn))
+            }
+            "" => Err(RequestError::KeyNeeded),
+            session => Ok(session.into()),
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step};
 use crate::domain::content::Away;
 use crate::domain::request_checks::check_id;
-use crate::domain::{Content, Message, MessageType};
+use crate::domain::{Message, MessageType};
 use crate::server::core::Request;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
@@ -12,7 +12,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     check_id(request.msg)?;
     let away = request.parse(|it: &Away| &it.text, REASON_BYTES_MAX)?;
     let told = core.count_acquaintances(request.session);
-    engine.submit_note(core, request, request.entry(Content::object(&away)), told)
+    engine.submit_note(core, request, request.entry(&away), told)
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {

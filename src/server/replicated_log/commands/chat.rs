@@ -2,10 +2,12 @@
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step};
 use crate::domain::ids::{partner, partners};
+use crate::domain::mentions::HERE;
 use crate::domain::stamped_chat::push_entry;
-use crate::domain::{Chat, Content, Message, MessageType, RequestError};
-use crate::server::chat_state::Applied;
-use crate::server::core::limits::REQUEST_WORK;
+use crate::domain::{Chat, ChatText, Content, Message, MessageType, RequestError};
+use crate::server::chat_state::revisions::target_of;
+use crate::server::chat_state::{Applied, mentioned_in};
+use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
 use crate::server::replicated_log::pipeline::not_allowed;
 
@@ -39,6 +41,11 @@ impl LogEngine {
             self.check_private(core, session, &entry)?;
         }
         self.may_forward(session, message_id)?;
+        if let Some(index) = ChatText::parse(chat.text).reply_to() {
+            let found = self.storage.must_have_target(room_id, index);
+            found.map_err(|_| self.blocks.wait_on(conn, message_id.into()))?;
+            core.charge(conn, REWRITE_WORK, step);
+        }
         if planted::ack_before_commit() {
             self.send_ack(core, conn, &entry, step);
         }
@@ -74,9 +81,22 @@ impl LogEngine {
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     let entry = done.entry;
-    if done.applied == Applied::Stored
-        && let Some(frames) = done.frames_for_room(engine, core)
-    {
+    if done.applied != Applied::Stored {
+        return;
+    }
+    if engine.storage.has_teams() {
+        if mentioned_in(entry).iter().any(|name| name == HERE) {
+            let users =
+                core.presence.sessions_in(&entry.room_id).map(|(_, it)| it.user.to_string());
+            engine.storage.mention_here(entry, users.collect());
+        }
+        if target_of(entry).is_some() {
+            // The blocks of a reply and its root were just made, and are in memory.
+            let updates = engine.storage.updates_before(&entry.room_id, engine.storage.applied());
+            done.send_updates(engine, core, updates.unwrap_or_default());
+        }
+    }
+    if let Some(frames) = done.frames_for_room(engine, core) {
         frames.push(|out| push_entry(entry, Some(engine.storage.log_time_ms()), out));
     }
 }

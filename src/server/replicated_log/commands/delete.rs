@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
+use crate::domain::Index;
 use crate::domain::checked::message_id_fault;
 use crate::domain::content::Deletion;
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::deleted;
-use crate::domain::{Content, Index};
 use crate::network::ConnId;
 use crate::server::chat_state::Applied;
-use crate::server::chat_state::store::{Key, MessageStore};
 use crate::server::core::limits::REWRITE_WORK;
 use crate::server::core::{Request, not_ready};
 
@@ -35,7 +34,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     let bytes = ids().map(String::len).sum();
     let deletion = Deletion { index: engine.index_of(core, request, &deletion)?, ..deletion };
-    let entry = request.entry(Content::object(&deletion)).in_room(&msg.room_id);
+    let entry = request.entry(&deletion).in_room(&msg.room_id);
     engine.submit(core, request, entry, bytes)?;
     core.charge(request.conn, REWRITE_WORK, request.step);
     Ok(())
@@ -52,8 +51,8 @@ impl LogEngine {
     ) -> Handled<Option<Index>> {
         let Request { conn, session, user, msg, step } = request;
         if let Some(index) = deletion.index {
-            let found = self.storage.history().find(&msg.room_id, Key::WithoutText(index));
-            return found.map(|_| deletion.index).map_err(|_| self.blocks.wait(request));
+            let found = self.storage.must_have_target(&msg.room_id, index);
+            return found.map(|()| deletion.index).map_err(|_| self.blocks.wait(request));
         }
         let is_same =
             |known: &(String, Deletion, Index)| known.0 == msg.room_id && known.1 == *deletion;
@@ -77,6 +76,11 @@ impl LogEngine {
 /// Tells the room which message is gone.
 pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     let (Applied::Deleted(index), entry) = (done.applied, done.entry) else { return };
+    done.send_updates(
+        engine,
+        core,
+        engine.storage.updates_before(&entry.room_id, index).unwrap_or_default(),
+    );
     if let Some(frames) = done.frames_for_room(engine, core)
         // Its block was just made, and is in memory.
         && let Ok(Some(gone)) = engine.storage.message(&entry.room_id, index)

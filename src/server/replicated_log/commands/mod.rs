@@ -13,7 +13,7 @@ use super::upkeep::retention;
 use super::{LogEngine, queries};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Content, Entry, Message, MessageType, RequestError};
+use crate::domain::{Entry, Message, MessageType, RequestError, TeamType};
 use crate::server::chat_state::Applied;
 use crate::server::chat_state::rooms::RoomRules;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
@@ -23,16 +23,23 @@ use crate::server::step::Step;
 pub(super) mod account;
 mod away;
 mod chat;
+mod create;
 pub(super) mod delete;
+mod edit;
+mod follow;
+mod invite;
 pub(super) mod join;
 pub(super) mod kick;
 pub(super) mod member;
 mod mode;
 mod own_login;
+mod person;
 pub(super) mod presence;
+mod react;
 mod read;
 mod rename;
 mod topic;
+mod typing;
 
 /// The longest reason of a KICK, and the longest text of an AWAY, in bytes.
 const REASON_BYTES_MAX: usize = 500;
@@ -66,9 +73,31 @@ const PLAIN: Handler = Handler {
     answer: LogEngine::acknowledge,
 };
 
+/// The handler of a message.
+pub(super) fn handler_of(msg: &Message) -> &'static Handler {
+    use TeamType as T;
+    match msg.team_type() {
+        None => handler_of_released(msg.message_type),
+        Some(T::Edit) => &edit::HANDLER,
+        Some(T::React) => &react::HANDLER,
+        Some(T::Follow) => &follow::HANDLER,
+        Some(T::ReadThread) => &follow::READ_THREAD,
+        Some(T::Create) => &create::HANDLER,
+        Some(T::Invite) => &invite::HANDLER,
+        Some(T::Person) => &person::HANDLER,
+        Some(T::Typing) => &typing::HANDLER,
+
+        Some(T::Thread) => &Handler { request: queries::thread::request, ..PLAIN },
+        Some(T::Rooms) => &Handler { request: queries::account_rooms::rooms, ..PLAIN },
+        Some(T::Inbox) => &Handler { request: queries::account_rooms::inbox, ..PLAIN },
+        Some(T::People) => &Handler { request: queries::people::request, ..PLAIN },
+        Some(T::Update) => &PLAIN,
+    }
+}
+
 /// The handler of a type. There is no default, so a new type does not compile without one.
 #[expect(clippy::match_same_arms, reason = "the rows are grouped by topic")]
-pub(super) fn handler_of(message_type: MessageType) -> &'static Handler {
+fn handler_of_released(message_type: MessageType) -> &'static Handler {
     use MessageType as T;
     match message_type {
         T::Chat => &chat::HANDLER,
@@ -104,9 +133,9 @@ pub(super) fn handler_of(message_type: MessageType) -> &'static Handler {
 
 impl Request<'_> {
     /// The entry for this request, with `content` and without a room.
-    fn entry(&self, content: Content) -> Message {
-        let entry = Message::new(self.msg.message_type, self.user).with_id(&self.msg.message_id);
-        Message { content, session: Some(self.session.into()), ..entry }
+    fn entry(&self, content: &impl Serialize) -> Message {
+        let entry = self.msg.of_same_type(self.user).with_id(&self.msg.message_id);
+        Message { session: Some(self.session.into()), ..entry.with_content(content) }
     }
 
     /// Parses the content, whose `text` may have `bytes_max` bytes.
@@ -131,6 +160,15 @@ impl Request<'_> {
 }
 
 impl LogEngine {
+    /// Refuses `request` unless its client has logged in to an account.
+    pub(super) fn must_have_account(&self, request: Request) -> Result<(), RequestError> {
+        if self.storage.is_logged_in(request.session, request.user) {
+            return Ok(());
+        }
+        let reason = "this needs an account".into();
+        Err(RequestError::NotAllowed { message_id: request.msg.message_id.clone(), reason })
+    }
+
     /// Submits `entry`, of which `told` sessions will be told, and charges its sender.
     fn submit_note(
         &mut self,
@@ -158,12 +196,7 @@ impl LogEngine {
         // After a change, each server compares the masks again.
         let rules = self.storage.rules(room_id).map_or(0, RoomRules::count);
         let told = core.presence.count_sessions_in(room_id) + rules;
-        self.submit_note(
-            core,
-            request,
-            request.entry(Content::object(change)).in_room(room_id),
-            told,
-        )
+        self.submit_note(core, request, request.entry(change).in_room(room_id), told)
     }
 
     /// What users are told about an entry. `None` if it has changed nothing.

@@ -12,15 +12,18 @@
 //! The id of such a token [has a mark](TokenId::lasting), by which a new password ends it, while the tokens of bots stay. Version 0.2 lacks
 //! this rule, so no such token is made while one of its servers is a member.
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::LogEngine;
 use super::account::operator_session;
-use crate::domain::content::{AccountContent, NewToken, Position, Release, Role};
+use crate::domain::content::{
+    AccountContent, Devices, NewToken, OwnLogin, Position, Release, Role,
+};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::check_id;
 use crate::domain::{Message, MessageType, RequestError, TokenId};
 use crate::server::chat_state::Account;
+use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::pipeline::not_allowed;
 
@@ -33,17 +36,8 @@ const RENEWED_MS: u64 = 12 * 60 * 60 * 1000;
 /// An account with this many valid tokens gets no other lasting login. It is below the limit of all tokens, so that renewals succeed.
 const LASTING_MAX: usize = 80;
 
-/// ACCOUNT of a client about its own login.
-#[derive(Debug, Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
-pub(super) enum OwnLogin {
-    /// Asks for the name and the role of the account.
-    Own,
-    /// After a login with the password: lets `token` log in from now on. After a login with such a token: renews it.
-    Remember { token: Option<TokenId> },
-    /// Revokes the lasting token with which the session has logged in.
-    Forget,
-}
+/// The end of a longer name of a device is cut off, in bytes.
+const DEVICE_BYTES_MAX: usize = 100;
 
 /// The answer to [`OwnLogin::Own`].
 #[derive(Debug, Serialize)]
@@ -65,12 +59,23 @@ impl LogEngine {
         check_id(msg)?;
         let refused = || not_allowed(msg.message_id.clone());
         let (name, account, used) = self.own_login(session).ok_or_else(refused)?;
+        let device = match &asked {
+            OwnLogin::Remember { device, .. } => {
+                device[..device.floor_char_boundary(DEVICE_BYTES_MAX)].into()
+            }
+            _ => String::new(),
+        };
         let change = match (asked, used) {
+            (OwnLogin::Devices, _) => {
+                let devices = account.devices(used, self.storage.log_time_ms());
+                request.reply(core, &Devices { devices });
+                return Ok(());
+            }
             (OwnLogin::Own, _) => {
                 request.reply(core, &Own { name, role: account.role });
                 return Ok(());
             }
-            (OwnLogin::Remember { token: Some(id) }, None) => {
+            (OwnLogin::Remember { token: Some(id), .. }, None) => {
                 self.check_space(account, msg)?;
                 lasting(name, id.lasting())
             }
@@ -82,14 +87,18 @@ impl LogEngine {
                 }
                 lasting(name, id)
             }
-            (OwnLogin::Forget, Some(id)) if id.is_lasting() => {
+            (OwnLogin::Forget { token: Some(id) }, _)
+            | (OwnLogin::Forget { token: None }, Some(id))
+                if id.is_lasting() =>
+            {
                 AccountContent::Revoke { name, token: Some(id.to_string()) }
             }
             // The token of a bot must not make one that outlives it.
             _ => return Err(refused().into()),
         };
         core.may_write(session, &msg.message_id, step)?;
-        let mut entry = Message::new(MessageType::Account, "").with_content(&change);
+        let mut entry =
+            Message::new(MessageType::Account, "").with_content(&AccountEntry { change, device });
         entry.position = Some(Position::Sequence(self.storage.applied()));
         self.submit_change(core, request, &operator_session(core, conn), entry)
     }

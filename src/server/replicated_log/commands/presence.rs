@@ -117,8 +117,14 @@ impl LogEngine {
             return applied;
         }
         if entry.message_type == MessageType::ClientJoin
-            && let Ok(Registration { connection: Some(connection), .. }) = entry.content.parse()
+            && let Ok(Registration { connection: Some(connection), verifier, .. }) =
+                entry.content.parse()
         {
+            if verifier.is_some() {
+                // The logins with the former password are over.
+                self.managed_at = self.storage.applied();
+                self.end_invalid_sessions(core, step);
+            }
             return self.connected(core, origin, connection, done);
         }
         // The session may have connected to another server since.

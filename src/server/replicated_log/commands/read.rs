@@ -1,7 +1,6 @@
 //! READ: a user has read a room up to a time. All sessions of the user are told.
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
-use crate::domain::Content;
 use crate::domain::content::ReadMarker;
 use crate::domain::request_checks::{check_id, parse};
 use crate::server::core::Request;
@@ -11,7 +10,7 @@ pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     check_id(request.msg)?;
     engine.must_be_in(core, request)?;
-    let entry = request.entry(Content::object(&parse::<ReadMarker>(request.msg)?));
+    let entry = request.entry(&parse::<ReadMarker>(request.msg)?);
     let told = core.presence.sessions_of(request.user).len().saturating_sub(1);
     engine.submit_note(core, request, entry.in_room(&request.msg.room_id), told)
 }

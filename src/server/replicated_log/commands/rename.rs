@@ -16,7 +16,7 @@ use super::{Committed, Handler, LogEngine, PLAIN};
 use crate::domain::content::{NewName, Rename};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, parse};
-use crate::domain::{Content, Message, MessageType, RequestError};
+use crate::domain::{Message, MessageType, RequestError};
 use crate::server::chat_state::Applied;
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
@@ -50,8 +50,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     let told = core.count_acquaintances(session) + core.presence.watchers.of(&name).count();
     // Another guest may take the name before this entry is applied.
-    let content = Content::object(&NewName { name, free_at: engine.storage.applied() });
-    engine.submit(core, request, request.entry(content), 0)?;
+    let content = NewName { name, free_at: engine.storage.applied() };
+    engine.submit(core, request, request.entry(&content), 0)?;
     engine.own_entries.insert(key, None);
     core.charge(conn, REQUEST_WORK + told as u64 * NOTICE_WORK, step);
     Err(waits)

@@ -316,18 +316,7 @@ impl LogEngine {
             self.logins.wrong += 1;
             return Err(RequestError::WrongPassword { message_id });
         }
-        let password = match (invitation, &join.new_password) {
-            (None, _) => join.password.as_deref().unwrap_or_default(),
-            (Some(_), None) => return Err(RequestError::ChoosePassword { message_id }),
-            (Some(_), Some(chosen)) => match password_fault(chosen) {
-                None => chosen.as_str(),
-                Some(fault) => return Err(invalid(msg, &fault)),
-            },
-        };
-        if password.len() > PASSWORD_BYTES_MAX {
-            let reason = format!("a password has at most {PASSWORD_BYTES_MAX} bytes");
-            return Err(invalid(msg, &reason));
-        }
+        let (password, new_password) = self.passwords_of(msg, join, invitation.is_some())?;
         let Some(address) = core.conns.get(&conn).map(|conn| conn.addr.ip()) else { return Ok(()) };
         let Some(attempt) = self.logins.by_conn.get(&conn).map(|known| known.number) else {
             return Ok(());
@@ -354,6 +343,7 @@ impl LogEngine {
             source,
             name: name.clone(),
             password: password.into(),
+            new_password: new_password.map(String::from),
             verifier,
             proof: Proof {
                 checked: self.storage.applied(),
@@ -373,6 +363,35 @@ impl LogEngine {
         }
         logins.set(conn, Login::Hashing(source));
         Ok(())
+    }
+
+    /// The password to hash, and the one that replaces it if it is right.
+    fn passwords_of<'a>(
+        &self,
+        msg: &Message,
+        join: &'a ClientJoin,
+        is_invited: bool,
+    ) -> Result<(&'a str, Option<&'a str>), RequestError> {
+        let given = join.password.as_deref().unwrap_or_default();
+        let chosen = join.new_password.as_deref().filter(|chosen| is_invited || *chosen != given);
+        if let Some(fault) = chosen.and_then(password_fault) {
+            return Err(invalid(msg, &fault));
+        }
+        let (password, new_password) = match chosen {
+            None if is_invited => {
+                return Err(RequestError::ChoosePassword { message_id: msg.message_id.clone() });
+            }
+            Some(chosen) if is_invited => (chosen, None),
+            Some(_) => self.must_have_teams(msg).map(|()| (given, chosen))?,
+            None => (given, None),
+        };
+        if password.len().max(new_password.map_or(0, str::len)) > PASSWORD_BYTES_MAX {
+            return Err(invalid(
+                msg,
+                &format!("a password has at most {PASSWORD_BYTES_MAX} bytes"),
+            ));
+        }
+        Ok((password, new_password))
     }
 
     /// The next password to check, on a worker thread, which then calls [`hashed`](Self::hashed).

@@ -104,6 +104,8 @@ pub struct HashJob {
     /// The user name.
     pub(super) name: String,
     pub(super) password: String,
+    /// The password that replaces it, if it is right.
+    pub(super) new_password: Option<String>,
     /// The hash to check against; `None` if the user name has no account, or the password is a new one.
     pub(super) verifier: Option<String>,
     /// The result if the password is correct.
@@ -134,7 +136,7 @@ pub(crate) struct Proof {
     pub(super) token: Option<TokenId>,
     /// Whether the password creates its account.
     pub(super) registers: bool,
-    /// The hash of the new password, if it was an invitation or creates its account.
+    /// The hash of the new password, if one was chosen.
     pub(super) verifier: Option<String>,
 }
 
@@ -142,7 +144,10 @@ impl HashJob {
     /// A wrong password and an unknown name take the same time: one hash for each of the password's [`forms`].
     pub fn run(self, salt: &Random, memory: &mut HashMemory) -> Hashed {
         let proof = if let Some(verifier) = &self.verifier {
-            is_right(&self.password, verifier, memory).then_some(self.proof)
+            is_right(&self.password, verifier, memory).then(|| {
+                let verifier = self.new_password.as_ref().map(|it| verifier_of(it, salt, memory));
+                Proof { verifier, ..self.proof }
+            })
         } else {
             let verifier = Some(verifier_of(&self.password, salt, memory));
             for form in &forms(&self.password)[1..] {
@@ -170,7 +175,16 @@ mod tests {
     fn job(password: &str, verifier: Option<&str>, proof: Proof) -> HashJob {
         let (name, source) = ("alice".to_string(), [127, 0, 0, 1].into());
         let (password, verifier) = (password.to_string(), verifier.map(str::to_string));
-        HashJob { conn: ConnId(1), attempt: 1, source, name, password, verifier, proof }
+        HashJob {
+            conn: ConnId(1),
+            attempt: 1,
+            source,
+            name,
+            password,
+            new_password: None,
+            verifier,
+            proof,
+        }
     }
 
     #[test]

@@ -175,6 +175,7 @@ mod tests {
             source,
             name,
             password,
+            new_password: None,
             verifier: None,
             proof: Proof::default(),
         }

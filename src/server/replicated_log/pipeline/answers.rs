@@ -2,9 +2,10 @@
 
 use super::{LogEngine, handler_of};
 use crate::domain::content::{Deletion, Position};
-use crate::domain::{Entry, Message, RequestError};
+use crate::domain::{Entry, Message, RequestError, TeamType};
 use crate::network::ConnId;
-use crate::server::chat_state::{Applied, Refusal};
+use crate::server::chat_state::revisions::{EMOJI_MAX, REACTIONS_MAX, target_of};
+use crate::server::chat_state::{Applied, FOLLOWED_MAX, Refusal};
 use crate::server::core::Core;
 use crate::server::step::Step;
 
@@ -44,12 +45,10 @@ impl LogEngine {
     /// Answers now. For an entry of a room's history, waits until its session has received the earlier ones.
     pub(crate) fn answer(&mut self, core: &mut Core, answer: Answer, step: &Step) {
         let Answer { entry, .. } = &answer;
-        if entry.message_type.rules().in_history
-            && self.feeds.is_replaying(answer.session(), &entry.room_id)
-        {
+        if entry.rules().in_history && self.feeds.is_replaying(answer.session(), &entry.room_id) {
             self.feeds.hold(answer);
         } else {
-            (handler_of(entry.message_type).answer)(self, core, &answer, step);
+            (handler_of(entry).answer)(self, core, &answer, step);
         }
     }
 
@@ -79,13 +78,21 @@ pub(crate) fn not_allowed(message_id: String) -> RequestError {
 /// The error for a client whose `entry` was refused.
 pub(crate) fn refused(refusal: Refusal, message_id: &str, entry: &Message) -> RequestError {
     let (message_id, room_id) = (message_id.to_string(), entry.room_id.clone());
-    let target = || entry.content.parse::<Deletion>().unwrap_or_default().target;
+    let target = || match target_of(entry) {
+        Some(index) => index.to_string(),
+        None => entry.content.parse::<Deletion>().unwrap_or_default().target,
+    };
+    let limit = |message_id, reason| RequestError::LimitReached { message_id, reason };
     match refusal {
         Refusal::Expired => RequestError::SessionExpired { message_id },
         Refusal::NotAuthenticated => {
             RequestError::PasswordNeeded { message_id, name: entry.sender_id.clone() }
         }
         Refusal::NotFound => RequestError::NotFound { message_id, target: target() },
+        Refusal::NotYours if entry.team_type().is_some() => RequestError::NotAllowed {
+            message_id,
+            reason: "only its sender edits a message".into(),
+        },
         Refusal::NotYours => RequestError::NotYours { message_id, target: target() },
         Refusal::NotAllowed => not_allowed(message_id),
         Refusal::NoUser => {
@@ -99,6 +106,16 @@ pub(crate) fn refused(refusal: Refusal, message_id: &str, entry: &Message) -> Re
         Refusal::NoToken => no_change(message_id, "the account has no such token"),
         Refusal::TooManyTokens => {
             no_change(message_id, "the account has too many tokens; revoke some of them first")
+        }
+        Refusal::TooManyRules if entry.team_type() == Some(TeamType::React) => limit(
+            message_id,
+            format!("a message takes {EMOJI_MAX} different emoji, and {REACTIONS_MAX} reactions"),
+        ),
+        Refusal::TooManyRules if entry.team_type() == Some(TeamType::Follow) => {
+            limit(message_id, format!("an account follows at most {FOLLOWED_MAX} rooms"))
+        }
+        Refusal::NameInUse if entry.team_type() == Some(TeamType::Create) => {
+            no_change(message_id, "there is a room with this name already")
         }
         Refusal::TooManyRules => {
             no_change(message_id, "the room has too many rules; remove some of them first")

@@ -46,7 +46,7 @@ pub(super) struct RecentChanges {
 impl RecentChanges {
     /// Remembers the applied `entry`, if it is a change.
     pub(super) fn note(&mut self, entry: &Message, now: Instant) {
-        if entry.message_type.rules().is_timely {
+        if entry.rules().is_timely {
             self.insert(entry, &entry.message_id, now);
         }
     }
@@ -83,8 +83,7 @@ impl super::Pipeline {
 impl LogEngine {
     /// The arrival of `msg`, if it is a change that arrives now. Its time is set when it is forwarded.
     pub(super) fn arrival_of(&self, msg: &Message) -> Option<Box<Arrival>> {
-        msg.message_type
-            .rules()
+        msg.rules()
             .is_timely
             .then(|| Arrival { applied: self.storage.applied(), clock_ms: 0 }.into())
     }

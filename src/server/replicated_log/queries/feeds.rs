@@ -8,7 +8,7 @@ use std::mem;
 use super::private::{PRIVATE, replay_of};
 use super::replay::{Entries, OrderedReplay};
 use super::{Core, LogEngine};
-use crate::domain::{Index, Message};
+use crate::domain::{Index, Message, TeamType};
 use crate::server::chat_state::Applied;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::connections::WAIT_MAX;
@@ -109,21 +109,23 @@ impl LogEngine {
                 continue;
             }
             let rooms = self.rooms_to_replay(&session, &room_id, replay.read);
-            let mut rest = Entries::new(&self.storage, rooms, &replay);
+            let has_updates = self.listeners.accepts(conn, TeamType::Update);
+            let mut rest = Entries::new(&self.storage, rooms, &replay, has_updates);
             // Each step looks at all conversations again, even if the client reads a single message at a time.
             let looked_at = rest.rooms().saturating_sub(FEW_ROOMS) as u64;
             let mut told = Told::default();
             while spare > 0
                 && !portion.is_used()
-                && let Some(frame) = rest.read(&mut replay)
+                && let Some(frames) = rest.read(&mut replay)
             {
                 portion.take_message();
-                let Some(frame) = frame else { continue };
-                spare = spare.saturating_sub(frame.len());
-                let bytes = frame.len() + mem::take(&mut rest.unpacked_bytes);
-                portion.take_bytes(bytes);
-                told.add(bytes);
-                step.cm.send_to_conn(conn, &frame);
+                for frame in frames {
+                    spare = spare.saturating_sub(frame.len());
+                    let bytes = frame.len() + mem::take(&mut rest.unpacked_bytes);
+                    portion.take_bytes(bytes);
+                    told.add(bytes);
+                    step.cm.send_to_conn(conn, &frame);
+                }
             }
             replay.is_long |= told.long_bytes > 0 || looked_at > 0;
             replay.waits_since = rest.has_missed.then(|| replay.waits_since.unwrap_or(step.now));
@@ -197,6 +199,9 @@ impl LogEngine {
             refuse_all(core, core.conns_of(core.clients.keys()), DROPPED, step);
         }
         self.ack_replaced();
+        for team_type in [TeamType::Rooms, TeamType::People] {
+            self.listeners.ask_all_again(core, team_type, step);
+        }
     }
 
     /// Acknowledges messages of clients here that the snapshot contains, like any others. The remaining ones are

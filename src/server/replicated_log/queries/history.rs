@@ -11,11 +11,11 @@ use crate::server::chat_state::store::{MessageStore, Read, Seek};
 use crate::server::core::Blocked;
 
 /// Maximum bytes of messages in one page of history, because others wait while it is made.
-const PAGE_BYTES: usize = 32 * 1024;
+pub(super) const PAGE_BYTES: usize = 32 * 1024;
 /// Maximum entries read for one page. Deleted messages count, too.
 const PAGE_PLACES: usize = 1000;
 /// The work of decompressing a block of old messages, in microseconds.
-const UNPACK_WORK: u64 = 100;
+pub(super) const UNPACK_WORK: u64 = 100;
 /// The approximate size of a message in a page without its text, in bytes.
 const PAGE_ENTRY_BYTES: usize = 200;
 
@@ -35,7 +35,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     }
     let asked: HistoryRequest = parse(msg)?;
     engine.must_be_current(session, msg)?;
-    let (mut page, mut bytes, mut places, mut last) = (HistoryPage::default(), 0, 0, 0);
+    let (mut page, mut bytes, mut indexes) = (HistoryPage::default(), 0, Vec::new());
     let (before, mut read) = (asked.before.unwrap_or(Index::MAX), 0);
     // Not what an earlier owner of the name has said.
     let since = match partners(&msg.room_id) {
@@ -49,12 +49,12 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         if seq >= before {
             return false;
         }
-        if bytes >= PAGE_BYTES || places >= PAGE_PLACES {
+        if bytes >= PAGE_BYTES || indexes.len() >= PAGE_PLACES {
             // There is at least one more.
-            page.next = Some(last);
+            page.next = indexes.last().copied();
             return false;
         }
-        (places, last) = (places + 1, seq);
+        indexes.push(seq);
         let Some(said) = said else { return true };
         bytes += said.content.text().len() + PAGE_ENTRY_BYTES;
         page.messages.push(as_shown(&said));
@@ -63,17 +63,19 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     paged.map_err(|_| engine.wait_as_current(request))?;
     let start = engine.history_start([&msg.room_id], since);
     page.starts = start.filter(|start| asked.after.is_none() && start.until >= asked.since);
-    request.send(&request.answer(core, &page).in_room(&msg.room_id));
+    let answer = request.answer(core, &page).in_room(&msg.room_id).to_frame();
+    let all = indexes.iter().map(|seq| (&*msg.room_id, *seq));
+    engine.send_with_details(request, &answer, all).map_err(|_| engine.wait_as_current(request))?;
     core.charge_bytes(conn, bytes.max(read).saturating_sub(PAGE_BYTES), step);
     // Reading deleted messages costs work as well, and so does decompressing old ones.
-    core.charge_told(conn, places, step);
+    core.charge_told(conn, indexes.len(), step);
     core.charge(conn, UNPACK_WORK, step);
     Ok(())
 }
 
 impl LogEngine {
     /// Makes `request` wait for a block. It needs no second read index then.
-    fn wait_as_current(&mut self, request: Request) -> Blocked {
+    pub(super) fn wait_as_current(&mut self, request: Request) -> Blocked {
         self.reads
             .waiting
             .insert((request.session.into(), request.msg.room_id.clone()), (0, Some(0)));

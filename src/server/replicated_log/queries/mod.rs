@@ -10,12 +10,15 @@ use crate::server::consensus::LogReplica;
 use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::engine::{Engine, Reader};
 
+pub(super) mod account_rooms;
 pub(super) mod feeds;
 pub(super) mod history;
+pub(super) mod people;
 mod private;
 pub(super) mod replay;
 pub(super) mod search;
 pub(super) mod stats;
+pub(super) mod thread;
 
 /// The requests that wait for a read index.
 #[derive(Debug, Default)]

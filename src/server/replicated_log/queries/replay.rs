@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use crate::domain::stamped_chat::{deleted, shown_entry};
-use crate::domain::{Frame, Index};
+use crate::domain::{Frame, Index, Message};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::chat_state::store::{MessageStore, Read, RoomEntry, Seek};
+use crate::server::chat_state::store::{Item, MessageStore, Read, Seek};
 
 /// To tell of a deletion, a block is decompressed. That costs as much as sending this many bytes.
 const DELETION_BYTES: usize = 16 * 1024;
@@ -40,6 +40,8 @@ pub(crate) struct Entries<'a> {
     pub(super) unpacked_bytes: usize,
     /// Whether the next entry waits for a block.
     pub(super) has_missed: bool,
+    /// Whether the client accepts UPDATE.
+    has_updates: bool,
 }
 
 impl<'a> Entries<'a> {
@@ -47,9 +49,15 @@ impl<'a> Entries<'a> {
         storage: &'a ReplicatedStorage,
         rooms: impl Iterator<Item = &'a String>,
         replay: &OrderedReplay,
+        has_updates: bool,
     ) -> Self {
-        let mut entries =
-            Self { storage, next: BTreeSet::new(), unpacked_bytes: 0, has_missed: false };
+        let mut entries = Self {
+            storage,
+            next: BTreeSet::new(),
+            unpacked_bytes: 0,
+            has_missed: false,
+            has_updates,
+        };
         rooms.for_each(|room_id| entries.push(room_id, replay));
         entries
     }
@@ -69,16 +77,14 @@ impl<'a> Entries<'a> {
         }
     }
 
-    /// Reads the next entry. Returns `Some(None)` if the session is not sent this one, and `None` at the end, or if a block is missed.
-    #[expect(clippy::option_option, reason = "the end differs from an entry that is not sent")]
-    pub(crate) fn read(&mut self, replay: &mut OrderedReplay) -> Option<Option<Frame>> {
+    /// Reads the next entry. Returns what the session is sent for it, which may be nothing; `None` at the end, or if a block is missed.
+    pub(crate) fn read(&mut self, replay: &mut OrderedReplay) -> Option<Vec<Frame>> {
         let read = self.try_read(replay);
         self.has_missed = read.is_err();
         read.ok()?
     }
 
-    #[expect(clippy::option_option, reason = "as above")]
-    fn try_read(&mut self, replay: &mut OrderedReplay) -> Read<Option<Option<Frame>>> {
+    fn try_read(&mut self, replay: &mut OrderedReplay) -> Read<Option<Vec<Frame>>> {
         let store = self.storage.history();
         while let Some(&(least, room_id)) = self.next.first() {
             // Skipped deletions cost nothing, however many there are.
@@ -110,27 +116,32 @@ impl<'a> Entries<'a> {
     }
 
     /// What the session of `replay` is sent for `entry` of `room_id`.
-    fn frame_of(
-        &mut self,
-        room_id: &str,
-        entry: RoomEntry,
-        replay: &OrderedReplay,
-    ) -> Read<Option<Frame>> {
-        if !replay.tells(entry) {
-            return Ok(None);
+    fn frame_of(&mut self, room_id: &str, entry: Item, replay: &OrderedReplay) -> Read<Vec<Frame>> {
+        let (storage, about) = (self.storage, entry.about());
+        if !replay.tells(entry) || !self.has_updates && matches!(entry, Item::Change { .. }) {
+            return Ok(Vec::new());
         }
-        let found = self.storage.message(room_id, entry.about())?;
-        if entry.about() != entry.seq() {
-            // The deleted message is far from the ones around this entry.
+        if about != entry.seq() {
+            // The changed message is far from the ones around this entry.
             self.unpacked_bytes = DELETION_BYTES;
         }
-        Ok(found.map(|it| {
+        if let Item::Change { seq, of } = entry {
+            return Ok(storage
+                .update_by(room_id, of, seq)?
+                .iter()
+                .map(Message::to_frame)
+                .collect());
+        }
+        let updates =
+            if self.has_updates { storage.updates_before(room_id, about)? } else { Vec::new() };
+        let own = storage.message(room_id, about)?.map(|it| {
             if entry.is_message() {
                 shown_entry(&it, it.timestamp)
             } else {
                 deleted(&it, Some(entry.seq()))
             }
-        }))
+        });
+        Ok(updates.iter().map(Message::to_frame).chain(own).collect())
     }
 }
 
@@ -145,13 +156,15 @@ impl OrderedReplay {
         self.after == 0 && last <= self.known
     }
 
-    /// Whether a session is sent `place`: each message, and the deletion of each message that it may have.
-    fn tells(&self, place: RoomEntry) -> bool {
+    /// Whether a session is sent `place`: each message, and each deletion or change of a message that it may have.
+    fn tells(&self, place: Item) -> bool {
         match place {
-            RoomEntry::Message(_) => true,
+            Item::Message(_) => true,
             // It was counted as a message, and deleted before it was sent.
-            RoomEntry::Tombstone { by, .. } => by > self.known,
-            RoomEntry::Deletion { seq, of } => seq > self.known || of <= self.after,
+            Item::Tombstone { by, .. } => by > self.known,
+            Item::Deletion { seq, of } | Item::Change { seq, of } => {
+                seq > self.known || of <= self.after
+            }
         }
     }
 

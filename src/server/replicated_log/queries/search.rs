@@ -27,8 +27,7 @@ use crate::error::RequestError;
 use crate::fairness::source_of;
 use crate::network::ConnId;
 use crate::search::Query;
-use crate::server::chat_state::RoomEntry;
-use crate::server::chat_state::store::{End, MessageStore, Read, Seek};
+use crate::server::chat_state::store::{End, MessageStore, Read};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Handled, Request};
 use crate::server::engine::{Engine, Reader};
@@ -108,10 +107,9 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     };
     let is_readable = |found: &Message| {
         let (room_id, seq) = (&found.room_id, found.seq.unwrap_or(0));
-        let entry =
-            engine.storage.history().seek(room_id, Seek::Entry { after: seq.saturating_sub(1) })?;
+        // It may have been deleted or edited since.
         Ok(seq > engine.searchable_after(core, session, room_id)
-            && entry == Some(RoomEntry::Message(seq)))
+            && engine.storage.message(room_id, seq)?.is_some_and(|it| it.content == found.content))
     };
     // A vector first, so that all missing blocks are read at once.
     let readable: Vec<Read<bool>> = page.messages.iter().map(is_readable).collect();
@@ -119,13 +117,17 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         engine.searches.pages.insert(conn, Some(page));
         return Err(engine.blocks.wait(request));
     }
-    engine.searches.pages.remove(&conn);
     let found = page.messages.into_iter().zip(page.marks).zip(readable);
     (page.messages, page.marks) =
         found.filter_map(|(found, is_readable)| (is_readable == Ok(true)).then_some(found)).unzip();
     let answer = Message::new(MessageType::History, core.server_id.as_str());
     let frame = search_frame(&answer.with_id(&msg.message_id).with_content(&page));
-    step.cm.send_to_conn(conn, &frame);
+    let all = page.messages.iter().map(|it| (&*it.room_id, it.seq.unwrap_or(0)));
+    if engine.send_with_details(request, &frame, all).is_err() {
+        engine.searches.pages.insert(conn, Some(page));
+        return Err(engine.blocks.wait(request));
+    }
+    engine.searches.pages.remove(&conn);
     core.charge_told(conn, page.messages.len(), step);
     core.charge_bytes(conn, frame.len(), step);
     Ok(())

@@ -94,7 +94,7 @@ impl LogEngine {
             }
             self.erase_next(core, step);
             self.start_chain_if_lost(core, step);
-            self.convert_when_due(core, step);
+            self.convert_when_due(step);
         }
         self.read_next_blocks(step);
         if is_due(&mut self.upkeep.correct_at, LOOK_INTERVAL, step.now) {

@@ -15,6 +15,7 @@ mod private;
 mod races;
 mod raft;
 mod search;
+mod teams;
 mod three;
 
 use crate::domain::content::{

@@ -1,9 +1,9 @@
 //! What the `indexer` reads from the store. Each function takes a bounded time, because the node is locked meanwhile.
 
-use crate::domain::Index;
+use crate::domain::content::Cause;
+use crate::domain::{Index, MessageType};
 use crate::search::index::{Origin, Part, Progress};
-use crate::server::chat_state::RoomEntry;
-use crate::server::chat_state::store::{Key, MessageStore, Read, Rooms, Seek};
+use crate::server::chat_state::store::{Item, Key, MessageStore, Read, Rooms, Seek};
 
 /// The most rooms, or entries of a room, that are read at once.
 pub(super) const READ_MAX: usize = 256;
@@ -42,13 +42,19 @@ pub(super) fn next_part(
             break;
         }
         match entry {
-            RoomEntry::Message(seq) => {
+            Item::Message(seq) => {
                 let found = store.find(room_id, Key::Index(seq))?.pop();
                 bytes += found.as_ref().map_or(0, |msg| msg.content.text().len());
                 part.messages.extend(found.map(|msg| (seq, msg)));
             }
-            RoomEntry::Deletion { of, .. } => part.deleted.push(of),
-            RoomEntry::Tombstone { .. } => {}
+            Item::Deletion { of, .. } => part.deleted.push(of),
+            Item::Change { seq, of } if store.details(room_id, seq)?.cause == Some(Cause::Edit) => {
+                let found = store.find(room_id, Key::Index(of))?.pop();
+                let found = found.filter(|msg| msg.message_type == MessageType::Chat);
+                bytes += found.as_ref().map_or(0, |msg| msg.content.text().len());
+                part.edited.extend(found.map(|msg| (of, msg)));
+            }
+            Item::Tombstone { .. } | Item::Change { .. } => {}
         }
         (after, last) = (entry.seq(), Some(entry.seq()));
         if bytes >= READ_BYTES_MAX {
@@ -69,7 +75,7 @@ pub(super) fn origin_at(
     let entry = store.seek(room_id, Seek::Entry { after: seq.saturating_sub(1) })?;
     let stamp = match entry.filter(|entry| entry.seq() == seq) {
         None => None,
-        Some(RoomEntry::Deletion { of, .. }) => Some(of),
+        Some(Item::Deletion { of, .. } | Item::Change { of, .. }) => Some(of),
         Some(_) => {
             store.find(room_id, Key::WithoutText(seq))?.pop().map(|it| it.timestamp.unwrap_or(0))
         }

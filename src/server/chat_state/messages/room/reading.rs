@@ -1,7 +1,7 @@
 //! The questions to a room. Each reads only the blocks whose numbers do not answer it: mostly one.
 
-use super::super::block::entry_of;
-use super::super::{Following, Key, Read, RoomEntry, Seek};
+use super::super::block::{Head, entry_of};
+use super::super::{Details, Following, Item, Key, Read, Seek};
 use super::Room;
 use crate::domain::{Index, Message};
 use crate::server::packed::{Row, Rows};
@@ -22,11 +22,15 @@ impl Room {
         &self,
         at: usize,
         after: Index,
-        is_wanted: impl Fn(&RoomEntry) -> bool,
-    ) -> Read<Option<RoomEntry>> {
+        is_wanted: impl Fn(&Item) -> bool,
+    ) -> Read<Option<Item>> {
         let head = self.head(at);
-        let first = RoomEntry::Message(head.first);
-        if after < head.first && head.tombstones == 0 && head.deletions == 0 && is_wanted(&first) {
+        let first = Item::Message(head.first);
+        if after < head.first
+            && head.tombstones == 0
+            && head.last_deletion == 0
+            && is_wanted(&first)
+        {
             return Ok(Some(first));
         }
         Ok(self
@@ -37,7 +41,7 @@ impl Room {
     }
 
     /// See [`MessageStore::seek`](super::super::MessageStore::seek).
-    pub(in super::super) fn seek(&self, seek: Seek) -> Read<Option<RoomEntry>> {
+    pub(in super::super) fn seek(&self, seek: Seek) -> Read<Option<Item>> {
         let after = match seek {
             Seek::Entry { after } | Seek::Message { after } => after,
             Seek::Last { count, before } => return self.first_of_last_before_index(count, before),
@@ -51,11 +55,7 @@ impl Room {
         Ok(None)
     }
 
-    fn first_of_last_before_index(
-        &self,
-        mut count: usize,
-        before: Index,
-    ) -> Read<Option<RoomEntry>> {
+    fn first_of_last_before_index(&self, mut count: usize, before: Index) -> Read<Option<Item>> {
         let Some(last) = before.checked_sub(1).filter(|_| count > 0) else {
             return self.seek(Seek::Entry { after: before.saturating_sub(1) });
         };
@@ -72,7 +72,7 @@ impl Room {
             let rows = self.rows(at)?;
             let entries =
                 rows.iter_from(0).take_while(|row| row.seq <= last).map(|it| entry_of(&it));
-            let said: Vec<RoomEntry> = entries.filter(|entry| entry.is_message()).collect();
+            let said: Vec<Item> = entries.filter(|entry| entry.is_message()).collect();
             match said.len().checked_sub(count) {
                 Some(first) => return Ok(said.get(first).copied()),
                 None => count -= said.len(),
@@ -84,7 +84,7 @@ impl Room {
     /// See [`MessageStore::would_discard`](super::super::MessageStore::would_discard).
     pub(in super::super) fn would_discard(&self, after: Index, up_to: Index) -> bool {
         self.parts_after(after).filter(|at| self.head(*at).loses(up_to)).any(|at| {
-            let is_lost = |entry: &RoomEntry| entry.about() <= up_to;
+            let is_lost = |entry: &Item| entry.about() <= up_to;
             self.head(at).last <= up_to || self.first_in(at, after, is_lost) != Ok(None)
         })
     }
@@ -109,21 +109,29 @@ impl Room {
                 amount = amount.plus(self.head(at).amount());
                 continue;
             }
+            let mut rest = Head::default();
             for row in self.rows(at)?.iter_from(after.saturating_add(1)) {
-                match entry_of(&row) {
-                    RoomEntry::Message(_) => amount.messages += 1,
-                    RoomEntry::Tombstone { .. } => amount.tombstones += 1,
-                    RoomEntry::Deletion { .. } => amount.deletions += 1,
-                }
+                rest.add(entry_of(&row), row.ms, "", row.details);
             }
+            amount = amount.plus(rest.amount());
         }
         // Each tombstone is followed by its deletion: neither is news.
         let news = amount.messages + amount.deletions.saturating_sub(amount.tombstones);
-        Ok(Following { entries: amount.entries(), messages: amount.messages, news })
+        let (messages, unread) = (amount.messages, amount.messages.saturating_sub(amount.quiet));
+        Ok(Following { entries: amount.entries(), changes: amount.changes, messages, unread, news })
+    }
+
+    /// The details of the entry at the index `seq`. A reply whose root was discarded is an ordinary message.
+    pub(in super::super) fn details(&self, seq: Index) -> Read<Details> {
+        let Some(at) = self.part_of(seq) else { return Ok(Details::default()) };
+        let rows = self.rows(at)?;
+        let row = rows.iter_from(seq).next().filter(|row| row.seq == seq);
+        let details = row.map(|row| Details::of_bytes(row.details)).unwrap_or_default();
+        Ok(Details { thread: details.thread.filter(|root| *root > self.forgotten), ..details })
     }
 
     /// The message or tombstone at the index `seq`.
-    fn at_index(&self, seq: Index, has_text: bool) -> Read<Option<Message>> {
+    pub(super) fn at_index(&self, seq: Index, has_text: bool) -> Read<Option<Message>> {
         let Some(at) = self.part_of(seq) else { return Ok(None) };
         Ok(self
             .rows(at)?

@@ -1,0 +1,97 @@
+//! What a row of the history has besides its message: its thread, its reactions, and that it was edited.
+//!
+//! ```text
+//!   12 "hello, world" {replies: [15], reactions: 🎉 bob}    15 "me too" {thread: 12}    16 change of 12 {edit}    17 change of 12 {react}
+//! ```
+//!
+//! An edit, a reaction and a reply make the block of their target anew, as a deletion does. So a message is read with all its details, and
+//! a former text is erased like a deleted one. The rows of the changes tell a client that returns which messages to read again.
+
+use serde::{Deserialize, Serialize};
+
+use crate::domain::Index;
+use crate::domain::content::{Cause, Reaction, Update};
+
+/// In a row, the details are this byte or 0, and then JSON. So blocks count their unread messages without parsing.
+const QUIET: u8 = 1;
+
+/// The details of a row. Most rows have none.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Details {
+    /// For a reply: the index of its root.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) thread: Option<Index>,
+    /// For a root: the indexes of its replies.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) replies: Vec<Index>,
+    /// The first users who have replied.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) repliers: Vec<String>,
+    /// The first accounts that the root or a reply has mentioned by name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) mentioned: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) last_reply_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) edited_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) reactions: Vec<Reaction>,
+    /// For the row of a change, which has nothing else.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) cause: Option<Cause>,
+}
+
+impl Details {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The details that a row has as `bytes`.
+    pub(super) fn of_bytes(bytes: &[u8]) -> Self {
+        bytes.get(1..).and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default()
+    }
+
+    /// Their form in a row; empty if there are none.
+    pub(super) fn to_bytes(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        if !self.is_empty() {
+            bytes.push(if self.thread.is_some() { QUIET } else { 0 });
+            serde_json::to_writer(&mut bytes, self).expect("details serialise");
+        }
+        bytes
+    }
+
+    /// Whether a message with these `bytes` of details never counts as unread in its room.
+    pub(super) fn are_quiet(bytes: &[u8]) -> bool {
+        bytes.first() == Some(&QUIET)
+    }
+
+    /// What a tombstone keeps: its thread.
+    pub(super) fn of_tombstone(self) -> Self {
+        Self { edited_ms: None, reactions: Vec::new(), ..self }
+    }
+
+    /// The reply at `seq` was deleted.
+    pub(super) fn remove_reply(&mut self, seq: Index) {
+        self.replies.retain(|reply| *reply != seq);
+        if self.replies.is_empty() {
+            (self.repliers, self.mentioned, self.last_reply_ms) = Default::default();
+        }
+    }
+
+    /// What clients are told.
+    pub(super) fn to_update(&self) -> Update {
+        let Self { thread, repliers, last_reply_ms, edited_ms, reactions, .. } = self.clone();
+        let replies = self.replies.len() as u64;
+        Update {
+            thread,
+            replies,
+            repliers,
+            last_reply_ms,
+            edited_ms,
+            reactions,
+            ..Update::default()
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! CREATE and INVITE: private rooms that members make, and groups.
+//!
+//! A *group* is a conversation of three or more. It is a private room whose name the servers choose, and whose members do not change. So
+//! clients that know only rooms can join it. Unlike other private rooms it has no moderator, and admins do not read it.
+
+use std::collections::BTreeSet;
+
+use super::rooms::Noted;
+use super::{Access, Refusal, ReplicatedStorage};
+use crate::domain::content::{Create, InboxItem, Invite, Reason, Role};
+use crate::domain::{Index, Message};
+
+/// The accounts that `entry`, a CREATE, names, and its sender.
+pub(crate) fn members_of(entry: &Message) -> BTreeSet<String> {
+    let named = entry.content.parse::<Create>().unwrap_or_default().members;
+    named.into_iter().map(String::from).chain([entry.sender_id.clone()]).collect()
+}
+
+impl ReplicatedStorage {
+    /// Applies the CREATE at `seq`.
+    pub(super) fn create(&mut self, entry: &Message, seq: Index, id: &str) -> Noted {
+        if self.account_of(id).1 < Some(Role::Member) {
+            return Err(Refusal::NotAllowed);
+        }
+        let members = members_of(entry);
+        members.iter().try_for_each(|user| self.must_be_invitable(user))?;
+        let is_free = |name: &String| !self.has_room(name) && !self.access.contains_key(name);
+        if entry.room_id.is_empty() {
+            let known = self.group_of(&members).cloned();
+            let room_id =
+                known.or_else(|| (seq..=Index::MAX).map(|it| format!("group-{it}")).find(is_free));
+            let room_id = room_id.ok_or(Refusal::NameInUse)?;
+            if !self.access.contains_key(&room_id) {
+                self.found_room(&room_id, Access::created(members, true), None);
+            }
+            // The others see it with its first message.
+            self.add_to_list(&entry.sender_id, &room_id, seq);
+        } else if is_free(&entry.room_id) {
+            self.found_room(
+                &entry.room_id,
+                Access::created(members.clone(), false),
+                Some(&entry.sender_id),
+            );
+            members.iter().for_each(|user| self.tell_invited(user, &entry.room_id, entry));
+        } else {
+            return Err(Refusal::NameInUse);
+        }
+        Ok(true)
+    }
+
+    /// Makes `room_id` anew, without the rules of an earlier room with this name.
+    fn found_room(&mut self, room_id: &str, access: Access, moderator: Option<&String>) {
+        let seq = self.applied;
+        self.access.insert(room_id.into(), access);
+        self.notes.rooms.remove(room_id);
+        self.change_rules(room_id, |rules| {
+            rules.moderators.extend(moderator.map(|it| (it.clone(), seq)))
+        });
+    }
+
+    /// Applies an INVITE.
+    pub(super) fn invite(&mut self, entry: &Message, id: &str) -> Noted {
+        let Ok(Invite { user, remove }) = entry.content.parse() else { return Ok(false) };
+        let (room_id, is_private) = (&entry.room_id, !self.may_read("", &entry.room_id));
+        let may_invite = self.account_of(id).1 >= Some(Role::Member)
+            && self.may_read(id, room_id)
+            && (!is_private || self.moderates(id, room_id));
+        if !may_invite || remove && !(is_private && self.may_shut_out(id, &user, room_id)) {
+            return Err(Refusal::NotAllowed);
+        }
+        if is_private && !remove {
+            self.must_be_invitable(&user)?;
+        } else if !self.accounts.contains_key(&*user) {
+            return Err(Refusal::NoAccount);
+        }
+        if let Some(access) = self.access.get_mut(room_id).filter(|_| is_private) {
+            access.shut_out(&user);
+            access.invited.extend((!remove).then(|| user.to_string()));
+        }
+        if remove {
+            self.unfollow(&user, room_id);
+        } else {
+            self.tell_invited(&user, room_id, entry);
+        }
+        Ok(true)
+    }
+
+    /// Refuses a `user` that cannot be in a private room.
+    fn must_be_invitable(&self, user: &str) -> Result<(), Refusal> {
+        let role = self.accounts.get(user).ok_or(Refusal::NoAccount)?.role;
+        if role < Role::Member { Err(Refusal::NotAllowed) } else { Ok(()) }
+    }
+
+    /// Puts `room_id` on the list of `user`, and the invitation by `entry` into its inbox, unless it follows the room already.
+    pub(super) fn tell_invited(&mut self, user: &str, room_id: &str, entry: &Message) {
+        if self.add_to_list(user, room_id, self.applied) {
+            let (room_id, reason) = (room_id.into(), Reason::Invitation);
+            self.add_to_inbox(user, &InboxItem { room_id, reason, ..self.item_of(entry, None) });
+        }
+    }
+
+    /// The group of exactly these `members`.
+    pub(crate) fn group_of(&self, members: &BTreeSet<String>) -> Option<&String> {
+        self.access.keys().find(|room_id| self.group_members(room_id) == Some(members))
+    }
+}

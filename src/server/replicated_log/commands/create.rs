@@ -1,0 +1,54 @@
+//! CREATE: an account makes a private room, or finds or makes a group.
+
+use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step, invite};
+use crate::domain::RequestError;
+use crate::domain::content::Create;
+use crate::domain::request_checks::{check_id, check_name, invalid, parse};
+use crate::server::chat_state::{Refusal, members_of};
+use crate::server::core::Request;
+use crate::server::replicated_log::pipeline::refused;
+
+/// The most members of a group, and the most first members of a private room.
+const MEMBERS_MAX: usize = 50;
+
+pub(super) const HANDLER: Handler = Handler { request, tell: invite::tell, answer, ..PLAIN };
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { session, msg, .. } = request;
+    check_id(msg)?;
+    engine.must_have_account(request)?;
+    let entry = request.entry(&parse::<Create>(msg)?).in_room(&msg.room_id);
+    let (members, is_group) = (members_of(&entry), msg.room_id.is_empty());
+    if members.len() > MEMBERS_MAX || is_group && members.len() < 3 {
+        let reason = format!(
+            "a group has 3 to {MEMBERS_MAX} members, and a new room at most {MEMBERS_MAX}; INVITE adds more to a room"
+        );
+        return Err(invalid(msg, &reason).into());
+    }
+    let is_new = !engine.storage.contains(session, &msg.message_id)
+        && !(is_group && engine.storage.group_of(&members).is_some());
+    let most = core.config.limits.rooms_max;
+    if is_new && !engine.storage.has_space_for_access_list(&msg.room_id, most) {
+        let reason = format!("there are {most} private rooms and groups (--rooms-max)");
+        return Err(
+            RequestError::LimitReached { message_id: msg.message_id.clone(), reason }.into()
+        );
+    }
+    if is_new && !is_group {
+        check_name(msg, "room name", &msg.room_id)?;
+        if engine.is_used(core, &msg.room_id) {
+            return Err(refused(Refusal::NameInUse, &msg.message_id, msg).into());
+        }
+    }
+    engine.submit_note(core, request, entry, core.presence.count_users())
+}
+
+/// The ACK names the room.
+fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
+    let entry = &answer.entry;
+    if answer.is_connected(core) && !answer.refuse(core, &entry.message_id, step) {
+        let group = entry.room_id.is_empty().then(|| engine.storage.group_of(&members_of(entry)));
+        let ack = core.ack(entry).in_room(group.flatten().unwrap_or(&entry.room_id));
+        step.cm.send_to_conn(answer.conn, &ack.to_frame());
+    }
+}

@@ -1,0 +1,53 @@
+//! EDIT: the sender of a message replaces its text. Whether it is the sender is decided when the entry is applied.
+
+use serde::Serialize;
+
+use super::{Applied, Committed, Core, Handled, Handler, LogEngine, PLAIN};
+use crate::domain::Index;
+use crate::domain::content::Edit;
+use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::server::chat_state::revisions::target_of;
+use crate::server::core::Request;
+use crate::server::core::limits::REWRITE_WORK;
+
+pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let edit: Edit = parse(request.msg)?;
+    if edit.text.trim().is_empty() {
+        return Err(invalid(request.msg, "the text is empty; DELETE removes a message").into());
+    }
+    engine.change_message(core, request, edit.index, &edit)
+}
+
+impl LogEngine {
+    /// Submits `change` of the message at `index` in the request's room.
+    pub(super) fn change_message(
+        &mut self,
+        core: &mut Core,
+        request: Request,
+        index: Index,
+        change: &impl Serialize,
+    ) -> Handled {
+        check_id(request.msg)?;
+        self.must_be_in(core, request)?;
+        self.storage
+            .must_have_target(&request.msg.room_id, index)
+            .map_err(|_| self.blocks.wait(request))?;
+        self.change_room(core, request, change)?;
+        core.charge(request.conn, REWRITE_WORK, request.step);
+        Ok(())
+    }
+}
+
+/// Tells the room the details of the message that an EDIT or a REACT has changed.
+pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    let entry = done.entry;
+    if done.applied == Applied::Noted
+        && let Some((of, seq)) = target_of(entry).zip(entry.seq)
+        // Its block was just made, and is in memory.
+        && let Ok(update) = engine.storage.update_by(&entry.room_id, of, seq)
+    {
+        done.send_updates(engine, core, update);
+    }
+}

@@ -1,0 +1,22 @@
+//! INVITE: a member puts a room on the list of another account, and a moderator lets it into a private room, or shuts it out.
+
+use super::{Applied, Committed, Core, Handled, Handler, LogEngine, PLAIN};
+use crate::domain::content::Invite;
+use crate::domain::request_checks::parse;
+use crate::server::core::Request;
+
+pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    request.must_be_of_member(core)?;
+    let entry = request.entry(&parse::<Invite>(request.msg)?).in_room(&request.msg.room_id);
+    // Each server then checks all its clients.
+    engine.submit_note(core, request, entry, core.presence.count_users())
+}
+
+/// Disconnects the clients that are in a room which they may no longer read.
+pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    if done.applied == Applied::Noted {
+        engine.end_invalid_sessions(core, done.step);
+    }
+}

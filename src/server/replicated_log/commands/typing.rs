@@ -1,0 +1,36 @@
+//! TYPING: a member is typing. Its server tells the other servers directly, because the notice is useless a few seconds later.
+
+use super::{Core, Handled, Handler, LogEngine, PLAIN, Step};
+use crate::domain::content::Typing;
+use crate::domain::request_checks::parse;
+use crate::domain::{Message, TeamType};
+use crate::server::core::Request;
+use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
+use crate::server::replicated_log::pipeline::not_allowed;
+
+pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, session, user, msg, step } = request;
+    engine.must_be_in(core, request)?;
+    if !engine.storage.may_speak(session, user, &msg.room_id) {
+        return Err(not_allowed(msg.message_id.clone()).into());
+    }
+    let notice = Message::team(TeamType::Typing, user).in_room(&msg.room_id);
+    let notice = notice.with_content(&parse::<Typing>(msg)?);
+    step.cm.broadcast_to_all(&notice);
+    engine.show_typing(core, &notice, step);
+    let told = core.presence.count_sessions_in(&msg.room_id) as u64;
+    core.charge(conn, REQUEST_WORK + told * NOTICE_WORK, step);
+    Ok(())
+}
+
+impl LogEngine {
+    /// Sends `notice` to the other users here that are in its room.
+    pub(crate) fn show_typing(&self, core: &Core, notice: &Message, step: &Step) {
+        let own = core.conns_of(core.presence.sessions_of(&notice.sender_id));
+        let others =
+            self.conns_in(core, &notice.room_id).into_iter().filter(|it| !own.contains(it));
+        self.listeners.send(others, notice, step);
+    }
+}

@@ -1,0 +1,85 @@
+//! The notices that a client gets only if it has [asked for them](Accepts): UPDATE, TYPING, ROOMS and PEOPLE.
+
+use std::collections::BTreeMap;
+
+use super::LogEngine;
+use crate::domain::content::Accepts;
+use crate::domain::{Frame, Index, Message, TeamType};
+use crate::network::ConnId;
+use crate::server::chat_state::store::Read;
+use crate::server::core::{Core, Request};
+use crate::server::step::Step;
+
+/// The connections that accept some of these notices.
+#[derive(Debug, Default)]
+pub(super) struct Listeners(BTreeMap<ConnId, Vec<TeamType>>);
+
+impl Listeners {
+    /// Notes what the CLIENT_JOIN `request` accepts.
+    pub(super) fn add(&mut self, request: Request) {
+        let Accepts { accepts } = request.msg.content.parse().unwrap_or_default();
+        let is_named = |it: &&TeamType| accepts.iter().any(|name| name == it.as_str());
+        if !accepts.is_empty() {
+            self.0.insert(request.conn, TeamType::ALL.iter().filter(is_named).copied().collect());
+        }
+    }
+
+    /// `conn` has ended.
+    pub(super) fn forget(&mut self, conn: ConnId) {
+        self.0.remove(&conn);
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn accepts(&self, conn: ConnId, team_type: TeamType) -> bool {
+        self.0.get(&conn).is_some_and(|accepted| accepted.contains(&team_type))
+    }
+
+    /// Sends `notice` to those of `conns` that accept its type.
+    pub(super) fn send(
+        &self,
+        conns: impl IntoIterator<Item = ConnId>,
+        notice: &Message,
+        step: &Step,
+    ) {
+        let (Some(team_type), mut frame) = (notice.team_type(), None::<Frame>) else { return };
+        for conn in conns.into_iter().filter(|conn| self.accepts(*conn, team_type)) {
+            step.cm.send_to_conn(conn, frame.get_or_insert_with(|| notice.to_frame()));
+        }
+    }
+
+    /// Tells all clients that the answer to a question of `team_type` has changed.
+    pub(super) fn ask_all_again(&self, core: &Core, team_type: TeamType, step: &Step) {
+        self.send(self.0.keys().copied(), &Message::team(team_type, core.server_id.as_str()), step);
+    }
+}
+
+impl LogEngine {
+    /// Tells the clients of accounts whose rooms or inbox the applied entries have changed.
+    pub(super) fn tell_changed_accounts(&mut self, core: &Core, step: &Step) {
+        for user in self.storage.take_changed_accounts() {
+            let notice = Message::team(TeamType::Rooms, core.server_id.as_str());
+            self.listeners.send(core.conns_of(core.presence.sessions_of(&user)), &notice, step);
+        }
+    }
+
+    /// Sends `request` its `answer`, and before that the details of the messages that this has, each given by room and index.
+    pub(super) fn send_with_details<'a>(
+        &self,
+        request: Request,
+        answer: &Frame,
+        messages: impl IntoIterator<Item = (&'a str, Index)>,
+    ) -> Read<()> {
+        let Request { conn, step, .. } = request;
+        let wanted = self.listeners.accepts(conn, TeamType::Update).then_some(messages);
+        let updates =
+            wanted.into_iter().flatten().map(|(room_id, at)| self.storage.update_of(room_id, at));
+        for update in updates.collect::<Read<Vec<_>>>()?.into_iter().flatten() {
+            step.cm.send_to_conn(conn, &update.to_frame());
+        }
+        step.cm.send_to_conn(conn, answer);
+        Ok(())
+    }
+}

@@ -1,0 +1,101 @@
+//! ROOMS and INBOX: the rooms of an account with what is unread there, and what concerns it.
+//!
+//! Neither waits for a read index: a client asks after its login was applied here, and is told when to ask again.
+
+use std::collections::BTreeSet;
+
+use super::history::{PAGE_BYTES, UNPACK_WORK};
+use super::{Core, Handled, LogEngine, Request};
+use crate::domain::content::{InboxItem, InboxPage, InboxRequest, Reason, RoomList};
+use crate::domain::ids::{partner, partners};
+use crate::domain::request_checks::parse;
+use crate::domain::stamped_chat::as_shown;
+use crate::server::chat_state::store::Read;
+use crate::server::core::status::{first_page, rooms_after};
+use crate::server::engine::{Engine, Reader};
+use crate::server::replicated_log::pipeline::not_allowed;
+
+/// The most rooms of a page. Each may need a block of the history.
+const PAGE_ROOMS: usize = 100;
+/// The most items of a page.
+const PAGE_ITEMS: usize = 20;
+/// The work of counting what is unread in a room, in microseconds.
+const COUNT_WORK: u64 = 30;
+
+pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, session, user, msg, step } = request;
+    engine.must_have_account(request)?;
+    let (storage, after) = (&engine.storage, rooms_after(msg)?);
+    let unread: Vec<&InboxItem> = engine.inbox(core, request).filter(|it| !it.is_read).collect();
+    let names: BTreeSet<&String> = if msg.room_id.is_empty() {
+        storage.listed_rooms(session).chain(unread.iter().map(|item| &item.room_id)).collect()
+    } else if partner(&msg.room_id, user).is_some()
+        || engine.may_know(core, Reader::Session(session), &msg.room_id)
+    {
+        [&msg.room_id].into()
+    } else {
+        return Err(not_allowed(msg.message_id.clone()).into());
+    };
+    let (names, has_more) = first_page(names.into_iter().filter(|it| **it > after), PAGE_ROOMS);
+    // A vector first, so that all missing blocks are read at once.
+    let rooms: Vec<_> = names.iter().map(|it| storage.listed_room(session, it, &unread)).collect();
+    let next = names.last().filter(|_| has_more).map(|name| (*name).clone());
+    let Ok(mut rooms) = rooms.into_iter().collect::<Read<Vec<_>>>() else {
+        return Err(engine.blocks.wait(request));
+    };
+    if let [room] = &mut rooms[..]
+        && !msg.room_id.is_empty()
+        && partners(&msg.room_id).is_none()
+    {
+        room.invited = storage.invited(&msg.room_id);
+    }
+    core.charge(conn, (1 + rooms.len() as u64) * COUNT_WORK, step);
+    request.send(&request.answer(core, &RoomList { rooms, next }).in_room(&msg.room_id));
+    Ok(())
+}
+
+pub(crate) fn inbox(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    engine.must_have_account(request)?;
+    let asked: InboxRequest = parse(request.msg)?;
+    let items =
+        engine.inbox(core, request).rev().filter(|it| asked.before.is_none_or(|at| it.index < at));
+    let (items, has_more) = first_page(items, PAGE_ITEMS);
+    let sent = engine.fill(&items, has_more).and_then(|page| {
+        let answer = request.answer(core, &page).to_frame();
+        let all = page.items.iter().map(|item| (&*item.room_id, item.index));
+        engine.send_with_details(request, &answer, all).map(|()| (page.items.len(), answer.len()))
+    });
+    let (count, bytes) = sent.map_err(|_| engine.blocks.wait(request))?;
+    core.charge(request.conn, (1 + count as u64) * UNPACK_WORK, request.step);
+    core.charge_bytes(request.conn, bytes, request.step);
+    Ok(())
+}
+
+impl LogEngine {
+    /// The items of the sender of `request` that it may read now, the oldest first.
+    fn inbox<'a>(
+        &'a self,
+        core: &'a Core,
+        request: Request<'a>,
+    ) -> impl DoubleEndedIterator<Item = &'a InboxItem> {
+        self.storage.inbox(request.user).iter().filter(move |item| match item.reason {
+            Reason::Invitation => self.storage.may_read(request.session, &item.room_id),
+            _ => item.index > self.searchable_after(core, request.session, &item.room_id),
+        })
+    }
+
+    /// The page that begins with `items`, with their messages.
+    fn fill(&self, items: &[&InboxItem], has_more: bool) -> Read<InboxPage> {
+        let (mut page, mut bytes) = (InboxPage::default(), 0);
+        for item in items {
+            if bytes < PAGE_BYTES {
+                let found = self.storage.message(&item.room_id, item.index)?;
+                let message = found.map(|said| Box::new(as_shown(&said)));
+                bytes += message.as_ref().map_or(0, |said| said.content.text().len());
+                page.items.push(InboxItem { message, ..(*item).clone() });
+            }
+        }
+        let has_more = has_more || page.items.len() < items.len();
+        Ok(InboxPage { next: page.items.last().filter(|_| has_more).map(|it| it.index), ..page })
+    }
+}

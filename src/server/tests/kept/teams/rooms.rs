@@ -1,0 +1,131 @@
+//! The rooms and the inbox of an account, private rooms, and groups.
+
+use super::*;
+use crate::domain::content::{ListedRoom, RoomList};
+
+impl Team {
+    /// Each room of `user` as `name unread/mentions/unread replies`.
+    fn counts(&mut self, user: &End) -> Vec<String> {
+        let list: RoomList =
+            serde_json::from_value(self.done(user, "ROOMS", "", json!({}))).unwrap();
+        let count = |it: ListedRoom| {
+            let replies: u64 = it.threads.iter().map(|thread| thread.unread).sum();
+            format!("{} {}/{}/{replies}", it.room_id, it.unread, it.mentions)
+        };
+        list.rooms.into_iter().map(count).collect()
+    }
+}
+
+#[test]
+fn counts_are_right_without_the_history_and_follow_what_was_read() {
+    let mut team = Team::new();
+    let [alice, bob, carol] = team.users.clone();
+    let root = team.say(&bob, "lobby", "lunch?");
+    team.say(&alice, "lobby", "@Bob please, not anna@bob.org or @nobody");
+    assert!(team.take(&bob).contains(&json!({"type": "ROOMS", "sender_id": "n2"})));
+    team.fill(&alice);
+    let reply = team.reply(&alice, "lobby", root, "yes");
+    team.say(&alice, "alice+bob", "psst");
+    team.done(&alice, "JOIN_ROOM", "ops", json!({}));
+    let elsewhere = team.say(&alice, "ops", "ask @bob");
+    assert_eq!(team.counts(&bob), ["alice+bob 1/0/0", "lobby 13/1/1", "ops 0/1/0"]);
+    assert_eq!(team.counts(&carol), ["lobby 14/0/0"]);
+    assert_eq!(team.counts(&alice), ["alice+bob 0/0/0", "lobby 0/0/0"]);
+    let inbox = team.done(&bob, "INBOX", "", json!({}))["items"].clone();
+    assert_eq!(
+        (&inbox[0]["message"]["content"], &inbox[1]["reason"]),
+        (&json!("ask @bob"), &json!("reply"))
+    );
+    team.done(&bob, "READ", "lobby", json!({"until": inbox[0]["ms"]}));
+    let deletion = json!({"target": inbox[0]["message"]["message_id"], "index": elsewhere});
+    team.done(&alice, "DELETE", "ops", deletion);
+    assert_eq!(team.counts(&bob), ["alice+bob 1/0/0", "lobby 0/0/1"]);
+    team.done(&bob, "READ_THREAD", "lobby", json!({"index": root, "up_to": reply}));
+    team.done(&carol, "FOLLOW", "lobby", json!({"remove": true}));
+    assert_eq!(
+        [team.counts(&bob), team.counts(&carol)].concat(),
+        ["alice+bob 1/0/0", "lobby 0/0/0"]
+    );
+    team.check_states();
+}
+
+#[test]
+fn channel_mentions_the_followers_and_here_those_in_the_room_unless_they_have_muted_it() {
+    let mut team = Team::new();
+    let [alice, bob, carol] = team.users.clone();
+    team.done(&bob, "LEAVE_ROOM", "lobby", json!({}));
+    team.say(&alice, "lobby", "@here");
+    team.say(&alice, "lobby", "@channel");
+    assert_eq!([team.counts(&bob), team.counts(&carol)].concat(), ["lobby 2/1/0", "lobby 2/2/0"]);
+    team.done(&carol, "FOLLOW", "lobby", json!({"notify": "nothing"}));
+    team.done(&carol, "FOLLOW", "lobby", json!({}));
+    team.say(&alice, "lobby", "@here @channel");
+    team.say(&alice, "lobby", "@carol");
+    assert_eq!(team.counts(&carol), ["lobby 4/3/0"]);
+    team.check_states();
+}
+
+#[test]
+fn only_its_moderator_lets_others_into_a_private_room_and_they_are_told() {
+    let mut team = Team::new();
+    let [_, bob, carol] = team.users.clone();
+    assert_eq!(team.refused(&bob, "CREATE", "lobby", json!({})), "CHANGE_REFUSED");
+    assert_eq!(
+        team.refused(&bob, "CREATE", "plans", json!({"members": ["eve"]})),
+        "CHANGE_REFUSED"
+    );
+    let create = ("CREATE", "plans", json!({"members": ["carol"]}));
+    for _ in 0..2 {
+        assert!(team.send_as(&bob, "create", create.clone()).iter().any(|it| it["type"] == "ACK"));
+    }
+    assert_eq!(team.counts(&carol), ["lobby 0/0/0", "plans 0/1/0"]);
+    // She comes first, and still does not moderate it.
+    team.done(&carol, "JOIN_ROOM", "plans", json!({}));
+    assert_eq!(team.refused(&carol, "INVITE", "plans", json!({"user": "alice"})), "NOT_ALLOWED");
+    team.done(&bob, "JOIN_ROOM", "plans", json!({}));
+    team.done(&bob, "INVITE", "plans", json!({"user": "alice"}));
+    team.done(&bob, "INVITE", "plans", json!({"user": "carol", "remove": true}));
+    assert!(team.cluster.is_closed(&carol));
+    let room = team.done(&bob, "ROOMS", "plans", json!({}))["rooms"][0].clone();
+    assert_eq!((&room["invited"], &room["private"]), (&json!(["alice", "bob"]), &json!(true)));
+    let carol = team.cluster.connect("n3");
+    team.log_in(&carol, "carol", json!({"secret": Secret::named("carol")}));
+    assert_eq!(team.counts(&carol), ["lobby 0/0/0"]);
+    assert_eq!(team.refused(&carol, "INVITE", "plans", json!({"user": "carol"})), "NOT_A_MEMBER");
+    let guest = team.cluster.member("n1", "eve", "lobby");
+    for kind in ["CREATE", "INVITE", "FOLLOW", "READ_THREAD", "ROOMS", "INBOX"] {
+        assert_eq!(
+            team.refused(&guest, kind, "lobby", json!({"user": "bob"})),
+            "NOT_ALLOWED",
+            "{kind}"
+        );
+    }
+    team.check_states();
+}
+
+#[test]
+fn the_same_accounts_get_the_same_group_and_no_admin_reads_it() {
+    let mut team = Team::new();
+    let [alice, bob, carol] = team.users.clone();
+    team.cluster.account("n1", "dave", "sesame");
+    let group =
+        team.answer(&bob, "CREATE", "", json!({"members": ["carol", "dave"]}))["room_id"].clone();
+    let name = group.as_str().unwrap();
+    assert_eq!(team.counts(&carol), ["lobby 0/0/0"]);
+    team.done(&bob, "JOIN_ROOM", name, json!({}));
+    team.say(&bob, name, "hello, both");
+    assert_eq!(team.counts(&carol), [&format!("{name} 1/0/0"), "lobby 0/0/0"]);
+    assert_eq!(
+        team.answer(&carol, "CREATE", "", json!({"members": ["dave", "bob"]}))["room_id"],
+        group
+    );
+    assert_eq!(team.refused(&alice, "JOIN_ROOM", name, json!({})), "NOT_ALLOWED");
+    let open = json!({"kind": "access", "room": name, "change": "public"});
+    assert_eq!(team.refused(&alice, "ACCOUNT", "", open), "NOT_ALLOWED");
+    assert_eq!(team.refused(&bob, "INVITE", name, json!({"user": "alice"})), "NOT_ALLOWED");
+    assert_eq!(
+        team.refused(&bob, "CREATE", "", json!({"members": ["bob", "dave"]})),
+        "INVALID_FIELD"
+    );
+    team.check_states();
+}
