@@ -19,7 +19,9 @@ IS_FIREFOX = os.environ.get("TEST_BROWSER") == "firefox"
 DRIVER = "geckodriver" if IS_FIREFOX else "chromedriver"
 # A folder for screenshots of the states that the tests pass, at the size of a desktop and of a phone.
 SCREENSHOTS = os.environ.get("SCREENSHOTS")
-ENTER = "\ue007"
+ENTER, TAB, ESCAPE, UP = "\ue007", "\ue004", "\ue00c", "\ue013"
+# The first two stay pressed until the third.
+SHIFT, CONTROL, RELEASE = "\ue008", "\ue009", "\ue000"
 PASSWORD = "a long enough phrase"
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -49,10 +51,10 @@ def firefox_options(profile):
 
 
 class Browser:
-    """Its profile is in `home`, and outlives `restart`. It trusts the `authority`, a PEM file."""
+    """Its profile is in `home`, and outlives `restart`. It trusts the `authority`, a PEM file. A phone is small, and has only touch."""
 
-    def __init__(self, home, authority=None, prefs=None):
-        self.profile, self.prefs, self.session = home / "profile", prefs, ""
+    def __init__(self, home, authority=None, prefs=None, is_phone=False):
+        self.profile, self.prefs, self.is_phone, self.session = home / "profile", prefs, is_phone, ""
         self.profile.mkdir(parents=True)
         if authority:
             store = self.profile if IS_FIREFOX else home / ".pki/nssdb"
@@ -68,6 +70,8 @@ class Browser:
         options = (firefox_options if IS_FIREFOX else chromium_options)(self.profile)
         if self.prefs:
             options["goog:chromeOptions"]["prefs"] = self.prefs
+        if self.is_phone:
+            options["goog:chromeOptions"]["mobileEmulation"] = {"deviceMetrics": {"width": 390, "height": 780, "pixelRatio": 1}}
         self.session = "/" + self.call("", {"capabilities": {"alwaysMatch": options}})["sessionId"]
         return self
 
@@ -117,7 +121,13 @@ class Browser:
         self.call(self.element(selector) + "/value", {"text": keys})
 
     def click(self, selector):
-        self.call(self.element(selector) + "/click", {})
+        element = self.element(selector)
+        self.settle()
+        self.call(element + "/click", {})
+
+    def settle(self):
+        """Waits until nothing slides any more."""
+        self.js("return Promise.all(document.getAnimations().map((one) => one.finished)).then(() => 0, () => 0)")
 
     def shows(self, selector):
         return self.js("return document.querySelector(arguments[0])?.checkVisibility() === true", selector)
@@ -149,9 +159,17 @@ class Browser:
             return
         for size, width, height in (("desktop", 1280, 720), ("phone", 390, 780)):
             self.devtools("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=size == "phone")
-            self.js("return Promise.all(document.getAnimations().map((one) => one.finished)).then(() => 0, () => 0)")
+            self.settle()
             (Path(SCREENSHOTS) / f"{name}-{size}.png").write_bytes(base64.b64decode(self.call("/screenshot")))
         self.devtools("Emulation.clearDeviceMetricsOverride")
+
+    def picture(self, name):
+        """Screenshots at the browser's own size, light and dark."""
+        for scheme in ("dark", "light") if SCREENSHOTS else ():
+            self.devtools("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+            self.settle()
+            file = f"{name}-{'phone' if self.is_phone else 'desktop'}-{scheme}.png"
+            (Path(SCREENSHOTS) / file).write_bytes(base64.b64decode(self.call("/screenshot")))
 
     # What a user of the chat does and sees.
 
@@ -168,7 +186,7 @@ class Browser:
 
     def server(self):
         """The name of the server that the page is connected to."""
-        self.wait_for("#server", "on ")
+        self.until("the page is connected", lambda: self.shows("#chat") and self.texts("#server")[0].startswith("on "))
         return self.texts("#server")[0].removeprefix("on ")
 
     def say(self, text):

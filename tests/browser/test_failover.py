@@ -132,7 +132,7 @@ class Moves(TeamCase):
 
     def test_behind_a_proxy_the_page_moves_and_gets_a_new_version(self):
         cluster = self.cluster(LOCAL)
-        proxy = self.closing(Proxy(cluster.servers, drops=["If-None-Match"]))
+        proxy = self.closing(Proxy(cluster.servers, drops=["If-None-Match", "Accept-Encoding"]))
         page = self.browser(proxy.url)
         cluster.named(page.log_in("alice")).kill()
         page.say("through the proxy")

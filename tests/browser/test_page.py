@@ -1,6 +1,6 @@
 """The chat page on a second day: logins, tabs, what was missed, and text as people write it."""
 
-from browser import ENTER, PASSWORD, Case
+from browser import ENTER, ESCAPE, PASSWORD, RELEASE, SHIFT, TAB, UP, Case
 from servers import Client
 
 # Texts, and the address of their first link.
@@ -74,6 +74,39 @@ class Logins(Case):
         page.say("done")
         self.assertEqual(sorted(page.messages()), ["done", "of the first tab", "of the second tab"])
 
+    def test_the_rooms_that_a_browser_remembers_move_to_the_servers_once(self):
+        page, url = self.page, self.servers.url()
+        page.go(url + "health")
+        page.js("""
+            const key = 'roundtable.user.alice';
+            localStorage[key] = JSON.stringify({ ...JSON.parse(localStorage[key]), rooms: ['lobby', 'ops', 'plans'], isMoved: undefined })""")
+        page.go(url)
+        with Client(self.servers.servers[0], "alice", PASSWORD, rooms=()) as phone:
+            page.until("the servers have them", lambda: len(phone.ask("ROOMS")["content"]["rooms"]) == 3)
+            page.say("moved")
+            page.go("about:blank")
+            phone.ask("FOLLOW", room_id="ops", content={"remove": True})
+            page.go(url)
+            page.wait_for(".body", "moved")
+            self.assertEqual(page.texts("#rooms a"), ["lobby", "plans"])
+            phone.ask("FOLLOW", room_id="lobby", content={"remove": True})
+            page.wait_for("#title", "plans")
+
+    def test_a_thread_outlives_many_replies_and_its_root(self):
+        page = self.page
+        page.say("before")
+        page.say("the root")
+        with Client(self.servers.servers[0], "alice", PASSWORD) as phone:
+            root = phone.ask("HISTORY", room_id="lobby", content={"last": 1})["content"]["messages"][0]
+            for number in range(70):
+                phone.say(f"\x01TAGS +draft/reply={root['seq']}\x01reply {number}")
+            phone.ask("DELETE", room_id="lobby", content={"target": root["message_id"], "index": root["seq"]})
+        page.reload()
+        page.wait_for(".deleted .replies", "70 replies")
+        self.assertEqual(page.messages(), ["before", "This message was deleted."])
+        page.click(".replies")
+        page.wait_for("#thread .message:last-child", "reply 69")
+
     def test_nothing_that_was_missed_looks_read(self):
         page, url = self.page, self.servers.url()
         self.servers.add_user("bob", PASSWORD)
@@ -115,6 +148,18 @@ class Guests(Case):
         self.assertTrue(page.js("try { return !sessionStorage } catch { return true }"))
         page.log_in("alice")
         page.say("hello")
+        self.check_keyboard(page)
+
+    def check_keyboard(self, page):
+        """A guest replies to the last message but one, without a mouse."""
+        page.say("again")
+        page.until("the servers have threads", lambda: page.texts(".tools .reply"))
+        for keys in (SHIFT + TAB + RELEASE, UP, TAB, TAB, ENTER, "a reply" + ENTER):
+            page.type(":focus", keys)
+        page.wait_for("#thread [data-state=safe]", "a reply")
+        page.type(":focus", ESCAPE)
+        page.wait_for(".message:focus .replies", "1 reply")
+        self.assertEqual([page.texts(":focus .body"), page.messages()], [["hello"], ["hello", "again"]])
 
     def test_text_is_shown_as_people_write_it(self):
         cluster = self.cluster(["127.0.0.1"])

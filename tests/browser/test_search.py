@@ -2,10 +2,9 @@
 
 import json
 
-from browser import ENTER, PASSWORD, Case
+from browser import CONTROL, ENTER, PASSWORD, RELEASE, Case
 from servers import Client
 
-CONTROL, RELEASE = "\ue009", "\ue000"
 IS_IN_VIEW = """
     const [one, frame] = [arguments[0], '#scroller'].map((it) => document.querySelector(it).getBoundingClientRect());
     return one.top >= frame.top && one.bottom <= frame.bottom"""
@@ -42,6 +41,7 @@ class Search(Case):
         bob.say("news", "plans")
         page.until("it is unread", lambda: page.label("plans") == "plans, 1 unread")
         page.js("navigator.clipboard.writeText = async (text) => { window.copied = text }")
+        page.click(".target time")
         page.type(".target .copy", ENTER)
         link = page.until("the link is copied", lambda: page.js("return window.copied"))
         scroll = "document.querySelector('#scroller').scrollTop += 2000"

@@ -7,7 +7,7 @@ export const READERS = {
   history({ room, asked, messages }, content) {
     messages.push(...listIn(content, "messages"));
     if (content.next) return { next: { type: "HISTORY", room_id: room, content: { ...asked, after: content.next } } };
-    return { event: { room, messages } };
+    return { event: { room, messages, asked: asked.last } };
   },
   own({ rooms }, content) {
     rooms.push(...listIn(content, "rooms"));

@@ -1,5 +1,6 @@
 // Informs users who do not look at the page: through a screen reader, notifications, and the title of the tab.
 
+import { wordsOf } from "./commands.js";
 import { $, element } from "./dom.js";
 import { withoutStyles } from "./irc_styles.js";
 import { keepForAll, ofAll } from "./memory.js";
@@ -51,11 +52,11 @@ export async function offerNotifications(button) {
   button.hidden = !(isPossible() && ((await registration) || canPageNotify()));
 }
 
-export async function notify({ sender, text }, room, open) {
+// A click on the notification calls `open(room)`.
+export async function notify(title, text, room, open) {
   if (!isOn()) return;
-  const title = room.includes("+") ? sender : `${sender} in #${room}`;
   // It replaces the last one of its room, which is silent without `renotify`.
-  const options = { body: withoutStyles(text).slice(0, 200), tag: room, renotify: true };
+  const options = { body: withoutStyles(wordsOf(text)).slice(0, 200), tag: room, renotify: true };
   const worker = await registration;
   if (worker?.active) worker.showNotification(title, options);
   else if (canPageNotify()) {
@@ -69,8 +70,8 @@ export async function notify({ sender, text }, room, open) {
 }
 
 export function showTitle(room, rooms = []) {
-  const sum = (field) => rooms.reduce((total, one) => total + one[field], 0);
-  const [mentions, unread] = [sum("mentions"), sum("unread")];
-  const mark = mentions > 0 ? `(${mentions}) ` : unread > 0 ? "• " : "";
+  const mentions = rooms.reduce((total, one) => total + one.mentions, 0);
+  const hasNews = rooms.some((one) => one.notify !== "nothing" && one.unread + one.unreadReplies > 0);
+  const mark = mentions > 0 ? `(${mentions}) ` : hasNews ? "• " : "";
   document.title = room ? `${mark}${room} · Roundtable` : "Roundtable";
 }

@@ -8,6 +8,12 @@ export const action = (text) => `\u0001ACTION ${text}\u0001`;
 const withoutTags = (text) => text.replace(/^\u0001TAGS [^\u0001]*\u0001/, "");
 // The text of a notice or an invitation of an IRC client. Any other text is unchanged.
 export const withoutCommand = (text) => withoutTags(text).replace(/^\u0001(?:NOTICE )?([^]*)\u0001$/, "$1");
+// A reply in the thread of the message with the index `root`.
+export const reply = (root, text) => `\u0001TAGS +draft/reply=${root}\u0001${text}`;
+// The root of a reply that this page has written.
+export const rootOf = (text) => Number(/^\u0001TAGS \+draft\/reply=(\d+)/.exec(text)?.[1]) || undefined;
+// The words of a text, as its sender typed them.
+export const wordsOf = (text) => withoutCommand(actionOf(text) ?? text);
 // What the sender does, if the text says that; as in src/domain/chat_text.rs.
 export function actionOf(text) {
   const said = withoutTags(text);
@@ -18,7 +24,8 @@ export function actionOf(text) {
   return reaction ? `reacted: ${reaction}` : "sent something that only some IRC clients show";
 }
 
-// Reads a message. Returns {text} to send, {to, text} for a private message, {type, content} for a change, or {wrong} with a hint.
+// Reads a message. Returns {text} to send, {to, text} for a private message, {type, content} for a change,
+// {wish, user} for something that the page does, or {wrong} with a hint.
 export function parse(line) {
   // A path such as /etc/hosts is no command.
   const [, word, rest = ""] = /^\/([a-z]+)(?:\s+([^]*))?$/.exec(line) ?? [];
@@ -44,7 +51,13 @@ export function parse(line) {
       return ofUser({ type: "MODE", content: { change: { moderator: user } } });
     case "deop":
       return ofUser({ type: "MODE", content: { change: { member: user } } });
+    case "invite":
+      return ofUser({ wish: word, user });
+    case "help":
+    case "mute":
+    case "unmute":
+      return { wish: word };
     default:
-      return { wrong: `There is no /${word}. Begin with // to send this text.` };
+      return { wrong: `There is no /${word}. /help lists the commands. Begin with // to send this text.` };
   }
 }

@@ -1,44 +1,105 @@
-// The field where the user writes: Enter sends, Shift+Enter starts a new line, Tab completes a name. Drafts are stored as they are typed.
+// The field where the user writes or edits a message: Enter sends, Shift+Enter starts a new line, ↑ edits the last message. Names and
+// emoji are suggested. Drafts are stored as they are typed.
 
 import { isComposing } from "./dom.js";
+import { emojiNames } from "./emoji.js";
 import { keepForUser, ofUser, pairs } from "./memory.js";
+import { people } from "./people.js";
+import { chat } from "./state.js";
+import { suggest } from "./suggestions.js";
 
 const LINES_MAX = 12;
+const SUGGESTED_MAX = 8;
+const EVERYBODY = [
+  { text: "@here ", label: "@here", note: "everybody who is here now" },
+  { text: "@channel ", label: "@channel", note: "everybody who has this room" },
+];
+
+// The users whom the text before the cursor begins to mention. Those in the room come first.
+function userNames(before) {
+  const typed = /(?:^|[\s(])@([\p{L}\p{M}\p{N}_-]*)$/u.exec(before)?.[1].toLowerCase();
+  if (typed === undefined) return undefined;
+  const { members, me, isConversation } = chat.present;
+  const found = people.find(typed);
+  const all = isConversation ? [] : EVERYBODY.filter(({ label }) => label.startsWith(`@${typed}`));
+  // After a whole name, Enter sends.
+  if (found.some(({ name }) => name === typed) || all[0]?.label === `@${typed}`) return undefined;
+  const others = found.filter(({ name }) => name !== me).sort((a, b) => members.has(b.name) - members.has(a.name));
+  const items = others.map(({ name, display_name: shown }) => ({ text: `@${name} `, label: shown ?? name, note: shown ? `@${name}` : "" }));
+  return { length: typed.length + 1, items: [...items.slice(0, SUGGESTED_MAX), ...all] };
+}
 
 export class Composer {
-  // `say(text)` returns whether it accepted the text. `names()` returns the names that Tab completes.
-  constructor(form, field, say, names) {
-    Object.assign(this, { field, say, names, room: "", user: "" });
+  // While a message is edited: takes its new text.
+  #save = null;
+
+  // `hooks`: say(text) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
+  constructor(form, hooks) {
+    const field = form.querySelector("textarea");
+    Object.assign(this, { form, field, hooks, room: "", user: "" });
     form.onsubmit = (event) => {
       event.preventDefault();
       this.#send();
     };
-    field.oninput = () => this.#changed();
+    form.querySelector(".editing button").onclick = () => {
+      this.#showDraft();
+      field.focus();
+    };
+    field.oninput = () => {
+      this.#changed();
+      if (!this.#save && /^[^/]/.test(field.value)) hooks.types();
+    };
     field.onkeydown = (event) => this.#onKey(event);
+    suggest(field, emojiNames, userNames);
   }
 
-  // Shows the draft for a room.
-  open({ id, me, title }) {
+  get isIdle() {
+    return this.room !== "" && !this.#save && this.field.value === "";
+  }
+
+  // Shows the draft for a room or a thread.
+  open({ id, me }, placeholder, label) {
+    if (this.field.placeholder !== placeholder) Object.assign(this.field, { placeholder, ariaLabel: label });
     if (id === this.room && me === this.user) return;
     Object.assign(this, { room: id, user: me });
-    this.field.value = pairs(ofUser(me).drafts).get(id) ?? "";
-    this.field.placeholder = `Message ${title}`;
-    this.field.ariaLabel = `Message to ${title}`;
-    this.#resize();
+    this.#showDraft();
   }
 
   close() {
     Object.assign(this, { room: "", user: "" });
-    this.field.value = "";
+    this.#show("", null);
+  }
+
+  // Shows `text` in place of the draft, until the user cancels, or `save(text)` is called.
+  edit(text, save) {
+    this.#show(text, save);
+    this.field.focus();
+    this.field.setSelectionRange(text.length, text.length);
+  }
+
+  #showDraft() {
+    this.#show(pairs(ofUser(this.user).drafts).get(this.room) ?? "", null);
+  }
+
+  #show(text, save) {
+    this.#save = save;
+    this.field.value = text;
+    this.form.querySelector(".editing").hidden = !save;
+    this.#resize();
   }
 
   #send() {
     const text = this.field.value.trimEnd();
     const { room } = this;
-    // A command may open another room.
-    if (text.trim() !== "" && this.say(text)) this.#clear(room);
-    this.#changed();
+    // A command may open a dialog, or another room.
     this.field.focus();
+    if (text.trim() === "") return;
+    const save = this.#save;
+    if (save) {
+      this.#showDraft();
+      save(text);
+    } else if (this.hooks.say(text)) this.#clear(room);
+    this.#changed();
   }
 
   #clear(room) {
@@ -48,7 +109,7 @@ export class Composer {
 
   #changed() {
     this.#resize();
-    this.#keep(this.room, this.field.value);
+    if (!this.#save) this.#keep(this.room, this.field.value);
   }
 
   #resize() {
@@ -68,18 +129,10 @@ export class Composer {
       event.preventDefault();
       this.#send();
     }
-    if (event.key === "Tab" && !event.shiftKey && this.#complete()) event.preventDefault();
-  }
-
-  // Completes the name before the cursor. Returns false if there is none: Tab then moves the focus as usual.
-  #complete() {
-    const { field } = this;
-    const before = field.value.slice(0, field.selectionStart);
-    const begun = /(?:^|\s)@([\w-]*)$/.exec(before)?.[1].toLowerCase();
-    const name = begun && this.names().find((name) => name.startsWith(begun) && name !== begun);
-    if (!name) return false;
-    field.setRangeText(`${name} `, before.length - begun.length, before.length, "end");
-    this.#changed();
-    return true;
+    if (event.key === "ArrowUp" && !event.altKey && this.isIdle && this.hooks.editLast()) event.preventDefault();
+    if (event.key === "Escape" && this.#save) {
+      event.preventDefault();
+      this.#showDraft();
+    }
   }
 }

@@ -44,7 +44,7 @@ export class Connection {
   do({ send, events, next }) {
     if (this.#isOver) return;
     // A message is saved before it is sent.
-    const sends = send.some(({ type }) => type === "CHAT" || type === "CLIENT_JOIN");
+    const sends = send.some(({ type, message_id: id }) => type === "CLIENT_JOIN" || this.session.unsent.get(id));
     if (sends || events.some(({ type }) => SAVED_AFTER.includes(type))) this.save();
     for (const message of send) this.#socket?.send(JSON.stringify(message));
     if (next) this.#close();

@@ -26,3 +26,28 @@ export function place(parent, nodes) {
     else parent.insertBefore(node, next);
   }
 }
+
+// Whether the user is at this page.
+export const hasAttention = () => document.hasFocus() && !document.hidden;
+
+// Sets the text of the element `id`. An equal one stays, with its selection.
+export function write(id, text) {
+  if ($(id).textContent !== text) $(id).textContent = text;
+}
+
+// The symbol `name` of index.html.
+export function icon(name) {
+  const [svg, use] = ["svg", "use"].map((tag) => document.createElementNS("http://www.w3.org/2000/svg", tag));
+  use.setAttribute("href", `#${name}`);
+  svg.setAttribute("aria-hidden", "true");
+  svg.append(use);
+  return svg;
+}
+
+// Lets the arrow keys of `event` move the focus along the elements `stops`, in a circle.
+export function walk(event, stops) {
+  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+  if (!step || isComposing(event)) return;
+  event.preventDefault();
+  stops.at((stops.indexOf(document.activeElement) + step) % stops.length)?.focus();
+}

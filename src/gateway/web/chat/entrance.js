@@ -25,8 +25,10 @@ export class Entrance {
   #welcome = new Welcome((name, password, chosen) => this.#submit(name, password, chosen));
   // The user of the running session: {name, slot, token: the stored one, password: what the session uses}.
   #user = null;
+  // While the password is changed: {end: the event, if the servers have ended the running session}.
+  #change = null;
 
-  // `chat.start(slot, password)` begins a session, `chat.show()` shows it before a server has answered, and `chat.stop()` ends it.
+  // `chat.start(slot, password)` begins a session, `chat.show()` shows it before a server has answered, and `chat.stop(goesOn)` ends it.
   // `chat.warn(text)` tells the user something.
   constructor(chat) {
     this.chat = chat;
@@ -103,8 +105,28 @@ export class Entrance {
     return (await Promise.all(slots.map((slot) => deliver(slot, password)))).flat();
   }
 
+  // Resolves to {code, reason} if the servers refuse. Otherwise they end all logins, and the chat goes on with a new one.
+  async changePassword(old, chosen) {
+    const { name } = this.#user;
+    this.#change = {};
+    const { code, reason, token } = await logIn(name, old, chosen);
+    const { end } = this.#change;
+    this.#change = null;
+    if (code) {
+      if (end) this.ended(end);
+      return { code, reason: reason ?? "no server can be reached" };
+    }
+    keepForUser(name, { token, usedAt: Date.now() });
+    this.#stop(true);
+    return this.#enter(name, { password: chosen, isShown: true });
+  }
+
   // The session has ended, or has found no server for the form. Its unsent messages wait for the next login.
   ended({ code, reason }) {
+    if (this.#change) {
+      this.#change.end = { code, reason };
+      return;
+    }
     const { name, token } = this.#user;
     const isLoggedOut = token !== undefined && NO_PASSWORD.includes(code);
     if (isLoggedOut && ofUser(name).token === token) keepForUser(name, { token: undefined });
@@ -131,14 +153,15 @@ export class Entrance {
     this.#welcome.show({ name });
   }
 
-  #stop() {
-    this.chat.stop();
+  #stop(goesOn = false) {
+    this.chat.stop(goesOn);
     this.#user.slot.release();
     this.#user = null;
   }
 
   // A login or a logout in another tab counts for this one, too.
   #followOtherTabs() {
+    if (this.#change) return;
     if (this.#user?.slot && this.#user.token && !ofUser(this.#user.name).token) {
       const { name } = this.#user;
       this.#stop();

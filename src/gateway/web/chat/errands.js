@@ -4,6 +4,7 @@
 // ends. The chat then uses that token, so that a reset or a revocation ends it: src/server/replicated_log/commands/own_login.rs.
 
 import { Connection } from "./connection.js";
+import { deviceName } from "./device.js";
 import { HOME } from "./dial.js";
 import { ofAll } from "./memory.js";
 import { Session } from "./session.js";
@@ -62,7 +63,7 @@ export async function newToken() {
 export async function logIn(name, password, chosen) {
   const session = newSession({ name }, password, chosen);
   const token = await newToken();
-  const remember = changing(session, { kind: "remember", token: token?.id });
+  const remember = changing(session, { kind: "remember", token: token?.id, device: deviceName() });
   let known = name;
   const result = await run(session, (event, act) => {
     if (event.type === "stranded") return { code: "STRANDED" };
@@ -94,7 +95,7 @@ export function logOut(name, token) {
 export async function deliver(slot, password) {
   const session = newSession(slot.life, password);
   const { unsent } = session;
-  for (const { room } of unsent.all) if (!partner(room, session.name)) session.join(room, 0);
+  for (const room of unsent.rooms) if (!partner(room, session.name)) session.join(room, 0);
   const onEvent = ({ type }) => (type === "ended" || !unsent.isWaiting ? { type } : undefined);
   const { type } = unsent.isWaiting ? await run(session, onEvent, () => slot.save(session.save())) : {};
   if (type === "ended") {

@@ -19,7 +19,7 @@ export class Excerpt extends Room {
   // `ask(type, content, room)` resolves to the content of the server's answer, or rejects with its error.
   constructor(room, seq, ask) {
     super(room.id, room.me, Infinity);
-    Object.assign(this, { room, ask });
+    Object.assign(this, { room, ask, updates: room.updates, listing: room.listing });
     this.#from = seq;
     this.#until = seq - 1;
   }
@@ -46,7 +46,12 @@ export class Excerpt extends Room {
       this.#until = page.next ?? Infinity;
     } while (page.next && page.messages.length === 0);
     for (const chat of page.messages) this.add(chat, true);
+    this.addDeletedRoots();
     this.isLoading = false;
+  }
+
+  covers(seq) {
+    return this.reaches(seq) && seq <= this.#until;
   }
 
   get hasNewer() {

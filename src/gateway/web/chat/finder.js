@@ -1,65 +1,72 @@
-// The dialog to find or create a room.
+// The dialog to find a room or a person, or to make a room.
 
-import { $, element, isComposing, place } from "./dom.js";
+import { $, element, place, walk } from "./dom.js";
+import { nameOf, people } from "./people.js";
+import { conversation } from "./session_state.js";
+import { chat } from "./state.js";
 import { counted, isName } from "./text.js";
+
+const SHOWN_MAX = 50;
 
 export class Finder {
   #rooms = new Map();
 
-  // `open(room)` enters a room. `ask(after)` requests the list of rooms from the server.
-  constructor(open, ask) {
-    Object.assign(this, { dialog: $("finder"), field: $("finder-field"), list: $("finder-list"), enter: open, ask });
+  // `hooks`: open(room) enters a room, and makePrivate(room) begins a private one. ask(after) requests the list of rooms from the server.
+  constructor(hooks) {
+    Object.assign(this, { dialog: $("finder"), field: $("finder-field"), list: $("finder-list"), hooks });
     this.field.oninput = () => this.#draw();
-    $("finder-form").onsubmit = () => this.list.querySelector("button")?.click();
-    this.dialog.onkeydown = (event) => this.#onKey(event);
-    this.dialog.onclick = (event) => event.target === this.dialog && this.dialog.close();
+    $("finder-form").onsubmit = (event) => {
+      event.preventDefault();
+      this.list.querySelector("button")?.click();
+    };
+    this.dialog.onkeydown = (event) => walk(event, [this.field, ...this.list.querySelectorAll("button")]);
   }
 
-  // Opens the dialog. `joined` has the rooms and conversations of the user.
-  show(joined) {
-    this.#rooms = new Map(joined.map(({ id, title, isPrivate }) => [id, { title, note: isPrivate ? "private" : "joined" }]));
+  show() {
+    const noteOf = (room) => (room.isConversation ? "conversation" : room.isLocked ? "private" : "joined");
+    this.#rooms = new Map([...chat.rooms.values()].map((room) => [room.id, { title: room.title, note: noteOf(room), isOwn: true }]));
     this.field.value = "";
     this.#draw();
     this.dialog.showModal();
-    this.ask();
+    this.hooks.ask();
   }
 
   learn(rooms, next) {
     if (!this.dialog.open) return;
     for (const { room_id: id, members, more_members: more = 0 } of rooms) {
-      const people = counted(members.length + more, "person").replace("persons", "people");
-      this.#rooms.set(id, { title: `#${id}`, note: this.#rooms.has(id) ? `joined · ${people}` : people });
+      const count = counted(members.length + more, "person").replace("persons", "people");
+      const { title = `#${id}`, note, isOwn } = this.#rooms.get(id) ?? {};
+      this.#rooms.set(id, { title, note: isOwn ? `${note} · ${count}` : count });
     }
-    if (next) this.ask(next);
+    if (next) this.hooks.ask(next);
     this.#draw();
   }
 
   #draw() {
-    const typed = this.field.value.trim().replace(/^[#@]/, "").replace(/\s+/g, "-").toLowerCase();
-    // Names that begin with the text come first.
-    const rank = ({ title }) => `${title.slice(1).startsWith(typed) ? 0 : 1}${title}`;
-    const found = [...this.#rooms].filter(([, { title }]) => title.includes(typed));
-    found.sort(([, a], [, b]) => (rank(a) < rank(b) ? -1 : 1));
-    const choices = found.slice(0, 50).map(([id, { title, note }]) => this.#choice(id, title, note));
-    if (isName(typed) && !this.#rooms.has(typed)) choices.push(this.#choice(typed, `Make #${typed}`, "a new room"));
+    const words = this.field.value.trim().replace(/^[#@]/, "").toLowerCase();
+    const typed = words.replace(/\s+/g, "-");
+    const found = new Map([...this.#rooms].filter(([, { title }]) => [words, typed].some((text) => title.toLowerCase().includes(text))));
+    for (const { name } of chat.session.design === "ring" ? [] : people.find(words)) {
+      found.set(conversation(chat.session.name, name), { title: `@${nameOf(name)}`, note: name === chat.session.name ? "your notes" : `@${name}`, name });
+    }
+    // Names that begin with the text come first, and groups last.
+    const rank = ({ title, name }) => `${title.toLowerCase().startsWith(words, 1) || name?.startsWith(words) ? 0 : 1}${title}`;
+    const sorted = [...found].sort(([, a], [, b]) => (rank(a) < rank(b) ? -1 : 1));
+    const choices = sorted.slice(0, SHOWN_MAX).map(([id, { title, note }]) => this.#choice(title, note, () => this.hooks.open(id)));
+    if (isName(typed) && !this.#rooms.has(typed)) {
+      choices.push(this.#choice(`Make #${typed}`, "a new room", () => this.hooks.open(typed)));
+      if (chat.roster.isKept) choices.push(this.#choice(`Make #${typed} private`, "only for those you invite", () => this.hooks.makePrivate(typed)));
+    }
     $("finder-note").hidden = choices.length > 0;
     place(this.list, choices);
   }
 
-  #choice(id, text, note) {
+  #choice(text, note, use) {
     const choose = () => {
       this.dialog.close();
-      this.enter(id);
+      use();
     };
     const button = element("button", { type: "button", onclick: choose }, element("b", {}, text), " ", element("small", {}, note));
     return element("li", {}, button);
-  }
-
-  #onKey(event) {
-    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (!step || isComposing(event)) return;
-    event.preventDefault();
-    const stops = [this.field, ...this.list.querySelectorAll("button")];
-    stops[(stops.indexOf(document.activeElement) + step + stops.length) % stops.length].focus();
   }
 }

@@ -6,6 +6,7 @@ import { readOut } from "./attention.js";
 import { $ } from "./dom.js";
 import { Excerpt } from "./excerpt.js";
 import { warn } from "./notice.js";
+import { nameOf } from "./people.js";
 
 export const hashOf = (room, seq) => (seq ? `#${room}/${seq}` : `#${room}`);
 
@@ -47,7 +48,7 @@ export class Jump {
   excerpt = null;
 
   // `hooks`: ask(type, content, room) asks the server. changed() is called when messages have arrived, gone(seq) when a message
-  // turns out to be deleted, and failed() when the server has refused.
+  // turns out to be deleted, and failed() when the server has refused. reply(root, seq) shows a reply in its thread.
   constructor(timeline, hooks) {
     Object.assign(this, { timeline, hooks });
   }
@@ -75,7 +76,7 @@ export class Jump {
   }
 
   older() {
-    this.#await(this.excerpt.loadOlder(), (count) => this.timeline.shifted(count));
+    this.#await(this.excerpt.loadOlder(), (count) => this.timeline.grew(count));
   }
 
   newer() {
@@ -92,10 +93,18 @@ export class Jump {
   }
 
   #show(room, seq) {
+    const root = room.detailsOf(seq)?.thread;
+    if (root) {
+      this.end();
+      this.to(room.room ?? room, root);
+      this.hooks.reply(root, seq);
+      return;
+    }
     this.timeline.show(room, seq);
-    const message = room.messages.find((one) => one.seq === seq && one.text !== null);
-    if (message) {
-      readOut(`${message.sender} in ${room.title}: ${message.text.slice(0, 300)}`);
+    const message = room.messages.find((one) => one.seq === seq);
+    if (message?.text === null && room.detailsOf(seq)?.replies > 0) return;
+    if (message && message.text !== null) {
+      readOut(`${nameOf(message.sender)} in ${room.title}: ${message.text.slice(0, 300)}`);
       return;
     }
     explain("This message was deleted, or is no longer stored.");

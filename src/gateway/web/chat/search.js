@@ -4,7 +4,7 @@
 
 import { $, element, isComposing, place } from "./dom.js";
 import { hashOf } from "./jump.js";
-import { partner } from "./session_state.js";
+import { nameOf } from "./people.js";
 import { snippet } from "./snippet.js";
 import { counted, hueOf } from "./text.js";
 import { fullTime, shortTime } from "./times.js";
@@ -20,8 +20,8 @@ export class Search {
   #isAsking = false;
   #timer;
 
-  // `hooks`: ask(type, content) resolves to the content of the server's answer, or rejects with its error. me() is the user's name.
-  // isHeard(room) says whether the page is told of deletions in a room. jump(room, seq) shows a message.
+  // `hooks`: ask(type, content) resolves to the content of the server's answer, or rejects with its error. titleOf(room) names a room.
+  // isHeard(room) says whether the page is told of deletions in a room. jump(room, seq) shows a message. opened() makes room for the results.
   constructor(hooks) {
     Object.assign(this, { hooks, field: $("search-field"), list: $("results") });
     this.field.onclick = () => this.open();
@@ -53,6 +53,7 @@ export class Search {
   }
 
   open() {
+    this.hooks.opened();
     if (this.isOpen) return;
     $("chat").classList.add("searching");
     this.recheck();
@@ -78,7 +79,7 @@ export class Search {
     this.#begin();
   }
 
-  // The message with the index `seq` was deleted.
+  // The message with the index `seq` was deleted or edited.
   remove(seq) {
     if (this.#results.delete(seq)) this.#draw();
   }
@@ -143,9 +144,8 @@ export class Search {
   }
 
   #build({ room_id: room, sender_id: sender, seq, timestamp, content }, marks) {
-    const other = partner(room, this.hooks.me());
     const time = element("time", { title: fullTime(timestamp) }, shortTime(timestamp));
-    const head = element("p", { className: "head" }, element("b", {}, sender), " ", element("span", {}, other ? `@${other}` : `#${room}`), " ", time);
+    const head = element("p", { className: "head" }, element("b", {}, nameOf(sender)), " ", element("span", {}, this.hooks.titleOf(room)), " ", time);
     const link = element("a", { href: hashOf(room, seq) }, head, element("p", { dir: "auto" }, ...snippet(String(content), marks)));
     link.style.setProperty("--hue", hueOf(sender));
     link.onclick = (event) => {

@@ -9,18 +9,21 @@
 // page) and `next`: undefined, {move: reason} or {end: reason, code}. The caller handles them in this order.
 
 import { READERS } from "./answers.js";
+import { Detours } from "./detours.js";
+import { Requests, isSentOnce } from "./requests.js";
 import { RoomView, Servers, Unsent, partner, randomHex } from "./session_state.js";
 import { Silence } from "./silence.js";
 
 // If reconnecting takes longer, the user is told that the connection is lost.
 const UNTOLD_MS = 1000;
-// These changes are sent at once or never. Later they could undo what happened since.
-const SENT_ONCE = ["TOPIC", "MODE", "KICK", "AWAY"];
+// The notices that a server sends only to a client that names them.
+const ACCEPTS = ["UPDATE", "TYPING", "ROOMS", "PEOPLE"];
+const ANSWERS = ["STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "THREAD", "ROOMS", "INBOX", "PEOPLE"];
 
 export class Session {
   #phase = "offline";
   #step = { send: [], events: [], next: undefined };
-  #requests = new Map();
+  #requests = new Requests();
   #requestCount = 0;
   #rooms = new Map();
   // The private messages of all conversations, which are one stream.
@@ -32,15 +35,7 @@ export class Session {
   // During a reconnect: the rooms that are not joined again yet, and the number of messages sent again.
   #resume = null;
   #onlineOnce = false;
-  // Rooms for which a server answered BEHIND, and the addresses of servers that cannot help.
-  #behind = new Set();
-  #tried = new Set();
-  #full = new Set();
-  #turnedAway = new Set();
-  // Changes without an answer, from before the connection was lost.
-  #changes = [];
-  // The same for the requests of `inquire`.
-  #inquiries = [];
+  #detours;
 
   // `life` is what `save` returned, or {name} for a new session. `password` may be an invitation; then `chosen` is the new password.
   constructor(life, address, password, chosen) {
@@ -50,6 +45,7 @@ export class Session {
     this.connections = life.connections ?? 0;
     this.unsent = new Unsent(life);
     this.servers = new Servers(address);
+    this.#detours = new Detours(this.servers);
     this.password = password;
     this.chosen = chosen;
     this.address = null;
@@ -77,13 +73,13 @@ export class Session {
     const { secret, since, connections: connection } = this;
     const [password, new_password] = this.hasAccount ? [] : [this.password, this.chosen];
     const after = this.#private.position;
-    const content = { secret, since, connection, password, new_password, after };
+    const content = { secret, since, connection, password, new_password, after, accepts: ACCEPTS };
     this.#ask({ type: "CLIENT_JOIN", sender_id: this.name, content }, { kind: "hello" });
     return this.#done();
   }
 
   unreachable(address) {
-    if (this.#behind.size > 0) this.#tried.add(address);
+    this.#detours.unreachable(address);
   }
 
   lost() {
@@ -93,8 +89,7 @@ export class Session {
 
   // Called regularly: detects a silent server, and reports a connection that has been lost for a while.
   tick(now, isHidden) {
-    const isAsked = [...this.#requests.values()].some((request) => request.kind !== "probe");
-    const owed = !isHidden || isAsked || this.unsent.isWaiting ? this.unsent.bytes : null;
+    const owed = !isHidden || this.#requests.isAsked || this.unsent.isWaiting ? this.unsent.bytes : null;
     const verdict = this.#silence?.tick(now, owed);
     if (verdict === "ask") this.#ask({ type: "HEARTBEAT" }, { kind: "probe" });
     if (verdict === "gone") this.#move("it does not answer");
@@ -106,9 +101,10 @@ export class Session {
     return this.#done();
   }
 
-  // Joins a room, and requests its last `history` messages. In a room that is already joined, requests more history.
+  // Joins a room, and requests its last `history` messages, if any. In a room that is already joined, requests more history.
   join(room, history) {
     let view = this.#rooms.get(room);
+    if (view && history === 0) return this.#done();
     const replay = view ? "again" : "first";
     if (!view) {
       view = new RoomView(history);
@@ -118,6 +114,10 @@ export class Session {
       this.#ask({ type: "JOIN_ROOM", room_id: room, content: { history } }, { kind: "join", room, replay });
     }
     return this.#done();
+  }
+
+  isIn(room) {
+    return this.#rooms.has(room);
   }
 
   leave(room) {
@@ -133,6 +133,20 @@ export class Session {
     this.unsent.add(room, text, at);
     this.#tell("queued", { room });
     this.#flush();
+    return this.#done();
+  }
+
+  // Makes a change that the servers apply once, like a message. It waits until `room` is joined, if there is one. See `inquire` for `asker`.
+  submit(change, room, asker) {
+    this.unsent.addChange(room, change, asker);
+    this.#tell("queued", { room });
+    this.#flush();
+    return this.#done();
+  }
+
+  // Sends a message that has no answer, now or never. An error would end the session if it had no id.
+  signal(message) {
+    if (this.isOnline && this.#isReady(message.room_id)) this.#step.send.push({ message_id: "signal", ...message });
     return this.#done();
   }
 
@@ -156,12 +170,9 @@ export class Session {
     return this.#done();
   }
 
-  // Requests one page of SEARCH or HISTORY, also on the next connection. The event "inquiry" has `asker`, and `content` or `error`.
+  // Requests something, also on the next connection. The event "inquiry" has `asker`, and `content` or `error`.
   inquire(message, asker) {
-    const request = { kind: "inquiry", message, asker };
-    if (this.isOnline) this.#ask(message, request);
-    else this.#inquiries.push(request);
-    return this.#done();
+    return this.#request({ kind: "inquiry", message, asker });
   }
 
   // Requests the user's rooms and conversations, with the number of unread messages.
@@ -189,12 +200,14 @@ export class Session {
   }
 
   // Makes a change: TOPIC, MODE, KICK, AWAY, READ, RENAME or DELETE. The answer is the event "changed" or "deleted", or "refused".
-  // It is requested again after a lost connection, unless it is one of SENT_ONCE.
   change(type, room, content) {
-    const message = { type, room_id: room, content };
-    if (this.isOnline) this.#ask(message, { kind: "change", message });
-    else if (SENT_ONCE.includes(type)) this.#tell("refused", { reason: "There is no connection. Try again later." });
-    else this.#changes.push(message);
+    return this.#request({ kind: "change", message: { type, room_id: room, content } });
+  }
+
+  #request(request) {
+    if (this.isOnline) this.#ask(request.message, request);
+    else if (isSentOnce(request)) this.#refuse(request, "OFFLINE", "There is no connection. Try again later.");
+    else this.#requests.hold(request);
     return this.#done();
   }
 
@@ -222,11 +235,15 @@ export class Session {
     else if (type === "ERROR") this.#onError(message);
     else if (type === "CHAT") this.#onChat(message);
     else if (type === "DELETE") this.#onDelete(message);
-    else if (["STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT"].includes(type)) this.#onAnswer(message);
+    else if (type === "UPDATE") this.#onUpdate(message);
+    else if (type === "TYPING") this.#tell("typing", { room, name, root: message.content?.thread });
+    else if (ACCEPTS.includes(type) && !message.message_id) this.#tell("outdated", { what: type });
+    else if (ANSWERS.includes(type)) this.#onAnswer(message);
     else if (["TOPIC", "MODE", "KICK", "AWAY", "READ", "RENAME"].includes(type)) this.#onChange(message);
     else if (type === "HEARTBEAT") this.#step.send.push({ type: "HEARTBEAT" });
     else if (type === "JOIN_ROOM" && this.#rooms.has(room)) this.#tell("came", { room, name });
     else if (type === "LEAVE_ROOM" && this.#rooms.has(room)) this.#tell("went", { room, name });
+    if (type === "ERROR") for (const change of this.unsent.takeRefusedChanges()) this.#refuse(change, message.content?.code, change.failure);
     return this.#done();
   }
 
@@ -238,13 +255,18 @@ export class Session {
     if (taken?.history) this.#tell("history", { room, ...taken.history });
   }
 
+  #onUpdate(update) {
+    this.#viewOf(update.room_id)?.movedTo(update.position);
+    this.#tell("updated", { room: update.room_id, update });
+  }
+
   #viewOf(room) {
     return partner(room, this.name) ? this.#private : this.#rooms.get(room);
   }
 
   #onAnswer({ type, message_id: id, sender_id: name, content }) {
     // The server also tells of a watched user without a request.
-    const request = type === "USERS" && !id ? { kind: "users", names: [name] } : this.#takeRequest(id);
+    const request = type === "USERS" && !id ? { kind: "users", names: [name] } : this.#requests.take(id);
     const { event, next } = READERS[request?.kind]?.(request, content ?? {}) ?? {};
     if (next) this.#ask(next, request);
     if (event?.servers) this.servers.learn(event.servers, this.server, this.address);
@@ -255,9 +277,9 @@ export class Session {
     this.#rooms.get(room)?.movedTo(position);
     if (what === "RENAME" && name === this.name) this.name = content.name;
     const isOut = what === "KICK" && content.user === this.name;
-    if (isOut) this.#rooms.delete(room);
+    if (isOut && this.#rooms.delete(room)) this.unsent.release(room);
     this.#tell("changed", { what, name, room, content });
-    if (isOut) this.#tell("closed", { room, reason: `${name} removed you. \u2068${content.reason ?? ""}\u2069` });
+    if (isOut) this.#tell("closed", { room, isKicked: true, reason: `${name} removed you. \u2068${content.reason ?? ""}\u2069` });
   }
 
   #onDelete(message) {
@@ -272,19 +294,19 @@ export class Session {
   #onAck(message) {
     const chat = this.unsent.take(message.message_id);
     if (chat) {
-      this.#full.clear();
-      this.#rooms.get(chat.room)?.movedTo(message.position);
+      this.#detours.stored();
+      if (!chat.change) this.#rooms.get(chat.room)?.movedTo(message.position);
       this.#tell("safe", { room: chat.room, id: chat.id });
-      return;
     }
-    const request = this.#takeRequest(message.message_id);
+    const request = chat ?? this.#requests.take(message.message_id);
+    if (request?.asker) this.#tell("inquiry", { asker: request.asker, content: { room_id: message.room_id } });
     if (request?.kind === "hello") this.#onWelcome(message);
     if (request?.kind === "join") this.#onJoined(request, message);
   }
 
   #onWelcome({ sender_id: server, content }) {
     this.#phase = "online";
-    this.#turnedAway.clear();
+    this.#detours.welcomed();
     this.server = server;
     this.design = String(content?.design ?? "");
     this.since ??= content?.log_time;
@@ -301,18 +323,16 @@ export class Session {
     if (this.#onlineOnce) this.#resume = { waiting: new Set(this.#rooms.keys()), resent: 0 };
     else this.#tell("online", { server });
     this.#onlineOnce = true;
-    const acceptGaps = this.#nobodyCanHelp();
-    for (const room of this.#rooms.keys()) this.#rejoin(room, acceptGaps && this.#behind.has(room));
-    for (const message of this.#changes.splice(0)) this.#ask(message, { kind: "change", message });
-    for (const request of this.#inquiries.splice(0)) this.#ask(request.message, request);
+    for (const room of this.#rooms.keys()) this.#rejoin(room);
+    for (const request of this.#requests.takeHeld()) this.#ask(request.message, request);
     this.#flush();
     this.#finishResume();
   }
 
-  #rejoin(room, acceptGap) {
+  #rejoin(room) {
     const view = this.#rooms.get(room);
     const replay = view.position === undefined ? "first" : "missed";
-    const content = view.joinContent(acceptGap);
+    const content = view.joinContent(this.#detours.acceptsGap(room));
     this.#ask({ type: "JOIN_ROOM", room_id: room, content }, { kind: "join", room, replay });
   }
 
@@ -322,9 +342,8 @@ export class Session {
     const history = view.begin(replay, Number(content?.history) || 0, position);
     const { topic, read_until: readUntil } = content ?? {};
     this.#tell("joined", { room, replay, gap: content?.gap !== undefined, topic, readUntil });
-    if (history) this.#tell("history", { room, ...history });
-    this.#behind.delete(room);
-    if (this.#behind.size === 0) this.#tried.clear();
+    if (history && (view.historyWanted > 0 || replay === "again")) this.#tell("history", { room, ...history });
+    this.#detours.joined(room);
     this.#flush();
     this.#resume?.waiting.delete(room);
     this.#finishResume();
@@ -343,11 +362,13 @@ export class Session {
     const code = String(content?.code ?? "UNKNOWN");
     const reason = String(content?.reason ?? "the server refused without a reason");
     this.pause = (Number(content?.retry_after_s) || 0) * 1000;
-    const request = this.#takeRequest(id);
+    const request = this.#requests.take(id);
     const isHello = request?.kind === "hello";
-    if (isHello && content?.retryable === true) this.#onTurnedAway(code, reason);
+    const isRetryable = content?.retryable === true;
+    // A server takes no client now. The user is told if another one will not help.
+    if (isHello && isRetryable && (this.#detours.turnedAway(this.address) || code === "TOO_MANY_LOGINS")) this.#tell("paused", { code, reason });
     if (code === "BEHIND" && request?.kind === "join") this.#onBehind(request.room, reason);
-    else if (code === "STORAGE_FULL" && this.#anotherHasRoom()) this.#move("its disk is full");
+    else if (code === "STORAGE_FULL" && this.#detours.full(this.address)) this.#move("its disk is full");
     else if (code === "SESSION_EXPIRED") this.#onExpired(reason);
     else if (code === "SLOW_CONSUMER" && this.isOnline) {
       this.#move(reason);
@@ -357,50 +378,33 @@ export class Session {
       this.#authenticated = false;
       this.#move(reason);
     } else if (request?.kind === "probe" || request?.kind === "servers") return;
-    else if (request?.kind === "login") this.#tell("login", { reason, isRetryable: content?.retryable === true });
-    else if (code === "HELLO_TIMEOUT" || (content?.retryable === true && code !== "STORAGE_FULL")) {
-      if (SENT_ONCE.includes(request?.message?.type)) this.#tell("refused", { reason });
-      if (request?.kind === "inquiry") this.#inquiries.push(request);
+    else if (request?.kind === "login") this.#tell("login", { reason, isRetryable });
+    else if (request?.message?.type === "ACCOUNT") this.#refuse(request, code, reason);
+    else if (code === "HELLO_TIMEOUT" || (isRetryable && code !== "STORAGE_FULL")) {
+      if (isSentOnce(request)) this.#refuse(request, code, reason);
+      else if (request?.kind === "inquiry") this.#requests.hold(request);
       this.#move(reason);
     } else if (isHello) this.#end(code, reason);
-    else if (request?.kind === "inquiry") this.#tell("inquiry", { asker: request.asker, error: { code, reason } });
-    else if (request) this.#onRequestRefused(request, reason);
+    else if (request?.message) this.#refuse(request, code, reason);
+    else if (request) this.#onJoinRefused(request, reason);
     else if (this.unsent.refuse(id, reason)) this.#tell("refused", { id });
     else if (code === "FRAME_TOO_LONG" && this.unsent.refuseLongest(reason)) this.#move(reason);
     // An error with an unknown id answers a request from before a reconnect, and is ignored.
     else if (!id) this.#end(code, reason);
   }
 
-  // A server takes no client now. The user is told if another one will not help.
-  #onTurnedAway(code, reason) {
-    const isNew = !this.#turnedAway.has(this.address);
-    this.#turnedAway.add(this.address);
-    if (!isNew || code === "TOO_MANY_LOGINS") this.#tell("paused", { code, reason });
-  }
-
-  #anotherHasRoom() {
-    this.#full.add(this.address);
-    return this.servers.addresses.some((address) => !this.#full.has(address));
-  }
-
   // This server lacks messages that we have seen. Tries the others; if none has them, accepts the gap.
   #onBehind(room, reason) {
-    this.#behind.add(room);
-    this.#tried.add(this.address);
-    if (this.#nobodyCanHelp()) this.#rejoin(room, true);
+    this.#detours.behind(room, this.address);
+    if (this.#detours.acceptsGap(room)) this.#rejoin(room);
     else this.#move(reason);
-  }
-
-  #nobodyCanHelp() {
-    return this.#behind.size > 0 && this.servers.addresses.every((address) => this.#tried.has(address));
   }
 
   // The servers have forgotten the session, so a new one begins. Messages that may have been accepted are not sent again.
   #onExpired(reason) {
-    const rename = this.#changes.find(({ type }) => type === "RENAME");
+    const rename = this.#requests.takeHeld("RENAME")[0]?.message;
     if (rename) {
       // Only the answer was lost: the servers know the session under its new name.
-      this.#changes = this.#changes.filter((message) => message !== rename);
       this.#onChange({ ...rename, sender_id: this.name });
       this.#move(reason);
       return;
@@ -413,8 +417,12 @@ export class Session {
     this.#tell("refused", {});
   }
 
-  #onRequestRefused({ kind, room, replay }, reason) {
-    if (kind === "change") this.#tell("refused", { reason });
+  #refuse({ asker }, code, reason) {
+    if (asker) this.#tell("inquiry", { asker, error: { code, reason } });
+    else this.#tell("refused", { reason });
+  }
+
+  #onJoinRefused({ kind, room, replay }, reason) {
     if (kind !== "join" || replay === "again") return;
     this.#rooms.delete(room);
     // These messages waited for the room, and would wait for ever.
@@ -427,26 +435,23 @@ export class Session {
   // Sends the waiting messages of joined rooms.
   #flush() {
     if (!this.isOnline) return;
-    const isReady = (room) => partner(room, this.name) || this.#rooms.get(room)?.joined;
-    const { due, resent } = this.unsent.takeDue(isReady);
-    for (const { id, room, text } of due) {
-      this.#step.send.push({ type: "CHAT", message_id: id, room_id: room, content: text });
+    const { due, resent } = this.unsent.takeDue((room) => this.#isReady(room));
+    for (const { id, room, text, change } of due) {
+      this.#step.send.push({ message_id: id, ...(change ?? { type: "CHAT", room_id: room, content: text }) });
     }
     if (this.#resume) this.#resume.resent += resent;
+  }
+
+  #isReady(room) {
+    return room === undefined || partner(room, this.name) || this.#rooms.get(room)?.joined;
   }
 
   #ask(message, request) {
     this.#requestCount += 1;
     // The letter distinguishes these ids from those of messages.
     const id = `${this.unsent.prefix}-r${this.connections}.${this.#requestCount}`;
-    this.#requests.set(id, request);
+    this.#requests.add(id, request);
     this.#step.send.push({ message_id: id, ...message });
-  }
-
-  #takeRequest(id) {
-    const request = this.#requests.get(id);
-    this.#requests.delete(id);
-    return request;
   }
 
   #tell(type, details) {
@@ -476,13 +481,7 @@ export class Session {
     this.#step.send = [];
     this.#silence = null;
     this.#resume = null;
-    for (const { kind, message } of this.#requests.values()) {
-      if (kind !== "change") continue;
-      if (SENT_ONCE.includes(message.type)) this.#tell("refused", { reason: "The connection was lost. The change may have been made." });
-      else this.#changes.push(message);
-    }
-    this.#inquiries.push(...[...this.#requests.values()].filter(({ kind }) => kind === "inquiry"));
-    this.#requests.clear();
+    for (const request of this.#requests.lost()) this.#refuse(request, "OFFLINE", "The connection was lost. The change may have been made.");
     this.unsent.lost();
     for (const view of this.#rooms.values()) view.lost();
   }

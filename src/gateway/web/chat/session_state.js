@@ -18,29 +18,39 @@ export function partner(room, me) {
   return users.length === 2 && users.includes(me) ? users.find((user) => user !== me) ?? me : undefined;
 }
 
+const numberOf = ({ id }) => Number(id.split("-")[1]);
+
 // The user's messages that were neither acknowledged nor discarded, in the order written.
 //
 // A message: {id, room, text, at, bytes, sent: on this connection, doubtful: it went out on an earlier one,
-// failure: why it was refused}.
+// failure: why it was refused}. A change, such as an edit, has `change` and `asker` in place of a text; its `room` is the one that it waits for.
 export class Unsent {
   #chats = new Map();
 
-  constructor({ prefix = randomHex(8), last = 0, chats = [] }) {
+  constructor({ prefix = randomHex(8), last = 0, chats = [], changes = [] }) {
     this.prefix = prefix;
     this.last = last;
-    for (const chat of chats) this.#chats.set(chat.id, { doubtful: true, ...chat, sent: false });
+    for (const chat of [...chats, ...changes].sort((a, b) => numberOf(a) - numberOf(b))) this.#chats.set(chat.id, { doubtful: true, ...chat, sent: false });
   }
 
   save() {
-    const kept = ({ sent, doubtful, ...chat }) => ({ ...chat, doubtful: sent || doubtful });
-    return { prefix: this.prefix, last: this.last, chats: this.all.map(kept) };
+    const kept = ({ sent, doubtful, asker, ...chat }) => ({ ...chat, doubtful: sent || doubtful });
+    // The page of an earlier version would send a change among `chats` as a message.
+    return { prefix: this.prefix, last: this.last, chats: this.all.map(kept), changes: this.changes.map(kept) };
   }
 
   add(room, text, at, failure) {
+    this.#append({ room, text, at, failure }, text);
+  }
+
+  addChange(room, change, asker) {
+    this.#append({ room, change, asker }, JSON.stringify(change));
+  }
+
+  #append(chat, payload) {
     this.last += 1;
     const id = `${this.prefix}-${this.last}`;
-    const bytes = new TextEncoder().encode(text).length;
-    this.#chats.set(id, { id, room, text, at, bytes, sent: false, doubtful: false, failure });
+    this.#chats.set(id, { id, ...chat, bytes: new TextEncoder().encode(payload).length, sent: false, doubtful: false });
   }
 
   get(id) {
@@ -48,7 +58,16 @@ export class Unsent {
   }
 
   get all() {
-    return [...this.#chats.values()];
+    return [...this.#chats.values()].filter((chat) => !chat.change);
+  }
+
+  get changes() {
+    return [...this.#chats.values()].filter((chat) => chat.change);
+  }
+
+  // The rooms that have to be joined, before everything can be sent.
+  get rooms() {
+    return [...new Set([...this.#chats.values()].flatMap((chat) => chat.room ?? []))];
   }
 
   in(room) {
@@ -56,7 +75,7 @@ export class Unsent {
   }
 
   get #waiting() {
-    return this.all.filter((chat) => !chat.failure);
+    return [...this.#chats.values()].filter((chat) => !chat.failure);
   }
 
   get isWaiting() {
@@ -69,7 +88,7 @@ export class Unsent {
 
   get isFull() {
     const [oldest] = this.#waiting;
-    return oldest !== undefined && this.last - Number(oldest.id.split("-")[1]) >= UNSENT_SPAN_MAX;
+    return oldest !== undefined && this.last - numberOf(oldest) >= UNSENT_SPAN_MAX;
   }
 
   // Removes and returns a message that was acknowledged or discarded.
@@ -79,10 +98,14 @@ export class Unsent {
     return chat;
   }
 
+  takeRefusedChanges() {
+    return this.changes.filter((change) => change.failure).map(({ id }) => this.take(id));
+  }
+
   takeDue(isReady) {
     const due = this.#waiting.filter((chat) => !chat.sent && isReady(chat.room));
     for (const chat of due) chat.sent = true;
-    return { due, resent: due.filter((chat) => chat.doubtful).length };
+    return { due, resent: due.filter((chat) => chat.doubtful && !chat.change).length };
   }
 
   // The connection is lost: all messages have to be sent again.
@@ -111,11 +134,17 @@ export class Unsent {
   }
 
   refuseRoom(room, reason) {
-    for (const chat of this.in(room)) chat.failure ??= reason;
+    for (const chat of this.#chats.values()) if (chat.room === room) chat.failure ??= reason;
   }
 
   forget(room) {
     for (const chat of this.in(room)) this.#chats.delete(chat.id);
+    this.release(room);
+  }
+
+  // The session is no longer in `room`. Its changes stop waiting for it, so that each gets an answer.
+  release(room) {
+    for (const change of this.changes) if (change.room === room) change.room = undefined;
   }
 }
 

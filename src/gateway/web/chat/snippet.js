@@ -1,6 +1,6 @@
 // The text of a search result: the part around the first found word, with the found words marked.
 
-import { actionOf, withoutCommand } from "./commands.js";
+import { wordsOf } from "./commands.js";
 import { element } from "./dom.js";
 import { withoutStyles } from "./irc_styles.js";
 
@@ -18,7 +18,7 @@ export function snippet(text, marks) {
     letters[end - 1] += EDGE;
   }
   const edged = letters.join("");
-  const shown = withoutStyles(withoutCommand(actionOf(edged) ?? edged)).replace(/\s+/g, " ");
+  const shown = withoutStyles(wordsOf(edged)).replace(/\s+/g, " ");
   return cut([...shown])
     .split(EDGE)
     .map((piece, at) => (at % 2 === 1 ? element("mark", {}, piece) : piece));

@@ -3,11 +3,10 @@
 // Only a window of the messages is drawn, which moves while the user scrolls. So a room with 10,000 messages is as fast
 // as one with 10. The scroller is a reversed column with one child, so that it stays at the newest message by itself.
 
-import { actionOf, withoutCommand } from "./commands.js";
 import { element, place } from "./dom.js";
-import { withoutStyles } from "./irc_styles.js";
-import { formatted, hueOf } from "./text.js";
-import { areLabelsOutdated, clockTime, dayName, dayOf, fullTime } from "./times.js";
+import { Tools } from "./message_tools.js";
+import { MessageView, labelsOf } from "./message_view.js";
+import { areLabelsOutdated, dayName, dayOf } from "./times.js";
 
 // How many messages the window grows by, and how many are drawn at most.
 const CHUNK = 20;
@@ -16,16 +15,22 @@ const DRAWN_MAX = 200;
 const AHEAD = 100;
 // After a pause of this length, the sender's name is shown again.
 const GROUP_MS = 300_000;
-// The rest of a longer text is shown on demand.
-const TEXT_MAX = 3000;
 
 // Where in `messages` the first one from the index `seq` on is.
 const placeOf = (messages, seq) => messages.findLastIndex((message) => message.seq < seq) + 1;
 
-const labelsOf = (at) => ({ title: fullTime(at), textContent: clockTime(at), dateTime: new Date(at).toISOString() });
+// Changes when the labels of times and days have to be made again.
+let calendar = 0;
 
 export class Timeline {
   #elements = new Map();
+  // The view of each message's element.
+  #views = new WeakMap();
+  #tools;
+  // The element that has the tools, if the user has chosen one, and the one at which Tab stops.
+  #active;
+  #stop;
+  #calendar = calendar;
   #from = 0;
   #to = 0;
   // Whether the window reaches to the newest message.
@@ -38,19 +43,30 @@ export class Timeline {
   // `hooks`: older() loads more history, and newer() more of an excerpt. copy(message) copies a link, and resolves to whether it could.
   // moved() is called when the end becomes visible or hidden. unsent(room) returns the
   // unacknowledged messages. stateOf(message) is "sending", "safe" or "failed", and promise() explains "safe". retry(id) and
-  // drop(id) handle refused messages. mayDelete(message) says whether the user can delete it, and remove(message) does so.
+  // drop(id) handle refused messages. offers(message) says which tools it has. These call pick(message, button) for an
+  // emoji, react(message, emoji, isRemoval), reply(message), edit(message) and remove(message).
   constructor(scroller, list, hooks) {
     Object.assign(this, { scroller, list, hooks, room: null });
     scroller.addEventListener("scroll", () => this.#onScroll(), { passive: true });
-    list.addEventListener("keydown", (event) => this.#onKey(event));
+    scroller.addEventListener("keydown", (event) => this.#onKey(event));
+    this.#tools = new Tools(hooks);
+    // A finger chooses by the focus: it also moves over messages to scroll.
+    list.addEventListener("pointermove", (event) => event.pointerType !== "touch" && !this.#tools.isInUse && this.#activate(event.target));
+    list.addEventListener("focusin", (event) => this.#activate(event.target));
+  }
+
+  // Shows nothing.
+  clear() {
+    this.room = null;
+    this.#elements.clear();
+    this.list.replaceChildren();
   }
 
   // Opens `room` at the message with the index `target`, at its first unread message, or at its end.
   show(room, target) {
+    this.clear();
     this.room = room;
     this.#target = target;
-    this.#elements.clear();
-    this.list.replaceChildren();
     const count = room.messages.length;
     const unread = room.newFrom ? room.messages.indexOf(room.newFrom) : count;
     const first = target ? placeOf(room.messages, target) : unread;
@@ -99,7 +115,12 @@ export class Timeline {
   shifted(count) {
     this.#from = Math.max(0, this.#from + count);
     this.#to = Math.max(0, this.#to + count);
-    if (count > 0) this.reach();
+  }
+
+  // `count` earlier messages were loaded. It may be none, if all were replies.
+  grew(count) {
+    this.shifted(count);
+    this.reach();
   }
 
   // Draws the visible messages and those near them. At its edge the scroller would stop, and send no more events.
@@ -113,6 +134,7 @@ export class Timeline {
 
   #onScroll() {
     const { scroller, room, isAtEnd } = this;
+    if (!room) return;
     this.#look();
     const below = -scroller.scrollTop;
     const above = scroller.scrollHeight - scroller.clientHeight - below;
@@ -138,7 +160,8 @@ export class Timeline {
   draw() {
     const { room, scroller } = this;
     if (!room) return;
-    if (areLabelsOutdated()) this.#relabel();
+    if (areLabelsOutdated()) calendar += 1;
+    if (this.#calendar !== calendar) this.#relabel();
     const isAtEnd = this.isAtEnd;
     if (this.#follows) {
       this.#to = room.messages.length;
@@ -147,11 +170,13 @@ export class Timeline {
     const nodes = this.#nodes();
     const anchor = isAtEnd ? null : this.#anchor(new Set(nodes));
     place(this.list, nodes);
+    this.#showTools(nodes);
     // The text that the user reads must not move.
     if (anchor) scroller.scrollTop += anchor.node.getBoundingClientRect().top - anchor.top;
   }
 
   #relabel() {
+    this.#calendar = calendar;
     for (const key of this.#elements.keys()) if (key.startsWith("day ")) this.#elements.delete(key);
     for (const time of this.list.querySelectorAll("time")) Object.assign(time, labelsOf(Date.parse(time.dateTime)));
   }
@@ -182,22 +207,23 @@ export class Timeline {
     const add = (message, previous) => {
       const isNewDay = !previous || dayOf(message.at) !== dayOf(previous.at);
       const isNew = message === room.newFrom;
+      const isFirstReply = room.isThread === true && previous?.seq === room.root;
+      if (isFirstReply) line("replies", "day", "Replies");
       if (isNewDay) line(`day ${message.key}`, "day", dayName(message.at));
       if (isNew) line("new", "new", "New");
       const isTarget = this.#isTarget(message);
       const isFirst =
-        isNewDay || isNew || isTarget || message.sender !== previous.sender || message.at - previous.at > GROUP_MS;
+        isNewDay || isNew || isTarget || isFirstReply || message.sender !== previous.sender || message.at - previous.at > GROUP_MS;
       const node = this.#elements.get(message.key) ?? this.#build(message);
       used.set(message.key, node);
       node.classList.toggle("first", isFirst);
       node.classList.toggle("target", isTarget);
       // The line with the day may be far above.
       if (isTarget) node.querySelector("time").dataset.day = dayName(message.at);
-      this.#update(node, message);
-      this.#offerLink(node, message);
+      this.#views.get(node).update(message, room);
       nodes.push(node);
     };
-    if (this.#from === 0 && room.isComplete && room.messages.length > 0) line("start", "start", `This is where ${room.title} begins.`);
+    if (this.#from === 0 && room.isComplete && room.messages.length > 0 && !room.isThread) line("start", "start", `This is where ${room.title} begins.`);
     for (let at = this.#from; at < this.#to; at += 1) add(room.messages[at], room.messages[at - 1]);
     let previous = room.messages.at(-1);
     for (const chat of this.#follows ? this.hooks.unsent(room) : []) {
@@ -208,113 +234,40 @@ export class Timeline {
     return nodes;
   }
 
-  #build({ key, sender, text, at, isMention }) {
-    const time = element("time", labelsOf(at));
-    const head = element("p", { className: "head" }, element("b", {}, sender), " ", time);
-    const body = element("div", { className: "body", dir: "auto" });
-    this.#fill(body, text, TEXT_MAX);
-    const node = element("li", { className: isMention && !this.room.isPrivate ? "message mention" : "message" }, head, body);
-    node.dataset.initial = sender.slice(0, 1).toUpperCase();
-    node.dataset.key = key;
-    node.style.setProperty("--hue", hueOf(sender));
-    return node;
-  }
-
-  #fill(body, text, length) {
-    const does = actionOf(text);
-    if (does !== undefined) {
-      body.classList.add("action");
-      text = does;
-    }
-    text = withoutCommand(text);
-    const isLong = withoutStyles(text).length > length;
-    body.replaceChildren(...formatted(text, this.room.me, length));
-    if (!isLong) return;
-    const more = element("button", { className: "more", type: "button" }, "Show all of it");
-    more.onclick = () => this.#fill(body, text, Infinity);
-    body.append(body.lastChild?.localName === "pre" ? "" : "… ", more);
-  }
-
-  // Updates the state of an own message, and shows whether a message was deleted.
-  #update(node, message) {
-    if (message.text === null && !node.classList.contains("deleted")) {
-      node.classList.add("deleted");
-      node.querySelector(".body").replaceChildren("This message was deleted.");
-    }
-    if (!message.isMine) {
-      const button = node.querySelector(".delete");
-      const may = message.text !== null && this.hooks.mayDelete(message);
-      if (may && !button) node.append(this.#deleteButton(message));
-      if (!may) button?.remove();
-      return;
-    }
-    const state = message.text === null ? "" : this.hooks.stateOf(message);
-    const may = state === "safe" && this.hooks.mayDelete(message);
-    if (node.dataset.state === state && may === (node.querySelector(".delete") !== null)) return;
-    node.dataset.state = state;
-    for (const old of node.querySelectorAll(".state, .delete")) old.remove();
-    if (state === "failed") node.append(this.#failure(message));
-    else if (state) {
-      const says = state === "safe" ? this.hooks.promise() : "Sending";
-      node.append(element("span", { className: "state", title: says, role: "img", aria: { label: says } }));
-    }
-    if (may) node.append(this.#deleteButton(message));
+  #build(message) {
+    const view = new MessageView(message, this.room, this.hooks);
+    this.#views.set(view.node, view);
+    return view.node;
   }
 
   #isTarget({ seq }) {
     return seq !== undefined && seq === this.#target;
   }
 
-  // Messages have no index in the design `ring`, and before they are committed.
-  #offerLink(node, message) {
-    const known = node.querySelector(".copy");
-    if (!message.seq || message.text === null) {
-      known?.remove();
-      return;
-    }
-    const button = known ?? node.appendChild(this.#copyButton(message));
-    // Tab stops at two of these buttons at most. The arrow keys lead to the others.
-    const tabIndex = this.#isTarget(message) || message === this.room.messages[this.#to - 1] ? 0 : -1;
-    if (button.tabIndex !== tabIndex) button.tabIndex = tabIndex;
+  #activate(target) {
+    const node = target.closest(".message");
+    if (!node || node === this.#active) return;
+    this.#active = node;
+    this.#tools.show(this.#views.get(node));
   }
 
-  #copyButton(message) {
-    const button = element("button", { type: "button", className: "copy" }, "Copy link");
-    button.onclick = async () => {
-      if (await this.hooks.copy(message)) button.textContent = "Copied";
-    };
-    button.onblur = button.onmouseleave = () => {
-      button.textContent = "Copy link";
-    };
-    return button;
+  // Tab stops at one message. The arrow keys lead to the others.
+  #showTools(nodes) {
+    const stop = this.list.querySelector(".target") ?? nodes.findLast((node) => this.#views.has(node));
+    if (stop !== this.#stop) {
+      if (this.#stop) this.#stop.tabIndex = -1;
+      if (stop) stop.tabIndex = 0;
+      this.#stop = stop;
+    }
+    if (!this.#active?.isConnected) this.#active = undefined;
+    this.#tools.show(this.#views.get(this.#active ?? stop));
   }
 
   #onKey(event) {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (!step || event.altKey || !event.target.matches(".copy")) return;
+    if (!step || event.altKey || !event.target.matches(".message, .tools button")) return;
     event.preventDefault();
-    const buttons = [...this.list.querySelectorAll(".copy")];
-    buttons[buttons.indexOf(event.target) + step]?.focus();
-  }
-
-  // The button has to be pressed twice, because nobody can bring the text back.
-  #deleteButton(message) {
-    const button = element("button", { type: "button", className: "delete" }, "Delete");
-    button.onclick = () => {
-      if (button.classList.contains("sure")) this.hooks.remove(message);
-      button.classList.add("sure");
-      button.textContent = "Delete for everybody?";
-    };
-    button.onblur = () => {
-      button.classList.remove("sure");
-      button.textContent = "Delete";
-    };
-    return button;
-  }
-
-  #failure({ id, failure }) {
-    const retry = element("button", { type: "button", onclick: () => this.hooks.retry(id) }, "Try again");
-    const drop = element("button", { type: "button", onclick: () => this.hooks.drop(id) }, "Discard");
-    return element("p", { className: "state" }, `Not sent: ${failure}. `, retry, " ", drop);
+    const nodes = [...this.list.querySelectorAll(".message")];
+    nodes[nodes.indexOf(event.target.closest(".message")) + step]?.focus();
   }
 }
