@@ -8,7 +8,7 @@
 pub(crate) mod address;
 pub(crate) mod name;
 pub(crate) mod options;
-mod quantity;
+pub(crate) mod quantity;
 pub(crate) mod text;
 
 pub use quantity::duration;

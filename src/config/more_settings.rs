@@ -4,6 +4,7 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use crate::input::options::Keyword;
+use crate::input::quantity::size;
 
 // Each default must equal that of the field's type: `cli::dispatch` runs a server with `MoreSettings::default()`.
 // A doc comment on the struct would replace the description of the command.
@@ -28,4 +29,10 @@ pub struct MoreSettings {
     /// Domains or networks that the authority for browsers also covers, for servers that are added later
     #[arg(long, value_name = "DOMAIN,…", value_delimiter = ',')]
     pub authority_for: Vec<String>,
+    /// Maximum size of a shared file [default: 100MiB]
+    #[arg(long, value_name = "BYTES", value_parser = size)]
+    pub file_bytes_max: Option<u64>,
+    /// Maximum size of all files of an account; all guests share one quota [default: 5GiB]
+    #[arg(long, value_name = "BYTES", value_parser = size)]
+    pub file_quota: Option<u64>,
 }

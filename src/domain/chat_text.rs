@@ -102,6 +102,12 @@ impl<'a> ChatText<'a> {
         tags.find(|(name, _)| matches!(*name, "+draft/reply" | "+reply"))?.1.parse().ok()
     }
 
+    /// The numbers of the files that it shares.
+    pub fn files(&self) -> Vec<u64> {
+        let tags = self.client_tags().filter(|(name, _)| *name == "+roundtable/files");
+        tags.flat_map(|(_, list)| list.split(',')).filter_map(|it| it.parse().ok()).collect()
+    }
+
     /// What the sender does, if it says nothing.
     pub fn action(&self) -> Option<Cow<'a, str>> {
         let is_reaction = |tag: &(&str, &str)| matches!(tag.0, "+draft/react" | "+react");

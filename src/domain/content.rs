@@ -20,6 +20,7 @@ mod account_rooms;
 mod chat_store;
 mod cluster;
 mod election;
+mod file;
 mod held_back;
 mod limits;
 mod link;
@@ -47,6 +48,7 @@ pub use chat_store::{
 };
 pub use cluster::{DiskMark, Join, JoinAck, Member, Members, MembersContent, OrderStatus, Release};
 pub use election::{Coordinator, ElectionContent, ElectionOk, Question, Side};
+pub use file::{FileHash, FileNumber, FilePath, FileSynced, SharedFile, Upload, media_of};
 pub use held_back::HeldBack;
 pub use limits::{Limit, Limits};
 pub use link::{ClusterIds, Heartbeat, Hello};

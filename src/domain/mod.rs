@@ -28,6 +28,8 @@ pub(crate) mod request_checks;
 pub mod request_error;
 pub mod secret;
 mod server_state;
+#[cfg(feature = "replicated-log")]
+pub(crate) mod ticket;
 pub mod token;
 
 pub mod hold_back;

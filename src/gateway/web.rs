@@ -41,11 +41,13 @@ mod proxies;
 pub mod request;
 mod response;
 mod stream;
+pub(crate) mod transfer;
 
 use hosts::Hosts;
 use proxies::{Mistake, Warnings};
 use request::{Fault, Head, Method};
 use response::{NO_UPGRADE, Response};
+use transfer::Files;
 
 /// The time limit for receiving a request, and for sending an answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -150,18 +152,19 @@ impl WebGateway {
         watch: impl Fn(bool) -> Option<Watch>,
     ) -> Served {
         let access = if is_for_irc { Access::Irc } else { Access::Everything };
-        self.serve_with(conn, access, look, watch)
+        self.serve_with(conn, access, None, look, watch)
     }
 
-    /// [`serve`](Self::serve) for a connection that has this `access`.
+    /// [`serve`](Self::serve) for a connection that has this `access`, to a server that may store `files`.
     pub(crate) fn serve_with(
         &self,
         conn: &TCPConnection,
         access: Access,
+        files: Option<&dyn Files>,
         look: impl Fn() -> Status,
         watch: impl Fn(bool) -> Option<Watch>,
     ) -> Served {
-        self.try_serve(conn, access, &look, &watch).unwrap_or_else(|error| {
+        self.try_serve(conn, access, files, &look, &watch).unwrap_or_else(|error| {
             log::debug!("HTTP with {} ends: {error}", conn.peer());
             Served::Closed
         })
@@ -171,6 +174,7 @@ impl WebGateway {
         &self,
         conn: &TCPConnection,
         access: Access,
+        files: Option<&dyn Files>,
         look: &impl Fn() -> Status,
         watch: &impl Fn(bool) -> Option<Watch>,
     ) -> io::Result<Served> {
@@ -178,6 +182,14 @@ impl WebGateway {
             let Some(head) = receive(conn)? else { return Ok(Served::Closed) };
             // This is short: only the few readers that may compute get here.
             std::thread::sleep(self.take_turn(Instant::now()));
+            if let (Ok(head), Access::Everything, Some(files)) = (&head, access, files)
+                && head.request.path.starts_with("/files/")
+            {
+                if transfer::serve(conn, head, files)? {
+                    continue;
+                }
+                return Ok(Served::Closed);
+            }
             let request = head.as_ref().ok().map(|head| &head.request);
             let is_trace = request.is_some_and(|request| request.path == TRACE_PATH);
             let irc_protocol = request.and_then(|it| it.irc_protocol).filter(|_| !is_trace);
@@ -277,7 +289,9 @@ impl WebGateway {
             return Response::upgrade(request);
         }
         // The health checks of HAProxy use OPTIONS.
-        if request.method == Method::Other && !(head.is_options && request.path == "/health") {
+        if request.method == Method::Other
+            && !(head.method == "OPTIONS" && request.path == "/health")
+        {
             return Response::text(405, "Only GET and HEAD are served.".into());
         }
         match request.path.as_str() {

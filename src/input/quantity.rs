@@ -108,6 +108,16 @@ pub(crate) fn has_unit_m(text: &str) -> bool {
     split(text).1.eq_ignore_ascii_case("m")
 }
 
+/// A size for people, such as `100 MiB` or `1.5 GiB`.
+pub(crate) fn size_text(bytes: u64) -> String {
+    let units = [(30, "GiB"), (20, "MiB"), (10, "KiB")];
+    let Some((shift, unit)) = units.into_iter().find(|(shift, _)| bytes >> shift > 0) else {
+        return format!("{bytes} bytes");
+    };
+    let number = format!("{:.1}", bytes as f64 / (1_u64 << shift) as f64);
+    format!("{} {unit}", number.trim_end_matches(".0"))
+}
+
 /// Parses a whole number such as `1000` or `1,000`.
 pub(crate) fn count(text: &str) -> Result<u64, String> {
     match Quantity::parse(text)? {

@@ -32,6 +32,9 @@ pub mod tls;
 
 pub mod tcp_connection;
 
+#[cfg(feature = "web")]
+pub(crate) mod transfer;
+
 mod send_queue;
 
 pub mod outgoing;

@@ -28,6 +28,8 @@ mod places;
 
 pub mod packed_bytes;
 pub mod snapshot;
+#[cfg(feature = "replicated-log")]
+pub(crate) mod uploads;
 
 pub mod file_log;
 mod log_queue;

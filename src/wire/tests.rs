@@ -125,6 +125,10 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "People" => rewrite::<content::People>(content),
         "OwnLogin" => rewrite::<content::OwnLogin>(content),
         "Devices" => rewrite::<content::Devices>(content),
+        "Upload" => rewrite::<content::Upload>(content),
+        "FilePath" => rewrite::<content::FilePath>(content),
+        "FileNumber" => rewrite::<content::FileNumber>(content),
+        "FileSynced" => rewrite::<content::FileSynced>(content),
         other => panic!("{other} is no content"),
     }
 }

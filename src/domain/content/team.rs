@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::is_zero;
+use super::{SharedFile, is_zero};
 use crate::domain::Index;
 
 /// CLIENT_JOIN, beside the fields of [`ClientJoin`](super::ClientJoin): the notices that the client wants.
@@ -66,6 +66,9 @@ pub struct Update {
     /// Its reactions, the oldest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reactions: Vec<Reaction>,
+    /// Its files.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<SharedFile>,
     /// Whether it was deleted.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub deleted: bool,

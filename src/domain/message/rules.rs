@@ -133,6 +133,10 @@ impl TeamType {
             }
             T::Typing | T::Thread | T::Rooms | T::Inbox | T::People => QUESTION,
             T::Update => INTERNAL,
+            T::Upload => Rules { effort: MANY_ROOMS, ..COMMAND },
+            T::CancelUpload => COMMAND,
+            T::Download => QUESTION,
+            T::FileSynced => Rules { forwarded: Forwarded::ForAnybody, ..INTERNAL },
         };
         Rules { feature: "features for teams; start all servers with --design raft", ..rules }
     }

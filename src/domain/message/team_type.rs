@@ -50,6 +50,14 @@ pub enum TeamType {
     Person,
     /// A client asks for the accounts; the answer; and the notice that they have changed.
     People,
+    /// A client reserves the space for a file, and the answer.
+    Upload,
+    /// A client frees that space.
+    CancelUpload,
+    /// A client asks for the path of a file, and the answer.
+    Download,
+    /// An entry of the log: a server has synced an upload.
+    FileSynced,
 }
 
 impl TeamType {

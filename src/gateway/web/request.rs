@@ -23,7 +23,7 @@ pub enum Method {
     Other,
 }
 
-/// A request. Its body, if it has one, is never read.
+/// A request. Only the body of an upload is read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
     /// The method.
@@ -48,7 +48,13 @@ pub struct Request {
 #[derive(Debug)]
 pub(super) struct Head {
     pub(super) request: Request,
-    pub(super) is_options: bool,
+    /// The name of the method.
+    pub(super) method: String,
+    pub(super) content_length: Option<u64>,
+    /// Whether the client waits for `100 Continue` before it sends the body.
+    pub(super) expects_continue: bool,
+    /// The header Range.
+    pub(super) range: Option<String>,
     /// Whether a proxy says that it has passed the request on. Anybody can claim that.
     pub(super) is_proxied: bool,
     /// The entries of `X-Forwarded-For`. `None` for one that is no address.
@@ -134,9 +140,18 @@ impl Head {
         };
         let forwarded_for: Vec<_> = headers.list("x-forwarded-for").map(forwarded_ip).collect();
         let is_proxied = !forwarded_for.is_empty() || headers.all("forwarded").next().is_some();
-        let is_options = head.method == Some("OPTIONS");
         let accepts_gzip = headers.list("accept-encoding").any(is_gzip);
-        Ok(Self { request, is_options, is_proxied, forwarded_for, wants_web_socket, accepts_gzip })
+        Ok(Self {
+            request,
+            method: head.method.unwrap_or_default().into(),
+            content_length: headers.all("content-length").next().and_then(|it| it.parse().ok()),
+            expects_continue: headers.has("expect", "100-continue"),
+            range: headers.all("range").next().map(String::from),
+            is_proxied,
+            forwarded_for,
+            wants_web_socket,
+            accepts_gzip,
+        })
     }
 }
 

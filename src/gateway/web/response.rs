@@ -44,6 +44,18 @@ impl Response {
         Self::new(status, "text/plain; charset=utf-8", text.into())
     }
 
+    /// Success without a body.
+    pub(super) fn empty() -> Self {
+        Self { status: 204, headers: SECURITY.into(), body: Vec::new() }
+    }
+
+    /// Lets the pages of other servers use the answer.
+    pub(super) fn for_any_page(mut self) -> Self {
+        self.headers =
+            self.headers.replace("Resource-Policy: same-origin", "Resource-Policy: cross-origin");
+        self.with_header("Access-Control-Allow-Origin", "*")
+    }
+
     /// The answer to a request that cannot be parsed.
     pub(super) fn of_fault(fault: Fault) -> Self {
         match fault {
@@ -111,10 +123,10 @@ impl Response {
             response = response.with_header("Content-Encoding", "gzip");
         }
         // Scripts and styles come from this server alone. The page may connect to the other servers of the cluster.
+        let (sockets, files) = (hosts.web_sockets(), hosts.web_sockets().replace(" ws", " http"));
         let policy = format!(
-            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
-             manifest-src 'self'; connect-src 'self'{}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-            hosts.web_sockets()
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:{files}; \
+             manifest-src 'self'; connect-src 'self'{sockets}{files}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
         );
         response.with_header("ETag", &tag).with_header("Content-Security-Policy", &policy)
     }
@@ -151,16 +163,28 @@ impl Response {
 
     /// Serializes the answer, without its body if `is_head`. `goes_on` says that another request may follow.
     pub(super) fn to_bytes(&self, is_head: bool, goes_on: bool) -> Vec<u8> {
+        let body = if is_head { &[][..] } else { &self.body };
+        [&self.head(self.body.len() as u64, goes_on), body].concat()
+    }
+
+    /// Serializes what precedes a body of `length` bytes.
+    pub(super) fn head(&self, length: u64, goes_on: bool) -> Vec<u8> {
         let reason = match self.status {
             101 => "Switching Protocols",
             200 => "OK",
+            204 => "No Content",
+            206 => "Partial Content",
             304 => "Not Modified",
             400 => "Bad Request",
             403 => "Forbidden",
             404 => "Not Found",
             405 => "Method Not Allowed\r\nAllow: GET, HEAD",
+            409 => "Conflict",
+            411 => "Length Required",
+            416 => "Range Not Satisfiable",
             426 => "Upgrade Required",
             431 => "Request Header Fields Too Large",
+            507 => "Insufficient Storage",
             _ => "Service Unavailable",
         };
         let connection = match (self.is_upgrade(), goes_on) {
@@ -172,14 +196,10 @@ impl Response {
         if let Ok(date) = DateTimePrinter::new().timestamp_to_rfc9110_string(&Timestamp::now()) {
             let _ = write!(head, "Date: {date}\r\n");
         }
-        if !self.is_upgrade() && self.status != 304 {
-            let _ = write!(head, "Content-Length: {}\r\n", self.body.len());
+        if ![101, 204, 304].contains(&self.status) {
+            let _ = write!(head, "Content-Length: {length}\r\n");
         }
         let _ = write!(head, "{}\r\n", self.headers);
-        let mut bytes = head.into_bytes();
-        if !is_head {
-            bytes.extend_from_slice(&self.body);
-        }
-        bytes
+        head.into_bytes()
     }
 }

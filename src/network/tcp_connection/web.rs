@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::Ordering;
 
 use super::{Decoder, Framing, TCPConnection};
 use crate::network::frames::Block;
@@ -11,6 +12,18 @@ use crate::network::web_socket;
 const PONGS_WAITING_MAX: usize = 4096;
 
 impl TCPConnection {
+    /// Waits for the next bytes of a body that its sender has the right to send. 0 when the other side closed. Leaves the turn to others.
+    pub(crate) fn read_raw(&self, space: &mut [u8]) -> io::Result<usize> {
+        self.stranger_bytes.fetch_max(super::STRANGER_BYTES_MAX, Ordering::Relaxed);
+        let count = self.receive_raw(|bytes| {
+            let count = bytes.len().min(space.len());
+            space[..count].copy_from_slice(&bytes[..count]);
+            (count > 0).then_some((count, count))
+        });
+        self.end_turn();
+        Ok(count?.unwrap_or(0))
+    }
+
     /// From now on both sides send WebSocket frames, this side binary ones if `is_binary`. Only the thread that receives may call this.
     pub fn upgrade(&self, is_binary: bool) -> io::Result<()> {
         self.choose_framing(if is_binary { Framing::BinaryWebSocket } else { Framing::WebSocket });

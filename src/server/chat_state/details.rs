@@ -1,4 +1,4 @@
-//! What a row of the history has besides its message: its thread, its reactions, and that it was edited.
+//! What a row of the history has besides its message: its thread, its reactions, its files, and that it was edited.
 //!
 //! ```text
 //!   12 "hello, world" {replies: [15], reactions: 🎉 bob}    15 "me too" {thread: 12}    16 change of 12 {edit}    17 change of 12 {react}
@@ -10,7 +10,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::domain::Index;
-use crate::domain::content::{Cause, Reaction, Update};
+use crate::domain::content::{Cause, Reaction, SharedFile, Update};
 
 /// In a row, the details are this byte or 0, and then JSON. So blocks count their unread messages without parsing.
 const QUIET: u8 = 1;
@@ -37,6 +37,8 @@ pub(crate) struct Details {
     pub(super) edited_ms: Option<u64>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) reactions: Vec<Reaction>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) files: Vec<SharedFile>,
     /// For the row of a change, which has nothing else.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cause: Option<Cause>,
@@ -69,7 +71,7 @@ impl Details {
 
     /// What a tombstone keeps: its thread.
     pub(super) fn of_tombstone(self) -> Self {
-        Self { edited_ms: None, reactions: Vec::new(), ..self }
+        Self { edited_ms: None, reactions: Vec::new(), files: Vec::new(), ..self }
     }
 
     /// The reply at `seq` was deleted.
@@ -82,7 +84,8 @@ impl Details {
 
     /// What clients are told.
     pub(super) fn to_update(&self) -> Update {
-        let Self { thread, repliers, last_reply_ms, edited_ms, reactions, .. } = self.clone();
+        let Self { thread, repliers, last_reply_ms, edited_ms, reactions, files, .. } =
+            self.clone();
         let replies = self.replies.len() as u64;
         Update {
             thread,
@@ -91,6 +94,7 @@ impl Details {
             last_reply_ms,
             edited_ms,
             reactions,
+            files,
             ..Update::default()
         }
     }

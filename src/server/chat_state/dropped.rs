@@ -48,6 +48,7 @@ impl ReplicatedStorage {
     pub(super) fn drop_messages(&mut self, entry: &Message, seq: Index) -> Applied {
         if let Some((room_id, Forget { up_to, until_ms })) = dropped_by(entry) {
             self.messages.forget(room_id, up_to.min(seq));
+            self.files.drop_messages(room_id, 0, up_to.min(seq));
             self.forgotten_ms = self.forgotten_ms.max(until_ms);
             return Applied::Nothing;
         }

@@ -40,6 +40,7 @@ mod deletion;
 mod details;
 mod dropped;
 mod export;
+pub(crate) mod files;
 mod inbox;
 mod invitations;
 pub mod messages;
@@ -154,6 +155,7 @@ pub struct ReplicatedStorage {
     access: AccessLists,
     notes: Notes,
     account_rooms: AllAccountRooms,
+    files: files::Files,
     applied: Index,
     /// The log time: the [timestamp] of the last entry that was applied, in milliseconds since 1970.
     log_time_ms: u64,
@@ -211,7 +213,9 @@ impl ReplicatedStorage {
         let applied = self.dispatch(entry, seq, before_ms).unwrap_or(Applied::Nothing);
         if let Applied::Deleted(index) = applied {
             self.remove_from_inboxes(index);
+            self.files.drop_messages(None, index, index);
         }
+        self.files.expire(self.log_time_ms);
         // Expire sessions only now: a session that is still known when it sends again is safe, however long it was
         // silent.
         for user in self.sessions.forget(self.log_time_ms) {
@@ -269,9 +273,14 @@ impl ReplicatedStorage {
         {
             return Applied::Refused(Refusal::NotAllowed);
         }
+        let files = match self.has_teams().then(|| self.attach(entry, seq)).transpose() {
+            Ok(files) => files.unwrap_or_default(),
+            Err(refusal) => return Applied::Refused(refusal),
+        };
         self.remember(entry, id);
         let thread = if self.has_teams() { self.join_thread(entry, seq) } else { None };
-        let details = Details { thread: thread.as_ref().map(|it| it.root), ..Details::default() };
+        let details =
+            Details { thread: thread.as_ref().map(|it| it.root), files, ..Details::default() };
         // Not the entry's own time: a new leader does not know the timestamps of entries that its predecessor has not
         // committed.
         self.messages.store_with(seq, entry, self.log_time_ms, &details);

@@ -5,6 +5,7 @@
 //!   {"session":["5f1c0a9e",{…}]}                                                 one line per session,
 //!   {"user":["alice",{…}]}                                                       per user who is away or has read something,
 //!   {"account_rooms":["alice",{…}]}                                              per account with a list of rooms or an inbox,
+//!   {"file":[33,{…}]}                                                            per file,
 //!   {"rules":["lobby",{…}]}                                                      per room with a topic, moderators or rules,
 //!   {"online":["5f1c0a9e",{…}]}                                                  per session that is online,
 //!   {"forgotten":["lobby",12]}                                                   per room with discarded entries,
@@ -24,6 +25,7 @@ use serde::{Deserialize, Serialize};
 
 use super::account_rooms::AccountRooms;
 use super::chain::{Chain, Link};
+use super::files::KnownFile;
 use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory};
 use super::rooms::{Notes, RoomRules, UserNotes};
 use super::sessions::{SavedSession, Session};
@@ -87,6 +89,7 @@ enum Line<'a> {
     Session(String, SavedSession),
     User(String, Arc<UserNotes>),
     AccountRooms(String, Arc<AccountRooms>),
+    File(Index, Arc<KnownFile>),
     Rules(String, Arc<RoomRules>),
     Online(String, Online),
     /// There is one for each message, so the name of the room is borrowed for writing.
@@ -116,6 +119,7 @@ pub struct FrozenStorage {
     /// In no order.
     sessions: Vec<Arc<Session>>,
     notes: Notes,
+    files: BTreeMap<Index, Arc<KnownFile>>,
     account_rooms: BTreeMap<String, Arc<AccountRooms>>,
     online: BTreeMap<String, Online>,
     rooms: FrozenRooms,
@@ -150,6 +154,7 @@ impl FrozenStorage {
         for (user, rooms) in &self.account_rooms {
             lines.write(&Line::AccountRooms(user.clone(), rooms.clone()));
         }
+        self.files.iter().for_each(|(number, it)| lines.write(&Line::File(*number, it.clone())));
         for (room_id, rules) in &self.notes.rooms {
             lines.write(&Line::Rules(room_id.clone(), rules.clone()));
         }
@@ -183,12 +188,13 @@ impl ReplicatedStorage {
             erasures: self.erasures.clone(),
             old_names: self.old_names.to_saved(),
             history,
-            lines: self.sessions.len() + notes + of_rooms,
+            lines: self.sessions.len() + notes + self.files.by_number.len() + of_rooms,
         };
         FrozenStorage {
             head,
             sessions: self.sessions.iter().cloned().collect(),
             notes: self.notes.clone(),
+            files: self.files.by_number.clone(),
             account_rooms: self.account_rooms.by_user.clone(),
             online: BTreeMap::new(),
             rooms,
@@ -268,6 +274,7 @@ impl ReplicatedStorage {
                 Line::Session(id, session) => storage.sessions.restore(id, session),
                 Line::User(user, notes) => _ = storage.notes.users.insert(user, notes),
                 Line::AccountRooms(user, it) => _ = storage.account_rooms.by_user.insert(user, it),
+                Line::File(number, file) => storage.files.insert(number, file),
                 Line::Rules(room_id, it) => _ = storage.notes.rooms.insert(room_id, it),
                 Line::Online(session, online) => _ = storage.online.insert(session, online),
                 Line::Forgotten(room_id, up_to) => {

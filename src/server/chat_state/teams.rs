@@ -30,15 +30,21 @@ impl ReplicatedStorage {
         let noted = match (team_type, id) {
             _ if !self.has_teams() => Err(Refusal::NotAllowed),
             (T::Person, _) => self.set_display_name(entry, id),
-            (_, None) => Err(Refusal::NotAllowed),
+            (T::FileSynced, None) => Ok(self.note_synced(entry)),
+            (_, None) | (T::FileSynced, _) => Err(Refusal::NotAllowed),
             (T::Edit, Some(id)) => self.edit(entry, seq, id),
             (T::React, Some(id)) => self.react(entry, seq, id),
             (T::ReadThread, _) => Ok(self.read_thread(entry)),
             (T::Follow, Some(id)) => self.follow(entry, seq, id),
             (T::Create, Some(id)) => self.create(entry, seq, id),
             (T::Invite, Some(id)) => self.invite(entry, id),
+            (T::Upload, Some(id)) => self.reserve(entry, seq, id),
+            (T::CancelUpload, _) => self.cancel_upload(entry),
             // Notices and questions, which are never appended.
-            (T::Update | T::Typing | T::Thread | T::Rooms | T::Inbox | T::People, _) => {
+            (
+                T::Update | T::Typing | T::Thread | T::Rooms | T::Inbox | T::People | T::Download,
+                _,
+            ) => {
                 return Applied::Nothing;
             }
         };

@@ -19,6 +19,7 @@ use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::core::{ChatRequest, Core, Handled, not_ready};
 use crate::server::step::Step;
 
+mod files;
 mod guests;
 mod key_faults;
 mod rooms_made;
@@ -47,6 +48,7 @@ pub(crate) struct Limits {
     pub(super) servers_refused: u64,
     /// Whether the first password for a free name creates its account (`--registration open`).
     pub(crate) is_registration_open: bool,
+    pub(crate) files: files::FileLimits,
 }
 
 impl Core {

@@ -48,9 +48,11 @@ mod upkeep;
 
 #[doc(hidden)]
 pub use crate::old_paths::replicated_log::*;
-pub use upkeep::compaction::SnapshotCounts;
 #[cfg(feature = "search")]
-pub(super) use {queries::search::SearchJob, upkeep::erasure::period_ms};
+pub(super) use queries::search::SearchJob;
+pub use upkeep::compaction::SnapshotCounts;
+#[cfg(any(feature = "search", feature = "web"))]
+pub(super) use upkeep::erasure::period_ms;
 
 /// The state of a server with a replicated log, besides the parts that every server has.
 #[derive(Debug)]

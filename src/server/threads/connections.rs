@@ -130,9 +130,16 @@ impl Shell {
             true => Access::Irc,
             false => Access::Everything,
         };
+        #[cfg(feature = "replicated-log")]
+        let files = self.files();
+        #[cfg(feature = "replicated-log")]
+        let files = files.as_ref().map(|files| files as _);
+        #[cfg(not(feature = "replicated-log"))]
+        let files = None;
         let served = self.web.serve_with(
             conn,
             access,
+            files,
             || self.step_in_turn(conn, |node, step| node.status_without_rooms(step)),
             |is_stranger| {
                 self.step_in_turn(conn, |node, step| self.trace.watch(node, step.now, is_stranger))

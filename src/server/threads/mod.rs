@@ -12,6 +12,7 @@
 //!   searcher ──────┤  answers SEARCH from the index that `indexer` fills
 //!   log-reader ────┤
 //!   store ─────────┤  reads and writes old messages
+//!   files ─────────┤  fetches and removes the files that users share
 //!   backlog ───────┤  continues work that did not fit into a step
 //!   time-sync ─────┤  with --ntp
 //!   health-check ──┘  with the design raft
@@ -34,7 +35,6 @@
 //! exit code.
 
 use std::net::{SocketAddr, TcpListener};
-use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -54,7 +54,6 @@ use crate::network::listener::{accept_loop, wake_listener};
 use crate::network::tcp_connection::ConnectionSettings;
 use crate::network::{ConnId, ConnectionManager, UDPHandler};
 use crate::server::server_node::ServerNode;
-use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 use crate::storage::FileLog;
 use crate::storage::refusers::Refusers;
@@ -68,7 +67,10 @@ mod address;
 mod backlog;
 mod certificate;
 mod connections;
+mod discovery;
 mod elections;
+#[cfg(all(feature = "replicated-log", feature = "web"))]
+mod files;
 mod first;
 #[cfg(feature = "replicated-log")]
 mod hasher;
@@ -171,6 +173,8 @@ struct Shell {
     irc: IrcGateway,
     #[cfg(feature = "web")]
     web: WebGateway,
+    #[cfg(all(feature = "replicated-log", feature = "web"))]
+    uploads: std::sync::OnceLock<crate::storage::uploads::Uploads>,
 }
 
 impl ServerNode {
@@ -193,7 +197,7 @@ impl ServerNode {
         let address = local_address(&outside.listener)?;
         let udp = match outside.discovery_port {
             None => None,
-            Some(port) => open_discovery(port, address, &mut self.core.config)?.zip(Some(port)),
+            Some(port) => discovery::open(port, address, &mut self.core.config)?.zip(Some(port)),
         };
         let threads = Threads::new(self.server_id.as_str());
         let log_threads = Threads::new(self.server_id.as_str());
@@ -228,6 +232,8 @@ impl ServerNode {
             irc,
             #[cfg(feature = "web")]
             web,
+            #[cfg(all(feature = "replicated-log", feature = "web"))]
+            uploads: std::sync::OnceLock::new(),
         });
         let irc_address = outside.irc_listener.as_ref().map(local_address).transpose()?;
         let running =
@@ -342,6 +348,8 @@ impl RunningServer {
         spawn("log-reader", Shell::read_log)?;
         #[cfg(feature = "search")]
         data.map_or(Ok(()), |data| search::start(shell, data))?;
+        #[cfg(all(feature = "replicated-log", feature = "web"))]
+        data.map_or(Ok(()), |data| files::start(shell, data))?;
         for (name, listener, is_for_irc) in
             [("tcp-accept", Some(listener), false), ("irc-accept", irc_listener, true)]
         {
@@ -420,26 +428,6 @@ impl Shell {
             }
         })
     }
-
-    /// The body of `udp-listener`.
-    fn listen_udp(self: &Arc<Self>) {
-        let Some((udp, _)) = &self.udp else { return };
-        let receive = |msg, from| {
-            self.step(|node, step| node.handle_udp_message(&msg, from, step));
-            self.start_dials();
-            ControlFlow::Continue(())
-        };
-        let mut has_warned = false;
-        let is_flooded = || {
-            let waits = self.step(|node, step| node.core.note_udp_flood(step));
-            if waits && !std::mem::replace(&mut has_warned, true) {
-                log::warn!(
-                    "the discovery port is flooded, so this server founds no cluster; start it with --peers, or alone with --no-discovery"
-                );
-            }
-        };
-        udp.listen_for_floods(self.threads.stopped(), receive, is_flooded);
-    }
 }
 
 /// Panics if threads are deadlocked, which stops the node with a report.
@@ -462,28 +450,4 @@ fn local_address(listener: &TcpListener) -> Result<SocketAddr, StartError> {
     listener
         .local_addr()
         .map_err(|source| StartError::Listen { address: "the given address".into(), source })
-}
-
-/// The discovery socket of the server at `address`. `None` if it cannot be opened, and the server can do without it.
-fn open_discovery(
-    port: u16,
-    address: SocketAddr,
-    config: &mut NodeConfig,
-) -> Result<Option<UDPHandler>, StartError> {
-    let is_local = address.ip().is_loopback();
-    let opened = if is_local { UDPHandler::bind_local(port) } else { UDPHandler::bind(port) };
-    let error = match opened {
-        Ok(udp) => return Ok(Some(udp)),
-        Err(error) => error,
-    };
-    let problem = format!("cannot open the UDP port {port} for discovery: {error}");
-    // The loopback of macOS has no broadcast address, so no other port would help.
-    let is_impossible = is_local && error.kind() == std::io::ErrorKind::AddrNotAvailable;
-    if config.peers.is_empty() && !is_impossible {
-        let remedy = "choose another --discovery-port, or --no-discovery with --peers";
-        return Err(StartError::Other(format!("{problem}; {remedy}")));
-    }
-    log::warn!("{problem}; going on without it: servers need --peers, and clients --connect");
-    config.discovery = false;
-    Ok(None)
 }

@@ -5,7 +5,6 @@ use crate::domain::ids::{partner, partners};
 use crate::domain::mentions::HERE;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Message, MessageType, RequestError};
-use crate::server::chat_state::revisions::target_of;
 use crate::server::chat_state::{Applied, mentioned_in};
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
@@ -41,6 +40,7 @@ impl LogEngine {
             self.check_private(core, session, &entry)?;
         }
         self.may_forward(session, message_id)?;
+        self.must_have_files(&entry, chat.text)?;
         if let Some(index) = ChatText::parse(chat.text).reply_to() {
             let found = self.storage.must_have_target(room_id, index);
             found.map_err(|_| self.blocks.wait_on(conn, message_id.into()))?;
@@ -90,7 +90,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
                 core.presence.sessions_in(&entry.room_id).map(|(_, it)| it.user.to_string());
             engine.storage.mention_here(entry, users.collect());
         }
-        if target_of(entry).is_some() {
+        if !ChatText::parse(entry.content.text()).tags.is_empty() {
             // The blocks of a reply and its root were just made, and are in memory.
             let updates = engine.storage.updates_before(&entry.room_id, engine.storage.applied());
             done.send_updates(engine, core, updates.unwrap_or_default());

@@ -2,13 +2,17 @@
 
 use super::{Applied, Committed, Core, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::content::Invite;
-use crate::domain::request_checks::parse;
+use crate::domain::request_checks::{check_id, check_name, parse};
 use crate::server::core::Request;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    request.must_be_of_member(core)?;
+    check_id(request.msg)?;
+    check_name(request.msg, "room name", &request.msg.room_id)?;
+    if !engine.storage.moderates(request.session, &request.msg.room_id) {
+        core.must_be_member(request.session, request.msg)?;
+    }
     let entry = request.entry(&parse::<Invite>(request.msg)?).in_room(&request.msg.room_id);
     // Each server then checks all its clients.
     engine.submit_note(core, request, entry, core.presence.count_users())

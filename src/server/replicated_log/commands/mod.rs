@@ -40,6 +40,7 @@ mod read;
 mod rename;
 mod topic;
 mod typing;
+mod upload;
 
 /// The longest reason of a KICK, and the longest text of an AWAY, in bytes.
 const REASON_BYTES_MAX: usize = 500;
@@ -86,6 +87,10 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         Some(T::Invite) => &invite::HANDLER,
         Some(T::Person) => &person::HANDLER,
         Some(T::Typing) => &typing::HANDLER,
+        Some(T::Upload) => &upload::HANDLER,
+        Some(T::CancelUpload) => &upload::CANCEL,
+        Some(T::Download) => &upload::DOWNLOAD,
+        Some(T::FileSynced) => &upload::SYNCED,
 
         Some(T::Thread) => &Handler { request: queries::thread::request, ..PLAIN },
         Some(T::Rooms) => &Handler { request: queries::account_rooms::rooms, ..PLAIN },

@@ -56,7 +56,7 @@ mod missed;
 const ENDED_MAX: usize = 200;
 
 /// No connection waits for the entry.
-const NOBODY: ConnId = ConnId(0);
+pub(super) const NOBODY: ConnId = ConnId(0);
 
 pub(super) const HANDLER: Handler = Handler {
     tell: |engine, core, done| done.applied = engine.apply_presence(core, done),

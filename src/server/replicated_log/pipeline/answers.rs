@@ -1,9 +1,11 @@
 //! The end of the pipeline: a client learns what its entry has done.
 
 use super::{LogEngine, handler_of};
-use crate::domain::content::{Deletion, Position};
-use crate::domain::{Entry, Message, RequestError, TeamType};
+use crate::domain::content::{Deletion, FileNumber, Position};
+use crate::domain::{Entry, Message, MessageType, RequestError, TeamType};
+use crate::input::quantity::size_text;
 use crate::network::ConnId;
+use crate::server::chat_state::files::Reservation;
 use crate::server::chat_state::revisions::{EMOJI_MAX, REACTIONS_MAX, target_of};
 use crate::server::chat_state::{Applied, FOLLOWED_MAX, Refusal};
 use crate::server::core::Core;
@@ -82,11 +84,23 @@ pub(crate) fn refused(refusal: Refusal, message_id: &str, entry: &Message) -> Re
         Some(index) => index.to_string(),
         None => entry.content.parse::<Deletion>().unwrap_or_default().target,
     };
+    let is_about_file = entry.message_type == MessageType::Chat
+        || entry.content.parse::<FileNumber>().is_ok()
+        || entry.team_type() == Some(TeamType::Upload);
     let limit = |message_id, reason| RequestError::LimitReached { message_id, reason };
     match refusal {
         Refusal::Expired => RequestError::SessionExpired { message_id },
         Refusal::NotAuthenticated => {
             RequestError::PasswordNeeded { message_id, name: entry.sender_id.clone() }
+        }
+        Refusal::NotFound if is_about_file => {
+            no_change(message_id, "there is no such file, or it has expired; a message takes 10")
+        }
+        Refusal::TooManyRules if let Ok(Reservation { quota, .. }) = entry.content.parse() => {
+            limit(
+                message_id,
+                format!("your files would exceed the quota of {} (--file-quota)", size_text(quota)),
+            )
         }
         Refusal::NotFound => RequestError::NotFound { message_id, target: target() },
         Refusal::NotYours if entry.team_type().is_some() => RequestError::NotAllowed {

@@ -137,7 +137,11 @@ fn a_ring_refuses_each_type_and_keeps_the_connection() {
     let alice = cluster.member("n1", "alice", "lobby");
     for team_type in TeamType::ALL {
         cluster.say(&alice, Message::team(*team_type, "").with_id("x").in_room("lobby"));
-        let code = if *team_type == TeamType::Update { "UNEXPECTED_TYPE" } else { "UNSUPPORTED" };
+        let code = if matches!(team_type, TeamType::Update | TeamType::FileSynced) {
+            "UNEXPECTED_TYPE"
+        } else {
+            "UNSUPPORTED"
+        };
         assert_eq!(got(&mut cluster, &alice), [format!("ERROR {code}")], "{team_type}");
     }
 }

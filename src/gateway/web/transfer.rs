@@ -1,0 +1,150 @@
+//! `PUT` and `GET` of the [files](crate::domain::ticket) that users share.
+//!
+//! A file is a stranger's data. So only a picture of a known type is shown, and all else is a download. The path is the only proof, and no
+//! cookie counts. So the pages of the other servers may use it.
+
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+
+use super::REQUEST_TIMEOUT;
+use super::request::{Head, Method};
+use super::response::Response;
+use crate::domain::content::{FileHash, media_of};
+use crate::network::TCPConnection;
+use crate::network::transfer::{self, Body};
+
+/// The status and the text of an error.
+pub(crate) type Refused = (u16, String);
+
+/// A file that may be sent.
+pub(crate) struct Download {
+    pub(crate) file: File,
+    pub(crate) hash: FileHash,
+    /// Percent-encoded.
+    pub(crate) name: String,
+}
+
+/// The server behind the gateway. Both calls may take long.
+pub(crate) trait Files {
+    /// Stores the `size` bytes of `body` under `path`, on a majority. A refusal comes before the first read, if it can.
+    fn upload(&self, path: &str, size: u64, body: &mut dyn Read) -> Result<(), Refused>;
+
+    /// Opens the file at `path`.
+    fn download(&self, path: &str) -> Result<Download, Refused>;
+}
+
+/// Answers `head`. Returns whether another request may follow.
+pub(super) fn serve(conn: &TCPConnection, head: &Head, files: &dyn Files) -> io::Result<bool> {
+    let (request, mut goes_on) = (&head.request, head.request.keeps_alive);
+    conn.end_turn();
+    let answer = match (&*head.method, head.content_length) {
+        ("OPTIONS", _) => Ok(Response::empty()
+            .with_header("Access-Control-Allow-Methods", "GET, PUT")
+            .with_header("Access-Control-Allow-Headers", "Content-Type, Range, If-Range")),
+        ("PUT", None) => Err((411, "An upload needs a Content-Length.".into())),
+        ("PUT", Some(size)) => {
+            let mut body =
+                Continued { conn, body: Body::new(conn, size)?, is_awaited: head.expects_continue };
+            goes_on = false;
+            files.upload(&request.path, size, &mut body).map(|()| Response::empty())
+        }
+        ("GET" | "HEAD", _) => match files.download(&request.path) {
+            Ok(download) => return send(conn, head, download).map(|()| goes_on),
+            Err(refused) => Err(refused),
+        },
+        _ => Err((400, "A file takes GET, HEAD and PUT.".into())),
+    };
+    let response = answer.unwrap_or_else(|(status, text)| Response::text(status, text));
+    let bytes = response.for_any_page().to_bytes(request.method == Method::Head, goes_on);
+    conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| goes_on)
+}
+
+/// A body that its client may send only after `100 Continue`.
+struct Continued<'a> {
+    conn: &'a TCPConnection,
+    body: Body<'a>,
+    is_awaited: bool,
+}
+
+impl Read for Continued<'_> {
+    fn read(&mut self, space: &mut [u8]) -> io::Result<usize> {
+        if std::mem::take(&mut self.is_awaited) {
+            self.conn.write_raw(b"HTTP/1.1 100 Continue\r\n\r\n", REQUEST_TIMEOUT)?;
+        }
+        self.body.read(space)
+    }
+}
+
+/// Sends `download`, or the part that `head` asks for.
+fn send(conn: &TCPConnection, head: &Head, download: Download) -> io::Result<()> {
+    let Download { mut file, hash, name } = download;
+    let (size, tag, mut first) = (file.metadata()?.len(), format!("\"{hash}\""), [0; 12]);
+    let media = file.read_at(&mut first, 0).map(|count| media_of(&first[..count]))?;
+    let (status, range) = match head.range.as_deref().and_then(|text| range_of(text, size)) {
+        _ if head.request.has_version(&tag) => (304, 0..0),
+        None => (200, 0..size),
+        Some(range) if range.is_empty() => (416, 0..0),
+        Some(range) => (206, range),
+    };
+    let shown = if media.is_some() { "inline" } else { "attachment" };
+    let mut response =
+        Response::new(status, media.unwrap_or("application/octet-stream"), Vec::new())
+            .with_header("Content-Disposition", &format!("{shown}; filename*=UTF-8''{name}"))
+            .with_header("Content-Security-Policy", "default-src 'none'; sandbox")
+            .with_header("Cache-Control", "private")
+            .with_header("Accept-Ranges", "bytes")
+            .with_header("ETag", &tag);
+    if status == 206 || status == 416 {
+        let part = if range.is_empty() {
+            "*".into()
+        } else {
+            format!("{}-{}", range.start, range.end - 1)
+        };
+        response = response.with_header("Content-Range", &format!("bytes {part}/{size}"));
+    }
+    let length = range.end - range.start;
+    conn.write_raw(
+        &response.for_any_page().head(length, head.request.keeps_alive),
+        REQUEST_TIMEOUT,
+    )?;
+    if head.request.method == Method::Head {
+        return Ok(());
+    }
+    file.seek(SeekFrom::Start(range.start))?;
+    transfer::send(conn, &mut file, length)
+}
+
+/// The bytes of a file of `size` that the header Range means; empty if the file has none of them. `None` unless it names one range. The
+/// bytes at a path never change, so If-Range always holds.
+pub(crate) fn range_of(header: &str, size: u64) -> Option<Range<u64>> {
+    let range = match header.strip_prefix("bytes=")?.split_once('-')? {
+        ("", count) => size.saturating_sub(count.parse().ok()?)..size,
+        (first, "") => first.parse().ok()?..size,
+        (first, last) => first.parse().ok()?..last.parse::<u64>().ok()?.saturating_add(1),
+    };
+    Some(range.start..range.end.min(size))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_range_stays_within_its_file() {
+        let table = [
+            ("bytes=2-4", Some(2..5)),
+            ("bytes=2-", Some(2..10)),
+            ("bytes=-3", Some(7..10)),
+            ("bytes=-30", Some(0..10)),
+            ("bytes=0-18446744073709551615", Some(0..10)),
+            ("bytes=10-", Some(10..10)),
+            ("bytes=0-1,3-4", None),
+            ("lines=1-2", None),
+        ];
+        for (header, range) in table {
+            assert_eq!(range_of(header, 10), range, "{header}");
+        }
+    }
+}

@@ -1,0 +1,242 @@
+//! Moves the bytes of [files](crate::server::chat_state::files), never under the node's lock and never on a link between servers.
+//!
+//! ```text
+//!   client ── PUT ──▶ n1: syncs ── FILE_SYNCED ──▶ log ──▶ n2 ── GET ──▶ n1;  n2 syncs ── FILE_SYNCED ──▶ log
+//!          ◀─ 204 ─── n1: a majority has it ◀──────────────────────────────────────────────────────────────┘
+//! ```
+//!
+//! The reader of an HTTP connection does its transfer. The thread `files` is the [keeper]: it fetches what this server lacks, and removes
+//! what is gone.
+
+#![expect(clippy::disallowed_methods, reason = "the shell reads the clocks for the algorithms")]
+
+use std::io::{self, ErrorKind, Read};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crossbeam_channel::bounded;
+
+use super::Shell;
+use crate::domain::content::{FileSynced, media_of};
+use crate::domain::ticket::Ticket;
+use crate::domain::{Index, Key};
+use crate::gateway::web::transfer::{Download, Files, Refused};
+use crate::network::transfer;
+use crate::server::core::Core;
+use crate::server::replicated_log::LogEngine;
+use crate::server::server_node::ServerNode;
+use crate::storage::uploads::{FileId, Uploads};
+
+mod keeper;
+
+/// How long an upload waits for a majority. Its client then repeats it.
+const MAJORITY_WAIT: Duration = Duration::from_secs(120);
+/// How long a request waits until this server has applied the entries of its file.
+const APPLY_WAIT: Duration = Duration::from_secs(5);
+/// How often a request that waits looks at the node.
+const LOOK_EVERY: Duration = Duration::from_millis(10);
+
+/// The files of a running server.
+pub(super) struct FileService<'a> {
+    shell: &'a Shell,
+    folder: &'a Uploads,
+}
+
+/// Starts the thread, if the design has a replicated log. `data` is the data folder.
+pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> io::Result<()> {
+    let (folder, (wake, woken)) = (Uploads::in_folder(data), bounded(1));
+    if shell.node.lock().log_engine().is_none() {
+        return Ok(());
+    }
+    if let Err(error) = folder.remove_parts() {
+        log::warn!("cannot remove unfinished files: {error}");
+    }
+    let free_bytes = Some(folder.free_bytes());
+    shell.step(|node, _| {
+        (node.core.limits.files.free_bytes, node.core.limits.files.wake) = (free_bytes, Some(wake));
+    });
+    shell.uploads.get_or_init(|| folder);
+    let running = shell.clone();
+    shell.threads.spawn("files", move || running.files().into_iter().for_each(|it| it.keep(&woken)))
+}
+
+impl Shell {
+    /// The files, if this server stores any.
+    pub(super) fn files(&self) -> Option<FileService<'_>> {
+        self.uploads.get().map(|folder| FileService { shell: self, folder })
+    }
+}
+
+fn gone() -> Refused {
+    (404, "This file was deleted, or its link has expired. Open it again in the chat.".into())
+}
+
+impl Files for FileService<'_> {
+    fn upload(&self, path: &str, size: u64, body: &mut dyn Read) -> Result<(), Refused> {
+        let (Ticket { file, holder: session, .. }, _) = self.ticket(path)?;
+        let known = self.look(|engine, _| {
+            let user = &engine.storage.session(session)?.user;
+            engine
+                .storage
+                .upload_of(user, file)
+                .filter(|_| engine.storage.may_stay(session, user))?;
+            engine.storage.file(file).map(|known| (known.size, known.hash))
+        });
+        let (reserved, hash) = known.ok_or_else(gone)?;
+        if size != reserved {
+            return Err((
+                400,
+                format!("The upload was reserved for {reserved} bytes, not for {size}."),
+            ));
+        }
+        let full = || (507, "The server's disk is full.".to_string());
+        if size > self.folder.free_bytes() {
+            return Err(full());
+        }
+        let differs = || (409, "Other bytes were uploaded under this path before.".to_string());
+        let hash =
+            self.folder.write(file, (size, hash), body).map_err(|error| match error.kind() {
+                ErrorKind::StorageFull | ErrorKind::QuotaExceeded => full(),
+                ErrorKind::InvalidData => differs(),
+                _ => (503, format!("The file was not stored: {error}.")),
+            })?;
+        self.report((file, hash));
+        let stored = self.wait_for(MAJORITY_WAIT, |engine| match engine.storage.file(file) {
+            None => Some(Err(gone())),
+            Some(known) if known.hash.is_some_and(|first| first != hash) => Some(Err(differs())),
+            Some(known) => known.waiting().is_none_or(|it| engine.is_durable(it)).then_some(Ok(())),
+        });
+        stored.unwrap_or_else(|| {
+            Err((503, "A majority of the servers cannot store the file now.".into()))
+        })
+    }
+
+    fn download(&self, path: &str) -> Result<Download, Refused> {
+        let (ticket, name) = self.ticket(path)?;
+        let Ticket { file, holder, .. } = ticket;
+        // Another server checks the bytes itself, and asks the next one.
+        let hash = if ticket.is_of_server() {
+            holder.parse().map_err(|_| gone())?
+        } else {
+            // This server may not have applied the message yet.
+            let known = self.wait_for(APPLY_WAIT, |engine| match engine.storage.file(file) {
+                Some(known) if known.waiting().is_some() => None,
+                known => Some(
+                    known
+                        .filter(|it| engine.storage.may_download(holder, it))
+                        .and_then(|it| it.hash),
+                ),
+            });
+            let hash = known.flatten().ok_or_else(gone)?;
+            self.mend((file, hash));
+            hash
+        };
+        let lacking = |_| (503, "No server that can be reached has this file now.".to_string());
+        Ok(Download {
+            file: self.folder.open((file, hash)).map_err(lacking)?,
+            hash,
+            name: name.into(),
+        })
+    }
+}
+
+impl FileService<'_> {
+    /// Reads the node under its lock.
+    fn look<R>(&self, look: impl FnOnce(&LogEngine, &Core) -> R) -> R {
+        let node = self.shell.node.lock();
+        look(node.log_engine().expect("only a replicated log has files"), &node.core)
+    }
+
+    /// Waits until `find` finds something, but at most for `patience`.
+    fn wait_for<T>(&self, patience: Duration, find: impl Fn(&LogEngine) -> Option<T>) -> Option<T> {
+        let deadline = Instant::now() + patience;
+        loop {
+            let found = self.look(|engine, _| find(engine));
+            if found.is_some() || Instant::now() >= deadline || !self.shell.threads.wait(LOOK_EVERY)
+            {
+                return found;
+            }
+        }
+    }
+
+    fn key(&self) -> Key {
+        self.look(LogEngine::ticket_key)
+    }
+
+    /// The ticket in `path`, and the name of the file. For a client, waits until this server knows the file.
+    fn ticket<'a>(&self, path: &'a str) -> Result<(Ticket<'a>, &'a str), Refused> {
+        let not_ready = || (503, "This server is catching up.".to_string());
+        if self.look(|engine, _| engine.log.cluster_id().is_none()) {
+            return Err(not_ready());
+        }
+        let (ticket, name) = Ticket::parse(path, &self.key()).ok_or_else(gone)?;
+        if !ticket.is_of_server() {
+            let now_ms = self.wait_for(APPLY_WAIT, |engine| {
+                let is_current =
+                    engine.storage.applied() >= ticket.file.max(engine.log.committed());
+                is_current.then(|| engine.storage.log_time_ms())
+            });
+            if ticket.is_expired(now_ms.ok_or_else(not_ready)?) {
+                return Err(gone());
+            }
+        }
+        Ok((ticket, name))
+    }
+
+    /// Tells all servers that this one has synced the upload `id`.
+    fn report(&self, id @ (file, hash): FileId) {
+        let mut first = Vec::new();
+        if self.folder.open(id).and_then(|it| it.take(12).read_to_end(&mut first)).is_err() {
+            return;
+        }
+        self.shell.step(|node: &mut ServerNode, step| {
+            let Some((engine, core)) = node.parts::<LogEngine>() else { return };
+            let (media, node) = (media_of(&first).map(String::from), core.server_id.clone());
+            engine.report_synced(core, &FileSynced { file, hash, media, node }, step);
+        });
+    }
+
+    /// Checks the file `id`, and fetches it if it is missing or damaged. Returns whether it is sound then.
+    fn mend(&self, id: FileId) -> bool {
+        if self.folder.is_sound(id) {
+            return true;
+        }
+        if self.folder.remove(id).is_ok() {
+            log::warn!("{} is damaged, and is fetched again", self.folder.path_of(id).display());
+        }
+        self.fetch(id)
+    }
+
+    /// Gets the file `id` from any other server that has it.
+    fn fetch(&self, (file, hash): FileId) -> bool {
+        let path = Ticket::of_server(file, &hash.to_string()).to_path("", &self.key());
+        let (size, addresses) = self.look(|engine, core| sources_of(engine, core, file));
+        let Some(size) = size.filter(|size| *size <= self.folder.free_bytes()) else {
+            return false;
+        };
+        addresses.iter().any(|address| {
+            let cm = &self.shell.cm;
+            let fetched = cm.connect_to_address(address).and_then(|conn| {
+                let written = transfer::get(&conn, address, &path, 0)
+                    .and_then(|mut body| self.folder.write(file, (size, Some(hash)), &mut body));
+                conn.close();
+                cm.forget(conn.id());
+                written
+            });
+            fetched
+                .inspect_err(|error| log::debug!("{address} gives no file {file}: {error}"))
+                .is_ok()
+        })
+    }
+}
+
+/// The size of the file `number`, and the addresses of the live servers; first those that are known to have it.
+fn sources_of(engine: &LogEngine, core: &Core, number: Index) -> (Option<u64>, Vec<String>) {
+    let known = engine.storage.file(number);
+    let mut live: Vec<_> = core.servers.iter().filter(|(_, info)| info.is_live()).collect();
+    live.sort_by_key(|(id, _)| {
+        known.and_then(|it| it.waiting()).is_some_and(|it| !it.holders.contains(*id))
+    });
+    (known.map(|it| it.size), live.into_iter().map(|(_, info)| info.address.to_string()).collect())
+}

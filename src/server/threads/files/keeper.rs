@@ -1,0 +1,129 @@
+//! The thread `files`: makes the folder of files agree with the replicated state.
+//!
+//! It fetches uploads at once, because their senders wait. Now and then it *sweeps*: it compares all names, fetches what is missing, and
+//! reads a part of the files, so that each is checked once a month.
+//!
+//! Promise: a file that is gone leaves the disk after one period of `--erase-within`. Until then `restore --until` can bring it back.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use crossbeam_channel::{Receiver, select};
+
+use super::FileService;
+use crate::domain::Index;
+use crate::server::replicated_log::period_ms;
+use crate::storage::uploads::FileId;
+
+/// How often it looks for uploads and at the free space, unless it is woken.
+const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// The longest time between two sweeps. With few files it is [`LOOK_INTERVAL`].
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
+/// It rests this many times as long as a sweep has taken to compare the names.
+const REST_FACTOR: u32 = 50;
+/// Each day it reads the files whose number has that day's remainder.
+const CHECK_DAYS: u64 = 30;
+const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+/// The most files that are read from the state at once, because the node is locked meanwhile.
+const READ_MAX: usize = 4096;
+
+/// What the thread remembers.
+#[derive(Default)]
+struct Keeper {
+    /// The files on disk that the state does not have, and since when.
+    unwanted: BTreeMap<FileId, Instant>,
+    /// The last day on which files were checked, in days since 1970.
+    checked_day: Option<u64>,
+}
+
+impl FileService<'_> {
+    /// The body of `files`.
+    pub(super) fn keep(&self, woken: &Receiver<()>) {
+        let (mut keeper, mut sweep_at) = (Keeper::default(), Instant::now());
+        while !self.shell.threads.is_stopped() {
+            self.fetch_uploads();
+            if Instant::now() >= sweep_at {
+                let rest = self.sweep(&mut keeper).unwrap_or_else(|error| {
+                    log::warn!("cannot keep the folder of files in order: {error}");
+                    SWEEP_INTERVAL
+                });
+                sweep_at = Instant::now() + rest;
+            }
+            select! {
+                recv(woken) -> _ => {}
+                recv(self.shell.threads.stopped()) -> _ => {}
+                default(LOOK_INTERVAL) => {}
+            }
+        }
+    }
+
+    /// Fetches the uploads that other servers have synced, the smallest first, and reports them.
+    fn fetch_uploads(&self) {
+        let free_bytes = Some(self.folder.free_bytes());
+        self.shell.node.lock().core.limits.files.free_bytes = free_bytes;
+        let wanted: BTreeSet<(u64, FileId)> = self.look(|engine, core| {
+            let wanted = engine.storage.waiting_files().filter_map(|(number, known)| {
+                let is_here = known.waiting()?.holders.contains(&core.server_id);
+                Some((known.size, (number, known.hash.filter(|_| !is_here)?)))
+            });
+            wanted.collect()
+        });
+        for (_, id) in wanted {
+            if self.folder.open(id).is_ok() || self.fetch(id) {
+                self.report(id);
+            }
+        }
+    }
+
+    /// Returns how long to rest until the next sweep.
+    fn sweep(&self, keeper: &mut Keeper) -> std::io::Result<Duration> {
+        let begin = Instant::now();
+        let (applied, day, period) = self.look(|engine, core| {
+            let period = Duration::from_millis(period_ms(&core.config));
+            (engine.storage.applied(), engine.storage.log_time_ms() / DAY_MS, period)
+        });
+        let (present, (wanted, unknown)) = (self.folder.list()?, self.wanted());
+        let rest = (begin.elapsed() * REST_FACTOR).clamp(LOOK_INTERVAL, SWEEP_INTERVAL).min(period);
+        let is_unwanted = |id: &&FileId| id.0 <= applied && !unknown.contains(&id.0);
+        let since = |id: &FileId| (*id, keeper.unwanted.get(id).copied().unwrap_or(begin));
+        keeper.unwanted = present.difference(&wanted).filter(is_unwanted).map(since).collect();
+        for (id, _) in keeper.unwanted.iter().filter(|(_, since)| begin >= **since + period) {
+            self.folder.remove(*id)?;
+        }
+        let is_new_day = keeper.checked_day.replace(day) != Some(day);
+        let is_due = |id: &&FileId| is_new_day && id.0 % CHECK_DAYS == day % CHECK_DAYS;
+        let mut missing = wanted.difference(&present).count() as u64;
+        // The newest first: people look at those.
+        let absent = wanted.iter().rev().filter(|id| !present.contains(id));
+        for id in absent.chain(wanted.intersection(&present).filter(is_due)) {
+            self.shell.node.lock().core.limits.files.missing = missing;
+            if self.shell.threads.is_stopped() {
+                break;
+            }
+            self.fetch_uploads();
+            missing = missing + u64::from(present.contains(id)) - u64::from(self.mend(*id));
+        }
+        self.shell.node.lock().core.limits.files.missing = missing;
+        Ok(rest)
+    }
+
+    /// The files that this server should have, and the numbers of the uploads whose hash is not known yet.
+    fn wanted(&self) -> (BTreeSet<FileId>, BTreeSet<Index>) {
+        let (mut wanted, mut unknown, mut after) = (BTreeSet::new(), BTreeSet::new(), 0);
+        loop {
+            let part: Vec<_> = self.look(|engine, _| {
+                engine
+                    .storage
+                    .files_after(after)
+                    .take(READ_MAX)
+                    .map(|(at, it)| (at, it.hash))
+                    .collect()
+            });
+            let Some((last, _)) = part.last() else { return (wanted, unknown) };
+            after = *last;
+            wanted.extend(part.iter().filter_map(|(number, hash)| Some((*number, (*hash)?))));
+            unknown
+                .extend(part.iter().filter(|(_, hash)| hash.is_none()).map(|(number, _)| *number));
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! The folder `files/`: the bytes of the files that users share.
+//!
+//! ```text
+//!   files/33-88a1…        the number of the file, and the hash of its bytes
+//!   files/part-Xk2fQa     a file that is being written
+//! ```
+//!
+//! A file gets its name when it is whole and synced, and never changes. So its name is all that a check or a backup needs. The name that
+//! its sender gave it is never on disk as a name.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Read, Write};
+use std::path::{Path, PathBuf};
+
+use blake2::{Blake2b256, Digest};
+
+use super::files;
+use crate::domain::Index;
+use crate::domain::content::FileHash;
+
+/// The name of the folder in a data folder.
+pub(crate) const FILES: &str = "files";
+/// What the name of an unfinished file begins with.
+const PART: &str = "part-";
+/// The size of one read, in bytes.
+const CHUNK_BYTES: usize = 64 * 1024;
+/// A file is synced after this many bytes. The sync of more would delay that of the log.
+const UNSYNCED_BYTES_MAX: u64 = 1 << 20;
+/// The free space that files leave to the log, in bytes.
+const SPARE_BYTES: u64 = 256 << 20;
+
+/// The number and the hash of a file.
+pub(crate) type FileId = (Index, FileHash);
+
+/// The files of one data folder.
+#[derive(Clone, Debug)]
+pub(crate) struct Uploads(PathBuf);
+
+impl Uploads {
+    /// Those of the data folder at `data`. The folder is created with the first file.
+    pub(crate) fn in_folder(data: &Path) -> Self {
+        Self(data.join(FILES))
+    }
+
+    pub(crate) fn path_of(&self, (number, hash): FileId) -> PathBuf {
+        self.0.join(format!("{number}-{hash}"))
+    }
+
+    /// Stores the next `size` bytes of `source` as the file `number`, if they have the `expected` hash. Returns the hash when they are synced.
+    pub(crate) fn write(
+        &self,
+        number: Index,
+        (size, expected): (u64, Option<FileHash>),
+        source: &mut dyn Read,
+    ) -> io::Result<FileHash> {
+        match files::create_folder(&self.0) {
+            Ok(()) => File::open(self.0.parent().unwrap_or(&self.0))?.sync_all()?,
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+            Err(error) => return Err(error),
+        }
+        let mut part = tempfile::Builder::new().prefix(PART).tempfile_in(&self.0)?;
+        let (mut written, mut synced) = (0, 0);
+        let hash = hash_of(source.take(size), |chunk| {
+            part.write_all(chunk)?;
+            written += chunk.len() as u64;
+            if written - synced >= UNSYNCED_BYTES_MAX {
+                synced = written;
+                part.as_file().sync_data()?;
+            }
+            Ok(())
+        })?;
+        if written < size {
+            return Err(ErrorKind::UnexpectedEof.into());
+        }
+        if expected.is_some_and(|expected| expected != hash) {
+            return Err(io::Error::new(ErrorKind::InvalidData, "the file has other bytes"));
+        }
+        part.as_file().sync_all()?;
+        part.persist(self.path_of((number, hash)))?;
+        File::open(&self.0)?.sync_all()?;
+        Ok(hash)
+    }
+
+    /// Opens the file `id`, without a check.
+    pub(crate) fn open(&self, id: FileId) -> io::Result<File> {
+        files::read(&self.path_of(id))
+    }
+
+    /// Whether the file `id` is here, and has the bytes that its name says. Reads all of it.
+    pub(crate) fn is_sound(&self, id: FileId) -> bool {
+        self.open(id).and_then(|file| hash_of(file, |_| Ok(()))).is_ok_and(|hash| hash == id.1)
+    }
+
+    /// The files that are here.
+    pub(crate) fn list(&self) -> io::Result<BTreeSet<FileId>> {
+        let id_of = |name: String| {
+            let (number, hash) = name.split_once('-')?;
+            Some((number.parse().ok()?, hash.parse().ok()?))
+        };
+        Ok(self.names()?.into_iter().filter_map(id_of).collect())
+    }
+
+    pub(crate) fn remove(&self, id: FileId) -> io::Result<()> {
+        fs::remove_file(self.path_of(id))
+    }
+
+    /// Removes what a crash has left. No file may be being written.
+    pub(crate) fn remove_parts(&self) -> io::Result<()> {
+        let mut parts = self.names()?.into_iter().filter(|name| name.starts_with(PART));
+        parts.try_for_each(|name| fs::remove_file(self.0.join(name)))
+    }
+
+    /// How many more bytes files may take.
+    pub(crate) fn free_bytes(&self) -> u64 {
+        // The folder may be a disk of its own. Some file systems do not tell their size.
+        let disk = self.0.ancestors().find_map(|path| rustix::fs::statvfs(path).ok());
+        let free =
+            disk.filter(|it| it.f_blocks > 0).map(|it| it.f_bavail.saturating_mul(it.f_frsize));
+        free.map_or(u64::MAX, |free| free.saturating_sub(SPARE_BYTES))
+    }
+
+    fn names(&self) -> io::Result<Vec<String>> {
+        match fs::read_dir(&self.0) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+            entries => entries?.map(|it| Ok(it?.file_name().to_string_lossy().into())).collect(),
+        }
+    }
+}
+
+/// The hash of all bytes of `source`. They are passed to `take`, a chunk at a time.
+fn hash_of(
+    mut source: impl Read,
+    mut take: impl FnMut(&[u8]) -> io::Result<()>,
+) -> io::Result<FileHash> {
+    let (mut hash, mut chunk) = (Blake2b256::new(), vec![0; CHUNK_BYTES]);
+    loop {
+        let count = source.read(&mut chunk)?;
+        if count == 0 {
+            return Ok(FileHash(hash.finalize().into()));
+        }
+        hash.update(&chunk[..count]);
+        take(&chunk[..count])?;
+    }
+}
