@@ -25,9 +25,12 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 static EMOJI: LazyLock<File> =
     LazyLock::new(|| File { path: "/emoji/table.txt", bytes: emoji::TABLE.as_bytes() });
 
-/// The results of [`File::gzipped`], by path. Each file is compressed when it is first asked for.
-static GZIPPED: LazyLock<BTreeMap<&str, OnceLock<Option<Vec<u8>>>>> =
-    LazyLock::new(|| all().map(|file| (file.path, OnceLock::new())).collect());
+/// The results of [`File::gzipped`], by path. Each is computed when it is first asked for.
+static GZIPPED: LazyLock<BTreeMap<&str, Gzipped>> =
+    LazyLock::new(|| all().map(|file| (file.path, Gzipped::default())).collect());
+
+/// A template has one result for each [`Facts::number`]. Other files use only the first.
+type Gzipped = [OnceLock<Option<Vec<u8>>>; 8];
 
 /// A file of a page.
 #[derive(Debug)]
@@ -166,7 +169,10 @@ impl File {
             return self.bytes.into();
         }
         let version = VERSION.as_str();
-        let of_chat = FILES.iter().filter(|file| file.path.starts_with("/chat/"));
+        // The page opens without the large icon.
+        let of_chat = FILES
+            .iter()
+            .filter(|file| file.path.starts_with("/chat/") && file.media_type() != "image/png");
         let of_chat: Vec<String> = of_chat.map(|file| format!("{version}{}", file.path)).collect();
         let text = String::from_utf8_lossy(self.bytes)
             .replace("\"/chat/", &format!("\"{version}/chat/"))
@@ -177,15 +183,22 @@ impl File {
         text.into_bytes().into()
     }
 
-    /// The content in the format gzip, if that is shorter. A template has none, because it differs between requests.
-    pub(super) fn gzipped(&self) -> Option<&'static [u8]> {
+    /// The content in the format gzip, if that is shorter.
+    pub(super) fn gzipped(&self, facts: Facts) -> Option<&'static [u8]> {
         let compress = || {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
-            encoder.write_all(self.bytes).ok()?;
-            encoder.finish().ok().filter(|short| short.len() < self.bytes.len())
+            let bytes = self.bytes(facts);
+            encoder.write_all(&bytes).ok()?;
+            encoder.finish().ok().filter(|short| short.len() < bytes.len())
         };
-        let known = GZIPPED.get(self.path).filter(|_| !self.is_template())?;
-        known.get_or_init(compress).as_deref()
+        let number = if self.is_template() { facts.number() } else { 0 };
+        GZIPPED.get(self.path)?[number].get_or_init(compress).as_deref()
+    }
+
+    /// Whether it is a script or a style sheet to which the policies of its page apply. A worker has its own.
+    pub(super) fn is_part_of_page(&self) -> bool {
+        let parts = self.path.rsplit_once('.');
+        matches!(parts, Some((name, "js" | "css")) if !name.ends_with("worker"))
     }
 
     /// The media type, by the ending of the path.
@@ -203,6 +216,13 @@ impl File {
 }
 
 impl Facts {
+    /// A different number below 8 for each combination.
+    fn number(self) -> usize {
+        usize::from(self.takes_guests)
+            + 2 * usize::from(self.is_proxied)
+            + 4 * usize::from(self.offers_authority)
+    }
+
     /// The facts as attributes of an HTML element.
     fn attributes(self) -> String {
         let [guests, proxy, authority] =

@@ -14,12 +14,14 @@ use super::request::{Fault, HEAD_BYTES_MAX, Head, Request};
 use crate::domain::content::Status;
 use crate::domain::ids::Name;
 
-/// Headers of every answer. The browser must not guess the media type, show the page inside another one, or tell its address to others.
+/// Headers of every answer. The browser must not guess the media type, or give the answer to another site.
 const SECURITY: &str = "X-Content-Type-Options: nosniff\r\n\
-    X-Frame-Options: DENY\r\n\
-    Referrer-Policy: no-referrer\r\n\
-    Cross-Origin-Opener-Policy: same-origin\r\n\
     Cross-Origin-Resource-Policy: same-origin\r\n";
+
+/// Headers of what may be a page. The browser must not show it inside another one, or tell its address to others.
+const OF_PAGE: &str = "X-Frame-Options: DENY\r\n\
+    Referrer-Policy: no-referrer\r\n\
+    Cross-Origin-Opener-Policy: same-origin\r\n";
 
 /// The answer to a request for a WebSocket that lacks the headers of one.
 pub(super) const NO_UPGRADE: &str = "This address takes only a WebSocket (version 13). \
@@ -109,7 +111,7 @@ impl Response {
         head: &Head,
         hosts: &Hosts,
     ) -> Self {
-        let gzipped = head.accepts_gzip.then(|| file.gzipped()).flatten();
+        let gzipped = head.accepts_gzip.then(|| file.gzipped(facts)).flatten();
         let bytes = gzipped.map_or_else(|| file.bytes(facts), Cow::Borrowed);
         let tag = format!("\"{:08x}\"", crc32fast::hash(&bytes));
         let is_known = head.request.has_version(&tag);
@@ -121,6 +123,11 @@ impl Response {
         response = response.with_header("Vary", "Accept-Encoding");
         if gzipped.is_some() && !is_known {
             response = response.with_header("Content-Encoding", "gzip");
+        }
+        // A page has dozens of these, and the other headers would be a tenth of its weight.
+        if is_fixed && file.is_part_of_page() {
+            response.headers = response.headers.replace(OF_PAGE, "");
+            return response;
         }
         // Scripts and styles come from this server alone. The page may connect to the other servers of the cluster.
         let (sockets, files) = (hosts.web_sockets(), hosts.web_sockets().replace(" ws", " http"));
@@ -148,7 +155,7 @@ impl Response {
     pub(super) fn new(status: u16, media_type: &str, body: Vec<u8>) -> Self {
         // Pages and figures change.
         let headers =
-            format!("Content-Type: {media_type}\r\nCache-Control: no-cache\r\n{SECURITY}");
+            format!("Content-Type: {media_type}\r\nCache-Control: no-cache\r\n{SECURITY}{OF_PAGE}");
         Self { status, headers, body }
     }
 
