@@ -18,8 +18,8 @@ const NAME_MAX = 32;
 const ROLES = {
   guest: "Guest: only public rooms",
   member: "Member: also private rooms",
-  moderator: "Moderator: also manages rooms",
-  admin: "Admin: also manages people",
+  moderator: "Moderator: manages rooms",
+  admin: "Admin: manages everything",
 };
 
 // The user name that the page's server proposes for `fullName`. Without that server, it is made of the Latin letters.

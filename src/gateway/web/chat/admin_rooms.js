@@ -6,8 +6,8 @@ import { element } from "./dom.js";
 /** @typedef {import("./admin.js").Administration} Administration */
 
 // By the changes of ACCOUNT `access`.
-const READERS = { public: "Public: everybody", private: "Private: invited people and admins" };
-const WRITERS = { open: "Everybody who can read", read_only: "Read-only: invited people, moderators", archived: "Archived: nobody" };
+const READERS = { public: "Public: everybody", private: "Private: invited people" };
+const WRITERS = { open: "Everybody who can read", read_only: "Read-only: invited people", archived: "Archived: nobody" };
 
 /**
  * @param {Administration} admin
@@ -29,9 +29,9 @@ export async function roomView(admin, name) {
     return form({ name: kind, verb: "Save" }, [labelled(label, select)], async () => {
       const { value } = select;
       if (value !== saved && questions[value] && !(await confirmed(questions[value], "Change the room"))) return undefined;
-      // A moderator would lose the room.
-      if (value === "private" && !admin.isAdmin) await invited.add(admin.me);
       await change(value);
+      // The servers invite the user who makes a room private.
+      if (value === "private") invited.show(admin.me);
       saved = value;
       return "The setting is saved.";
     });
@@ -40,7 +40,7 @@ export async function roomView(admin, name) {
     setting("readers", "Who can read", READERS, room.private ? "private" : "public"),
     setting("writers", "Who can write", WRITERS, { invited: "read_only", nobody: "archived" }[room.writers] ?? "open"),
     element("h3", {}, "Invited people"),
-    hint("They can read the room while it is private, and write while it is read-only."),
+    hint("They can read the room while it is private, and write while it is read-only. Admins can always read it, and moderators write unless it is archived."),
     invited.form(),
     invited.list,
   ];
@@ -69,18 +69,13 @@ class Invited {
     return form({ name: "invite", verb: "Invite" }, [labelled("User name", field), names], async () => {
       const name = field.value.trim().replace(/^@/, "").toLowerCase();
       if (!this.people.has(name)) throw new Error(`There is no account @${name}.`);
-      // INVITE tells the person. It needs a member of the room, and the access list does not.
-      await this.admin.ask("INVITE", { user: name }, this.room).catch(() => {});
-      await this.add(name);
+      // INVITE tells the person, but does not change the access list of a public room.
+      const untold = await this.admin.ask("INVITE", { user: name }, this.room).then(() => "", ({ reason }) => `, but was not told: ${reason}`);
+      await this.change({ invite: name });
+      this.show(name);
       field.value = "";
-      return `@${name} is invited.`;
+      return `@${name} is invited${untold}.`;
     });
-  }
-
-  /** @param {string} name */
-  async add(name) {
-    await this.change({ invite: name });
-    this.show(name);
   }
 
   /** @param {string} name */

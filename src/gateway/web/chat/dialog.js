@@ -22,6 +22,8 @@ export function openDialog(className, label, ...children) {
       if (down.target === dialog && click.target === dialog) dialog.close();
     };
   };
+  // The keys of the page do not count here.
+  dialog.addEventListener("keydown", (event) => event.stopPropagation());
   dialog.addEventListener("close", () => dialog.remove());
   document.body.append(dialog);
   dialog.showModal();
