@@ -17,6 +17,8 @@ pub use cluster::{Check, ExplainArgs, MemberArgs, MemberCommand, StatusArgs};
 pub use connect::ConnectArgs;
 pub use files::{BackupArgs, KeyCommand, VerifyArgs};
 pub(crate) use more::MoreClientArgs;
+#[cfg(feature = "replicated-log")]
+pub(crate) use more::MoreExportArgs;
 pub use more::{CommandLine, More};
 pub use user::{UserArgs, UserCommand};
 

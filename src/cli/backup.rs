@@ -8,6 +8,8 @@ use crate::config::key_file::given_key;
 use crate::error::StartError;
 #[cfg(feature = "replicated-log")]
 use crate::server::replicated_log::offline::{self, Replay, Restorable};
+#[cfg(feature = "replicated-log")]
+use crate::storage::uploads::Uploads;
 use crate::storage::{Verified, back_up, verify};
 
 /// Without the replicated log there is nothing to check besides the lines.
@@ -32,7 +34,7 @@ pub(super) fn run_verify(args: &VerifyArgs) -> Result<Outcome, StartError> {
     let (verified, _) = verify::<Replay>(&args.folder, key.as_ref())?;
     #[cfg(feature = "replicated-log")]
     if verified.cluster_id.is_some() || args.head.is_some() {
-        check_chain(args, key.as_ref())?;
+        check_state(args, key.as_ref())?;
     }
     let records = verified.records;
     if key.is_some() {
@@ -47,13 +49,24 @@ pub(super) fn run_verify(args: &VerifyArgs) -> Result<Outcome, StartError> {
     Ok(Outcome::Done)
 }
 
-/// Checks the hash chain of the folder, and prints its head.
+/// Checks the hash chain of the folder, and prints its head. Then checks the files of its messages.
 #[cfg(feature = "replicated-log")]
-fn check_chain(args: &VerifyArgs, key: Option<&crate::domain::Key>) -> Result<(), StartError> {
+fn check_state(args: &VerifyArgs, key: Option<&crate::domain::Key>) -> Result<(), StartError> {
     let failed = |problem| StartError::Data { path: args.folder.clone(), problem, source: None };
-    let check = |stored| offline::check_chain(&stored, args.head).map_err(failed);
-    if let Some(head) = crate::storage::backup::with_stored(&args.folder, key, check)? {
+    let check = |stored| {
+        let (head, state) = offline::checked_state(&stored, args.head).map_err(failed)?;
+        Ok((head, state.needed_files()))
+    };
+    let (head, needed) = crate::storage::backup::with_stored(&args.folder, key, check)?;
+    if let Some(head) = head {
         say!("the hash chain is intact up to its head {head}");
+    }
+    let files = Uploads::in_folder(&args.folder);
+    let remedy = "a server fetches it from the others when somebody downloads it; for a backup, back up to this folder again";
+    files.require(&needed, |id| files.is_sound(id), remedy)?;
+    let count = needed.values().flatten().count();
+    if count > 0 {
+        say!("the files of all messages are intact: {count}");
     }
     Ok(())
 }

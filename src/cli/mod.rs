@@ -219,7 +219,7 @@ pub fn dispatch_with(command: Subcommand, more: More) -> Result<Outcome, StartEr
         #[cfg(feature = "replicated-log")]
         Subcommand::Restore(args) => restore::run(&args),
         #[cfg(feature = "replicated-log")]
-        Subcommand::Export(args) => restore::run_export(&args),
+        Subcommand::Export(args) => restore::run_export(&args, &more.export),
         Subcommand::Verify(args) => backup::run_verify(&args),
         Subcommand::Key { what: KeyCommand::Create { file } } => create_key(file.as_deref()),
         Subcommand::Key {

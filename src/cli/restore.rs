@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::Outcome;
+use super::args::MoreExportArgs;
 use super::backup::say_last;
 use super::output::{json_line, say, show};
+use super::{Outcome, warn};
 use crate::config::key_file::given_key;
 use crate::domain::Key;
 use crate::domain::ids::Name;
@@ -14,6 +15,7 @@ use crate::error::StartError;
 use crate::input::options::number;
 use crate::input::{name, trim};
 use crate::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
+use crate::storage::uploads::Uploads;
 use crate::storage::{Stored, verify};
 
 pub(super) const RESTORE_EXAMPLES: &str = "\
@@ -64,8 +66,9 @@ pub(super) fn run(args: &RestoreArgs) -> Result<Outcome, StartError> {
         let failed = |problem| StartError::Data { path: args.from.clone(), problem, source: None };
         check_chain(&stored, None).map_err(failed)?;
     }
-    let node_id = stored.node_id.clone();
+    let (node_id, last) = (stored.node_id.clone(), log.last());
     let restored = log.replace_log_of(stored).write(&args.to, key.as_ref())?;
+    restore_files(args, key.as_ref(), last)?;
     say!("{} is a new data folder of {node_id}", args.to.display());
     say_last(&restored);
     if let Some(cluster_id) = restored.cluster_id {
@@ -77,7 +80,25 @@ pub(super) fn run(args: &RestoreArgs) -> Result<Outcome, StartError> {
     Ok(Outcome::Done)
 }
 
-pub(super) fn run_export(args: &ExportArgs) -> Result<Outcome, StartError> {
+/// Copies the files that were uploaded up to the entry `last`. The server erases those that were deleted. A lost one is only a warning.
+fn restore_files(args: &RestoreArgs, key: Option<&Key>, last: u64) -> Result<(), StartError> {
+    let [source, files] = [&args.from, &args.to].map(|it| Uploads::in_folder(it));
+    let sound = source.copy_to(&files, |(number, _)| *number <= last).map_err(|error| {
+        let problem = format!("is incomplete, delete it: {error}");
+        StartError::Data { path: args.to.clone(), problem, source: None }
+    })?;
+    // Another entry may crash this check.
+    if args.skip.is_empty() {
+        let needed = read(&args.to, key, &Wanted::default())?.1.into_state().needed_files();
+        let remedy = "all else is restored; copy it from another backup, or delete its message";
+        if let Err(lost) = source.require(&needed, |id| sound.contains(&id), remedy) {
+            warn(&lost.to_string());
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn run_export(args: &ExportArgs, more: &MoreExportArgs) -> Result<Outcome, StartError> {
     let key = given_key(args.key_file.as_deref())?;
     let (_, log) = read(&args.folder, key.as_ref(), &Wanted::default())?;
     let state = log.into_state();
@@ -91,6 +112,14 @@ pub(super) fn run_export(args: &ExportArgs) -> Result<Outcome, StartError> {
     }
     if !is_known {
         return Err(StartError::Other(format!("there is no account {}", args.name)));
+    }
+    if let Some(to) = &more.files_to {
+        let (source, own) = (Uploads::in_folder(&args.folder), state.files_of(&args.name));
+        // A relative path may have no parent to sync.
+        let to = Uploads::at(std::path::absolute(to).unwrap_or_else(|_| to.clone()));
+        let sound = source.copy_to(&to, |id| own.contains_key(id))?;
+        let remedy = "all else is exported; export from another server, or from a backup";
+        source.require(&own, |id| sound.contains(&id), remedy)?;
     }
     Ok(Outcome::Done)
 }

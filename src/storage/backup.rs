@@ -15,7 +15,10 @@
 //!
 //! Of `history/` it copies blocks, not the file: those that the copied snapshots name, and that the backup lacks. They are added beside
 //! those of the earlier backup, which are removed only after that is replaced.
+//!
+//! The same holds for `files/`. A file leaves the backup when the server has erased it: it lacks the file, and so does its state.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::FileExt;
@@ -26,9 +29,11 @@ use super::identity::Identity;
 use super::recovery::{self, unusable};
 use super::seal::Seal;
 use super::snapshot::Snapshot;
+#[cfg(feature = "replicated-log")]
+use super::uploads::Uploads;
 use super::{LogOptions, NamedBlocks, Stored, files, first_format, segment, snapshot};
-use crate::domain::content::MembersContent;
-use crate::domain::{ClusterId, ClusterName, Key, Message, MessageType, NodeId};
+use crate::domain::content::{FileHash, MembersContent};
+use crate::domain::{ClusterId, ClusterName, Index, Key, Message, MessageType, NodeId};
 use crate::error::StartError;
 
 /// How often the copying or the verifying starts again at most. A server removes files after thousands of entries.
@@ -49,6 +54,9 @@ pub struct Verified {
     pub cluster_id: Option<ClusterId>,
 }
 
+/// The shared files of a state, by number and hash. One that belongs to a message has the room and the index of that.
+pub type NeededFiles = BTreeMap<(Index, FileHash), Option<(String, Index)>>;
+
 /// Takes the contents of a data folder: first the snapshots, oldest first, then the records.
 pub trait Reader {
     /// A reader for the folder of the server `node_id` in a cluster with this name and design.
@@ -64,6 +72,11 @@ pub trait Reader {
     fn finish(&mut self) -> Result<(), String> {
         Ok(())
     }
+
+    /// After [`finish`](Self::finish): the shared files that a server would need.
+    fn files(&self) -> NeededFiles {
+        NeededFiles::new()
+    }
 }
 
 /// Needs nothing.
@@ -77,7 +90,8 @@ impl Reader for () {
 
 /// Copies the data folder `from` to `to`, which may hold an earlier backup of it, and verifies the copy. Works for a stopped
 /// server, too. `key` is that of its cluster. Refuses a folder that a server uses or has used: its log may have gone on without `from`.
-/// An earlier backup is not changed if `from` is damaged, or does not continue it.
+/// An earlier backup is not changed if `from` is damaged, or does not continue it. If both folders lack a file that `R` needs, all else is
+/// copied, and the error names it.
 pub fn back_up<R: Reader>(
     from: &Path,
     to: &Path,
@@ -107,7 +121,7 @@ pub fn back_up<R: Reader>(
         let [mut blocks, mut unused] =
             [from, to].map(|it| NamedBlocks::new(it, identity.is_backup));
         // If the data folder has the same fault, the earlier backup is not to blame.
-        let (verified, _) = verify_log::<R>(&new, (&identity, &seal), &mut blocks, remedy)
+        let (verified, reader) = verify_log::<R>(&new, (&identity, &seal), &mut blocks, remedy)
             .map_err(|error| verify::<R>(from, key).err().unwrap_or(error))?;
         // Names and lengths of files prove nothing: anybody can make empty ones.
         let earlier = verify_log::<()>(&kept, (&identity, &seal), &mut unused, "");
@@ -120,10 +134,14 @@ pub fn back_up<R: Reader>(
         blocks.copy_to(to)?;
         // The first block raises the data format.
         Identity { is_backup: true, ..identity.clone() }.write(to, &seal)?;
-        Ok((verified, blocks))
+        Ok((verified, blocks, reader.files()))
     };
-    let copied = repeat_if_changed(&log, copy);
-    let (verified, blocks) = copied.inspect_err(|_| _ = fs::remove_dir_all(&new))?;
+    let discard = |_: &StartError| _ = fs::remove_dir_all(&new);
+    let (verified, blocks, needed) = repeat_if_changed(&log, copy).inspect_err(discard)?;
+    #[cfg(feature = "replicated-log")]
+    let [source, files] = [from, to].map(Uploads::in_folder);
+    #[cfg(feature = "replicated-log")]
+    let sound = source.copy_to(&files, |_| true).inspect_err(discard)?;
     let replace = || {
         fs::rename(&kept, &old)?;
         fs::rename(&new, &kept)?;
@@ -132,6 +150,14 @@ pub fn back_up<R: Reader>(
     };
     replace().map_err(|error| unusable(&kept, "replace", error))?;
     blocks.remove_others(to)?;
+    #[cfg(feature = "replicated-log")]
+    {
+        let remedy = "all else was copied; back up again when the server has fetched it, or delete its message";
+        files.prune(&source, &needed)?;
+        source.require(&needed, |id| sound.contains(&id), remedy)?;
+    }
+    #[cfg(not(feature = "replicated-log"))]
+    drop(needed);
     Ok(verified)
 }
 

@@ -6,6 +6,7 @@
 //!     node.json   {"node_id":"n1","cluster":…,"design":…,"disk_id":…,"format":1,"starts":3}
 //!     log/        00000001.jsonl, 00000002.jsonl, …, 00000420.snapshot
 //!     history/    blocks.sqlite: the old messages of the designs with a replicated log
+//!     files/      the files that users share
 //!     no-guests/  one empty file for each other server that refuses guests
 //!     log.incomplete-3/    an inconsistent log that the third start set aside
 //! ```

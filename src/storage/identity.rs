@@ -35,6 +35,8 @@ const FORMAT_WITH_HISTORY: u32 = 2;
 const TO_EARLIER_VERSIONS: &str = "; nothing is damaged: start version 0.3 or later";
 /// The name of the folder with the store of old messages.
 pub(super) const HISTORY: &str = "history";
+/// The folder of the files that users share.
+pub(super) const FILES: &str = "files";
 
 /// `node.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

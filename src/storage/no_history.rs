@@ -4,17 +4,17 @@
 
 use std::path::{Path, PathBuf};
 
-use super::identity::HISTORY;
+use super::identity::{FILES, HISTORY};
 use super::snapshot::Snapshot;
 use crate::error::StartError;
 
-/// The folder of the store, which must not exist.
+/// A data folder, which must have no store and no shared files.
 #[derive(Debug)]
 pub(super) struct NamedBlocks(PathBuf);
 
 impl NamedBlocks {
     pub(super) fn new(path: &Path, _is_backup: bool) -> Self {
-        Self(path.join(HISTORY))
+        Self(path.into())
     }
 
     pub(super) fn copy_of(_: &Snapshot, _to: &Path) -> Result<(), StartError> {
@@ -29,8 +29,8 @@ impl NamedBlocks {
 
     pub(super) fn check(&self) -> Result<(), StartError> {
         let problem = "cannot be read; use a program with the feature replicated-log".into();
-        let refusal = StartError::Data { path: self.0.clone(), problem, source: None };
-        if self.0.exists() { Err(refusal) } else { Ok(()) }
+        let found = [HISTORY, FILES].map(|it| self.0.join(it)).into_iter().find(|it| it.exists());
+        found.map_or(Ok(()), |path| Err(StartError::Data { path, problem, source: None }))
     }
 
     pub(super) fn copy_to(&self, _to: &Path) -> Result<(), StartError> {

@@ -28,7 +28,7 @@ pub struct Stored {
 
 impl Stored {
     /// Writes a new data folder at `path`, with a disk id of its own and the blocks that the snapshots name, and verifies it. Refuses a
-    /// folder that is not empty.
+    /// folder that is not empty. Leaves out the shared files.
     pub fn write(self, path: &Path, key: Option<&Key>) -> Result<Verified, StartError> {
         let refuse = |problem: &str| {
             Err(StartError::Data { path: path.into(), problem: problem.into(), source: None })

@@ -3,6 +3,7 @@
 //! ```text
 //!   files/33-88a1…        the number of the file, and the hash of its bytes
 //!   files/part-Xk2fQa     a file that is being written
+//!   files/gone-33-88a1…   empty; its time says since when the state lacks that file
 //! ```
 //!
 //! A file gets its name when it is whole and synced, and never changes. So its name is all that a check or a backup needs. The name that
@@ -12,15 +13,17 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use blake2::{Blake2b256, Digest};
 
 use super::files;
+use super::identity::FILES;
 use crate::domain::Index;
 use crate::domain::content::FileHash;
 
-/// The name of the folder in a data folder.
-pub(crate) const FILES: &str = "files";
+mod copies;
+
 /// What the name of an unfinished file begins with.
 const PART: &str = "part-";
 /// The size of one read, in bytes.
@@ -40,7 +43,12 @@ pub(crate) struct Uploads(PathBuf);
 impl Uploads {
     /// Those of the data folder at `data`. The folder is created with the first file.
     pub(crate) fn in_folder(data: &Path) -> Self {
-        Self(data.join(FILES))
+        Self::at(data.join(FILES))
+    }
+
+    /// Those in the folder at `path` itself.
+    pub(crate) fn at(path: PathBuf) -> Self {
+        Self(path)
     }
 
     pub(crate) fn path_of(&self, (number, hash): FileId) -> PathBuf {
@@ -102,7 +110,17 @@ impl Uploads {
     }
 
     pub(crate) fn remove(&self, id: FileId) -> io::Result<()> {
-        fs::remove_file(self.path_of(id))
+        fs::remove_file(self.path_of(id)).map(|()| _ = fs::remove_file(self.mark_of(id)))
+    }
+
+    /// Notes that the file `id` is no longer wanted. Returns when that was first noted, also if it was before a restart.
+    pub(crate) fn mark_gone(&self, id: FileId) -> io::Result<SystemTime> {
+        let mark = self.mark_of(id);
+        fs::symlink_metadata(&mark).or_else(|_| files::create_anew(&mark)?.metadata())?.modified()
+    }
+
+    fn mark_of(&self, (number, hash): FileId) -> PathBuf {
+        self.0.join(format!("gone-{number}-{hash}"))
     }
 
     /// Removes what a crash has left. No file may be being written.

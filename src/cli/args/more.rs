@@ -24,6 +24,8 @@ pub struct More {
     pub(crate) server: MoreSettings,
     pub(crate) client: MoreClientArgs,
     pub(crate) user: MoreUserArgs,
+    #[cfg(feature = "replicated-log")]
+    pub(crate) export: MoreExportArgs,
 }
 
 // A doc comment on the struct would replace the description of the command.
@@ -48,12 +50,23 @@ pub(crate) struct MoreUserArgs {
     pub(crate) page_url: Option<String>,
 }
 
+#[cfg(feature = "replicated-log")]
+#[derive(Args, Clone, Debug, Default)]
+#[command(next_help_heading = None::<&str>)]
+pub(crate) struct MoreExportArgs {
+    /// Also copy the account's files to this folder, under the names in `stored_as`
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) files_to: Option<PathBuf>,
+}
+
 impl<C: CommandFactory> CommandFactory for CommandLine<C> {
     fn command() -> Command {
         C::command().mut_subcommands(|command| match command.get_name() {
             "server" => old::add_options(MoreSettings::augment_args(command)),
             "client" => MoreClientArgs::augment_args(command),
             "user" => MoreUserArgs::augment_args(command),
+            #[cfg(feature = "replicated-log")]
+            "export" => MoreExportArgs::augment_args(command),
             _ => command,
         })
     }
@@ -79,6 +92,8 @@ impl<C: FromArgMatches> FromArgMatches for CommandLine<C> {
                 ..options_of(matches, "client")?
             },
             user: options_of(matches, "user")?,
+            #[cfg(feature = "replicated-log")]
+            export: options_of(matches, "export")?,
         };
         Ok(Self { cli: C::from_arg_matches(matches)?, more })
     }

@@ -3,14 +3,16 @@
 use serde_json::{Value, json};
 
 use super::ReplicatedStorage;
+use super::store::MessageStore;
 use crate::domain::content::Rule;
 use crate::domain::ids::partner;
 use crate::domain::stamped_chat::as_shown;
+use crate::storage::backup::NeededFiles;
 
 impl ReplicatedStorage {
     /// Passes `write` one JSON object for the account `name`, for its notes, for each of its sessions, for each room in which it has
-    /// rights or restrictions, and for each message that it has sent, or received in private. Leaves out the hash of the password, and
-    /// what earlier owners of the name have written. Returns false if there is no such account.
+    /// rights or restrictions, for each message that it has sent, or received in private, and for each of its files. Leaves out the hash of
+    /// the password, and what earlier owners of the name have written. Returns false if there is no such account.
     pub fn export(&self, name: &str, mut write: impl FnMut(Value)) -> bool {
         let Some(account) = self.account(name) else { return false };
         write(json!({ "account": account.status(name) }));
@@ -55,6 +57,35 @@ impl ReplicatedStorage {
                 }
             });
         }
+        for ((number, hash), message) in self.files_of(name) {
+            let shared = match &message {
+                Some((room_id, index)) => {
+                    let read = || self.history().details(room_id, *index);
+                    let details = self.messages.cache().patiently(read).unwrap_or_default();
+                    details.files.into_iter().find(|it| it.file == number)
+                }
+                None => self.upload_of(name, number).map(|it| it.shared.clone()),
+            };
+            // A preview has no details of its own.
+            let size = self.file(number).map(|it| it.size);
+            let mut file = shared.map_or(json!({ "file": number, "size": size }), |it| json!(it));
+            file["stored_as"] = format!("{number}-{hash}").into();
+            if let Some((room_id, index)) = message {
+                (file["room_id"], file["seq"]) = (room_id.into(), index.into());
+            }
+            write(json!({ "file": file }));
+        }
         true
+    }
+
+    /// The files that the account `name` has uploaded, or received in private.
+    pub(crate) fn files_of(&self, name: &str) -> NeededFiles {
+        let since = self.account(name).map_or(u64::MAX, |account| account.since);
+        let mut files = self.needed_files();
+        files.retain(|(number, _), message| match message {
+            Some((room_id, index)) if partner(room_id, name).is_some() => *index > since,
+            _ => *number > since && self.file(*number).is_some_and(|file| file.payer == name),
+        });
+        files
     }
 }

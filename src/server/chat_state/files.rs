@@ -20,6 +20,7 @@ use super::{Refusal, ReplicatedStorage};
 use crate::domain::content::{FileHash, FileNumber, FileSynced, SharedFile, Upload};
 use crate::domain::ids::{partner, partners};
 use crate::domain::{ChatText, Index, Message, NodeId};
+use crate::storage::backup::NeededFiles;
 
 /// How long an upload waits for its message, in milliseconds of log time.
 const RESERVED_MS: u64 = 24 * 60 * 60 * 1000;
@@ -41,7 +42,7 @@ pub(crate) struct Reservation {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct KnownFile {
     /// The account whose quota it uses; empty for that of all guests.
-    payer: String,
+    pub(super) payer: String,
     pub(crate) size: u64,
     /// Known once a server has synced it.
     pub(crate) hash: Option<FileHash>,
@@ -231,6 +232,15 @@ impl ReplicatedStorage {
     /// The files after the number `after`.
     pub(crate) fn files_after(&self, after: Index) -> impl Iterator<Item = (Index, &KnownFile)> {
         self.files.by_number.range(after + 1..).map(|(number, file)| (*number, &**file))
+    }
+
+    /// The files that a server has synced.
+    pub(crate) fn needed_files(&self) -> NeededFiles {
+        let needed = self.files_after(0).filter_map(|(number, file)| {
+            let message = file.message().map(|(room_id, index)| (room_id.into(), index));
+            Some(((number, file.hash?), message))
+        });
+        needed.collect()
     }
 
     /// The files without a message.

@@ -16,6 +16,7 @@ use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::founding::disks::Disks;
 use crate::server::consensus::raft::RaftNode;
 use crate::server::settings::RaftTiming;
+use crate::storage::backup::NeededFiles;
 use crate::storage::snapshot::Snapshot;
 use crate::storage::{Reader, Stored};
 
@@ -71,13 +72,14 @@ pub struct Restorable {
     replay: Replay,
     /// `None` in the design `ring`.
     stored: Option<Stored>,
+    files: NeededFiles,
 }
 
 impl Reader for Restorable {
     fn new(node_id: &NodeId, cluster: &ClusterName, design: &str) -> Self {
         let replay = Replay::new(node_id, cluster, design);
         let stored = replay.node.is_some().then(|| Stored::new(node_id, cluster, design));
-        Self { replay, stored }
+        Self { replay, stored, files: NeededFiles::new() }
     }
 
     fn snapshot(&mut self, snapshot: Snapshot) {
@@ -92,16 +94,31 @@ impl Reader for Restorable {
 
     fn finish(&mut self) -> Result<(), String> {
         self.replay.finish()?;
-        self.stored.as_ref().map_or(Ok(()), |stored| check_chain(stored, None).map(drop))
+        if let Some(stored) = &self.stored {
+            self.files = checked_state(stored, None)?.1.needed_files();
+        }
+        Ok(())
+    }
+
+    fn files(&self) -> NeededFiles {
+        self.files.clone()
     }
 }
 
 /// Computes the hash chain of `stored` again, from the earliest point that it has. Compares it with the later snapshots, with the heads
 /// that its server has signed, and with `known`, a head from elsewhere. Returns the last of these heads. The error names what differs.
 pub fn check_chain(stored: &Stored, known: Option<ChainHead>) -> Result<Option<ChainHead>, String> {
+    checked_state(stored, known).map(|(head, _)| head)
+}
+
+/// Like [`check_chain`], and also returns the state after the last entry.
+pub(crate) fn checked_state(
+    stored: &Stored,
+    known: Option<ChainHead>,
+) -> Result<(Option<ChainHead>, ReplicatedStorage), String> {
     let mut starts = [None].into_iter().chain(stored.snapshots.iter().map(Some));
     let newest = stored.snapshots.last().map_or(0, |snapshot| snapshot.seq);
-    let is_whole = |log: &OfflineLog| log.state.applied() + log.entries.len() as Index >= newest;
+    let is_whole = |log: &OfflineLog| log.last() >= newest;
     let log = starts.find_map(|it| OfflineLog::replay(stored, it).ok().filter(is_whole));
     let OfflineLog { mut state, entries, .. } = log.ok_or("it has no complete log")?;
     let (first, last) = (state.applied(), state.applied() + entries.len() as Index);
@@ -145,7 +162,7 @@ pub fn check_chain(stored: &Stored, known: Option<ChainHead>) -> Result<Option<C
             }
         }
     }
-    Ok(proven)
+    Ok((proven, state))
 }
 
 /// If `stored` has a snapshot at the last entry of `state`, checks that it has the same chat.
@@ -241,6 +258,11 @@ impl OfflineLog {
             *entry = Message { seq, term, timestamp, ..Message::new(MessageType::Noop, "") }.into();
         }
         Ok(self)
+    }
+
+    /// The index of the last entry.
+    pub(crate) fn last(&self) -> Index {
+        self.state.applied() + self.entries.len() as Index
     }
 
     /// The contents of a data folder that has this log instead of the one in `stored`.

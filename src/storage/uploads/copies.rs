@@ -1,0 +1,70 @@
+//! Copies and checks the files of a data folder, for commands that work without a server. The folder's server may be running.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use super::{FileId, Uploads};
+use crate::error::StartError;
+use crate::storage::backup::NeededFiles;
+use crate::storage::recovery::unusable;
+
+/// The most files that an error names.
+const NAMED_MAX: usize = 10;
+
+impl Uploads {
+    /// Copies the `wanted` files that `to` lacks, or has with other bytes. Leaves out those that are damaged here. Returns all `wanted`
+    /// files that are sound in `to` then.
+    pub(crate) fn copy_to(
+        &self,
+        to: &Self,
+        wanted: impl Fn(&FileId) -> bool,
+    ) -> Result<BTreeSet<FileId>, StartError> {
+        let mut sound = BTreeSet::new();
+        for id in self.listed()?.union(&to.listed()?).copied().filter(wanted) {
+            let copy = || -> io::Result<_> {
+                let mut file = self.open(id)?;
+                to.write(id.0, (file.metadata()?.len(), Some(id.1)), &mut file)
+            };
+            match (!to.is_sound(id)).then(copy) {
+                None | Some(Ok(_)) => _ = sound.insert(id),
+                Some(Err(_)) if !self.is_sound(id) => {}
+                Some(Err(error)) => return Err(unusable(&to.0, "write", error)),
+            }
+        }
+        Ok(sound)
+    }
+
+    /// Removes from this backup what neither its `source` has, nor its state needs.
+    pub(crate) fn prune(&self, source: &Self, needed: &NeededFiles) -> Result<(), StartError> {
+        let (own, kept) = (self.listed()?, source.listed()?);
+        let mut others = own.difference(&kept).filter(|id| !needed.contains_key(*id));
+        let removed = others.try_for_each(|id| self.remove(*id)).and_then(|()| self.remove_parts());
+        removed.map_err(|error| unusable(&self.0, "clean", error))
+    }
+
+    /// Fails unless each `needed` file of a message `is_sound`. The error names them, and ends with `remedy`.
+    pub(crate) fn require(
+        &self,
+        needed: &NeededFiles,
+        is_sound: impl Fn(FileId) -> bool,
+        remedy: &str,
+    ) -> Result<(), StartError> {
+        let of_messages = needed.iter().filter_map(|(id, message)| Some((*id, message.as_ref()?)));
+        let mut lost =
+            of_messages.filter(|(id, _)| !is_sound(*id)).map(|(id, (room_id, index))| {
+                let fault = if self.path_of(id).exists() { "damaged" } else { "missing" };
+                format!("the file {} of message {index} in {room_id} is {fault}", id.0)
+            });
+        let mut named: Vec<String> = lost.by_ref().take(NAMED_MAX).collect();
+        if named.is_empty() {
+            return Ok(());
+        }
+        named.extend(Some(lost.count()).filter(|it| *it > 0).map(|it| format!("and {it} more")));
+        let problem = format!("{}; {remedy}", named.join(", "));
+        Err(StartError::Data { path: self.0.clone(), problem, source: None })
+    }
+
+    fn listed(&self) -> Result<BTreeSet<FileId>, StartError> {
+        self.list().map_err(|error| unusable(&self.0, "list", error))
+    }
+}
