@@ -14,8 +14,8 @@ use super::connect::{Servers, failure, operator};
 use super::output::{json_line, show};
 use super::render::columns;
 use super::status::names;
-use super::{Outcome, complain};
-use crate::client::{AskError, Operator};
+use super::{Outcome, complain, warn};
+use crate::client::{AskError, Operator, query_status};
 use crate::domain::NodeId;
 use crate::domain::content::{MemberContent, MemberList, MemberRole};
 use crate::error::StartError;
@@ -51,7 +51,23 @@ pub fn run(command: MemberCommand, args: &MemberArgs) -> Result<Outcome, StartEr
         list = ask(&mut servers, &mut operator, &MemberContent::List).unwrap_or(list);
     }
     print(&request, &list, args.format);
+    if let MemberContent::Remove { id } = &request {
+        warn_of_missing_files(id, &list, &servers);
+    }
     Ok(Outcome::Done)
+}
+
+/// The `removed` server may have the last copy of a file that the members lack.
+fn warn_of_missing_files(removed: &NodeId, list: &MemberList, servers: &Servers) {
+    let members = list.members.iter().filter(|it| it.connected && it.id != *removed);
+    let said = members
+        .filter_map(|it| query_status(it.address.as_deref()?, "", servers.tls.as_ref()).ok());
+    for status in said.filter(|status| status.missing_files() > 0) {
+        warn(&format!(
+            "{} lacks files; keep {removed} running until roundtable explain no longer says so",
+            status.node
+        ));
+    }
 }
 
 /// Asks for the members or a change, and learns further addresses: the server that was asked first may be the one to remove.

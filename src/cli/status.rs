@@ -10,8 +10,8 @@ use super::render::{columns, counted, local};
 use crate::client::{AskError, query_status, query_status_of_room};
 use crate::domain::NodeId;
 use crate::domain::content::{
-    ErrorContent, Lateness, Limit, Limits, Liveness, LoginStatus, OrderStatus, RoomStatus,
-    Statistics, Status,
+    ErrorContent, Lateness, Limit, Limits, Liveness, LoginStatus, MISSING_FILES, OrderStatus,
+    RoomStatus, Statistics, Status,
 };
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
@@ -95,6 +95,7 @@ pub fn table(status: &Status) -> String {
         ("steps", status.longest_step.map(|times| late(times, ""))),
         ("leaders", status.leader_changes.map(|n| counted(n, "change") + " since the start")),
         ("logins", status.logins.as_ref().map(logins)),
+        ("files", status.limits.get(MISSING_FILES).map(|it| format!("{} missing here", it.now))),
         ("tls", status.certificate_expires_ms.map(expires)),
         ("time", status.time.as_ref().map(ToString::to_string)),
     ];
@@ -117,6 +118,7 @@ pub fn table(status: &Status) -> String {
 fn limits(limits: &Limits) -> String {
     let told = limits.iter().filter(|(_, limit)| limit.now > 0 || limit.refused > 0);
     let texts: Vec<String> = told
+        .filter(|(name, _)| *name != MISSING_FILES)
         .map(|(name, Limit { now, most, refused })| {
             let refused =
                 if *refused > 0 { format!(" ({refused} refused)") } else { String::new() };

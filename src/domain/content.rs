@@ -50,6 +50,7 @@ pub use cluster::{DiskMark, Join, JoinAck, Member, Members, MembersContent, Orde
 pub use election::{Coordinator, ElectionContent, ElectionOk, Question, Side};
 pub use file::{FileHash, FileNumber, FilePath, FileSynced, SharedFile, Upload, media_of};
 pub use held_back::HeldBack;
+pub(crate) use limits::MISSING_FILES;
 pub use limits::{Limit, Limits};
 pub use link::{ClusterIds, Heartbeat, Hello};
 pub use member::{

@@ -14,6 +14,7 @@ pub(super) fn findings(said: &[&Status]) -> Vec<Finding> {
     let mut all = lags(said);
     all.extend(differing_states(said));
     for status in said {
+        all.extend(missing_files(status));
         for room in &status.rooms {
             all.extend(held_back(&status.node, room));
             all.extend(unacknowledged(&status.node, room));
@@ -77,6 +78,18 @@ fn differing_states(said: &[&Status]) -> Vec<Finding> {
             )
         })
         .collect()
+}
+
+fn missing_files(status: &Status) -> Option<Finding> {
+    let (node, count) = (&status.node, status.missing_files());
+    let files = if count == 1 { "file" } else { "files" };
+    (count > 0).then(|| {
+        Finding::note(
+            format!("{node} lacks {count} shared {files}."),
+            "It fetches them from the others: remove or wipe no server until then. If the number stays, free space on its disk, or start \
+             the server that has them. roundtable verify names their messages.",
+        )
+    })
 }
 
 fn held_back(node: &NodeId, room: &RoomStatus) -> Option<Finding> {

@@ -59,6 +59,8 @@ pub enum MemberCommand {
         address: Option<Address>,
     },
     /// Remove a voter or learner, even the leader
+    ///
+    /// First wait until `roundtable explain` names no server that lacks files: the removed one may have their last copy.
     Remove {
         /// The server's id
         #[arg(value_parser = name::server::<NodeId>)]

@@ -17,3 +17,13 @@ pub struct Limit {
 
 /// The limits of a server by name, such as `clients`.
 pub type Limits = BTreeMap<String, Limit>;
+
+/// Stands among the limits while a server lacks shared files, and is no limit: `now` is their number.
+pub(crate) const MISSING_FILES: &str = "missing_files";
+
+impl super::Status {
+    /// The number of shared files that the server lacks.
+    pub(crate) fn missing_files(&self) -> u64 {
+        self.limits.get(MISSING_FILES).map_or(0, |it| it.now)
+    }
+}

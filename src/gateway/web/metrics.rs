@@ -2,7 +2,7 @@
 
 use std::fmt::{Display, Write};
 
-use crate::domain::content::{Limit, Liveness, Status};
+use crate::domain::content::{Limit, Liveness, MISSING_FILES, Status};
 
 /// All numbers that a status has.
 pub(super) fn text(status: &Status) -> String {
@@ -43,7 +43,10 @@ pub(super) fn text(status: &Status) -> String {
         page.counter("logins_refused_total", "Passwords that were not checked.", logins.refused);
         page.counter("logins_wrong_total", "Wrong passwords.", logins.wrong);
     }
-    for (name, limit) in &status.limits {
+    if status.order.is_some() {
+        page.gauge(MISSING_FILES, "Shared files that this server lacks.", status.missing_files());
+    }
+    for (name, limit) in status.limits.iter().filter(|(name, _)| *name != MISSING_FILES) {
         page.add_limit(name, limit);
     }
     page.0

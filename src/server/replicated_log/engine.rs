@@ -301,8 +301,7 @@ impl Engine for LogEngine {
         let (now, most) = (self.storage.count_accounts(), core.config.limits.accounts_max);
         let accounts = Limit { now: now as u64, most: most as u64, refused: 0 };
         status.limits.insert("accounts".into(), accounts);
-        let missing = Limit { now: core.limits.files.missing, most: 0, refused: 0 };
-        status.limits.extend((missing.now > 0).then(|| ("missing_files".into(), missing)));
+        status.limits.extend(self.missing_files(core));
         let is_alone = status.rooms.len() == 1;
         for room in &mut status.rooms {
             room.replicas = core.ring();

@@ -192,6 +192,7 @@ impl FileService<'_> {
         }
         self.shell.step(|node: &mut ServerNode, step| {
             let Some((engine, core)) = node.parts::<LogEngine>() else { return };
+            core.limits.files.arrived.insert(file);
             let (media, node) = (media_of(&first).map(String::from), core.server_id.clone());
             engine.report_synced(core, &FileSynced { file, hash, media, node }, step);
         });

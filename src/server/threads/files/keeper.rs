@@ -3,10 +3,11 @@
 //! It fetches uploads at once, because their senders wait. Now and then it *sweeps*: it compares all names, fetches what is missing, and
 //! reads a part of the files, so that each is checked once a month.
 //!
-//! Promise: a file that is gone leaves the disk after one period of `--erase-within`. Until then `restore --until` can bring it back.
+//! Promise: a file that is gone leaves the disk after two periods of `--erase-within`, which is as far as `restore --until` reaches back.
+//! It leaves at once if the disk has no room for another file: it no longer counts for a quota.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant, SystemTime};
 
 use crossbeam_channel::{Receiver, select};
 
@@ -27,23 +28,14 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 /// The most files that are read from the state at once, because the node is locked meanwhile.
 const READ_MAX: usize = 4096;
 
-/// What the thread remembers.
-#[derive(Default)]
-struct Keeper {
-    /// The files on disk that the state does not have, and since when.
-    unwanted: BTreeMap<FileId, Instant>,
-    /// The last day on which files were checked, in days since 1970.
-    checked_day: Option<u64>,
-}
-
 impl FileService<'_> {
     /// The body of `files`.
     pub(super) fn keep(&self, woken: &Receiver<()>) {
-        let (mut keeper, mut sweep_at) = (Keeper::default(), Instant::now());
+        let (mut checked_day, mut sweep_at) = (None, Instant::now());
         while !self.shell.threads.is_stopped() {
             self.fetch_uploads();
             if Instant::now() >= sweep_at {
-                let rest = self.sweep(&mut keeper).unwrap_or_else(|error| {
+                let rest = self.sweep(&mut checked_day).unwrap_or_else(|error| {
                     log::warn!("cannot keep the folder of files in order: {error}");
                     SWEEP_INTERVAL
                 });
@@ -75,8 +67,8 @@ impl FileService<'_> {
         }
     }
 
-    /// Returns how long to rest until the next sweep.
-    fn sweep(&self, keeper: &mut Keeper) -> std::io::Result<Duration> {
+    /// Returns how long to rest until the next sweep. `checked_day` is the last day on which files were read, in days since 1970.
+    fn sweep(&self, checked_day: &mut Option<u64>) -> std::io::Result<Duration> {
         let begin = Instant::now();
         let (applied, day, period) = self.look(|engine, core| {
             let period = Duration::from_millis(period_ms(&core.config));
@@ -85,25 +77,34 @@ impl FileService<'_> {
         let (present, (wanted, unknown)) = (self.folder.list()?, self.wanted());
         let rest = (begin.elapsed() * REST_FACTOR).clamp(LOOK_INTERVAL, SWEEP_INTERVAL).min(period);
         let is_unwanted = |id: &&FileId| id.0 <= applied && !unknown.contains(&id.0);
-        let since = |id: &FileId| (*id, keeper.unwanted.get(id).copied().unwrap_or(begin));
-        keeper.unwanted = present.difference(&wanted).filter(is_unwanted).map(since).collect();
-        for (id, _) in keeper.unwanted.iter().filter(|(_, since)| begin >= **since + period) {
-            self.folder.remove(*id)?;
+        let bytes_max = self.look(|_, core| core.limits.files.bytes_max);
+        let is_full = self.folder.free_bytes() < bytes_max;
+        for id in present.difference(&wanted).filter(is_unwanted) {
+            let age = |since| SystemTime::now().duration_since(since).unwrap_or_default();
+            if is_full || self.folder.mark_gone(*id).map_or(true, |it| age(it) >= 2 * period) {
+                self.folder.remove(*id)?;
+            }
         }
-        let is_new_day = keeper.checked_day.replace(day) != Some(day);
+        let is_new_day = checked_day.replace(day) != Some(day);
         let is_due = |id: &&FileId| is_new_day && id.0 % CHECK_DAYS == day % CHECK_DAYS;
         let mut missing = wanted.difference(&present).count() as u64;
+        let swept_to = wanted.last().map_or(0, |id| id.0);
+        let tell = |missing| {
+            let files = &mut self.shell.node.lock().core.limits.files;
+            (files.missing, files.swept_to) = (missing, swept_to);
+            files.arrived = files.arrived.split_off(&(swept_to + 1));
+        };
         // The newest first: people look at those.
         let absent = wanted.iter().rev().filter(|id| !present.contains(id));
         for id in absent.chain(wanted.intersection(&present).filter(is_due)) {
-            self.shell.node.lock().core.limits.files.missing = missing;
+            tell(missing);
             if self.shell.threads.is_stopped() {
                 break;
             }
             self.fetch_uploads();
             missing = missing + u64::from(present.contains(id)) - u64::from(self.mend(*id));
         }
-        self.shell.node.lock().core.limits.files.missing = missing;
+        tell(missing);
         Ok(rest)
     }
 
