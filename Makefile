@@ -198,6 +198,14 @@ torture: ## break real servers of each design for FOR=60s, by a random seed
 	@for design in ring sequencer raft; do \
 	  $(LABORATORY) -- torture --design $$design --for '$(FOR)' || exit 1; echo; done
 
+.PHONY: files-torture files-bench
+files-torture: build ## upload files for ten minutes while servers are killed and wiped; OPTIONS="--seconds 60 --seed 1"
+	@exec python3 -B tests/browser/files_torture.py "$(PROGRAM)" $(OPTIONS)
+
+files-bench: ## measure memory and the delay of other messages while files of 100 MiB are uploaded (Linux)
+	@cargo build --release --locked
+	@exec python3 -B tests/browser/files_bench.py "$${CARGO_TARGET_DIR:-target}/release/roundtable" $(OPTIONS)
+
 fuzz: ## feed made-up input to each part that reads bytes, for FOR=60s; needs: cargo install cargo-fuzz
 	@for target in $$(cargo fuzz list); do \
 	  mkdir -p fuzz/corpus/$$target && \
