@@ -25,9 +25,11 @@
 //! Together, *twice*, *causal*, *own words* and *missing* imply three session guarantees, since a view spans reconnects: resuming without
 //! gap or repeat, reading one's own writes, and monotonic reads.
 //!
-//! Reading order: [`texts`] (messages as numbers), [`view`], [`causal`], [`total`], [`linear`]; the rest is here.
+//! Reading order: [`texts`] (messages as numbers), [`view`], [`causal`], [`total`], [`linear`]; the rest is here. [`drafts`] has
+//! the checks of edits, reactions and threads.
 
 mod causal;
+pub(super) mod drafts;
 mod linear;
 mod texts;
 mod total;

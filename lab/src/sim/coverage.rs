@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::plan::LASTING_CUT;
-use super::{EXPECTED, EXPECTED_BLOCKS, EXPECTED_SNAPSHOTS, Report};
+use super::{EXPECTED, EXPECTED_BLOCKS, EXPECTED_CHANGES, EXPECTED_SNAPSHOTS, Report};
 
 /// A run is busy if at least this many messages were acknowledged. Half of all runs must be busy.
 pub const BUSY: u64 = 100;
@@ -36,7 +36,7 @@ impl Coverage {
     /// The required events that did not happen.
     pub fn missing(&self) -> Vec<&'static str> {
         let snapshots = EXPECTED_SNAPSHOTS.into_iter().chain(EXPECTED_BLOCKS);
-        let snapshots = snapshots.filter(|_| self.makes_snapshots);
+        let snapshots = snapshots.chain(EXPECTED_CHANGES).filter(|_| self.makes_snapshots);
         let all = EXPECTED.into_iter().chain([LASTING_CUT]).chain(snapshots);
         all.filter(|what| !self.counters.contains_key(what)).collect()
     }
@@ -68,7 +68,7 @@ mod tests {
         let mut coverage =
             Coverage { seeds: 4, busy: 1, makes_snapshots: true, ..Coverage::default() };
         let all = EXPECTED.into_iter().chain([LASTING_CUT]);
-        for what in all.chain(EXPECTED_SNAPSHOTS).chain(EXPECTED_BLOCKS) {
+        for what in all.chain(EXPECTED_SNAPSHOTS).chain(EXPECTED_BLOCKS).chain(EXPECTED_CHANGES) {
             let complaint = coverage.complaint().unwrap();
             assert!(
                 complaint.contains("never happened") && complaint.contains(what),

@@ -70,8 +70,8 @@
 //!
 //! Must not know: the inside of a server, except to decide whether the next fault is due.
 //!
-//! Reading order: [`plan`], [`agenda`], [`links`], [`heard`], [`machine`], [`person`], [`tracing`], [`world`], [`history`], [`checker`], [`coverage`],
-//! [`shrink`], [`year`].
+//! Reading order: [`plan`], [`agenda`], [`links`], [`heard`], [`machine`], [`person`], [`tracing`], [`world`], [`history`], [`drafts`], [`checker`],
+//! [`coverage`], [`shrink`], [`year`].
 
 mod agenda;
 
@@ -86,6 +86,8 @@ mod machine;
 mod person;
 
 pub mod history;
+
+mod drafts;
 
 pub mod checker;
 
@@ -282,6 +284,10 @@ const EXPECTED_BLOCKS: [&str; 10] = [
     "blocks forgotten",
     "old message deleted",
 ];
+
+/// Further required events in a design in which messages can be changed.
+const EXPECTED_CHANGES: [&str; 6] =
+    ["edit", "reaction", "reaction removed", "reply", "reply deleted", "change resent"];
 
 /// The result of a run.
 #[derive(Debug, Default)]

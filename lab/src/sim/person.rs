@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::agenda::{Host, Micros};
+use super::drafts::{Screen, Unanswered};
 use super::history::{HistoryAnswer, SessionHistory};
 use roundtable::client::Password;
 use roundtable::client::keeper::Backoff;
@@ -52,6 +53,10 @@ pub(super) struct Person {
     pub(super) comes_back: BTreeMap<String, u32>,
     /// The answers to HISTORY.
     pub(super) history_answer: HistoryAnswer,
+    /// The drafts that the user sees.
+    pub(super) screen: Screen,
+    /// The user's changes of drafts, the oldest first.
+    pub(super) changes: Vec<Unanswered>,
     /// The connection.
     pub(super) line: Line,
     /// The number of the current attempt to connect; events for earlier ones are ignored.
@@ -92,6 +97,8 @@ impl Person {
             rooms: BTreeMap::new(),
             comes_back: BTreeMap::new(),
             history_answer: HistoryAnswer::default(),
+            screen: Screen::default(),
+            changes: Vec::new(),
             line: Line::Down,
             attempt: 0,
             online_since: None,
@@ -121,6 +128,7 @@ impl Person {
         self.comes_back.clear();
         self.history_answer = HistoryAnswer::default();
         self.texts.clear();
+        (self.screen, self.changes) = Default::default();
         self.online_since = None;
         let record = SessionHistory { session: id, user: self.user.clone(), acts: Vec::new() };
         std::mem::replace(&mut self.record, record)

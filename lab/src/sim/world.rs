@@ -2,7 +2,8 @@
 //!
 //! The methods are grouped in modules: [`servers`](self) (steps, ticks, disks, starts), `network` (packets, dials, datagrams, cuts),
 //! `people` (clients and their users), `operator` (cluster membership), `clerk` (accounts), `stores` (old messages),
-//! `faults` (the plan, and the end of a run), `lasting_cut` (progress while links stay cut), `nights` (the days of a year).
+//! `faults` (the plan, and the end of a run), `verdict` (the final checks), `lasting_cut` (progress while links stay cut),
+//! `nights` (the days of a year).
 
 mod clerk;
 mod faults;
@@ -13,6 +14,7 @@ mod operator;
 mod people;
 mod servers;
 mod stores;
+mod verdict;
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -74,7 +76,7 @@ pub(super) struct World {
     may_crash: bool,
     operator: operator::Operator,
     clerk: clerk::Clerk,
-    drafts: people::drafts::Drafts,
+    drafting: people::drafts::Drafting,
     /// One for each machine, in the designs that have them.
     stores: Vec<stores::Store>,
     calendar: nights::Calendar,
@@ -148,7 +150,7 @@ impl World {
             may_crash: options.faults.crash,
             operator: operator::Operator::new(seed, options, nodes),
             clerk: clerk::Clerk::new(seed, options),
-            drafts: people::drafts::Drafts::new(seed, options),
+            drafting: people::drafts::Drafting::new(seed, options),
             stores: stores::Store::all(seed, &plan, options),
             calendar: nights::Calendar::new(options.year),
             routes,

@@ -1,16 +1,11 @@
-//! The faults of the plan, and the end of a run: healing, recovery, final readers, and the verdict.
-
-use std::collections::BTreeMap;
+//! The faults of the plan, and the end of a run: healing, recovery, and final readers.
 
 use super::super::agenda::{Event, Host, MS, Micros, SECOND};
-use super::super::checker::{Order, Promise, Violation, check, check_answered, order_of};
+use super::super::drafts;
 use super::super::person::Stay;
 use super::super::plan::{Class, Fault, FaultKind, Plan};
-use super::people::drafts;
 use super::{Stage, World};
 use roundtable::domain::NodeId;
-use roundtable::server::replicated_log::LogEngine;
-use roundtable::server::settings::Retain;
 use roundtable::server::{Design, ServerNode};
 
 /// How often to check whether the next fault is due, or whether the cluster has recovered.
@@ -320,13 +315,14 @@ impl World {
             for room in self.plan.rooms.clone() {
                 self.enter(reader, &room, u32::MAX);
             }
+            self.read_drafts(reader);
             self.agenda.after(0, Event::Attempt { host: reader, attempt: 0 });
             self.agenda.after(0, Event::ClientTick { host: reader });
         }
     }
 
     /// The leader that a cluster without faults must have: the server with the highest id, or in `raft` any one that all agree on.
-    fn rightful_leader(&self) -> Option<NodeId> {
+    pub(super) fn rightful_leader(&self) -> Option<NodeId> {
         match self.design {
             Design::Ring | Design::Sequencer => self.machines.last().map(|last| last.id.clone()),
             Design::Raft => self.leader_of_first(),
@@ -360,6 +356,9 @@ impl World {
             if let Some(chat) = person.session.outstanding().iter().next() {
                 return Some(format!("{} of {} is not acknowledged", chat.text, person.user));
             }
+            if let Some(change) = person.changes.first() {
+                return Some(format!("{} has no answer", change.request.message_id));
+            }
             if !person.session.is_online() {
                 return Some(format!("{} is not connected", person.user));
             }
@@ -383,7 +382,13 @@ impl World {
             // Counts what arrived, not what was shown to the user: duplicates are the checker's concern.
             let got = count(&|act| matches!(act, super::Act::Got { .. }));
             let reads_on = reader.record.acts.last().is_some_and(|(at, _)| now < at + READ_PAUSE);
-            joined < rooms || reads_on || got < reader.expects || reader.status.is_none()
+            let lacks_drafts =
+                reader.session.has_room(drafts::ROOM) && reader.screen.due != Some(0);
+            joined < rooms
+                || reads_on
+                || lacks_drafts
+                || got < reader.expects
+                || reader.status.is_none()
         });
         let reading = reading.map(|reader| reader.user.clone()).or_else(|| self.lacks_blocks());
         if let Some(user) = reading {
@@ -403,92 +408,5 @@ impl World {
         } else if now > since + READ_AT_LEAST {
             self.over = true;
         }
-    }
-
-    /// Checks that servers with the same applied entries have the same state, except for discarded messages.
-    fn compare_states(&mut self) {
-        let mut known: BTreeMap<u64, (NodeId, Vec<u8>)> = BTreeMap::new();
-        for machine in &self.machines {
-            let log = machine.running.as_ref().and_then(|running| running.node.log_engine());
-            let Some((applied, state)) = log.map(LogEngine::state_without_messages) else {
-                continue;
-            };
-            let (first, same) =
-                known.entry(applied).or_insert_with(|| (machine.id.clone(), state.clone()));
-            if *same != state {
-                let detail = format!("{first} and {} applied {applied} and differ", machine.id);
-                self.violation = Some(Violation::new("state", detail, &[]));
-                return;
-            }
-        }
-    }
-
-    /// Checks that all servers with a log know the same sessions, and that those are online whose clients are, in the rooms that their users
-    /// entered.
-    fn compare_presence(&mut self) {
-        let online = self.people.iter().filter(|person| person.session.is_online());
-        let mut there: Vec<(String, Vec<String>)> = online
-            .map(|person| (person.user.clone(), person.rooms.keys().cloned().collect()))
-            .collect();
-        there.sort();
-        let mut known = BTreeMap::new();
-        for machine in &self.machines {
-            let Some(node) = machine.running.as_ref().map(|running| &running.node) else {
-                continue;
-            };
-            let Some(log) = node.log_engine() else { continue };
-            let all = node.presence.all();
-            let all: BTreeMap<&String, _> = all
-                .map(|(id, info)| (id, (&info.user, &info.node, info.epoch, &info.rooms)))
-                .collect();
-            let here = node.presence.all().filter(|(_, info)| info.away_since.is_none());
-            let mut told: Vec<_> =
-                here.map(|(_, info)| (info.user.clone(), info.rooms.clone())).collect();
-            told.iter_mut().for_each(|(_, rooms)| rooms.retain(|room| room != drafts::ROOM));
-            told.sort();
-            let is_same = *known.entry(log.storage.applied()).or_insert_with(|| all.clone()) == all;
-            if told != there || !is_same {
-                let detail =
-                    format!("{} knows {all:?}, and {told:?} are online, not {there:?}", machine.id);
-                self.violation.get_or_insert(Violation::new("online", detail, &[]));
-                return;
-            }
-        }
-    }
-
-    /// Judges what users saw.
-    pub(super) fn judge(&mut self) {
-        let all: Vec<String> = self.machines.iter().map(|machine| machine.id.to_string()).collect();
-        let leader = self.rightful_leader().map(|leader| leader.to_string());
-        for reader in 0..self.machines.len() {
-            let person = &self.people[self.plan.clients + reader];
-            let status = person.status.clone();
-            let one = status == Some((leader.clone(), all.clone()));
-            if !one {
-                let detail = format!("n{} says of leader and ring: {status:?}", reader + 1);
-                self.violate("one ring", detail, &[]);
-                return;
-            }
-        }
-        self.compare_states();
-        self.compare_presence();
-        if self.violation.is_some() {
-            return;
-        }
-        let judged =
-            check(&self.history, self.promise()).and_then(|()| check_answered(&self.history));
-        let stored = || self.compare_stores().map_err(|why| Violation::new("history", why, &[]));
-        self.violation = judged.and_then(|()| stored()).err();
-    }
-
-    /// The guarantees that the plan leaves.
-    pub(super) fn promise(&self) -> Promise {
-        let order = order_of(self.design);
-        let one_at_a_time = self.plan.class == Class::OneAtATime && self.plan.nodes > 1;
-        let strict = one_at_a_time || order == Order::Total;
-        let whole = self.plan.class == Class::OneAtATime;
-        // What was dropped cannot be read.
-        let linearizable = self.design != Design::Ring && self.plan.retain == Retain::Everything;
-        Promise { order, shown_survives: strict, whole, linearizable }
     }
 }

@@ -34,6 +34,7 @@ impl World {
                 MessageType::History => self.asks_for_history(host),
                 _ => {}
             }
+            let msg = self.sends_for_drafts(host, msg);
             let frame = msg.to_frame();
             if msg.message_type == MessageType::Chat && self.repeats(host) {
                 self.count("message repeated");
@@ -70,7 +71,7 @@ impl World {
                 continue;
             }
             match event {
-                _ if self.told_of_drafts(&event) => {}
+                _ if self.told_of_drafts(host, &event) => {}
                 Told::Delivered(shown) => {
                     let (room, text, sender) = (shown.room, shown.text, shown.sender);
                     self.record(host, Act::Shown { room, text, sender });
@@ -309,6 +310,7 @@ impl World {
             self.record(host, Act::Got { room, text });
             self.breaks_in_the_middle(host, conn);
         }
+        self.receives_for_drafts(host, &msg);
         let now = instant(self.agenda.now());
         self.session(host, |session| session.receive(&msg, now));
     }
