@@ -7,13 +7,17 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
+use roundtable::domain::content::{Edit, ErrorContent, React, Update};
+use roundtable::domain::{Index, Message, MessageType, TeamType};
+use serde_json::{Value, json};
+
 use crate::old_data::files;
 use crate::raft_mishaps::wait_voters;
 use crate::store::{blocks, long_text, store_file};
 use crate::support::cluster::{Cluster, Server};
 use crate::support::disks::room_on;
-use crate::support::wire::RawClient;
-use crate::support::{DEADLINE, PROGRAM, ROOM, output_of, program, run, wait_until, wait_within};
+use crate::support::wire::{Framing, RawClient};
+use crate::support::{DEADLINE, PROGRAM, ROOM, clean, output_of, run, wait_until, wait_within};
 
 const ROUNDS: usize = 10;
 /// The conversion of so many long texts takes three entries.
@@ -71,13 +75,37 @@ fn assert_converted(cluster: &mut Cluster) {
     }
 }
 
-/// Starts the client `c<index>`. It writes its messages and its notices to files.
-fn client(cluster: &Cluster, index: usize) -> Child {
+/// Starts the client `c<index>` of `program`. It writes its messages and its notices to files.
+fn client(cluster: &Cluster, index: usize, program: &str) -> Child {
     let file = |kind| File::create(cluster.folder.path().join(format!("c{index}.{kind}"))).unwrap();
-    let mut command = program();
+    let mut command = clean(Command::new(program));
     command.args(["client", "--room", ROOM, "--name", &format!("c{index}"), "--format", "json"]);
     command.args(["--connect", &cluster.connect_list(index)]);
     command.stdin(Stdio::piped()).stdout(file("out")).stderr(file("err")).spawn().unwrap()
+}
+
+/// A message of the client `c<index>`. Those of three clients fill a block within two seconds.
+fn text(index: usize, number: usize) -> String {
+    format!("c{index} {number:0100}")
+}
+
+/// Each of the `clients` writes 50 messages a second until the test `is_over`. Returns how many.
+fn write_until(clients: &[Child], is_over: impl Fn() -> bool) -> usize {
+    let mut sent = 0;
+    while !is_over() {
+        for (index, client) in clients.iter().enumerate() {
+            writeln!(client.stdin.as_ref().unwrap(), "{}", text(index, sent)).unwrap();
+        }
+        sent += 1;
+        thread::sleep(Duration::from_millis(20));
+    }
+    sent
+}
+
+/// The texts in the `output` of a client.
+fn texts_in(output: &str) -> Vec<String> {
+    let lines = output.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    lines.map(|line| line["content"].as_str().unwrap().into()).collect()
 }
 
 #[test]
@@ -85,13 +113,11 @@ fn client(cluster: &Cluster, index: usize) -> Child {
 fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
     let previous = std::env::var("PREVIOUS_PROGRAM").unwrap();
     let mut cluster = old_cluster(&["--compact-after", "200"]);
-    let mut clients: Vec<Child> = (0..3).map(|index| client(&cluster, index)).collect();
+    let mut clients: Vec<Child> = (0..3).map(|index| client(&cluster, index, PROGRAM)).collect();
     cluster.wait_members(ROOM, &["c0", "c1", "c2"]);
     let folder = cluster.folder.path().to_owned();
     let read =
         |index: usize, kind| fs::read_to_string(folder.join(format!("c{index}.{kind}"))).unwrap();
-    // They fill a block within two seconds.
-    let text = |index: usize, number: usize| format!("c{index} {number:0100}");
     let sent = thread::scope(|scope| {
         let upgrades = scope.spawn(|| {
             // The messages follow the notices that the clients have joined, which no restart has caused.
@@ -114,16 +140,7 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
             }
             wait_until("all have a store", || cluster.servers.iter().all(has_store).then_some(()));
         });
-        let mut sent = 0;
-        while !upgrades.is_finished() {
-            for (index, client) in clients.iter_mut().enumerate() {
-                writeln!(client.stdin.as_ref().unwrap(), "{}", text(index, sent)).unwrap();
-            }
-            sent += 1;
-            // The load: 150 messages a second.
-            thread::sleep(Duration::from_millis(20));
-        }
-        sent
+        write_until(&clients, || upgrades.is_finished())
     });
     for index in 0..3 {
         wait_until("a client has all messages", || {
@@ -136,12 +153,96 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
     for index in 0..3 {
         let own = history.iter().filter(|text| text.starts_with(&format!("c{index} "))).cloned();
         assert!(own.eq((0..sent).map(|number| text(index, number))));
-        let text_of =
-            |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["content"].clone();
-        assert!(read(index, "out").lines().map(text_of).eq(history.iter().map(String::as_str)));
+        assert!(texts_in(&read(index, "out")) == history);
     }
     assert_converted(&mut cluster);
     println!("{} restarts, {} messages", steps(&previous).len(), history.len());
+}
+
+/// A new user `name` at the server at `index`, who has written `text`; and the index of that message.
+fn author(cluster: &Cluster, index: usize, name: &str, text: &str) -> (RawClient, Index) {
+    let mut user = RawClient::join(cluster.address(index), name);
+    user.join_room(ROOM, 0);
+    user.chat(ROOM, name, text);
+    let own = user.wait_for("its message", |it| it.message_id == name && it.seq.is_some());
+    (user, own.seq.unwrap())
+}
+
+/// Edits the message at `index` and reacts to it, with new ids. Returns the code of each refusal.
+fn edit_and_react(user: &mut RawClient, index: Index) -> [Option<String>; 2] {
+    let request = |team_type| Message::team(team_type, &user.name).in_room(ROOM);
+    let edit = request(TeamType::Edit).with_content(&Edit { index, text: "hello".into() });
+    let react = React { index, emoji: "🎉".into(), remove: false };
+    [edit, request(TeamType::React).with_content(&react)].map(|request| {
+        let id = fastrand::Rng::new().u64(..).to_string();
+        user.send(&request.with_id(&id));
+        let answer = user.wait_for("the answer", |it| it.message_id == id);
+        let is_refusal = answer.message_type != MessageType::Ack;
+        is_refusal.then(|| answer.content.parse::<ErrorContent>().unwrap().code)
+    })
+}
+
+/// Upgrades the servers one after the other, and tries the new requests after each. Returns the index of the message that they changed.
+fn upgrade_and_change(cluster: &mut Cluster) -> Index {
+    for index in 0..2 {
+        replace(cluster, index, PROGRAM);
+        let (mut user, own) = author(cluster, index, &format!("early{index}"), "too early");
+        assert_eq!(edit_and_react(&mut user, own), [0, 1].map(|_| Some("CHANGE_REFUSED".into())));
+    }
+    replace(cluster, 2, PROGRAM);
+    let (mut ann, root) = author(cluster, 0, "ann", "helo");
+    wait_until("the new requests work", || {
+        (edit_and_react(&mut ann, root) == [None, None]).then_some(())
+    });
+    author(cluster, 1, "ben", &format!("\u{1}TAGS +draft/reply={root}\u{1}me too"));
+    // Wherever the old client is, it now resumes in a room that has the new entries.
+    (0..3).for_each(|index| replace(cluster, index, PROGRAM));
+    root
+}
+
+/// The details of the message at `index`, as a new client at `server` gets them.
+fn details_of(server: &Server, index: Index) -> Update {
+    let mut reader = RawClient::connect(server.address, Framing::Lines);
+    let join = Message::new(MessageType::ClientJoin, format!("details-{}", server.id));
+    reader.send(&join.with_id("hello").with_content(&json!({"accepts": ["UPDATE"]})));
+    reader.wait_ack("hello");
+    reader.join_room(ROOM, u32::MAX);
+    let is_wanted =
+        |it: &Message| it.team_type() == Some(TeamType::Update) && it.seq == Some(index);
+    reader.wait_for("the details", is_wanted).content.parse().unwrap()
+}
+
+#[test]
+#[ignore = "needs the program of the previous release: make upgrade-test"]
+fn the_previous_client_misses_nothing_while_others_begin_to_edit_react_and_reply() {
+    let previous = std::env::var("PREVIOUS_PROGRAM").unwrap();
+    let mut cluster = old_cluster(&["--compact-after", "200"]);
+    let clients: Vec<Child> = (0..3).map(|index| client(&cluster, index, &previous)).collect();
+    cluster.wait_members(ROOM, &["c0", "c1", "c2"]);
+    let folder = cluster.folder.path().to_owned();
+    let shown = |index: usize| fs::read_to_string(folder.join(format!("c{index}.out"))).unwrap();
+    let (sent, root) = thread::scope(|scope| {
+        let upgrade = scope.spawn(|| upgrade_and_change(&mut cluster));
+        (write_until(&clients, || upgrade.is_finished()), upgrade.join().unwrap())
+    });
+    wait_until("the clients have all messages", || {
+        (0..3).all(|index| shown(index).lines().count() >= 3 * sent + 4).then_some(())
+    });
+    clients.into_iter().for_each(|mut client| assert!(client.wait().unwrap().success()));
+    let history = room_on(&cluster, 0);
+    let others: Vec<_> = history.iter().filter(|it| !it.starts_with('c')).collect();
+    let reply = format!("\u{1}TAGS +draft/reply={root}\u{1}me too");
+    assert_eq!(others, ["too early", "too early", "hello", &reply]);
+    for (index, server) in cluster.servers.iter().enumerate() {
+        let own = history.iter().filter(|text| text.starts_with(&format!("c{index} "))).cloned();
+        assert!(own.eq((0..sent).map(|number| text(index, number))));
+        // An old client is not told of the edit.
+        assert!(texts_in(&shown(index).replace("helo", "hello")) == history, "c{index} differs");
+        let Update { edited_ms, reactions, repliers, .. } = details_of(server, root);
+        assert!(edited_ms.is_some() && reactions[0].by == ["ann"] && repliers == ["ben"]);
+    }
+    assert_converted(&mut cluster);
+    println!("{} messages", history.len());
 }
 
 fn copy(from: &Path, to: &Path) {
