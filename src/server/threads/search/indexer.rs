@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use super::Search;
 use super::parts::{READ_MAX, WINDOW, changed_rooms, next_part, origin_at};
 use crate::domain::Index;
-use crate::search::index::{self, IndexError, Part, Progress, Writer};
+use crate::search::index::{self, IndexError, Progress, Writer};
 use crate::server::replicated_log::period_ms;
 
 /// The pause between two rounds. Many messages in one transaction cost much less than each in its own.
@@ -32,10 +32,8 @@ const BATCH_BYTES: usize = 4 << 20;
 const ROW_BYTES: usize = 300;
 /// The longest pause before a failed index is built again. It begins at [`ROUND_PAUSE`], and grows with each failure.
 const RETRY_MAX: Duration = Duration::from_secs(600);
-/// While the server applies more entries per second, the chat needs the processor.
+/// While the server applies more entries per second, the chat needs the processor, and the `indexer` rests.
 const BUSY_PER_SECOND: f64 = 2000.0;
-/// The `indexer` then rests this many times as long as it has worked.
-const REST_FACTOR: u32 = 20;
 /// It rests only in this first part of a round.
 const REST_MAX: Duration = Duration::from_secs(600);
 
@@ -96,8 +94,9 @@ impl Search {
             }
             // Their conversion changes the rooms and senders of all messages.
             if !self.look(|engine, _| engine.storage.uses_old_names()) {
+                let mut pace = Pace { seen, hurry_at: Instant::now() + REST_MAX.min(period / 2) };
+                self.rest(&mut pace);
                 let moment = self.moment();
-                let mut pace = Pace { seen, hurry_at: moment.1 + REST_MAX.min(period / 2) };
                 seen = moment;
                 if self.round(&mut writer, done, &mut pace)? {
                     done = moment.0;
@@ -168,8 +167,12 @@ impl Search {
             let next = behind.first_key_value().map(|((after, _), _)| after / WINDOW);
             let ends_window = next != Some(after / WINDOW) && bytes >= BATCH_BYTES / 4;
             if bytes >= BATCH_BYTES || ends_window || next.is_none() && bytes > 0 {
-                self.write(writer, &std::mem::take(&mut batch), pace)?;
+                let now_ms = self.look(|engine, _| engine.storage.log_time_ms());
+                writer.write(&std::mem::take(&mut batch), now_ms)?;
                 bytes = 0;
+                if next.is_some() {
+                    self.rest(pace);
+                }
             }
         }
         Ok(is_whole)
@@ -190,23 +193,15 @@ impl Search {
         }
     }
 
-    /// Writes `batch`. Then rests while the chat is busy.
-    fn write(
-        &self,
-        writer: &mut Writer,
-        batch: &[Part],
-        pace: &mut Pace,
-    ) -> Result<(), IndexError> {
-        let begin = Instant::now();
-        writer.write(batch, self.look(|engine, _| engine.storage.log_time_ms()))?;
-        let until = pace.hurry_at.min(begin + begin.elapsed() * REST_FACTOR);
+    /// Rests while the chat is busy.
+    fn rest(&self, pace: &mut Pace) {
         loop {
             let (applied, now) = self.moment();
             let (before, then) = std::mem::replace(&mut pace.seen, (applied, now));
             let entries = applied.saturating_sub(before) as f64;
             let is_busy = entries > BUSY_PER_SECOND * (now - then).as_secs_f64();
-            if !is_busy || now >= until || !self.shell.threads.wait(ROUND_PAUSE) {
-                return Ok(());
+            if !is_busy || now >= pace.hurry_at || !self.shell.threads.wait(ROUND_PAUSE) {
+                return;
             }
         }
     }
