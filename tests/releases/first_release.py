@@ -215,6 +215,8 @@ class OldData(unittest.TestCase):
             cluster.kill(*cluster.running)
             if "--retain" in flags:
                 del cluster.flags[-2:]
+                # The old servers may have dropped more since then. About 150 fit.
+                kept = texts[-100:]
             else:
                 self.assertEqual(kept, texts)
             cluster.start(NEW)
@@ -226,6 +228,8 @@ class OldData(unittest.TestCase):
                         cluster.read(n)[-len(kept) - 1 :] == [*kept, "afterwards"]
                     ),
                 )
+                *read, _ = cluster.read(node)
+                self.assertEqual(read, texts[-len(read) :])
                 self.assertEqual(
                     run(NEW, "verify", cluster.folder / node).returncode, 0
                 )
