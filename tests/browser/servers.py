@@ -157,8 +157,6 @@ class Proxy:
         self.url = f"http://127.0.0.1:{self.listener.getsockname()[1]}/team/"
         # Replaces bytes in answers, and the other way round in requests.
         self.replaces = (b"", b"")
-        # The length of each answer, in bytes.
-        self.answered = []
         threading.Thread(target=self.accept, daemon=True).start()
 
     def close(self):
@@ -184,9 +182,7 @@ class Proxy:
             with socket.create_connection((server.ip, server.port)) as upstream:
                 upstream.sendall(first.replace(b" /team/", b" /") + b"\r\n".join(headers) + b"\r\n\r\n")
                 if not is_upgrade:
-                    answer = b"".join(iter(lambda: upstream.recv(65536), b""))
-                    self.answered.append(len(answer))
-                    client.sendall(answer.replace(*self.replaces))
+                    client.sendall(b"".join(iter(lambda: upstream.recv(65536), b"")).replace(*self.replaces))
                     return
                 while data := (ready := select.select([client, upstream], [], [])[0][0]).recv(65536):
                     (upstream if ready is client else client).sendall(data)

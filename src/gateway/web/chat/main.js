@@ -5,6 +5,7 @@
 //        └── state.js ◀── navigation.js, messaging.js (what the user does)
 
 import { offerNotifications, showTitle } from "./attention.js";
+import { rootOf } from "./commands.js";
 import { Connection } from "./connection.js";
 import { $, isComposing } from "./dom.js";
 import { Entrance, invitation } from "./entrance.js";
@@ -164,7 +165,11 @@ const handlers = {
   },
   outdated: ({ what }) => (what === "PEOPLE" ? people.refresher.soon() : askAgain()),
   inquiry: ({ asker, content, error }) => (error ? asker.reject(error) : asker.resolve(content)),
-  refused: ({ reason }) => reason && warn(reason),
+  refused: ({ reason, chat: unsent }) => {
+    if (reason) warn(reason);
+    // A refused message says so itself, but its thread may be closed.
+    else if (rootOf(unsent?.text ?? "")) warn(`A reply in ${go.titleOf(unsent.room)} was not sent: ${unsent.failure}. It waits in its thread.`);
+  },
   changed: (event) => {
     if (event.what === "RENAME") onRenamed(event.name, event.content.name);
     else if (event.what === "READ") askAgain();

@@ -39,8 +39,9 @@ export class Roster {
   /** @param {(id: string) => void} gone is called when a room was taken off the list on another device */
   constructor(gone) {
     this.gone = gone;
-    const { rooms = [] } = ofUser(chat.session.name);
-    this.remembered = rooms.filter(isRoom);
+    const { rooms } = ofUser(chat.session.name);
+    this.isFirstVisit = rooms === undefined;
+    this.remembered = (rooms ?? []).filter(isRoom);
   }
 
   /** First the rooms, then the conversations. @returns {Room[]} */
@@ -177,6 +178,7 @@ export class Roster {
     this.isKept = false;
     // The servers send the messages of the rooms in this order.
     for (const room of [chat.present, ...chat.rooms.values()]) chat.reading.load(room);
+    if (this.isFirstVisit) this.enter(LOBBY);
     this.watchPartners();
     act(chat.session.askOwn());
   }
@@ -186,8 +188,9 @@ export class Roster {
     const wasAlone = this.isKept === false;
     this.isKept = true;
     const own = wasAlone ? rooms.keys() : ofUser(session.name).isMoved ? [] : this.remembered;
-    const isNew = !listings.some((listing) => listing.followed && !listing.private && isName(listing.room_id));
-    for (const id of [...own, ...session.unsent.rooms, ...(isNew && present.id === LOBBY ? [LOBBY] : [])]) this.#chosen.add(this.enter(id).id);
+    const hasPublic = listings.some((listing) => listing.followed && !listing.private && isName(listing.room_id));
+    const needsLobby = this.isFirstVisit && !hasPublic;
+    for (const id of [...own, ...session.unsent.rooms, ...(needsLobby ? [LOBBY] : [])]) this.#chosen.add(this.enter(id).id);
     // The open room comes first.
     const stays = this.#chosen.has(present.id) || present.isPrivate || listings.some((listing) => listing.room_id === present.id);
     if (stays) chat.reading.load(present);

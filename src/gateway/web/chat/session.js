@@ -122,6 +122,7 @@ export class Session {
 
   leave(room) {
     this.unsent.forget(room);
+    this.#flush();
     if (this.#rooms.delete(room) && this.isOnline) {
       this.#ask({ type: "LEAVE_ROOM", room_id: room }, { kind: "leave", room });
     }
@@ -278,6 +279,7 @@ export class Session {
     if (what === "RENAME" && name === this.name) this.name = content.name;
     const isOut = what === "KICK" && content.user === this.name;
     if (isOut && this.#rooms.delete(room)) this.unsent.release(room);
+    if (isOut) this.#flush();
     this.#tell("changed", { what, name, room, content });
     if (isOut) this.#tell("closed", { room, isKicked: true, reason: `${name} removed you. \u2068${content.reason ?? ""}\u2069` });
   }
@@ -387,7 +389,7 @@ export class Session {
     } else if (isHello) this.#end(code, reason);
     else if (request?.message) this.#refuse(request, code, reason);
     else if (request) this.#onJoinRefused(request, reason);
-    else if (this.unsent.refuse(id, reason)) this.#tell("refused", { id });
+    else if (this.unsent.refuse(id, reason)) this.#tell("refused", { id, chat: this.unsent.get(id) });
     else if (code === "FRAME_TOO_LONG" && this.unsent.refuseLongest(reason)) this.#move(reason);
     // An error with an unknown id answers a request from before a reconnect, and is ignored.
     else if (!id) this.#end(code, reason);

@@ -1,0 +1,376 @@
+"""A team's working day in the page, and how fast it shows an account's rooms."""
+
+import json
+import os
+import statistics
+import time
+import unittest
+
+from browser import CONTROL, ENTER, ESCAPE, PASSWORD, RELEASE, SHIFT, TAB, UP, Case
+from servers import Client, until
+from test_failover import TeamCase
+
+MARKUP = "<img src=x onerror=window.ran=1><b>bold</b>"
+PLAN = "Plan for **today**:\n- ship it :tada:\n- read [the notes](https://a.example/notes), not [this](javascript:alert(1))\n> `make` ~~later~~ *now*"
+# What a list of messages shows, without what depends on the user.
+SHOWN = """
+    const texts = (node, selector) => [...node.querySelectorAll(selector)].map((one) => one.textContent);
+    return [...document.querySelectorAll(`${arguments[0]} .message`)].map((node) => texts(node, '.head b, .body, .edited, .reactions button, .replies span'))"""
+
+
+def message(page, text, within="#messages"):
+    """The selector of the message that has `text`."""
+    find = "return [...document.querySelectorAll(arguments[0])].find((one) => one.textContent.includes(arguments[1]))?.parentNode.dataset.key"
+    key = page.until(f"{text!r} is shown", lambda: page.js(find, f"{within} .body", text))
+    return f"{within} [data-key='{key}']"
+
+
+def use(page, text, tool, within="#messages"):
+    chosen = message(page, text, within)
+    page.click(f"{chosen} time")
+    page.picture("tools")
+    page.click(f"{chosen} .tools .{tool}")
+
+
+def write(page, text, field="#field"):
+    page.type(field, text.replace("\n", SHIFT + ENTER + RELEASE))
+    page.click(f"{field} + button")
+
+
+def in_menu(page, selector):
+    page.until(f"there is {selector}", lambda: page.texts(selector))
+    if page.is_phone:
+        page.click("#show-rooms")
+    page.click(selector)
+
+
+def enter(page, room):
+    in_menu(page, f"#rooms a[href='#{room}']")
+    page.until(f"{room} is open", lambda: page.texts(f"#rooms a[href='#{room}'][aria-current]"))
+
+
+def choose(page, *names):
+    for name in names:
+        page.click(f"#chooser input[value='{name}']")
+    page.picture("chooser")
+    page.click("#chooser-go")
+
+
+def open_account(admin, name):
+    admin.click("#show-admin")
+    admin.type("dialog [type=search]", name)
+    admin.click("dialog .rows button")
+
+
+def confirm(page, form):
+    page.click(f"form[name={form}] button")
+    page.click("dialog .danger")
+
+
+def expect_label(page, room, label):
+    page.until(f"the list says {label!r}", lambda: page.label(room) == label)
+
+
+class WorkingDay(TeamCase):
+    """Anna is the admin, and José her colleague. Li has a phone. Each begins on another server."""
+
+    def test_three_people_work_through_the_death_of_a_server(self):
+        self.servers, authority = self.team()
+        self.servers.add_user("anna", PASSWORD, "--role", "admin")
+        self.servers.add_user("li", PASSWORD)
+        self.anna = self.browser(self.servers.url(0), authority=authority)
+        self.jose = self.browser("about:blank", authority=authority)
+        self.li = self.browser(self.servers.url(2), authority=authority, is_phone=True)
+        self.pages = [self.anna, self.jose, self.li]
+        steps = [self.arrive, self.talk, self.discuss, self.lose_a_server, self.keep_private, self.mute, self.administer, self.compare, self.part]
+        for step in steps:
+            step()
+
+    def arrive(self):
+        anna, jose, li = self.pages
+        anna.log_in("anna", PASSWORD)
+        anna.click("#show-admin")
+        anna.click("dialog .bar button")
+        anna.type("[name=full]", "José Müller" + ENTER)
+        anna.wait_for("[name=link]")
+        link = anna.js("return document.querySelector('[name=link]').value")
+        self.assertIn("#invitation=jose-muller:", link)
+        anna.type("[name=link]", ESCAPE)
+        jose.go(link.replace(self.servers.url(0), self.servers.url(1)))
+        jose.type("#new-password", PASSWORD)
+        jose.type("#new-again", PASSWORD + ENTER)
+        jose.wait_for("#me", "José Müller")
+        li.log_in("li", PASSWORD)
+        self.rename(li, "José Müller")
+        anna.wait_for("#here", "José Müller (@li)")
+        anna.wait_for("#here", "José Müller (@jose-muller)")
+        self.rename(li, "李雷")
+        self.rename(anna, MARKUP)
+        anna.say(MARKUP)
+        for selector in ("#here", ".message .body", ".message .head b"):
+            jose.wait_for(selector, MARKUP)
+        jose.type("#field", CONTROL + "k" + RELEASE)
+        jose.type("#finder-field", "<img")
+        jose.wait_for("#finder-list", MARKUP)
+        jose.type("#finder-field", CONTROL + "a" + RELEASE + "<b>room</b>")
+        jose.wait_for("#finder-note")
+        jose.type("#finder-field", ESCAPE)
+        self.assertFalse(jose.js("return window.ran ?? document.querySelector('img')"))
+        self.rename(anna, "Anna Schmidt")
+
+    def rename(self, page, name):
+        in_menu(page, "#me")
+        page.type("[name=display]", CONTROL + "a" + RELEASE + name + ENTER)
+        page.wait_for("[name=display-name] .outcome", "saved")
+        page.click("dialog.sheet [title=Close]")
+        page.type("#field", ESCAPE)
+
+    def talk(self):
+        anna, jose, li = self.pages
+        write(anna, PLAN)
+        plan = message(li, "Plan for")
+        shown = [li.texts(f"{plan} .body {tag}") for tag in ("strong", "em", "a", "blockquote code")]
+        self.assertEqual(shown, [["today"], ["now"], ["the notes"], ["make"]])
+        self.assertEqual(li.texts(f"{plan} .body li")[0], "ship it 🎉")
+        jose.type("#field", "I take the relaese")
+        anna.wait_for("#typing", "José Müller")
+        jose.type("#field", ENTER)
+        jose.wait_for("[data-state=safe]", "relaese")
+        jose.type("#field", UP + CONTROL + "a" + RELEASE + "I take the release")
+        jose.picture("editing")
+        jose.type("#field", ENTER)
+        li.wait_for(message(li, "I take the release") + " .edited")
+        use(li, "Plan for", "react")
+        li.type(".picker input", "rocket")
+        li.click(".picker [data-code=rocket]")
+        jose.click(message(jose, "Plan for") + " .reactions button")
+        anna.wait_for(".reactions", "🚀 2")
+
+    def discuss(self):
+        anna, jose, li = self.pages
+        anna.type("#field", CONTROL + "k" + RELEASE)
+        anna.type("#finder-field", "design" + ENTER)
+        anna.wait_for("#empty")
+        anna.type("#field", f"/topic {MARKUP}{ENTER}")
+        anna.type("#field", "@李")
+        anna.wait_for("#suggestions", "李雷")
+        anna.picture("mention")
+        anna.type("#field", TAB + "please look, and tell @nobody at li@example.org" + ENTER)
+        li.until("she is told of a room that she is not in", lambda: "1 mention" in (li.label("design") or ""))
+        use(jose, "Plan for", "reply")
+        write(jose, "Which version?", "#thread-field")
+        expect_label(anna, "lobby", "lobby, 1 new reply")
+        anna.click("#show-inbox")
+        anna.wait_for("#inbox-list", "Which version?")
+        anna.picture("inbox")
+        anna.click("#inbox-list button")
+        anna.wait_for("#thread .target", "Which version?")
+        expect_label(anna, "lobby", "lobby")
+        anna.type("#thread-field", "The third")
+        jose.wait_for("#thread-typing", "Anna Schmidt")
+        anna.type("#thread-field", ENTER)
+        li.wait_for(".replies", "2 replies")
+        self.assertNotIn("The third", li.messages())
+        li.click(".replies")
+        write(li, "I test it", "#thread-field")
+        for page in self.pages:
+            page.wait_for("#thread .body", "I test it")
+            page.picture("thread")
+        li.click("#thread-close")
+        in_menu(li, "#show-inbox")
+        li.click("#inbox-list button")
+        li.wait_for(".target", "@李雷 please look")
+        self.assertEqual(li.texts(".target .at"), ["@李雷"])
+        li.wait_for("#topic", MARKUP)
+        expect_label(li, "design", "design")
+
+    def lose_a_server(self):
+        """The changes go to a server that has stopped, so each of them has to be repeated."""
+        anna, jose, _ = self.pages
+        doomed = self.servers.named(jose.server())
+        jose.type("#thread-field", UP + CONTROL + "a" + RELEASE + "Which build?")
+        doomed.pause()
+        jose.type("#thread-field", ENTER + "Still here" + ENTER)
+        jose.click(message(jose, "Plan for") + " .reactions button")
+        doomed.kill()
+        anna.wait_for("#thread .body", "Which build?")
+        anna.wait_for("#messages .reactions", "🚀 1")
+        anna.wait_for("#messages .replies", "4 replies")
+        for page in (anna, jose):
+            page.type("#thread-field", ESCAPE)
+
+    def keep_private(self):
+        anna, jose, li = self.pages
+        jose.click("#find")
+        jose.type("#finder-field", "salaries")
+        jose.click("#finder-list li:last-child button")
+        choose(jose, "anna")
+        jose.wait_for("#title.locked", "salaries")
+        anna.wait_for("#notice", "invited you to")
+        jose.say("only for us")
+        self.assertIsNone(li.label("salaries"))
+        jose.click("#invite")
+        choose(jose, "li")
+        enter(li, "salaries")
+        li.wait_for(".body", "only for us")
+        jose.wait_for("#here", "李雷")
+        jose.picture("private")
+        jose.click("#members-panel [aria-label='Remove 李雷']")
+        jose.click("dialog .danger")
+        expect_label(li, "salaries", None)
+        in_menu(li, "#show-people")
+        choose(li, "anna", "jose-muller")
+        li.wait_for("#title.group", "Anna Schmidt, José Müller")
+        write(li, "Lunch?")
+        self.group = li.js("return location.hash.slice(1)")
+        expect_label(jose, self.group, "Anna Schmidt, 李雷, 1 unread, 1 mention")
+        anna.click("#show-people")
+        choose(anna, "li")
+        anna.say("Thank you")
+        expect_label(li, "anna+li", "Anna Schmidt, 1 unread, 1 mention")
+
+    def mute(self):
+        anna, jose, li = self.pages
+        enter(li, "lobby")
+        li.click("#show-members")
+        li.picture("members")
+        li.js("const choice = document.querySelector('#notify'); choice.value = 'nothing'; choice.dispatchEvent(new Event('change'))")
+        li.type("#field", ESCAPE)
+        enter(li, "design")
+        expect_label(li, "lobby", "lobby, muted")
+        enter(anna, "lobby")
+        anna.say("@channel we are done")
+        anna.say("@here good night")
+        expect_label(jose, "lobby", "lobby, 2 unread, 2 mentions")
+        anna.type("#field", "/help" + ENTER)
+        anna.wait_for("#help", "/mute")
+        anna.picture("help")
+        anna.click("#help .close")
+
+    def administer(self):
+        anna, jose, _ = self.pages
+        open_account(anna, "@jose")
+        anna.type("select[name=role]", "Moderator")
+        anna.click("form[name=role] button")
+        anna.wait_for("form[name=role] .outcome", "moderator")
+        anna.click("dialog.sheet [title=Close]")
+        jose.click("#me")
+        jose.wait_for(".devices", "This device")
+        jose.type("[name=old]", PASSWORD)
+        jose.type("[name=chosen]", PASSWORD + "!")
+        jose.type("[name=again]", PASSWORD + "!" + ENTER)
+        jose.wait_for("[name=password] .outcome", "is changed")
+        jose.click("dialog.sheet [title=Close]")
+        jose.wait_for("#show-admin")
+
+    def compare(self):
+        anna, jose, li = self.pages
+        labels = "return [...document.querySelectorAll('#rooms a')].map((link) => link.ariaLabel)"
+        expected = ["design", "lobby, muted", "Anna Schmidt, 1 unread, 1 mention", "Anna Schmidt, José Müller"]
+        li.until("she has her rooms", lambda: li.js(labels) == expected)
+        li.click("#show-rooms")
+        li.picture("rooms")
+        # Another address has none of the browser's memory, like another device.
+        other = next(at for at, server in enumerate(self.servers.servers[:2]) if server.process.poll() is None)
+        li.go(self.servers.url(other) + "#design")
+        li.log_in("li", PASSWORD)
+        li.until("the other device has the same", lambda: li.js(labels) == expected)
+
+        anna.type("#search-field", "which")
+        anna.until("only the new text is found", lambda: anna.texts("#results p + p") == ["Which build?"] or anna.type("#search-field", ENTER))
+        anna.click("#results a")
+        anna.wait_for("#thread .target", "Which build?")
+        for page in (jose, li):
+            enter(page, "lobby")
+            page.wait_for(".body", "good night")
+            page.picture("room")
+            page.click(".replies")
+        plan = ["Anna Schmidt", anna.texts(message(anna, "Plan for") + " .body")[0], "🚀 1"]
+        room = [["Anna Schmidt", MARKUP], [*plan, "4 replies"], ["José Müller", "I take the release", "(edited)"]]
+        room += [["Anna Schmidt", "@channel we are done"], ["Anna Schmidt", "@here good night"]]
+        thread = [plan, ["José Müller", "Which build?", "(edited)"], ["Anna Schmidt", "The third"], ["李雷", "I test it"], ["José Müller", "Still here"]]
+        for page in self.pages:
+            page.until("all see the same", lambda page=page: [page.js(SHOWN, "#messages"), page.js(SHOWN, "#thread")] == [room, thread])
+        expect_label(jose, "lobby", "lobby")
+
+    def part(self):
+        anna, jose, li = self.pages
+        li.click("#thread-close")
+        in_menu(li, "#me")
+        confirm(li, "end-login")
+        li.wait_for("form[name=end-login] .outcome", "Logged out")
+        anna.click("#show-admin")
+        anna.click("dialog [name=rooms]")
+        anna.click("dialog .rows button")
+        anna.type("select[name=writers]", "Archived")
+        confirm(anna, "writers")
+        anna.wait_for("form[name=writers] .outcome", "saved")
+        anna.click("dialog.sheet [title=Close]")
+        for page, name, action in ((li, "@li", "disable"), (jose, "@jose", "reset")):
+            open_account(anna, name)
+            confirm(anna, action)
+            page.wait_for("#password")
+            anna.click("dialog.sheet [title=Close]")
+
+
+# Notes when the list of rooms first has the labels WANTED, in a frame that is drawn.
+WATCH = """(function look() {
+    const labels = [...document.querySelectorAll('#rooms a')].map((link) => link.ariaLabel);
+    if (WANTED.every((label) => labels.includes(label))) setTimeout(() => { window.shownAt = performance.now() });
+    else requestAnimationFrame(look);
+})()"""
+
+
+@unittest.skipUnless(os.environ.get("TIMED"), "measures time: TIMED=1 MESSAGES=1000000 PROGRAM=target/release/roundtable, with -k ManyRooms")
+class ManyRooms(Case):
+    ROOMS = tuple(f"room-{number:02}" for number in range(50))
+    BATCH = 500
+
+    def fill(self, writer, room, count):
+        """Sends `count` messages. Returns the time of the last one."""
+        for first in range(0, count - 1, self.BATCH):
+            ids = [os.urandom(6).hex() for _ in range(min(self.BATCH, count - 1 - first))]
+            chats = ({"type": "CHAT", "message_id": one, "room_id": room, "content": f"an ordinary line of a day, number {one}"} for one in ids)
+            writer.socket.sendall("".join(json.dumps(chat) + "\n" for chat in chats).encode())
+            waiting = len(ids)
+            while waiting:
+                line = writer.lines.readline()
+                assert line and b'"ERROR"' not in line, line
+                waiting -= b'"ACK"' in line
+        writer.say("@alice that is all", room)
+        return writer.ask("HISTORY", room_id=room, content={"last": 1})["content"]["messages"][0]["timestamp"]
+
+    def test_50_rooms_are_shown_with_their_counts_within_500_ms(self):
+        half = int(os.environ.get("MESSAGES", "5000")) // len(self.ROOMS) // 2
+        cluster = self.cluster(["127.0.0.1"])
+        [server] = cluster.servers
+        cluster.add_user("alice", PASSWORD)
+        with Client(server, "alice", PASSWORD, rooms=self.ROOMS) as alice:
+            for room in self.ROOMS:
+                alice.ask("FOLLOW", room_id=room)
+        page = self.browser(cluster.url() + "#lobby")
+        page.log_in("alice", PASSWORD)
+        page.say("see you")
+        page.wait_until_installed()
+        page.go("about:blank")
+        # She has read the first half of every other room.
+        read = self.ROOMS[::2]
+        with Client(server, "bob", rooms=self.ROOMS) as bob:
+            markers = {room: self.fill(bob, room, half) for room in self.ROOMS}
+            until("the clock has moved on", lambda: time.time() * 1000 > max(markers.values()) + 1)
+            for room in self.ROOMS:
+                self.fill(bob, room, half)
+        with Client(server, "alice", PASSWORD, rooms=()) as alice:
+            for room in read:
+                alice.ask("JOIN_ROOM", room_id=room, content={"history": 0})
+                alice.ask("READ", room_id=room, content={"until": markers[room]})
+        wanted = [f"{room}, {half} unread, 1 mention" if room in read else f"{room}, {2 * half} unread, 2 mentions" for room in self.ROOMS]
+        page.devtools("Page.addScriptToEvaluateOnNewDocument", source=WATCH.replace("WANTED", json.dumps(wanted)))
+        times = []
+        for _ in range(5):
+            page.go(cluster.url())
+            times.append(round(page.until("the counts are right", lambda: page.js("return window.shownAt"))))
+            page.wait_for(".body", "see you")
+            page.go("about:blank")
+        print(f"with {2 * half * len(self.ROOMS)} messages, the rooms were shown after {times} ms")
+        self.assertLess(statistics.median(times), 500)
