@@ -14,11 +14,13 @@
 
 #![expect(clippy::disallowed_methods, reason = "the shell reads the clock and hands it on")]
 
+mod team;
+
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, bounded};
@@ -158,6 +160,7 @@ impl ChatClient {
             udp_handler,
             threads,
             events: bounded(EVENTS_MAX),
+            news: OnceLock::new(),
             found: bounded(1),
             telling: AtomicBool::new(false),
             wake: bounded(1),
@@ -388,10 +391,12 @@ impl ChatClient {
         number.is_some_and(|number| number.is_ok())
     }
 
-    /// Waits until every message is acknowledged or refused, at most for `limit`, which may be `None`. False if some are still unanswered.
+    /// Waits until every message and [request](Self::request) is answered, at most for `limit`, which may be `None`. False if some messages
+    /// are still unanswered.
     pub fn wait_acknowledged(&self, limit: impl Into<Option<Duration>>) -> bool {
         let is_open = |state: &mut State| {
-            !state.session.outstanding().is_empty() && !self.inner.is_over(state)
+            let has_requests = state.session.unanswered().next().is_some();
+            (has_requests || !state.session.outstanding().is_empty()) && !self.inner.is_over(state)
         };
         let mut state = self.inner.state.lock();
         self.inner.settled.wait_while_for(

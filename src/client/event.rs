@@ -5,7 +5,27 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::change::Change;
-use crate::domain::content::{AccountStatus, Position, RoomStatus, Statistics, Status, Topic};
+use crate::domain::content::{
+    AccountStatus, ErrorContent, Position, RoomStatus, Statistics, Status, Topic,
+};
+use crate::domain::{Index, Message};
+
+/// What a client reports after [`accept`](super::ChatClient::accept). [`Event`] cannot grow, because programs match on all its variants.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum News {
+    /// An event.
+    Event(Event),
+    /// A notice of an accepted type, as the server sent it.
+    Notice(Box<Message>),
+    /// The answer to a [`request`](super::ChatClient::request).
+    Answer {
+        /// The request, with its id.
+        request: Box<Message>,
+        /// An ACK or a message of the same type, or else the refusal.
+        answer: Result<Box<Message>, ErrorContent>,
+    },
+}
 
 /// Something that happened to a [`ChatClient`](super::ChatClient).
 #[derive(Clone, Debug, PartialEq)]
@@ -198,4 +218,14 @@ pub struct Delivery {
     pub history: bool,
     /// Whether this session sent it.
     pub own: bool,
+}
+
+impl Delivery {
+    /// For a delivery in [`News`]: the index by which requests and notices name the message. `None` in the design `ring`.
+    pub fn index(&self) -> Option<Index> {
+        match self.position {
+            Some(Position::Sequence(index)) => Some(index),
+            _ => None,
+        }
+    }
 }

@@ -37,7 +37,7 @@ pub(crate) mod test_server;
 pub use crate::old_paths::client::*;
 pub use change::Change;
 pub use chat_client::{ChatClient, ClientSettings, SendError};
-pub use event::{Delivery, Event};
+pub use event::{Delivery, Event, News};
 pub use session::Question;
 pub use session::identity::Password;
 pub use status_query::{AskError, Operator, ask_accounts, query_status, query_status_of_room};

@@ -26,6 +26,7 @@ mod restore;
 pub mod room_view;
 mod search;
 pub mod silence;
+mod team;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -41,6 +42,7 @@ use room_view::{Past, RoomView};
 pub(crate) use search::Found;
 use search::Search;
 use silence::{Owed, Silence, Verdict};
+use team::Team;
 
 /// The user is told about a lost connection only if it is not replaced within this time.
 const UNTOLD_MAX: Duration = Duration::from_secs(1);
@@ -140,6 +142,7 @@ pub struct Session {
     requests: BTreeMap<String, Request>,
     request_count: u64,
     search: Search,
+    team: Team,
     rooms: BTreeMap<String, RoomView>,
     /// The private messages of all conversations, which are one stream.
     private: RoomView,
@@ -177,6 +180,7 @@ impl Session {
             requests: BTreeMap::new(),
             request_count: 0,
             search: Search::None,
+            team: Team::default(),
             rooms: BTreeMap::new(),
             private: RoomView::default(),
             outstanding: Outstanding::default(),
@@ -239,6 +243,7 @@ impl Session {
         self.phase = Phase::Greeting(address.into());
         (self.silence, self.progressed) = (Some(Silence::new(now)), false);
         let join = ClientJoin { after: self.private.position(), ..self.identity.introduce() };
+        let join = self.team.introduce(join);
         let hello = self.request(MessageType::ClientJoin, Request::Hello).with_content(&join);
         Step::send([hello])
     }
@@ -272,6 +277,7 @@ impl Session {
         self.resume = None;
         self.silence = None;
         self.outstanding.lost();
+        self.team.lost();
         self.rooms.values_mut().for_each(RoomView::lost);
         self.requests.retain(|id, request| match request {
             Request::Ask(question) if question.is_sent_once() => {
@@ -320,7 +326,7 @@ impl Session {
     /// The answers that the server has not sent yet.
     fn owed(&self) -> Owed {
         let asked = self.requests.values().any(|request| *request != Request::Probe);
-        if !asked && self.outstanding.is_empty() {
+        if !asked && self.outstanding.is_empty() && self.unanswered().next().is_none() {
             return Owed::Nothing;
         }
         Owed::Answer { bytes: self.outstanding.bytes() }
@@ -398,11 +404,15 @@ impl Session {
 
     /// Builds a message of `message_type` with a new id, and stores `request` under that id.
     fn request(&mut self, message_type: MessageType, request: Request) -> Message {
-        self.request_count += 1;
-        // The letter distinguishes request ids from message ids.
-        let id = format!("{}-r{}", self.id, self.request_count);
+        let id = self.next_request_id();
         self.requests.insert(id.clone(), request);
         Message::new(message_type, &self.username).with_id(id)
+    }
+
+    fn next_request_id(&mut self) -> String {
+        self.request_count += 1;
+        // The letter distinguishes request ids from message ids.
+        format!("{}-r{}", self.id, self.request_count)
     }
 
     /// Leaves this server for the next one.

@@ -7,15 +7,15 @@
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use crossbeam_channel::{Receiver, Sender, select};
 use parking_lot::{Condvar, Mutex};
 
 use super::chat_client::{ClientSettings, OUTSTANDING_BYTES_MAX};
-use super::event::Event;
+use super::event::{Event, News};
 use super::outbox::Outbox;
 use super::session::{Found, Next, Session, Step};
 use crate::domain::content::search_frame;
@@ -41,6 +41,8 @@ pub(super) struct Inner {
     pub(super) udp_handler: UDPHandler,
     pub(super) threads: Threads,
     pub(super) events: (Sender<Event>, Receiver<Event>),
+    /// Replaces `events` once the user has asked for it.
+    pub(super) news: OnceLock<(Sender<News>, Receiver<News>)>,
     /// The answer to the latest search, until it is read.
     pub(super) found: (Sender<Found>, Receiver<Found>),
     /// Whether a reader thread waits because the queue of events is full. Then silence is not the server's fault.
@@ -92,11 +94,12 @@ impl Inner {
         let mut state = self.state.lock();
         let step = step(&mut state.session);
         let conn = Self::queue(&mut state, &step);
+        let news = state.session.take_news();
         drop(state);
         self.keep(&step.events);
         self.settled.notify_all();
         flush(conn);
-        self.tell(step.events);
+        self.tell(news, step.events);
     }
 
     /// Whether the client will send nothing more.
@@ -139,13 +142,23 @@ impl Inner {
         }
     }
 
-    /// Reports events to the user. Blocks while the queue of events is full.
-    fn tell(&self, events: Vec<Event>) {
-        for event in events {
-            let Err(full) = self.events.0.try_send(event) else { continue };
+    /// Reports events to the user, and before them `news` if the user has asked for such.
+    fn tell(&self, news: Vec<News>, events: Vec<Event>) {
+        match self.news.get() {
+            Some((queue, _)) => {
+                self.put(queue, news.into_iter().chain(events.into_iter().map(News::Event)));
+            }
+            None => self.put(&self.events.0, events),
+        }
+    }
+
+    /// Blocks while `queue` is full.
+    fn put<T>(&self, queue: &Sender<T>, items: impl IntoIterator<Item = T>) {
+        for item in items {
+            let Err(full) = queue.try_send(item) else { continue };
             self.telling.store(true, Ordering::Relaxed);
             select! {
-                send(self.events.0, full.into_inner()) -> _ => {}
+                send(queue, full.into_inner()) -> _ => {}
                 recv(self.threads.stopped()) -> _ => {}
             }
             self.telling.store(false, Ordering::Relaxed);
@@ -210,6 +223,7 @@ impl Inner {
             let _ = self.found.1.try_recv();
             let _ = self.found.0.try_send(found);
         }
+        let news = state.session.take_news();
         drop(state);
         let settles = |event: &Event| {
             matches!(event, Event::Acked { .. } | Event::Refused { .. } | Event::Ended { .. })
@@ -218,13 +232,13 @@ impl Inner {
         if has_settled || turned {
             self.keep(&step.events);
         }
-        if has_settled {
+        if has_settled || !news.is_empty() {
             self.settled.notify_all();
         }
         if turned {
             self.wake_keeper();
         }
-        self.tell(step.events);
+        self.tell(news, step.events);
         if step.next == Next::Stay { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     }
 
@@ -237,7 +251,7 @@ impl Inner {
             events = state.session.lost(reason);
         }
         drop(state);
-        self.tell(events);
+        self.tell(Vec::new(), events);
         self.state.lock().reading = false;
         self.wake_keeper();
     }

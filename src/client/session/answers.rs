@@ -16,6 +16,12 @@ impl Session {
         if let Some(silence) = &mut self.silence {
             silence.heard(now);
         }
+        let mut step = if self.on_team(msg) { Step::default() } else { self.dispatch(msg) };
+        step.send.extend(self.due_requests());
+        step
+    }
+
+    fn dispatch(&mut self, msg: &Message) -> Step {
         match msg.message_type {
             MessageType::Ack => self.on_ack(msg),
             MessageType::Error => self.on_error(msg),

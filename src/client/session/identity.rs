@@ -137,6 +137,7 @@ impl Session {
             return step;
         }
         self.identity.renew();
+        self.team.give_up(error);
         let doubtful = self.outstanding.take_doubtful();
         let mut step = self.move_on(&error.reason);
         let reason =

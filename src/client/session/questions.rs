@@ -9,8 +9,8 @@ use super::{Request, Session, Step};
 use crate::client::change::Change;
 use crate::client::event::{Delivery, Event};
 use crate::domain::content::{
-    AccountContent, Deletion, HistoryPage, HistoryRequest, HistoryStart, Rename, RoomStatus,
-    Statistics, Status, StatusRequest,
+    AccountContent, Deletion, HistoryPage, HistoryRequest, HistoryStart, Position, Rename,
+    RoomStatus, Statistics, Status, StatusRequest,
 };
 use crate::domain::{Message, MessageType};
 
@@ -202,13 +202,14 @@ impl Session {
     pub(super) fn delivery(&self, msg: &Message, history: bool) -> Delivery {
         let own_id = msg.message_id.strip_prefix(&self.id);
         let own = own_id.is_some_and(|rest| rest.starts_with('-'));
+        let index = msg.seq.filter(|_| self.team.accepts.is_some()).map(Position::Sequence);
         Delivery {
             message_id: msg.message_id.clone(),
             room: msg.room_id.clone(),
             sender: msg.sender_id.clone(),
             text: msg.content.text().into(),
             timestamp: msg.timestamp,
-            position: msg.position.clone(),
+            position: index.or_else(|| msg.position.clone()),
             history,
             own: own && msg.sender_id == self.username,
         }

@@ -14,6 +14,8 @@ impl Session {
     /// Continues a session whose `last` message had this number. Call it before the first connection.
     pub fn restore(&mut self, life: Life, last: u64) {
         self.identity.life = life;
+        // The servers would take a change with an id of an earlier run for a duplicate.
+        self.request_count = life.connections << 32;
         self.outstanding.go_on_after(last);
     }
 

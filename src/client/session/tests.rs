@@ -4,6 +4,7 @@
 mod identity;
 mod loss;
 mod search;
+mod team;
 
 use super::*;
 use crate::client::event::Delivery;
