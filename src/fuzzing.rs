@@ -166,6 +166,11 @@ pub fn query(data: &[u8]) {
     crate::search::check(&String::from_utf8_lossy(data));
 }
 
+/// Reads a text as Markdown.
+pub fn markdown(data: &[u8]) {
+    crate::cli::markdown::check(&String::from_utf8_lossy(data));
+}
+
 /// A folder in memory, where files need no disk.
 pub(crate) fn memory() -> &'static Path {
     let memory = Path::new("/dev/shm");
@@ -189,6 +194,7 @@ mod tests {
         ("history", history),
         #[cfg(feature = "irc")]
         ("irc", irc),
+        ("markdown", markdown),
         #[cfg(feature = "replicated-log")]
         ("query", query),
         ("values", values),

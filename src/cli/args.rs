@@ -16,10 +16,10 @@ pub use client::ClientArgs;
 pub use cluster::{Check, ExplainArgs, MemberArgs, MemberCommand, StatusArgs};
 pub use connect::ConnectArgs;
 pub use files::{BackupArgs, KeyCommand, VerifyArgs};
-pub(crate) use more::MoreClientArgs;
 #[cfg(feature = "replicated-log")]
 pub(crate) use more::MoreExportArgs;
 pub use more::{CommandLine, More};
+pub(crate) use more::{MoreAddArgs, MoreClientArgs, MoreUserArgs};
 pub use user::{UserArgs, UserCommand};
 
 /// A fault-tolerant distributed chat.

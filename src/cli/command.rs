@@ -44,7 +44,7 @@ impl Since {
 
 /// The text of `/help`, one line per command.
 const HELP: &str = "\
-/rooms                 list the rooms of the cluster
+/rooms                 list the rooms of the cluster, and yours with what is unread
 /join ROOM             join a room and talk there
 /leave [ROOM]          leave this room, or another one
 /who [ROOM]            list the members of this room, or of another one
@@ -59,7 +59,18 @@ const HELP: &str = "\
 /history since TIME    show messages since 10:30, or since 15m, 2h or 1d ago
 /search QUERY          find messages: words, \"a phrase\", from:NAME, in:ROOM, after:2026-01-31, before:2026-03-01
 /more                  show older results of that search
-/delete [N]            delete your last message here, the Nth last, or one by its id
+/delete [N]            delete your last message here, the Nth last, number #N, or one by its id
+/edit [#N] [TEXT]      replace the text of your last message here, or of number N; without a text, change it in place
+/reply [#N] TEXT       answer the last message of somebody else here, or number N
+/thread [#N]           show a message with its replies
+/react [#N] EMOJI      react with an emoji or its name, such as :tada:; /unreact takes that back
+/mentions [more]       show your mentions, replies and invitations, or older ones
+/mute                  be told only of @your-name in this room; /unmute ends that
+/people                list the accounts
+/name TEXT             set the name that others see; /name -delete removes it
+/group NAME NAME…      talk with two or more others
+/private ROOM [NAME…]  make a private room, and invite these users
+/invite NAME           invite somebody to this room; /uninvite NAME takes that back
 /stats                 show how much is stored
 /access CHANGE         set who uses this room: private, public, read-only, archived, open, invite NAME, exclude NAME
 /user …                manage accounts, if you are an admin; /user alone lists the commands
@@ -70,7 +81,18 @@ const HELP: &str = "\
 //TEXT                 send /TEXT";
 
 /// The beginnings of the lines that are left out in the design `ring`, which does not support these commands.
-const WITH_LOG: [&str; 13] = [
+const WITH_LOG: [&str; 24] = [
+    "/edit",
+    "/reply",
+    "/thread",
+    "/react",
+    "/mentions",
+    "/mute",
+    "/people",
+    "/name",
+    "/group",
+    "/private",
+    "/invite",
     "/history since",
     "/search",
     "/more",
@@ -109,6 +131,13 @@ pub fn split(line: &str) -> Option<(&str, &str)> {
     let rest = line.strip_prefix('/').filter(|rest| !rest.starts_with('/'))?;
     let (word, argument) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
     Some((word, argument.trim()))
+}
+
+/// The number with which `words` begin, such as `#3`, and the rest.
+pub(super) fn numbered(words: &str) -> (Option<u64>, &str) {
+    let (first, rest) = words.split_once(char::is_whitespace).unwrap_or((words, ""));
+    let number = first.strip_prefix('#').and_then(|digits| digits.parse().ok());
+    (number, if number.is_some() { rest.trim_start() } else { words })
 }
 
 /// Splits words that begin with the name of a user.

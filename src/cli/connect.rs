@@ -5,6 +5,8 @@ use std::io::{self, IsTerminal};
 use std::ops::ControlFlow;
 
 use super::args::{ClientArgs, ConnectArgs, MoreClientArgs};
+use super::output::say;
+use super::window::NOTICES;
 use super::{complain, password};
 use crate::client::discovery::discover;
 use crate::client::{AskError, ChatClient, ClientSettings, Operator, Password};
@@ -96,17 +98,33 @@ fn may_log_in(args: &ConnectArgs) -> Result<bool, StartError> {
 }
 
 /// A connected client that has not joined a room yet. At a terminal it asks the user for a password if one is needed.
-pub(super) fn client(args: &ClientArgs, more: &MoreClientArgs) -> Result<ChatClient, StartError> {
+pub(super) fn client(
+    args: &ClientArgs,
+    more: &MoreClientArgs,
+    is_terminal: bool,
+) -> Result<ChatClient, StartError> {
+    let connected =
+        |password, new_password| connected(args, more, password, new_password, is_terminal);
     let mut given = password::given(args.password_file.as_deref())?;
+    if more.change_password {
+        if !is_terminal {
+            return Err(StartError::Usage("--change-password needs a terminal".into()));
+        }
+        let old = given.map_or_else(|| password::asked(&args.name), Ok)?;
+        let new = Some(Password::new(password::chosen(&args.name, None)?));
+        drop(connected(Some(old), new.clone())?);
+        // An older server ignores the new password. Then this login fails.
+        return connected(new, None).inspect(|_| say!("* your password is changed"));
+    }
     let may_ask = given.is_none() && io::stdin().is_terminal();
-    let answer = match connected(args, more, given.clone(), None) {
+    let answer = match connected(given.clone(), None) {
         Err(StartError::PasswordNeeded(reason)) if !may_log_in(&args.connect)? => {
             Err(StartError::Other(format!("{reason}; {NAMED_ONLY}: add --connect HOST:PORT")))
         }
         Err(StartError::PasswordNeeded(reason)) if may_ask => {
             complain(&reason);
             given = Some(password::asked(&args.name)?);
-            connected(args, more, given.clone(), None)
+            connected(given.clone(), None)
         }
         other => other,
     };
@@ -115,7 +133,7 @@ pub(super) fn client(args: &ClientArgs, more: &MoreClientArgs) -> Result<ChatCli
         Err(StartError::NewPasswordNeeded(reason)) if io::stdin().is_terminal() => {
             complain(&reason);
             let chosen = password::chosen(&args.name, None)?;
-            connected(args, more, given, Some(Password::new(chosen)))
+            connected(given, Some(Password::new(chosen)))
         }
         other => other,
     }
@@ -126,6 +144,7 @@ fn connected(
     more: &MoreClientArgs,
     password: Option<Password>,
     new_password: Option<Password>,
+    is_terminal: bool,
 ) -> Result<ChatClient, StartError> {
     let Servers { addresses, tls } = Servers::find(&args.connect)?;
     if password.is_some() && !may_log_in(&args.connect)? {
@@ -146,6 +165,9 @@ fn connected(
         Some(path) => ChatClient::with_outbox(settings, path)?,
         None => ChatClient::new(settings)?,
     };
+    if is_terminal {
+        client.accept(&NOTICES);
+    }
     client.spell_next_join(spelling(&more.typed_room, &args.room));
     client.start_any(&addresses)?;
     Ok(client)

@@ -55,9 +55,8 @@ impl LineEditor {
         }
     }
 
-    /// The next line. `None` when the user leaves with ctrl-d, or with ctrl-c on an empty line.
-    pub(super) fn next(&mut self, prompt: &str) -> Result<Option<String>> {
-        let mut begun = String::new();
+    /// The next line. `None` when the user leaves with ctrl-d, or with ctrl-c on an empty line. It starts as `begun`.
+    pub(super) fn next(&mut self, prompt: &str, mut begun: String) -> Result<Option<String>> {
         loop {
             let line = self.0.readline_with_initial(prompt, (&begun, ""));
             let typed = self.0.helper().map(|typing| std::mem::take(&mut *typing.line.lock()));
@@ -100,6 +99,7 @@ impl Hinter for Typing {
     /// Returns no hint, but stores the line: the editor calls this after each change.
     fn hint(&self, line: &str, _: usize, _: &Context<'_>) -> Option<String> {
         *self.line.lock() = line.into();
+        self.window.lock().typed(line);
         None
     }
 }

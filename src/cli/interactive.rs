@@ -5,6 +5,8 @@
 //!   printer thread:  events ──▶ Window ──▶ Screen, above the line that is being typed
 //! ```
 
+mod team;
+
 use std::io::stdin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,13 +14,13 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crossbeam_channel::{never, select, tick};
 use jiff::Zoned;
-use parking_lot::Mutex;
+use parking_lot::{Condvar, Mutex};
 use rustix::termios::{OptionalActions, tcgetattr, tcsetattr};
 use signal_hook::consts::{SIGHUP, SIGTERM};
 use signal_hook::low_level::emulate_default_handler;
 
 use super::args::ClientArgs;
-use super::command::{Since, access_change, change, help, split, user_and_rest};
+use super::command::{Since, access_change, change, help, numbered, split, user_and_rest};
 use super::editor::{LineEditor, Screen};
 use super::explain::why;
 use super::output::{say, show};
@@ -29,10 +31,10 @@ use super::user;
 use super::window::Window;
 use super::{Outcome, complain, on_signal};
 use crate::client::session::Found;
-use crate::client::{ChatClient, Event, Question};
-use crate::domain::ChatText;
+use crate::client::{ChatClient, Event, News, Question};
 use crate::domain::content::{AccountContent, SearchRequest};
 use crate::domain::ids::{Name, conversation, partners};
+use crate::domain::{ChatText, TeamType};
 use crate::error::StartError;
 use crate::input::name;
 use crate::threads::Threads;
@@ -52,6 +54,10 @@ struct TerminalClient {
     client: Arc<ChatClient>,
     style: Style,
     window: Arc<Mutex<Window>>,
+    /// Signalled when the printer thread has changed the window.
+    changed: Condvar,
+    /// What the next line starts as.
+    begun: Mutex<String>,
     /// The request for the next page of the last search.
     more: Mutex<Option<SearchRequest>>,
     over: AtomicBool,
@@ -68,11 +74,14 @@ pub fn run(client: Arc<ChatClient>, args: &ClientArgs) -> Result<Outcome, StartE
     let (printing, screen, stop) = (Arc::clone(&terminal), editor.screen(), threads.clone());
     threads.spawn("printer", move || printing.print_events(screen, &stop)).map_err(failed)?;
     say!("/help lists the commands; ctrl-d leaves.");
+    // The display names should arrive before the history.
+    terminal.run_errands();
     terminal.enter(&args.room, args.history);
     super::connect::join_restored_rooms(&terminal.client);
     while !terminal.over.load(Ordering::Relaxed) {
         let (prompt, room) = terminal.window.lock().prompt_and_room();
-        let line = editor.next(&prompt).map_err(broken)?;
+        let begun = std::mem::take(&mut *terminal.begun.lock());
+        let line = editor.next(&prompt, begun).map_err(broken)?;
         let Some(line) = line else { break };
         if terminal.room() != room {
             // The line was written for the room in the prompt. In another room, others would read it.
@@ -113,8 +122,18 @@ impl TerminalClient {
     fn new(client: Arc<ChatClient>, style: Style) -> Self {
         let mut window = Window::new(client.username(), style, now().date());
         window.design = client.design();
-        let window = Arc::new(Mutex::new(window));
-        Self { client, style, window, more: Mutex::new(None), over: AtomicBool::new(false) }
+        if client.news().is_some() && window.design != "ring" {
+            window.begin_team();
+        }
+        Self {
+            client,
+            style,
+            window: Arc::new(Mutex::new(window)),
+            changed: Condvar::new(),
+            begun: Mutex::default(),
+            more: Mutex::new(None),
+            over: AtomicBool::new(false),
+        }
     }
 
     /// The current room.
@@ -122,10 +141,24 @@ impl TerminalClient {
         self.window.lock().room().map(String::from)
     }
 
+    /// The current room, or a hint for the user.
+    fn here(&self) -> Result<String, String> {
+        self.room().ok_or_else(|| "you are not in a room; use /join ROOM".into())
+    }
+
     fn enter(&self, room: &str, history: Option<u32>) {
-        let (is_new, unread) = self.window.lock().open(room);
+        let mut window = self.window.lock();
+        let waiting = window.take_background(room).filter(|_| self.client.is_in_room(room));
+        let (is_new, unread) = window.open(room);
+        let topic =
+            window.topic().filter(|topic| waiting.is_some() && !topic.is_empty()).map(plain);
+        drop(window);
         show!("{unread}");
-        if is_new {
+        topic.iter().for_each(|topic| say!("* the topic is: {topic}"));
+        if let Some(waiting) = waiting {
+            let count = history.unwrap_or(waiting.max(HISTORY));
+            self.client.ask(Question::Last(room.into(), count));
+        } else if is_new {
             self.read(room, history);
         }
     }
@@ -141,14 +174,21 @@ impl TerminalClient {
     }
 
     fn send(&self, text: &str, room: &str) -> Result<(), String> {
-        let sent = self.client.send_message(text, room);
-        sent.map(drop).map_err(|error| format!("not sent: {error}"))
+        let id =
+            self.client.send_message(text, room).map_err(|error| format!("not sent: {error}"))?;
+        self.window.lock().sent(id);
+        Ok(())
     }
 
     /// Executes `line`. Returns whether to go on; `/quit` ends the client. The error is a hint for the user.
     fn obey(&self, line: &str) -> Result<bool, String> {
-        let here =
-            || self.room().ok_or_else(|| "you are not in a room; use /join ROOM".to_string());
+        let done = self.execute(line);
+        self.run_errands();
+        done
+    }
+
+    fn execute(&self, line: &str) -> Result<bool, String> {
+        let here = || self.here();
         let Some((word, argument)) = split(line) else {
             let text = line.trim_end_matches(['\r', '\n']);
             if !text.trim().is_empty() {
@@ -162,7 +202,10 @@ impl TerminalClient {
         };
         let room = || if argument.is_empty() { here() } else { named() };
         match (word, argument) {
-            ("rooms", "") => self.client.ask(Question::Rooms),
+            ("rooms", "") => {
+                self.client.ask(Question::Rooms);
+                self.window.lock().show_rooms();
+            }
             ("join", "") => return Err("no room given; use /join ROOM".into()),
             ("join", _) => {
                 self.client.spell_next_join(name::spelling(argument, &named()?));
@@ -170,8 +213,7 @@ impl TerminalClient {
             }
             ("leave", _) => {
                 let room = room()?;
-                self.window.lock().forget(&room);
-                self.client.leave_room(&room);
+                self.window.lock().leave(&room);
             }
             ("who", _) => self.client.ask(Question::Members(room()?)),
             ("msg", _) => self.talk_to(argument)?,
@@ -209,11 +251,9 @@ impl TerminalClient {
             ("why", "") => show!("{}", why(&self.client, self.style)),
             ("help" | "?", _) => say!("{}", help(&self.client.design())),
             ("quit" | "exit", "") => return Ok(false),
-            _ => {
-                return Err(format!(
-                    "/{word} is unknown, or takes no argument; /help lists the commands, and // sends text that starts with /"
-                ));
-            }
+            _ => self.obey_team(word, argument).ok_or_else(|| format!(
+                "/{word} is unknown, or takes no argument; /help lists the commands, and // sends text that starts with /"
+            ))??,
         }
         Ok(true)
     }
@@ -262,8 +302,13 @@ impl TerminalClient {
         results(found, &self.window.lock().username, self.style)
     }
 
-    /// `/delete`: deletes the last message of this user in `room`, the Nth last, or one by its id.
+    /// `/delete`: deletes the last message of this user in `room`, the Nth last, or one by its number or id.
     fn delete(&self, room: String, which: &str) -> Result<(), String> {
+        if let (number @ Some(_), "") = numbered(which) {
+            let message = self.window.lock().chosen(number, true)?;
+            self.client.ask(Question::Delete(message.room, message.message_id));
+            return Ok(());
+        }
         let count = if which.is_empty() { Ok(1) } else { which.parse() };
         let id = match count {
             Ok(count) => self.window.lock().own_message(&room, count),
@@ -288,8 +333,18 @@ impl TerminalClient {
         // How many slow messages the user knows of.
         let mut told = 0;
         let mut panics = self.client.panics().clone();
+        let news = self.client.news().cloned().unwrap_or_else(never);
         loop {
             select! {
+                recv(news) -> first => {
+                    let Ok(first) = first else { return };
+                    let all = [first].into_iter().chain(news.try_iter());
+                    let text: String = all.map(|news| self.lines_of_news(&news)).collect();
+                    self.changed.notify_all();
+                    if !text.is_empty() {
+                        screen(text);
+                    }
+                }
                 recv(self.client.events()) -> event => {
                     let Ok(event) = event else { return };
                     let mut text = self.lines_of(&event);
@@ -306,6 +361,7 @@ impl TerminalClient {
                     screen(self.lines_of_found(&found));
                 }
                 recv(ticker) -> _ => {
+                    self.window.lock().tick();
                     let waiting = self.client.unacknowledged();
                     let slow = waiting.iter().filter(|chat| chat.written.elapsed() > SLOW).count();
                     if slow > told {
@@ -320,6 +376,17 @@ impl TerminalClient {
                     panics = never();
                 }
                 recv(threads.stopped()) -> _ => return,
+            }
+            self.run_errands();
+        }
+    }
+
+    fn lines_of_news(&self, news: &News) -> String {
+        match news {
+            News::Event(event) => self.lines_of(event),
+            News::Notice(notice) => self.window.lock().lines_of_notice(notice),
+            News::Answer { request, answer } => {
+                self.window.lock().lines_of_answer(request, answer.as_deref())
             }
         }
     }
@@ -353,7 +420,18 @@ impl TerminalClient {
 
     /// Waits briefly for acknowledgements, and lists the missing ones.
     fn leave(&self, threads: &Threads) -> Outcome {
-        let complete = self.client.wait_acknowledged(LEAVE_LIMIT);
+        self.window.lock().send_markers();
+        self.run_errands();
+        let mut complete = self.client.wait_acknowledged(LEAVE_LIMIT);
+        for request in self.client.unanswered() {
+            use TeamType::{Create, Edit, Follow, Invite, Person, React};
+            if let Some(kind @ (Create | Edit | Follow | Invite | Person | React)) =
+                request.team_type()
+            {
+                complain(&format!("not acknowledged: a request of the type {kind}"));
+                complete = false;
+            }
+        }
         for chat in self.client.unacknowledged() {
             let text: String = chat.text.chars().take(60).collect();
             complain(&format!("not acknowledged: {text:?}"));

@@ -36,6 +36,7 @@ mod environment;
 #[cfg(feature = "tls")]
 mod invite;
 mod laboratory;
+pub(crate) mod markdown;
 mod page_link;
 mod password;
 #[cfg(feature = "replicated-log")]
@@ -212,7 +213,7 @@ pub fn dispatch_with(command: Subcommand, more: More) -> Result<Outcome, StartEr
         Subcommand::Explain(args) => explain::run(&args),
         Subcommand::Top(args) => top::run(&args),
         Subcommand::Member { what, args } => member::run(what, &args),
-        Subcommand::User(args) => user::run_with(&args, more.user.page_url),
+        Subcommand::User(args) => user::run_with(&args, more.user),
         #[cfg(feature = "tls")]
         Subcommand::Invite(args) => invite::run(&args),
         Subcommand::Backup(args) => backup::run(&args),
@@ -243,8 +244,9 @@ fn create_key(file: Option<&Path>) -> Result<Outcome, StartError> {
 
 fn client(args: ClientArgs, more: &MoreClientArgs) -> Result<Outcome, StartError> {
     logging::init_quiet();
-    let client = connect::client(&args, more)?;
-    if std::io::stdin().is_terminal() && std::io::stdout().is_terminal() {
+    let is_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
+    let client = connect::client(&args, more, is_terminal)?;
+    if is_terminal {
         interactive::run(client.into(), &args)
     } else {
         filter::run(client.into(), args)

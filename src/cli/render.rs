@@ -7,6 +7,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
 use unicode_width::UnicodeWidthStr;
 
+use super::markdown::{CODE, with_codes};
 use crate::client::{Change, Delivery, Event};
 use crate::domain::content::{Away, Kick, Mode, ModeChange, Rename, Rule, TopicChange};
 use crate::domain::formatting::{
@@ -39,12 +40,19 @@ pub(super) fn plain(text: &str) -> String {
     visible(&unformatted(text)).into_owned()
 }
 
-/// `text`, safe to print, with the formatting of IRC as far as `style` has it. Further lines begin with a bar.
-fn formatted(text: &str, style: Style) -> String {
-    let painted = pieces(text).map(|(format, piece)| {
+/// `text`, safe to print, with Markdown and the formatting of IRC as far as `style` has them. Further lines begin with a bar. `around` is
+/// the terminal's code for the whole text, if it has one; that replaces the formatting of IRC.
+pub(super) fn formatted(text: &str, style: Style, around: &str) -> String {
+    let text = if around.is_empty() { text.into() } else { unformatted(text) };
+    // Without colours, the marks say more than the text would without them.
+    let text = if style == Style::Plain { text } else { with_codes(&text).into() };
+    let is_around = !around.is_empty() && style == Style::Coloured;
+    let again = if is_around { format!("\x1b[{around}m") } else { String::new() };
+    let painted = pieces(&text).map(|(format, piece)| {
         let (ansi, piece) = (ansi_of(format), visible_lines(piece));
-        let paint =
-            |line: &str| if ansi.is_empty() { line.into() } else { style.paint(&ansi, line) };
+        let paint = |line: &str| {
+            if ansi.is_empty() { line.into() } else { style.paint(&ansi, line) + &again }
+        };
         piece.split('\n').map(paint).collect::<Vec<_>>().join("\n      │ ")
     });
     painted.collect()
@@ -55,7 +63,7 @@ fn ansi_of(format: Format) -> String {
     /// The colours of IRC from number 2 on.
     const COLOURS: [&str; 12] =
         ["34", "32", "91", "31", "35", "33", "93", "92", "36", "96", "94", "95"];
-    let toggles = [(BOLD, "1"), (ITALIC, "3"), (UNDERLINE, "4"), (STRUCK_OUT, "9")];
+    let toggles = [(BOLD, "1"), (ITALIC, "3"), (UNDERLINE, "4"), (STRUCK_OUT, "9"), (CODE, "36")];
     let toggles = toggles.into_iter().filter(|(toggle, _)| format.has(*toggle));
     let colour = match format.foreground {
         Colour::Numbered(number @ 2..) => COLOURS.get(usize::from(number - 2)).copied(),
@@ -85,23 +93,33 @@ pub fn delivery_line(delivery: &Delivery) -> String {
 /// A message for the user `reader`, with its time. History is dim. A message that mentions the reader is bright and
 /// rings the bell. Further lines of a longer text begin with a bar, so that none looks like another message.
 pub fn delivery_for_terminal(delivery: &Delivery, reader: &str, style: Style) -> String {
-    let Delivery { sender, text, history, .. } = delivery;
+    let mentions = is_mention(&delivery.text, reader);
+    message_line(delivery, None, &visible(&delivery.sender), mentions, style)
+}
+
+/// [`delivery_for_terminal`] with the `number` of the message, and the sender's `name`, which must be safe to print.
+pub(super) fn message_line(
+    delivery: &Delivery,
+    number: Option<u64>,
+    name: &str,
+    mentions: bool,
+    style: Style,
+) -> String {
+    let Delivery { text, history, .. } = delivery;
     let time = delivery.timestamp.map(|ms| format!("{} ", clock(&local(ms)))).unwrap_or_default();
+    let time = time + &number.map(|number| format!("#{number} ")).unwrap_or_default();
     let (does, text) = told(text);
     let (mark, colon) = if does.is_some() { ("* ", "") } else { ("", ":") };
-    let mentions = is_mention(&delivery.text, reader);
-    // History and mentions have one look of their own.
-    let inner = if *history || mentions { Style::Plain } else { style };
-    let text = formatted(does.as_deref().unwrap_or(text), inner);
+    let text = |around| formatted(does.as_deref().unwrap_or(text), style, around);
     if *history {
-        return style.paint("2", &format!("{time}{mark}{}{colon} {text}", visible(sender)));
+        return style.paint("2", &format!("{time}{mark}{name}{colon} {}", text("2")));
     }
-    let name = style.paint("1", &visible(sender));
+    let name = style.paint("1", name);
     let head = format!("{}{mark}{name}{colon}", style.paint("2", &time));
     if mentions {
-        return format!("\u{7}{head} {}", style.paint("1;33", &text));
+        return format!("\u{7}{head} {}", style.paint("1;33", &text("1;33")));
     }
-    format!("{head} {text}")
+    format!("{head} {}", text(""))
 }
 
 /// Whether `text` contains `name` as a word, in upper or lower case.

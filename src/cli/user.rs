@@ -3,22 +3,28 @@
 //! Passwords and tokens stay here. The servers get only the hash of a password, and the id of a token. An account that is
 //! created in the chat, or with `--invite`, has an invitation instead of a password: a token that works once.
 
+pub(super) mod naming;
+
 use std::path::Path;
 
 use clap::Parser;
 
-use super::args::{Format, UserArgs, UserCommand};
+use super::args::{Format, MoreAddArgs, MoreUserArgs, UserArgs, UserCommand};
 use super::connect::{Servers, failure, operator};
 use super::output::{json_line, note, show};
 use super::render::{columns, local};
-use super::{Outcome, page_link, text_of};
-use crate::client::{ChatClient, query_status};
+use super::{Outcome, page_link, text_of, warn};
+use crate::client::status_query::set_display_name;
+use crate::client::{AskError, ChatClient, ask_accounts, query_status};
 use crate::config::is_loopback;
 use crate::domain::Token;
-use crate::domain::content::{AccountContent, AccountStatus, NewLogin, NewToken, TokenStatus};
+use crate::domain::content::{
+    AccountContent, AccountStatus, Naming, NewLogin, NewToken, TokenStatus,
+};
 use crate::domain::ids::Name;
 use crate::error::StartError;
-use crate::visible::visible_lines;
+use crate::input::name::new_user;
+use crate::visible::{visible, visible_lines};
 
 /// How long an invitation is valid.
 const INVITATION_MS: u64 = 7 * 24 * 60 * 60 * 1000;
@@ -69,35 +75,40 @@ fn page_at(address: &str, servers: &Servers) -> String {
 
 /// Executes the command.
 pub fn run(args: &UserArgs) -> Result<Outcome, StartError> {
-    run_with(args, None)
+    run_with(args, MoreUserArgs::default())
 }
 
-/// [`run`], with the address of the chat `page` for invitations.
-pub(super) fn run_with(args: &UserArgs, page: Option<String>) -> Result<Outcome, StartError> {
-    let servers = Servers::find(&args.connect)?;
-    let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
-    let Order { mut request, token } = order(args.what.clone(), new_password)?;
-    let (mut accounts, mut operator) = (Vec::new(), operator(&args.connect));
-    let mut asked = String::new();
-    loop {
-        let answer = servers.ask(|address, tls| {
-            address.clone_into(&mut asked);
-            operator.ask_accounts(address, &request, tls)
-        });
-        let answer = answer.map_err(|error| failure(&error, &operator, "user list"))?;
-        let AccountContent::Listed { accounts: page, next } = answer else { break };
-        accounts.extend(page);
-        if next.is_none() {
+/// [`run`], with the further options.
+pub(super) fn run_with(args: &UserArgs, more: MoreUserArgs) -> Result<Outcome, StartError> {
+    let (servers, mut what) = (Servers::find(&args.connect)?, args.what.clone());
+    let mut operator = operator(&args.connect);
+    let naming = match &mut what {
+        UserCommand::List => {
+            let accounts = accounts(&servers)?;
             match args.format {
                 Format::Text => show!("{}", visible_lines(&table(&accounts))),
                 Format::Json => show!("{}", json_line(&accounts)),
             }
             return Ok(Outcome::Done);
         }
-        request = AccountContent::List { after: next };
+        UserCommand::Add { name, .. } => choose_names(name, more.add, &servers)?,
+        _ => None,
+    };
+    let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
+    let Order { request, token } = order(what, new_password)?;
+    let mut asked = String::new();
+    let answer = servers.ask(|address, tls| {
+        address.clone_into(&mut asked);
+        operator.ask_accounts(address, &request, tls)
+    });
+    answer.map_err(|error| failure(&error, &operator, "user list"))?;
+    if let Some(naming) = naming
+        && let Err(error) = servers.ask(|address, tls| set_display_name(address, &naming, tls))
+    {
+        warn(&format!("the account exists, but has no display name: {error}"));
     }
     if let Some((token, about)) = &token {
-        let page = || page.unwrap_or_else(|| page_at(&asked, &servers));
+        let page = || more.page_url.unwrap_or_else(|| page_at(&asked, &servers));
         if let Some(link) = link_of(&request, token, page).filter(|_| cfg!(feature = "web")) {
             note!("{SEND_LINK}\n\n  {}\n", visible_lines(&link));
         }
@@ -106,6 +117,50 @@ pub(super) fn run_with(args: &UserArgs, page: Option<String>) -> Result<Outcome,
         show!("{}\n", token.reveal());
     }
     Ok(Outcome::Done)
+}
+
+/// All accounts.
+fn accounts(servers: &Servers) -> Result<Vec<AccountStatus>, AskError> {
+    let (mut all, mut after) = (Vec::new(), None);
+    loop {
+        let request = AccountContent::List { after };
+        let answer = servers.ask(|address, tls| ask_accounts(address, &request, tls))?;
+        let AccountContent::Listed { accounts, next } = answer else { return Ok(all) };
+        all.extend(accounts);
+        if next.is_none() {
+            return Ok(all);
+        }
+        after = next;
+    }
+}
+
+/// Settles the user `name` of a new account. Returns the request for its display name, if it gets one.
+fn choose_names(
+    name: &mut Name,
+    add: MoreAddArgs,
+    servers: &Servers,
+) -> Result<Option<Naming>, StartError> {
+    let is_full_name = !add.typed.is_empty() && new_user(&add.typed).is_err();
+    let is_chosen = add.user_name.is_some();
+    if let Some(chosen) = add.user_name {
+        *name = chosen;
+    }
+    if is_full_name || is_chosen {
+        let accounts = accounts(servers)?;
+        let is_taken = |name: &str| accounts.iter().any(|account| account.name == name);
+        if is_taken(name) {
+            let other = naming::another(name, is_taken);
+            return Err(StartError::Other(format!(
+                "the user name {name} is taken; for another person, add --user-name {other}"
+            )));
+        }
+    }
+    if is_full_name && !is_chosen {
+        note!("The user name of {} is {name}; --user-name chooses another.", visible(&add.typed));
+    }
+    let typed = || naming::display_name(&add.typed).ok().filter(|_| is_full_name || is_chosen);
+    let display_name = add.display_name.or_else(typed).filter(|text| !text.is_empty());
+    Ok(display_name.map(|display_name| Naming { user: Some(name.clone()), display_name }))
 }
 
 /// Parses what an admin typed after `/user`. The error is a text for the user.

@@ -2,17 +2,31 @@
 //!
 //! Messages in other rooms are kept until their room is opened. A message that mentions the user is shown at once, in any room.
 
+mod account;
+mod listing;
+mod people;
+mod shown;
+mod team;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use jiff::civil::Date;
 
 use super::command;
 use super::render::{
-    Style, counted, day, delivery_for_terminal, is_mention, local, notice_for_terminal,
+    Style, counted, day, is_mention, local, message_line, notice_for_terminal, plain,
 };
 use crate::client::{Change, Delivery, Event};
-use crate::domain::ids::{partner, partners};
+use crate::domain::ids::partners;
+use crate::domain::mentions::{CHANNEL, HERE, mentions};
+use crate::domain::{ChatText, Message};
 use crate::visible::visible;
+use account::Account;
+use people::Directory;
+pub(super) use shown::Numbered;
+use shown::Shown;
+pub(super) use team::NOTICES;
+use team::{Awaited, Team};
 
 /// How many of the user's own messages can be selected by number.
 const OWN_MAX: usize = 100;
@@ -20,6 +34,15 @@ const OWN_MAX: usize = 100;
 const UNREAD_MAX: usize = 200;
 /// The most names that are kept for completion.
 const NAMES_MAX: usize = 1000;
+
+/// Something that the client does for the window.
+#[derive(Debug)]
+pub(super) enum Errand {
+    Ask(Box<Message>),
+    /// Joins a room, with this many messages of its history.
+    Join(String, u32),
+    Leave(String),
+}
 
 /// The open room, and the unread messages of the others.
 #[derive(Debug)]
@@ -34,14 +57,19 @@ pub(super) struct Window {
     unread: BTreeMap<String, VecDeque<Delivery>>,
     /// The user's last messages, oldest first, as room and id.
     own: VecDeque<(String, String)>,
-    /// The names of users that have appeared.
-    people: BTreeSet<String>,
+    people: Directory,
     /// The topics of the rooms; empty for one that was removed.
     topics: BTreeMap<String, String>,
     /// The rooms that the cluster has listed.
     listed: BTreeSet<String>,
     /// The date of the last message that was shown.
     day: Date,
+    /// `None` if the client or the design lacks the features for teams.
+    team: Option<Team>,
+    shown: Shown,
+    account: Account,
+    pub(super) awaited: Awaited,
+    errands: Vec<Errand>,
 }
 
 impl Window {
@@ -53,10 +81,15 @@ impl Window {
             rooms: Vec::new(),
             unread: BTreeMap::new(),
             own: VecDeque::new(),
-            people: BTreeSet::new(),
+            people: Directory::default(),
             topics: BTreeMap::new(),
             listed: BTreeSet::new(),
             day: today,
+            team: None,
+            shown: Shown::default(),
+            account: Account::default(),
+            awaited: Awaited::default(),
+            errands: Vec::new(),
         }
     }
 
@@ -65,10 +98,15 @@ impl Window {
         self.rooms.last().map(String::as_str)
     }
 
-    /// The name of a room as the user knows it: a conversation is called `@` and the other user.
+    /// The name of a room as the user knows it: a conversation is called `@` and the other users.
     fn title(&self, room: &str) -> String {
-        partner(room, &self.username)
-            .map_or_else(|| visible(room).into(), |other| format!("@{other}"))
+        let others = self.others_in(room).map(|others| format!("@{}", others.join(",")));
+        visible(others.as_deref().unwrap_or(room)).into()
+    }
+
+    /// A dim line with `text`.
+    fn remark(&self, text: &str) -> String {
+        self.style.paint("2", &format!("* {}", plain(text))) + "\n"
     }
 
     /// The topic of the open room.
@@ -99,7 +137,11 @@ impl Window {
             let count = counted(unread.len() as u64, "new message");
             text = self.style.paint("2", &format!("* {}: {count}", self.title(room))) + "\n";
         }
-        text.extend(unread.iter().map(|delivery| self.line(delivery)));
+        text.extend(unread.iter().map(|delivery| self.read(delivery)));
+        text.extend(
+            self.team.as_mut().and_then(|team| team.changes.remove(room)).into_iter().flatten(),
+        );
+        self.account.opened(room);
         (is_new, text)
     }
 
@@ -107,13 +149,31 @@ impl Window {
         self.rooms.retain(|name| name != room);
         self.unread.remove(room);
         self.topics.remove(room);
+        self.account.background.remove(room);
+        self.account.joined.remove(room);
+        self.team.iter_mut().for_each(|team| drop(team.changes.remove(room)));
     }
 
     /// The lines to print for `event`. Empty if there is nothing to print now.
     pub(super) fn lines_of(&mut self, event: &Event) -> String {
         match event {
             Event::Delivered(delivery) => return self.deliver(delivery),
-            Event::Deleted { message_id, room, .. } => {
+            Event::Acked { message_id } | Event::Refused { message_id, .. } => {
+                self.settled(message_id);
+            }
+            Event::Moved { .. } | Event::Reconnected { .. } => self.refresh(),
+            Event::Joined { room, .. } if self.account.background.contains(room) => {
+                return String::new();
+            }
+            Event::Joined { room, members, .. } => {
+                self.account.joined.extend(self.rooms.contains(room).then(|| room.clone()));
+                if self.others_in(room).is_some() {
+                    let (room, members) = (self.title(room), *members);
+                    return self.notice(&Event::Joined { room, members, history: 0 });
+                }
+            }
+            Event::Deleted { message_id, room, name } => {
+                self.shown.remove(room, name, message_id);
                 self.own.retain(|(_, id)| id != message_id);
                 if let Some(unread) = self.unread.get_mut(room) {
                     unread.retain(|delivery| delivery.message_id != *message_id);
@@ -127,6 +187,9 @@ impl Window {
             }
             Event::Topic { room, topic } => {
                 self.topics.insert(room.clone(), topic.text.clone());
+                if self.account.background.contains(room) {
+                    return String::new();
+                }
             }
             Event::Changed { room, change: Change::Topic(topic), .. } => {
                 self.topics.insert(room.clone(), topic.text.clone());
@@ -150,6 +213,10 @@ impl Window {
             }
             _ => {}
         }
+        self.notice(event)
+    }
+
+    fn notice(&self, event: &Event) -> String {
         notice_for_terminal(event, self.style).map(|text| text + "\n").unwrap_or_default()
     }
 
@@ -160,11 +227,13 @@ impl Window {
             self.note_own(room, message_id);
             if !history {
                 // The user typed this message in the open room, so it is on the screen already.
+                self.number(delivery, Some(&delivery.text));
                 return String::new();
             }
         }
         if self.room() == Some(room) {
-            return self.line(delivery);
+            self.hear(sender);
+            return self.read(delivery);
         }
         let unread = self.unread.entry(room.clone()).or_default();
         unread.push_back(delivery.clone());
@@ -172,36 +241,58 @@ impl Window {
             unread.pop_front();
         }
         let is_first = unread.len() == 1;
-        if let Some(other) = partner(room, &self.username).filter(|_| !own) {
-            let hint = if is_first { format!(" (/msg {other} answers)") } else { String::new() };
-            let line = self.line(delivery);
-            return format!("* private{hint}: {line}");
+        let (title, way) = (self.title(room), self.way_to(room));
+        let is_muted = self.account.is_muted(room);
+        if self.others_in(room).is_some() && !own && !is_muted {
+            let hint = if is_first { format!(" ({way} answers)") } else { String::new() };
+            let place =
+                if partners(room).is_some() { "private".into() } else { format!("in {title}") };
+            return self.line(&format!("* {place}{hint}: "), delivery);
         }
-        let room = visible(room);
-        if !history && is_mention(&delivery.text, &self.username) {
-            return format!("* in {room}: {}", self.line(delivery));
+        if !history && self.is_mentioned(delivery) {
+            return self.line(&format!("* in {title}: "), delivery);
         }
-        if is_first {
-            let text = format!("* new messages in {room}: /join {room} shows them");
-            return self.style.paint("2", &text) + "\n";
+        if is_first && !is_muted {
+            return self.remark(&format!("new messages in {title}: {way} shows them"));
         }
         String::new()
     }
 
-    /// A message as a line, after a line with the date if that has changed.
-    fn line(&mut self, delivery: &Delivery) -> String {
+    /// Whether `delivery` calls for the user. In a muted room only `@name` does.
+    fn is_mentioned(&self, delivery: &Delivery) -> bool {
+        let text = ChatText::parse(&delivery.text).text;
+        let named = mentions(text);
+        if self.account.is_muted(&delivery.room) {
+            return named.contains(&self.username);
+        }
+        is_mention(text, &self.username)
+            || named.iter().any(|name| [HERE, CHANNEL].contains(&&**name))
+    }
+
+    /// The [`line`](Self::line) of a message in the open room, which the user reads.
+    fn read(&mut self, delivery: &Delivery) -> String {
+        self.mark_read(delivery);
+        self.line("", delivery)
+    }
+
+    /// A message as a line that begins with `start`, after a line with the date if that has changed. Its details follow.
+    fn line(&mut self, start: &str, delivery: &Delivery) -> String {
         let date = delivery.timestamp.map(|ms| local(ms).date());
         let mut text = String::new();
         if let Some(date) = date.filter(|date| *date != self.day) {
             self.day = date;
             text = self.style.paint("2", &day(date)) + "\n";
         }
-        text + &delivery_for_terminal(delivery, &self.username, self.style) + "\n"
+        let number = self.number(delivery, Some(&delivery.text));
+        let name = self.people.called(&delivery.sender);
+        let line = message_line(delivery, number, &name, self.is_mentioned(delivery), self.style);
+        let below = number.map(|number| self.lines_below(delivery, number)).unwrap_or_default();
+        format!("{text}{start}{line}\n{below}")
     }
 
     fn meet(&mut self, name: &str) {
-        if self.people.len() < NAMES_MAX && name != self.username {
-            self.people.insert(name.into());
+        if name != self.username {
+            self.people.meet(name);
         }
     }
 
@@ -221,18 +312,21 @@ impl Window {
     }
 
     /// Completes the last word of `typed`. Returns its start and the candidates: commands at the beginning of a line,
-    /// rooms after a command, and names elsewhere.
+    /// rooms after a command that takes one, and names elsewhere.
     pub(super) fn complete(&self, typed: &str) -> (usize, Vec<String>) {
         let start = typed.rfind(char::is_whitespace).map_or(0, |place| place + 1);
         let begun = typed[start..].to_lowercase();
-        let all: Vec<String> = match (typed.starts_with('/'), start) {
-            (true, 0) => command::words(&self.design).map(|word| format!("{word} ")).collect(),
-            (true, _) => {
-                let rooms: BTreeSet<&String> = self.rooms.iter().chain(&self.listed).collect();
-                rooms.into_iter().cloned().collect()
+        let people = self.people.names().into_iter().filter(|name| **name != self.username);
+        let command = command::split(typed).map(|(word, _)| word);
+        let all: Vec<String> = match (command, start) {
+            (Some(_), 0) => command::words(&self.design).map(|word| format!("{word} ")).collect(),
+            _ if begun.starts_with('@') => people.map(|name| format!("@{name} ")).collect(),
+            (Some("join" | "leave" | "who"), _) => {
+                let rooms = self.rooms.iter().chain(&self.listed).chain(&self.account.background);
+                rooms.collect::<BTreeSet<_>>().into_iter().cloned().collect()
             }
-            (false, 0) => self.people.iter().map(|name| format!("{name}: ")).collect(),
-            (false, _) => self.people.iter().map(|name| format!("{name} ")).collect(),
+            (None, 0) => people.map(|name| format!("{name}: ")).collect(),
+            _ => people.map(|name| format!("{name} ")).collect(),
         };
         (start, all.into_iter().filter(|word| word.to_lowercase().starts_with(&begun)).collect())
     }

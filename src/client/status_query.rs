@@ -7,10 +7,10 @@ use serde::de::DeserializeOwned;
 
 use super::keeper::is_local;
 use crate::domain::content::{
-    AccountContent, ErrorContent, MemberContent, MemberList, OUTDATED, Position, Status,
+    AccountContent, ErrorContent, MemberContent, MemberList, Naming, OUTDATED, Position, Status,
     StatusRequest, UNANSWERED,
 };
-use crate::domain::{ClusterName, Message, MessageType};
+use crate::domain::{ClusterName, Message, MessageType, TeamType};
 use crate::error::StartError;
 use crate::network::tcp_connection::ReceiveError;
 use crate::network::tls::ClientTls;
@@ -72,6 +72,19 @@ pub fn ask_accounts(
     tls: Option<&ClientTls>,
 ) -> Result<AccountContent, AskError> {
     Operator::default().ask_accounts(address, request, tls)
+}
+
+/// Asks the server at `address` to set the display name of an account, as an operator. Doing so twice does no harm.
+pub(crate) fn set_display_name(
+    address: &str,
+    naming: &Naming,
+    tls: Option<&ClientTls>,
+) -> Result<(), AskError> {
+    let request = Message::team(TeamType::Person, "").with_id("person").with_content(naming);
+    connected(address, tls, |conn| {
+        conn.send(&request);
+        wait_for(conn, MessageType::Ack).map(drop)
+    })
 }
 
 /// The tries of one command of an operator, at one server or several. Its change is made at most once.

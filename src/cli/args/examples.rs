@@ -62,6 +62,7 @@ Accounts exist in the designs sequencer and raft. A password is read from the te
 Examples, with any server of the cluster for --connect:
   roundtable user add alice --role admin                   asks for her password
   roundtable user add bob --invite                         prints an invitation for bob
+  roundtable user add \"José Müller\" --invite               creates the user jose-muller
   roundtable user passwd bob --invite                      he has forgotten his password
   roundtable user token bot --for 90d                      prints a token that logs in as bot
   roundtable user revoke bot                               ends all sessions that use a token";

@@ -7,7 +7,9 @@ use std::path::PathBuf;
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser};
 
+use crate::cli::user::naming;
 use crate::config::{MoreSettings, old};
+use crate::domain::ids::Name;
 
 /// The whole command line: the commands of `C`, among which are those of [`Subcommand`](super::Subcommand), and their further options.
 #[derive(Debug)]
@@ -35,6 +37,9 @@ pub(crate) struct MoreClientArgs {
     /// Keep unacknowledged messages in FILE, and send them at the next start
     #[arg(long, value_name = "FILE")]
     pub(crate) outbox: Option<PathBuf>,
+    /// Ask for your password and a new one, change it, and then chat. This ends your other logins
+    #[arg(long, conflicts_with = "outbox")]
+    pub(crate) change_password: bool,
     /// `--name` and `--room` with their capital letters, which a `Name` drops.
     #[arg(skip)]
     pub(crate) typed_name: String,
@@ -48,6 +53,31 @@ pub(crate) struct MoreUserArgs {
     /// Address of the chat page in invitations, such as that of a proxy [default: the server's]
     #[arg(long, value_name = "URL", value_parser = crate::cli::page_link::page_url, global = true)]
     pub(crate) page_url: Option<String>,
+    #[arg(skip)]
+    pub(crate) add: MoreAddArgs,
+}
+
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct MoreAddArgs {
+    /// The user name [default: NAME, or a readable form of it]
+    #[arg(long, value_name = "NAME", value_parser = crate::input::name::new_user)]
+    pub(crate) user_name: Option<Name>,
+    /// The name that others see, in any script [default: NAME, unless that is the user name]
+    #[arg(long, value_name = "TEXT", value_parser = naming::display_name)]
+    pub(crate) display_name: Option<String>,
+    /// NAME as it was typed.
+    #[arg(skip)]
+    pub(crate) typed: String,
+}
+
+/// Lets `user add` take a full name.
+fn with_full_names(user: Command) -> Command {
+    user.mut_subcommands(|command| match command.get_name() {
+        "add" => MoreAddArgs::augment_args(command).mut_arg("name", |name| {
+            name.value_parser(naming::user_name).help("The user name, or a full name in any script")
+        }),
+        _ => command,
+    })
 }
 
 #[cfg(feature = "replicated-log")]
@@ -64,7 +94,7 @@ impl<C: CommandFactory> CommandFactory for CommandLine<C> {
         C::command().mut_subcommands(|command| match command.get_name() {
             "server" => old::add_options(MoreSettings::augment_args(command)),
             "client" => MoreClientArgs::augment_args(command),
-            "user" => MoreUserArgs::augment_args(command),
+            "user" => with_full_names(MoreUserArgs::augment_args(command)),
             #[cfg(feature = "replicated-log")]
             "export" => MoreExportArgs::augment_args(command),
             _ => command,
@@ -80,18 +110,20 @@ impl<C: FromArgMatches> FromArgMatches for CommandLine<C> {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let agreement = matches.subcommand_matches("server").map_or(Ok(()), old::check);
         agreement.map_err(|problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem))?;
-        let typed = |id| {
-            let text = matches.subcommand_matches("client")?.try_get_raw(id).ok()??.next()?;
-            Some(text.to_string_lossy().into_owned())
+        let (client, user) =
+            (matches.subcommand_matches("client"), matches.subcommand_matches("user"));
+        let add = MoreAddArgs {
+            typed: typed(user.and_then(|user| user.subcommand_matches("add")), "name"),
+            ..user.map(|user| options_of(user, "add")).transpose()?.unwrap_or_default()
         };
         let more = More {
             server: options_of(matches, "server")?,
             client: MoreClientArgs {
-                typed_name: typed("name").unwrap_or_default(),
-                typed_room: typed("room").unwrap_or_default(),
+                typed_name: typed(client, "name"),
+                typed_room: typed(client, "room"),
                 ..options_of(matches, "client")?
             },
-            user: options_of(matches, "user")?,
+            user: MoreUserArgs { add, ..options_of(matches, "user")? },
             #[cfg(feature = "replicated-log")]
             export: options_of(matches, "export")?,
         };
@@ -104,6 +136,12 @@ impl<C: FromArgMatches> FromArgMatches for CommandLine<C> {
 }
 
 impl<C: Parser> Parser for CommandLine<C> {}
+
+/// The value of the option `id` as it was typed; empty if there is none.
+fn typed(matches: Option<&ArgMatches>, id: &str) -> String {
+    let text = matches.and_then(|matches| matches.try_get_raw(id).ok()??.next());
+    text.map(|text| text.to_string_lossy().into_owned()).unwrap_or_default()
+}
 
 /// The options of `command`, or their defaults if another command is given.
 fn options_of<T: FromArgMatches + Default>(

@@ -171,6 +171,13 @@ fn what_is_no_command_gets_a_hint() {
         assert!(terminal.obey(line).is_err(), "{line:?}");
     }
     for word in crate::cli::command::words("raft").filter(|it| it != "/quit" && it != "/more") {
+        if let Some(refusal) = terminal.obey_team(&word[1..], "") {
+            assert!(
+                refusal.unwrap_err().contains("needs a cluster with the design raft"),
+                "{word}"
+            );
+            continue;
+        }
         let argument = match word.as_str() {
             "/join" | "/leave" => "kitchen",
             "/access" => "private",

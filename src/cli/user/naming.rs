@@ -1,0 +1,58 @@
+//! The two names of a new account: `roundtable user add "José Müller"` makes the user `jose-muller` with that display name.
+
+use deunicode::deunicode;
+
+use crate::domain::content::Profile;
+use crate::domain::ids::Name;
+use crate::input::name::new_user;
+use crate::input::trim;
+
+/// The user name for `text`: itself if it is valid, or else a readable form of it.
+pub(in crate::cli) fn user_name(text: &str) -> Result<Name, String> {
+    new_user(text).or_else(|fault| {
+        let latin = deunicode(&display_name(text)?).replace('\'', "");
+        let is_readable = latin.contains(|c: char| c.is_ascii_alphanumeric());
+        is_readable.then(|| Name::resembling(&latin)).ok_or(fault.to_string())
+    })
+}
+
+/// `text` as a display name.
+pub(in crate::cli) fn display_name(text: &str) -> Result<String, String> {
+    let (text, most) = (trim(text), Profile::TEXT_BYTES_MAX);
+    if text.len() > most || text.contains(char::is_control) {
+        return Err(format!("a display name has at most {most} bytes, and no control characters"));
+    }
+    Ok(text.into())
+}
+
+/// `name` with the lowest number that makes it free.
+pub(super) fn another(name: &Name, is_taken: impl Fn(&str) -> bool) -> String {
+    // Leaves room for the number.
+    let start = name[..name.len().min(26)].trim_end_matches('-');
+    let mut numbered = (2..100_000).map(|number| format!("{start}-{number}"));
+    numbered.find(|other| !is_taken(other)).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_name_gives_a_readable_user_name() {
+        let table = [
+            ("José Müller", "jose-muller"),
+            ("anna.schmidt", "anna-schmidt"),
+            ("李雷", "li-lei"),
+            ("Seán O'Brien", "sean-obrien"),
+            ("@Bob_2", "bob_2"),
+        ];
+        for (text, name) in table {
+            assert_eq!(user_name(text).unwrap().as_str(), name);
+        }
+        for text in ["", "...", "a\u{1b}[2J", "a\nb", &"é".repeat(101)] {
+            assert!(user_name(text).is_err(), "{text:?}");
+        }
+        let long = user_name(&"é".repeat(40)).unwrap();
+        assert_eq!(another(&long, |name| name.ends_with("-2")), format!("{}-3", "e".repeat(26)));
+    }
+}

@@ -1,0 +1,300 @@
+//! The rooms of the user's account, which the servers keep: their counts, what was read, and the inbox.
+//!
+//! The client joins the rooms of the list in the background, without their history. It loads that when a room is opened.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::listing::{Listing, Progress};
+use super::{Errand, UNREAD_MAX, Window};
+use crate::cli::render::{columns, counted, plain};
+use crate::domain::content::{
+    Follow, InboxItem, InboxPage, InboxRequest, ListedRoom, Notify, ReadMarker, ReadThread, Reason,
+    RoomList, StatusRequest,
+};
+use crate::domain::ids::{partner, partners};
+use crate::domain::{Index, Message, MessageType, TeamType};
+
+/// The most rooms that are joined in the background. Mentions in the others are shown, too.
+const BACKGROUND_MAX: usize = 50;
+/// How many messages of a new group are loaded: its first ones are faster than the join.
+const GROUP_HISTORY: u32 = 20;
+
+/// What the client knows of the account.
+#[derive(Debug, Default)]
+pub(super) struct Account {
+    pub(super) listing: Listing<ListedRoom>,
+    /// `None` for a guest, and before the first list.
+    rooms: Option<BTreeMap<String, ListedRoom>>,
+    /// The rooms that are joined and were not opened yet.
+    pub(super) background: BTreeSet<String>,
+    /// The rooms that the user has joined, and that are still to be put on the list.
+    pub(super) joined: BTreeSet<String>,
+    /// The markers that are still to be sent, by room and thread: a time for a room, an index for a thread.
+    markers: BTreeMap<(String, Option<Index>), u64>,
+    /// The times of unread invitations, by room.
+    invitations: BTreeMap<String, u64>,
+    /// The newest item of the inbox that was looked at. `None` before the first page.
+    inbox_seen: Option<Index>,
+    /// Whether the user waits to see the inbox.
+    shows_inbox: bool,
+    /// Where `/mentions more` goes on.
+    inbox_next: Option<Index>,
+}
+
+impl Account {
+    pub(super) fn room(&self, room: &str) -> Option<&ListedRoom> {
+        self.rooms.as_ref()?.get(room)
+    }
+
+    pub(super) fn is_muted(&self, room: &str) -> bool {
+        self.room(room).is_some_and(|room| room.notify == Notify::Nothing)
+    }
+
+    /// Notes that `room`, or one `thread` of it, was shown up to `place`.
+    pub(super) fn mark(&mut self, room: &str, thread: Option<Index>, place: u64) {
+        if self.markers.len() < UNREAD_MAX {
+            let marker = self.markers.entry((room.into(), thread)).or_default();
+            *marker = place.max(*marker);
+        }
+    }
+
+    /// Lists the new group `room_id` of the `invited` users, before the servers do.
+    pub(super) fn add_group(&mut self, room_id: &str, invited: Vec<String>) {
+        let (room_id, listed) = (room_id.to_string(), ListedRoom::default());
+        let group = ListedRoom { room_id, invited, group: true, followed: true, ..listed };
+        if let Some(rooms) = &mut self.rooms {
+            rooms.entry(group.room_id.clone()).or_insert(group);
+        }
+    }
+
+    /// Call when `room` is opened, which reads an invitation to it.
+    pub(super) fn opened(&mut self, room: &str) {
+        if let Some(ms) = self.invitations.remove(room) {
+            self.mark(room, None, ms);
+        }
+    }
+
+    /// The requests that move the markers.
+    pub(super) fn take_markers(&mut self) -> Vec<Message> {
+        let markers = self.rooms.is_some().then(|| std::mem::take(&mut self.markers));
+        let request = |((room, thread), place): ((String, Option<Index>), u64)| match thread {
+            Some(index) => Message::team(TeamType::ReadThread, "")
+                .in_room(room)
+                .with_content(&ReadThread { index, up_to: place }),
+            None => Message::new(MessageType::Read, "")
+                .in_room(room)
+                .with_content(&ReadMarker { until: place }),
+        };
+        markers.into_iter().flatten().map(request).collect()
+    }
+
+    /// The other requests that are due.
+    pub(super) fn requests(&mut self) -> Vec<Message> {
+        let joined = self.rooms.is_some().then(|| std::mem::take(&mut self.joined));
+        let new = joined.iter().flatten().filter(|it| !self.room(it).is_some_and(|it| it.followed));
+        let mut requests: Vec<Message> = new.map(|room| follow(room, Follow::default())).collect();
+        requests.extend(self.listing.begins().then(|| Message::team(TeamType::Rooms, "")));
+        requests
+    }
+}
+
+fn follow(room: &str, follow: Follow) -> Message {
+    Message::team(TeamType::Follow, "").in_room(room).with_content(&follow)
+}
+
+fn replies(room: &ListedRoom) -> u64 {
+    room.threads.iter().fold(0, |sum, thread| thread.unread.saturating_add(sum))
+}
+
+impl Window {
+    /// Handles a page of the list, or its refusal.
+    pub(super) fn on_rooms(&mut self, page: Option<RoomList>) -> String {
+        let Some(page) = page else {
+            self.account.listing.refused();
+            return String::new();
+        };
+        let rooms = match self.account.listing.add(page.rooms, page.next) {
+            Progress::Complete(rooms) => rooms,
+            Progress::After(after) => {
+                let asked = StatusRequest { after: Some(after) };
+                self.ask(Message::team(TeamType::Rooms, "").with_content(&asked));
+                return String::new();
+            }
+        };
+        let by_name = rooms.iter().map(|room| (room.room_id.clone(), room.clone())).collect();
+        let former = self.account.rooms.replace(by_name);
+        self.follow_list(&rooms, former.as_ref());
+        self.ask(Message::team(TeamType::Inbox, ""));
+        if self.account.listing.shows() {
+            return self.rooms_table(&rooms);
+        }
+        if former.is_none() { self.rooms_line(&rooms) } else { String::new() }
+    }
+
+    /// Joins the rooms that were put on the list since the `former` one, and leaves those that were taken off.
+    fn follow_list(&mut self, rooms: &[ListedRoom], former: Option<&BTreeMap<String, ListedRoom>>) {
+        let was_followed =
+            |room: &str| former.and_then(|it| it.get(room)).is_some_and(|it| it.followed);
+        for ListedRoom { room_id, group, .. } in rooms.iter().filter(|room| room.followed) {
+            if !was_followed(room_id)
+                && partners(room_id).is_none()
+                && !self.rooms.contains(room_id)
+                && self.account.background.len() < BACKGROUND_MAX
+            {
+                self.account.background.insert(room_id.clone());
+                let history = if *group && former.is_some() { GROUP_HISTORY } else { 0 };
+                self.errands.push(Errand::Join(room_id.clone(), history));
+            }
+        }
+        for room in former.iter().flat_map(|it| it.keys()).filter(|room| was_followed(room)) {
+            let is_followed = self.account.room(room).is_some_and(|it| it.followed);
+            if !is_followed && self.room() != Some(room) {
+                self.forget(room);
+                self.errands.push(Errand::Leave(room.clone()));
+            }
+        }
+    }
+
+    /// `* your rooms: dev (3 new, 1 mention), plans`. Empty if the open room is the only one.
+    fn rooms_line(&self, rooms: &[ListedRoom]) -> String {
+        let others = rooms.iter().filter(|room| self.room() != Some(&room.room_id));
+        let told = others.filter(|room| room.unread > 0 || partners(&room.room_id).is_none());
+        let told = told.map(|room| {
+            let new = room.unread.saturating_add(replies(room));
+            let new = (new > 0 && room.notify != Notify::Nothing).then(|| format!("{new} new"));
+            let mentions = (room.mentions > 0).then(|| counted(room.mentions, "mention"));
+            let counts = new.into_iter().chain(mentions).collect::<Vec<_>>().join(", ");
+            let title = self.title(&room.room_id);
+            if counts.is_empty() { title } else { format!("{title} ({counts})") }
+        });
+        let told = told.collect::<Vec<_>>().join(", ");
+        if told.is_empty() { told } else { self.remark(&format!("your other rooms: {told}")) }
+    }
+
+    fn rooms_table(&self, rooms: &[ListedRoom]) -> String {
+        let rows = rooms.iter().map(|room| {
+            let [unread, mentions, replies] =
+                [room.unread, room.mentions, replies(room)].map(|count| count.to_string());
+            let notes = [
+                (room.private && !room.group, "private "),
+                (room.notify == Notify::Nothing, "muted"),
+            ];
+            let notes = notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note);
+            [self.title(&room.room_id), unread, mentions, replies, notes.collect()]
+        });
+        let titles = ["YOURS", "UNREAD", "MENTIONS", "REPLIES", ""].map(String::from);
+        columns(&[titles].into_iter().chain(rows).collect::<Vec<_>>())
+    }
+
+    /// Handles a page of the inbox. Unless the user has asked for it, shows only what is new and not on the screen.
+    pub(super) fn on_inbox(
+        &mut self,
+        asked: InboxRequest,
+        page: Result<InboxPage, String>,
+    ) -> String {
+        let is_wanted = asked.before.is_some() || std::mem::take(&mut self.account.shows_inbox);
+        let page = match page {
+            Ok(page) => page,
+            Err(reason) if is_wanted => return self.remark(&reason),
+            Err(_) => return String::new(),
+        };
+        let seen = self.account.inbox_seen;
+        self.account.inbox_seen = seen.max(Some(page.items.first().map_or(0, |item| item.index)));
+        let mut text = String::new();
+        for item in page.items.iter().rev() {
+            let is_shown = self.shown.find(|it| it.index == item.index).is_some();
+            // At the start, the counts stand for the earlier mentions.
+            let is_new = seen.map_or(item.reason == Reason::Invitation, |seen| item.index > seen);
+            if is_wanted || is_new && !item.is_read && !is_shown {
+                text += &self.inbox_line(item, is_wanted);
+            }
+        }
+        if is_wanted {
+            self.account.inbox_next = page.next;
+            text += &self.remark(match (page.items.len(), page.next) {
+                (_, Some(_)) => "/mentions more shows older ones",
+                (0, None) => "you have no mentions, replies or invitations",
+                (_, None) => "there are no older ones",
+            });
+        }
+        text
+    }
+
+    fn inbox_line(&mut self, item: &InboxItem, is_history: bool) -> String {
+        let InboxItem { room_id: room, by, .. } = item;
+        let title = self.title(room);
+        if let Some(chat) = &item.message {
+            let unread = if is_history && !item.is_read { " (unread)" } else { "" };
+            return self.line(&format!("* in {title}{unread}: "), &self.delivery(chat, is_history));
+        }
+        if !item.is_read {
+            self.account.invitations.insert(room.clone(), item.ms);
+        }
+        let by = if by.is_empty() { "an operator".into() } else { self.people.called(by) };
+        format!("* {by} invited you to {title}: {} opens it\n", self.way_to(room))
+    }
+
+    /// The other members of `room`, if it is a conversation or a group.
+    pub(super) fn others_in<'a>(&'a self, room: &'a str) -> Option<Vec<&'a str>> {
+        let group = self.account.room(room).filter(|room| room.group);
+        let members = group.map(|group| group.invited.iter().map(String::as_str));
+        let others = members.map(|members| members.filter(|it| *it != self.username).collect());
+        others.or_else(|| partner(room, &self.username).map(|other| vec![other]))
+    }
+
+    /// The command that opens `room`, safe to print.
+    pub(super) fn way_to(&self, room: &str) -> String {
+        plain(&match self.others_in(room).as_deref() {
+            Some([other]) if partners(room).is_some() => format!("/msg {other}"),
+            Some(others @ [_, _, ..]) => format!("/group {}", others.join(" ")),
+            _ => format!("/join {room}"),
+        })
+    }
+
+    /// If `room` was joined in the background: how many of its messages to load, instead of those that have arrived since.
+    pub(in crate::cli) fn take_background(&mut self, room: &str) -> Option<u32> {
+        self.account.background.take(room)?;
+        let arrived = self.unread.remove(room).map_or(0, |unread| unread.len() as u64);
+        let listed = self.account.room(room).map_or(0, |it| it.unread.saturating_add(replies(it)));
+        Some(listed.saturating_add(arrived).min(UNREAD_MAX as u64) as u32)
+    }
+
+    /// `/rooms`: shows the account's rooms, once they are listed again.
+    pub(in crate::cli) fn show_rooms(&mut self) {
+        self.send_markers();
+        (self.account.listing.is_stale, self.account.listing.is_wanted) = (true, true);
+    }
+
+    /// `/mentions`: shows the newest page of the inbox, or an older one.
+    pub(in crate::cli) fn show_inbox(&mut self, is_older: bool) -> Result<(), String> {
+        let before = self.account.inbox_next.take().filter(|_| is_older);
+        if is_older && before.is_none() {
+            return Err("there are no older ones; /mentions shows the newest".into());
+        }
+        self.account.shows_inbox = !is_older;
+        self.ask(Message::team(TeamType::Inbox, "").with_content(&InboxRequest { before }));
+        Ok(())
+    }
+
+    /// `/mute` and `/unmute`.
+    pub(in crate::cli) fn mute(&mut self, room: &str, mutes: bool) {
+        let usual = if self.others_in(room).is_some() { Notify::All } else { Notify::Mentions };
+        let notify = Some(if mutes { Notify::Nothing } else { usual });
+        self.ask(follow(room, Follow { notify, remove: false }));
+    }
+
+    /// `/leave`: takes `room` off the account's list. Conversations and groups stay on it, and their messages still arrive.
+    pub(in crate::cli) fn leave(&mut self, room: &str) {
+        self.send_markers();
+        self.forget(room);
+        if self.account.room(room).is_some_and(|room| room.group) {
+            self.account.background.insert(room.into());
+            return;
+        }
+        if let Some(rooms) = self.account.rooms.as_mut().filter(|_| partners(room).is_none()) {
+            rooms.remove(room);
+            self.ask(follow(room, Follow { notify: None, remove: true }));
+        }
+        self.errands.push(Errand::Leave(room.into()));
+    }
+}

@@ -1,0 +1,121 @@
+//! The users that the terminal client knows, and what they are called.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::listing::{Listing, Progress};
+use super::{NAMES_MAX, Window};
+use crate::cli::render::{columns, plain};
+use crate::domain::content::{People, PeopleRequest, Person};
+use crate::domain::{Message, TeamType};
+
+/// The most names in one request.
+const ASKED_MAX: usize = 200;
+
+/// The users who have appeared, and the accounts.
+#[derive(Debug, Default)]
+pub(super) struct Directory {
+    met: BTreeSet<String>,
+    /// The display name of each account; empty if it has none.
+    accounts: BTreeMap<String, String>,
+    /// For each display name in small letters: how many accounts have it.
+    bearers: BTreeMap<String, usize>,
+    pub(super) listing: Listing<Person>,
+    /// For a guest, who may not list the accounts: the names that are still to be asked for.
+    unasked: Option<Vec<String>>,
+    /// Whether a server has answered, so that the cluster has the features for teams.
+    pub(super) is_answered: bool,
+}
+
+impl Directory {
+    pub(super) fn meet(&mut self, name: &str) {
+        if self.met.len() < NAMES_MAX && self.met.insert(name.into()) {
+            self.unasked.iter_mut().for_each(|unasked| unasked.push(name.into()));
+        }
+    }
+
+    /// All known user names.
+    pub(super) fn names(&self) -> BTreeSet<&String> {
+        self.met.iter().chain(self.accounts.keys()).collect()
+    }
+
+    /// What `user` is called, safe to print: the display name, with the user name wherever it could be taken for another user.
+    pub(super) fn called(&self, user: &str) -> String {
+        let Some(display) = self.accounts.get(user).filter(|it| !it.is_empty()) else {
+            return plain(user);
+        };
+        let small = display.to_lowercase();
+        let is_user = self.met.contains(&small) || self.accounts.contains_key(&small);
+        let is_shared = self.bearers.get(&small) > Some(&1) || is_user && small != user;
+        if is_shared || display.contains(['(', ':']) {
+            return plain(&format!("{display} ({user})"));
+        }
+        plain(display)
+    }
+
+    fn learn(&mut self, people: Vec<Person>) {
+        self.accounts.extend(people.into_iter().map(|it| (it.name, it.display_name)));
+        self.bearers.clear();
+        for display in self.accounts.values() {
+            *self.bearers.entry(display.to_lowercase()).or_default() += 1;
+        }
+    }
+
+    /// The requests that are due.
+    pub(super) fn requests(&mut self) -> Vec<Message> {
+        let unasked = self.unasked.as_mut().map(std::mem::take).unwrap_or_default();
+        let named = unasked.chunks(ASKED_MAX).map(|names| request(Some(names.into()), None));
+        named.chain(self.listing.begins().then(|| request(None, None))).collect()
+    }
+}
+
+fn request(names: Option<Vec<String>>, after: Option<String>) -> Message {
+    Message::team(TeamType::People, "").with_content(&PeopleRequest { names, after })
+}
+
+impl Window {
+    /// Handles the answer to `asked`. The error is the reason of a refusal.
+    pub(super) fn on_people(
+        &mut self,
+        asked: PeopleRequest,
+        page: Result<People, String>,
+    ) -> String {
+        let people = &mut self.people;
+        people.is_answered |= page.is_ok();
+        match page {
+            Ok(page) if asked.names.is_some() => people.learn(page.people),
+            Ok(page) => match people.listing.add(page.people, page.next) {
+                Progress::After(after) => self.ask(request(None, Some(after))),
+                Progress::Complete(all) => {
+                    let text = if people.listing.shows() { table(&all) } else { String::new() };
+                    people.accounts.clear();
+                    people.learn(all);
+                    return text;
+                }
+            },
+            Err(_) if asked.names.is_some() => {}
+            Err(reason) => {
+                people.listing.refused();
+                people.unasked = Some(people.met.iter().chain([&self.username]).cloned().collect());
+                if people.listing.shows() {
+                    return self.remark(&reason);
+                }
+            }
+        }
+        String::new()
+    }
+
+    /// `/people`: shows the accounts, once they are listed again.
+    pub(in crate::cli) fn show_people(&mut self) {
+        (self.people.listing.is_stale, self.people.listing.is_wanted) = (true, true);
+    }
+}
+
+fn table(people: &[Person]) -> String {
+    let rows = people.iter().filter(|person| !person.disabled).map(|person| {
+        let role = person.role.map(|role| role.to_string()).unwrap_or_default();
+        let online = if person.online { "online" } else { "" };
+        [person.name.clone(), person.display_name.clone(), role, online.into()]
+    });
+    let titles = ["USER", "NAME", "ROLE", ""].map(String::from);
+    columns(&[titles].into_iter().chain(rows).collect::<Vec<_>>())
+}

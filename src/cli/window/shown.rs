@@ -1,0 +1,102 @@
+//! The last messages on the screen. Each has a short number, by which commands name it.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use crate::cli::render::plain;
+use crate::domain::content::Update;
+use crate::domain::formatting::unformatted;
+use crate::domain::{ChatText, Index};
+
+/// How many messages keep their numbers, and how many their details.
+const SHOWN_MAX: usize = 2000;
+/// The most characters of a quoted text.
+const QUOTED_CHARS_MAX: usize = 50;
+
+/// A message with a number.
+#[derive(Clone, Debug, Default)]
+pub(in crate::cli) struct Numbered {
+    pub(in crate::cli) number: u64,
+    pub(in crate::cli) index: Index,
+    pub(in crate::cli) room: String,
+    pub(in crate::cli) message_id: String,
+    pub(super) sender: String,
+    /// Its words: all of the user's own, and else their beginning. Empty if they are unknown.
+    pub(in crate::cli) words: String,
+}
+
+impl Numbered {
+    /// The beginning of its words on one line, after a colon, safe to print.
+    pub(super) fn quoted(&self) -> String {
+        let words = unformatted(&self.words).split_whitespace().collect::<Vec<_>>().join(" ");
+        let start: String = words.chars().take(QUOTED_CHARS_MAX).collect();
+        let dots = if start.len() < words.len() { "…" } else { "" };
+        if start.is_empty() { start } else { format!(": {}{dots}", plain(&start)) }
+    }
+}
+
+/// What is shown below a message.
+#[derive(Debug, Default)]
+pub(super) struct Details {
+    /// The root of its thread, if it is a reply.
+    pub(super) thread: Option<Index>,
+    /// Such as `🎉 2 · 3 replies · edited`, safe to print.
+    pub(super) summary: String,
+}
+
+/// The numbered messages, and the details of messages.
+#[derive(Debug, Default)]
+pub(super) struct Shown {
+    /// By their numbers.
+    messages: VecDeque<Numbered>,
+    last_number: u64,
+    details: BTreeMap<Index, Details>,
+}
+
+impl Shown {
+    /// Gives `message` a number, unless it has one. `content` is that of its CHAT, if it is known.
+    pub(super) fn note(&mut self, message: Numbered, content: Option<&str>, reader: &str) -> u64 {
+        let at = self.messages.iter().rposition(|known| known.index == message.index);
+        let at = at.unwrap_or_else(|| {
+            if self.messages.len() >= SHOWN_MAX {
+                self.messages.pop_front();
+            }
+            self.last_number += 1;
+            self.messages.push_back(Numbered { number: self.last_number, ..message });
+            self.messages.len() - 1
+        });
+        let known = &mut self.messages[at];
+        if let Some(words) = content.map(|content| ChatText::parse(content).text) {
+            let kept = if known.sender == reader { usize::MAX } else { 4 * QUOTED_CHARS_MAX };
+            known.words = words.chars().take(kept).collect();
+        }
+        known.number
+    }
+
+    /// Forgets a deleted message.
+    pub(super) fn remove(&mut self, room: &str, sender: &str, message_id: &str) {
+        let key = (message_id, room, sender);
+        self.messages.retain(|it| (&*it.message_id, &*it.room, &*it.sender) != key);
+    }
+
+    /// The newest message that is `wanted`.
+    pub(super) fn find(&self, wanted: impl Fn(&Numbered) -> bool) -> Option<&Numbered> {
+        self.messages.iter().filter(|message| wanted(message)).max_by_key(|message| message.index)
+    }
+
+    pub(super) fn details(&self, index: Index) -> Option<&Details> {
+        self.details.get(&index)
+    }
+
+    /// Replaces the details of the message at `index`.
+    pub(super) fn update(&mut self, index: Index, update: &Update) {
+        let reactions = update.reactions.iter().map(|it| format!("{} {}", it.emoji, it.by.len()));
+        let noun = if update.replies == 1 { "reply" } else { "replies" };
+        let replies = (update.replies > 0).then(|| format!("{} {noun}", update.replies));
+        let parts = reactions.chain(replies).chain(update.edited_ms.map(|_| "edited".into()));
+        let summary = plain(&parts.collect::<Vec<_>>().join(" · "));
+        if self.details.len() >= SHOWN_MAX {
+            self.details.pop_first();
+        }
+        self.details.insert(index, Details { thread: update.thread, summary });
+    }
+}
