@@ -27,6 +27,7 @@ use std::time::{Duration, Instant};
 use crate::network::outgoing::is_timeout;
 use crate::network::{Batch, TCPConnection};
 
+mod account;
 mod capabilities;
 mod client;
 #[cfg(any(test, fuzzing))]
@@ -36,12 +37,14 @@ mod info;
 mod line;
 mod messages;
 mod modes;
+mod quotes;
 mod registration;
 mod render;
 mod reply;
 mod rooms;
 mod session;
 mod split;
+mod team;
 mod users;
 
 use capabilities::Capabilities;

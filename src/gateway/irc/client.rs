@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use super::capabilities::Capabilities;
 use super::render::Names;
 use super::reply::Reply;
-use crate::domain::content::ErrorContent;
+use crate::domain::content::{Cause, ErrorContent, Update};
 use crate::domain::{Message, MessageType};
 use crate::error::RequestError;
 use crate::network::frames::Blocks;
@@ -56,6 +56,7 @@ impl Rendered {
             || Arc::new(Message::decode(message).ok()),
             |known| Arc::clone(&known.decoded),
         );
+        decoded.iter().for_each(|msg| names.quotes.note(msg));
         let lines = decoded.iter().flat_map(|msg| names.lines(msg, capabilities));
         let lines: Arc<[_]> = lines.map(|line| line.to_line()).collect();
         all.push_front(Converted {
@@ -95,6 +96,8 @@ struct State {
     user: Option<String>,
     /// The id of the request whose answer the session waits for, and the notices that came for it.
     asked: Option<(String, Vec<Message>)>,
+    /// Which UPDATEs belong to that request. They have the id of their message, not of the request.
+    takes: Option<Updates>,
     answer: Option<Answer>,
     /// The CHATs whose answers the session does not wait for, oldest first.
     said: VecDeque<Said>,
@@ -102,6 +105,29 @@ struct State {
     quit: Option<Arc<[Vec<u8>]>>,
     /// The lines that wait for the end of a JOIN.
     held: Option<Vec<Vec<u8>>>,
+}
+
+/// The UPDATEs that are notices of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Updates {
+    /// The details of the messages in its answer.
+    Details,
+    /// The user's reactions.
+    OwnReactions,
+}
+
+impl State {
+    /// Keeps `update` if it belongs to the request that is waiting. Returns whether it does.
+    fn take_update(&mut self, update: Message) -> bool {
+        let is_own = match update.content.parse::<Update>().unwrap_or_default().cause {
+            Some(Cause::React { by, .. } | Cause::Unreact { by, .. }) => {
+                self.takes == Some(Updates::OwnReactions) && self.user == Some(by)
+            }
+            cause => self.takes == Some(Updates::Details) && cause.is_none(),
+        };
+        let notices = self.asked.as_mut().filter(|_| is_own);
+        notices.map(|(_, notices)| notices.push(update)).is_some()
+    }
 }
 
 /// A CHAT without an answer to the client.
@@ -137,6 +163,11 @@ impl Client {
         (state.asked, state.answer) = (Some((id.into(), Vec::new())), None);
     }
 
+    /// Call before a request is sent whose notices include `updates`.
+    pub(super) fn expect_updates(&self, updates: Updates) {
+        self.state.lock().takes = Some(updates);
+    }
+
     /// The answer to the request, once it is there.
     pub(super) fn take_answer(&self) -> Option<Answer> {
         self.state.lock().answer.take()
@@ -167,11 +198,19 @@ impl Client {
 
     /// Passes the lines for `message` to `send`, or to the session that waits for it. Returns whether it may wait for it.
     fn tell(&self, state: &mut State, message: &[u8], send: &mut dyn FnMut(&[u8])) -> bool {
-        if message.starts_with(self.own.as_bytes())
-            && let Ok(msg) = Message::decode(message)
-            && self.take_own(state, msg, send)
-        {
-            return true;
+        let is_update = has_type(message, b"UPDATE\"");
+        let may_be_own = if is_update {
+            state.takes.is_some()
+        } else {
+            message.starts_with(self.own.as_bytes())
+        };
+        if may_be_own && let Ok(msg) = Message::decode(message) {
+            self.names.quotes.note(&msg);
+            let is_own =
+                if is_update { state.take_update(msg) } else { self.take_own(state, msg, send) };
+            if is_own {
+                return true;
+            }
         }
         // The client cannot answer a HEARTBEAT while a request of it waits, and need not.
         let is_busy = state.asked.is_some() && message.starts_with(b"{\"type\":\"HEARTBEAT\"");
@@ -213,7 +252,7 @@ impl Client {
                 return true;
             }
             let notices = mem::take(notices);
-            state.asked = None;
+            (state.asked, state.takes) = (None, None);
             state.answer = Some(match error_of(&msg) {
                 Some(error) => Err(error),
                 None => Ok((msg, notices)),
@@ -251,7 +290,7 @@ impl Translator for Client {
     fn translate_all(&self, blocks: &mut Blocks, send: &mut dyn FnMut(Translated)) -> bool {
         let mut state = self.state.lock();
         let is_own = |message: &[u8]| message.starts_with(self.own.as_bytes());
-        if state.user.is_none() || state.held.is_some() {
+        if state.user.is_none() || state.held.is_some() || state.takes.is_some() {
             let mut is_awaited = false;
             for message in blocks.bodies() {
                 is_awaited |=
@@ -274,6 +313,7 @@ impl Translator for Client {
                     .concat();
             }
             let msg = Message::decode(message).ok();
+            msg.iter().for_each(|msg| self.names.quotes.note(msg));
             let lines = msg.iter().flat_map(|msg| self.names.lines(msg, capabilities));
             lines.fold(Vec::new(), |mut bytes, line| {
                 line.write_to(&mut bytes);
@@ -307,10 +347,14 @@ impl Translator for Client {
 
 /// Whether `message` is a CHAT or a DELETE.
 fn is_said(message: &[u8]) -> bool {
+    has_type(message, b"CHAT\"") || has_type(message, b"DELETE\"")
+}
+
+/// Whether the type of `message` begins with `name`.
+fn has_type(message: &[u8], name: &[u8]) -> bool {
     const KEY: &[u8] = b"\"type\":\"";
     let at = message.windows(KEY.len()).position(|bytes| bytes == KEY);
-    let message_type = at.map_or(&[][..], |at| &message[at + KEY.len()..]);
-    message_type.starts_with(b"CHAT\"") || message_type.starts_with(b"DELETE\"")
+    at.is_some_and(|at| message[at + KEY.len()..].starts_with(name))
 }
 
 fn error_of(msg: &Message) -> Option<ErrorContent> {

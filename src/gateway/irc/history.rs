@@ -7,6 +7,7 @@ pub(super) use missed::Missed;
 use std::borrow::Cow;
 
 use super::Line;
+use super::client::Updates;
 use super::registration::word;
 use super::reply::{Reply, parse_time, time_text};
 use super::session::{Halt, Session, content_of};
@@ -178,7 +179,7 @@ impl Session<'_> {
             Place::Message(index) => asked.before = Some(index),
             Place::Time(ms) => {
                 let first = HistoryRequest { since: ms, ..HistoryRequest::default() };
-                let page = self.history_page(&room_id, &first)?;
+                let (page, _) = self.history_page(&room_id, &first)?;
                 asked.before = page.messages.first().and_then(|msg| msg.seq);
             }
         }
@@ -194,14 +195,18 @@ impl Session<'_> {
                 );
                 break;
             }
-            let page = self.history_page(&room_id, &asked)?;
-            let lines = |msg| {
+            let (page, details) = self.history_page(&room_id, &asked)?;
+            let lines = |msg: &Message| {
                 if range.is_missed {
                     self.missed_lines(msg)
                 } else {
                     let has_events = self.capabilities.has("draft/event-playback");
                     let told = if has_events { Cow::Borrowed(msg) } else { without_events(msg) };
-                    self.names.lines(&told, self.capabilities)
+                    let mut lines = self.names.lines(&told, self.capabilities);
+                    if let Some(details) = details.iter().rfind(|it| it.seq == msg.seq) {
+                        lines.extend(self.names.reactions(details, self.capabilities));
+                    }
+                    lines
                 }
             };
             let rendered: Vec<Lines> = page.messages.iter().map(lines).collect();
@@ -216,14 +221,16 @@ impl Session<'_> {
         Ok(messages)
     }
 
+    /// A page of messages, and the UPDATEs with their details.
     fn history_page(
         &mut self,
         room_id: &str,
         asked: &HistoryRequest,
-    ) -> Result<HistoryPage, Fault> {
+    ) -> Result<(HistoryPage, Vec<Message>), Fault> {
+        self.client.expect_updates(Updates::Details);
         let answer = self.request(MessageType::History, room_id, asked)?;
-        let (answer, _) = answer.map_err(|error| Fault::Target(error.reason))?;
-        Ok(answer.content.parse().unwrap_or_default())
+        let (answer, details) = answer.map_err(|error| Fault::Target(error.reason))?;
+        Ok((answer.content.parse().unwrap_or_default(), details))
     }
 
     /// The client's rooms and conversations.
@@ -240,7 +247,7 @@ impl Session<'_> {
         }
     }
 
-    fn room_or_fail(&mut self, command: &str, target: &str) -> Result<String, Halt> {
+    pub(super) fn room_or_fail(&mut self, command: &str, target: &str) -> Result<String, Halt> {
         self.room_of(target).ok_or_else(|| self.fail(command, "INVALID_TARGET", target, NO_TARGET))
     }
 
@@ -327,7 +334,7 @@ impl Session<'_> {
         };
         let room_id = self.room_or_fail("REDACT", target)?;
         let page = self.history_page(&room_id, &asked);
-        let found = page.map_err(|fault| self.fail_for("REDACT", target, fault))?.messages.pop();
+        let found = page.map_err(|fault| self.fail_for("REDACT", target, fault))?.0.messages.pop();
         let Some(found) = found.filter(|msg| msg.seq == Some(index)) else {
             return Err(self.fail("REDACT", "UNKNOWN_MSGID", &about, "There is no such message"));
         };

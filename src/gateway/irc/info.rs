@@ -9,6 +9,8 @@ use super::session::Session;
 const HELP: &[(&str, &str)] = &[
     ("AWAY", "AWAY <text>: tells others that you are away. Without a text: that you are back"),
     ("CHATHISTORY", "CHATHISTORY LATEST <target> * <count>: shows earlier messages"),
+    ("CREATE", "CREATE <channel> <nicks>: makes a private channel. Without a channel: a group"),
+    ("EDIT", "EDIT <target> * <text>: replaces your last message, or in place of * a msgid"),
     ("INVITE", "INVITE <nick> <channel>: invites a user"),
     ("JOIN", "JOIN <channel>: enters a channel, and creates it if it does not exist"),
     ("KICK", "KICK <channel> <nick> <reason>: removes a user from a channel that you moderate"),

@@ -50,11 +50,11 @@ impl Session<'_> {
         }
     }
 
-    /// PRIVMSG and NOTICE with a label, to a user, or to several targets.
+    /// TAGMSG; and PRIVMSG and NOTICE with a label, to a user, or to several targets.
     pub(super) fn say(&mut self, line: &Line) -> Result<(), Halt> {
         let is_notice = line.command != "PRIVMSG";
         let text = chat_text(line, line.param(1));
-        if line.params.is_empty() || text.is_empty() {
+        if line.params.is_empty() || text.is_empty() && line.command != "TAGMSG" {
             return match line.params.len() {
                 _ if is_notice => Ok(()),
                 0 => Err(self.refuse("411", ":No recipient given")),
@@ -69,6 +69,9 @@ impl Session<'_> {
                 }
                 continue;
             };
+            if self.pass_tags(line, &room_id)? || text.is_empty() {
+                continue;
+            }
             let mut chat = Message::new(MessageType::Chat, "").in_room(room_id);
             chat.content = (&*text).into();
             match self.ask(chat)? {

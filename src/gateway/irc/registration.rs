@@ -11,16 +11,18 @@
 
 use data_encoding::BASE64;
 
+use super::account::Account;
 use super::history::{MESSAGES_MAX, Missed};
 use super::modes::{CHANNEL_MODES, MODES_MAX};
 use super::render::Names;
 use super::session::{Halt, Session};
+use super::team::NOTICES;
 use super::users::MONITORED_MAX;
 use super::{Line, VERSION};
 use crate::domain::content::{ClientJoin, ErrorContent, Profile, Rename, Welcome};
 use crate::domain::formatting::unformatted;
-use crate::domain::ids::Name;
-use crate::domain::{Message, MessageType};
+use crate::domain::ids::{Name, partner};
+use crate::domain::{Message, MessageType, TeamType};
 
 /// The length of a full line of AUTHENTICATE. Another one follows it.
 const SASL_LINE_BYTES: usize = 400;
@@ -223,12 +225,16 @@ impl Session<'_> {
     ) -> Result<Result<bool, ErrorContent>, Halt> {
         self.link.open();
         let profile = Some(self.profile(user));
-        let join = ClientJoin { password, profile, ..ClientJoin::default() };
+        let mut join = serde_json::json!(ClientJoin { password, profile, ..ClientJoin::default() });
+        join["accepts"] = NOTICES.map(TeamType::as_str).as_slice().into();
         let request = Message::new(MessageType::ClientJoin, user).with_content(&join);
         Ok(self.ask(request)?.map(|(answer, _)| {
             let told = answer.content.parse::<Welcome>().ok();
-            self.missed = told.as_ref().and_then(|told| told.missed_since).map(Missed::new);
-            told.is_some_and(|told| told.authenticated)
+            let missed_since = told.as_ref().and_then(|told| told.missed_since);
+            let is_authenticated = told.is_some_and(|told| told.authenticated);
+            self.missed = missed_since.map(Missed::new);
+            self.account = (is_authenticated && self.has_log()).then(|| Account::new(missed_since));
+            is_authenticated
         }))
     }
 
@@ -294,7 +300,8 @@ impl Session<'_> {
     fn welcome(&mut self, nick: String) -> Result<(), Halt> {
         self.registration = None;
         self.nick = nick;
-        let Names { server, network } = self.names;
+        let Names { server, network, .. } = self.names;
+        let denied = if self.has_log() { "" } else { " CLIENTTAGDENY=typing" };
         self.reply("001", format_args!(":Welcome to {network}, {}", self.names.source(&self.nick)));
         self.reply("002", format_args!(":Your host is {server}, running {VERSION}"));
         self.reply("003", ":This server keeps your messages when a machine dies");
@@ -302,10 +309,10 @@ impl Session<'_> {
         let mut supported = vec![
             format!("CASEMAPPING=ascii BOT=B CHANTYPES=# PREFIX=(ov)@+ MODES={MODES_MAX} UTF8ONLY"),
             format!("NICKLEN=32 CHANNELLEN=33 NAMELEN={}", Profile::TEXT_BYTES_MAX),
-            format!("{TARGETS} CLIENTTAGDENY=typing MONITOR={MONITORED_MAX} WHOX ELIST=MNU"),
+            format!("{TARGETS}{denied} MONITOR={MONITORED_MAX} WHOX ELIST=MNU"),
             format!("CHANMODES={CHANNEL_MODES} NETWORK={network}"),
         ];
-        if self.offered.has("draft/chathistory") {
+        if self.has_log() {
             // These need a replicated log, too.
             let lengths = "TOPICLEN=390 KICKLEN=390 AWAYLEN=390";
             supported.push(format!("CHATHISTORY={MESSAGES_MAX} EXCEPTS INVEX {lengths}"));
@@ -316,8 +323,15 @@ impl Session<'_> {
         self.motd();
         self.add_missed_conversations()?;
         // What is said from now on may come before this answer, so this is last.
-        self.client.set_user(&self.nick);
+        self.receive_as(&self.nick);
         Ok(())
+    }
+
+    /// From now on the client is told about others, and gets the private messages of `nick`.
+    fn receive_as(&self, nick: &str) {
+        let user = nick.to_ascii_lowercase();
+        self.names.quotes.forget(|room| partner(room, &user).is_some());
+        self.client.set_user(nick);
     }
 
     pub(super) fn motd(&mut self) {
@@ -338,7 +352,7 @@ impl Session<'_> {
         }
         self.add(format_args!(":{} NICK {nick}", self.names.source(&self.nick)));
         self.nick = nick.into();
-        self.client.set_user(nick);
+        self.receive_as(nick);
         Ok(())
     }
 }

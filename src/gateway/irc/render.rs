@@ -1,8 +1,13 @@
 //! What a message of the server is in IRC, for every client with the same capabilities.
 
+mod team;
+
+use std::sync::Arc;
+
 use super::capabilities::Capabilities;
 use super::line::{Line, REST_BYTES_MAX};
 use super::modes::change_text;
+use super::quotes::Quotes;
 use super::reply::{Reply, time_text};
 use super::split::split;
 use crate::domain::content::{
@@ -19,12 +24,15 @@ pub(super) struct Names {
     pub(super) server: String,
     /// The cluster. It takes the place of the host names of users, which nobody has to know.
     pub(super) network: String,
+    /// How lines name earlier messages. All clients of the server share them.
+    pub(super) quotes: Arc<Quotes>,
 }
 
 impl Names {
     /// The names of the server `server` in the cluster `network`.
     pub(super) fn new(server: &str, network: &str) -> Self {
-        let mut names = Self { server: String::new(), network: network.into() };
+        let mut names =
+            Self { server: String::new(), network: network.into(), quotes: Arc::default() };
         names.server = names.server_of(server);
         names
     }
@@ -51,8 +59,13 @@ impl Names {
 
     /// The lines about `msg`. None if the client is not told.
     pub(super) fn lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
+        if let Some(team_type) = msg.team_type() {
+            return self.team(team_type, msg, capabilities);
+        }
         if msg.message_type == MessageType::Chat {
-            return self.chat(msg, capabilities);
+            let mut lines = self.chat(msg, capabilities, true);
+            lines.splice(..0, self.context(msg, capabilities));
+            return lines;
         }
         let text = self.change(msg, capabilities).or_else(|| self.notice(msg, capabilities));
         let is_named = msg.message_type == MessageType::Topic;
@@ -136,8 +149,8 @@ impl Names {
         })
     }
 
-    /// A CHAT: as many lines as its text needs.
-    fn chat(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
+    /// A CHAT: as many lines as its text needs. Only a stored one `is_named`.
+    fn chat(&self, msg: &Message, capabilities: Capabilities, is_named: bool) -> Vec<Reply> {
         let (source, target) = (self.source(&msg.sender_id), channel(msg));
         let said = ChatText::parse(msg.content.text());
         let has_tags = capabilities.has("message-tags");
@@ -164,7 +177,7 @@ impl Names {
         let mut lines = lines.into_iter();
         let first = lines.next().map(|line| {
             let tags = said.client_tags().filter(|_| has_tags);
-            let line = tagged(line, msg, capabilities, true);
+            let line = tagged(line, msg, capabilities, is_named);
             tags.fold(line, |line, (name, value)| line.tagged(name, value))
         });
         first.into_iter().chain(lines.map(|line| tagged(line, msg, capabilities, false))).collect()

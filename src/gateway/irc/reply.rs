@@ -5,6 +5,7 @@ use std::fmt::{Display, Write};
 use jiff::Timestamp;
 
 use super::line::REST_BYTES_MAX;
+use crate::domain::formatting::is_code;
 
 /// A line for a client, with its tags apart: an answer may get one more.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -15,10 +16,10 @@ pub(super) struct Reply {
 }
 
 impl Reply {
-    /// A line without tags. Characters that would end it are removed, and so is an end that does not fit, such as that of a long topic.
+    /// A line without tags. Characters that would end it or control a terminal are removed, and so is an end that does not fit, such as that of a long topic.
     pub(super) fn new(text: impl Display) -> Self {
         let mut text = text.to_string();
-        remove_line_ends(&mut text);
+        remove_controls(&mut text);
         text.truncate(text.floor_char_boundary(REST_BYTES_MAX));
         Self { tags: String::new(), text }
     }
@@ -29,7 +30,7 @@ impl Reply {
         let separator = if self.tags.is_empty() { "" } else { ";" };
         // Writing to memory cannot fail.
         let _ = write!(self.tags, "{separator}{name}={value}");
-        remove_line_ends(&mut self.tags);
+        remove_controls(&mut self.tags);
         self
     }
 
@@ -76,10 +77,11 @@ pub(super) fn list(start: &str, items: &[impl AsRef<str>], separator: &str) -> V
     lines.iter().map(Reply::new).collect()
 }
 
-/// Removes the characters at which a client would end the line.
-fn remove_line_ends(text: &mut String) {
-    if b"\r\n\0".iter().any(|byte| text.as_bytes().contains(byte)) {
-        text.retain(|c| !matches!(c, '\r' | '\n' | '\0'));
+/// Removes the control characters that mean nothing in IRC. A client would end the line at some, and pass others on to its terminal.
+fn remove_controls(text: &mut String) {
+    // In UTF-8, the controls above ASCII begin with 0xc2. Without an early end, this loop looks at many bytes at once.
+    if text.bytes().fold(false, |has, byte| has | matches!(byte, ..b' ' | 0x7f | 0xc2)) {
+        text.retain(|c| !c.is_control() || is_code(c) || matches!(c, '\u{1}' | '\t'));
     }
 }
 
@@ -100,8 +102,9 @@ mod tests {
 
     #[test]
     fn a_line_ends_only_at_its_end() {
-        let line =
-            Reply::new("PRIVMSG #a :b\r\nQUIT\0").tagged("time", time_text(1)).tagged("a", "1\r\0");
+        let line = Reply::new("PRIVMSG #a :b\r\nQUIT\0\x1b\u{9b}\x07")
+            .tagged("time", time_text(1))
+            .tagged("a", "1\r\0");
         let expected = "@time=1970-01-01T00:00:00.001Z;a=1 PRIVMSG #a :bQUIT\r";
         assert_eq!(line.to_line(), expected.as_bytes());
         assert_eq!(parse_time(&time_text(1_795_236_122_952)), Some(1_795_236_122_952));

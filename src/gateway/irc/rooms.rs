@@ -61,44 +61,59 @@ impl Session<'_> {
     }
 
     pub(super) fn join(&mut self, line: &Line) -> Result<(), Halt> {
-        self.client.hold();
         let mut keys = line.param(1).split(',').filter(|key| !key.is_empty());
         let mut rooms = BTreeSet::new();
-        let mut entrant = Entrant::default();
-        if self.capabilities.has("extended-join")
-            && let Some(user) = self.user(&self.nick.clone())?
-        {
-            entrant = Entrant { logged_in: user.logged_in, real_name: user.profile.real_name };
-        }
+        let entrant = self.entrant()?;
         for channel in line.param(0).split(',') {
             let Some(room_id) = self.room(channel) else { continue };
-            let channel = &*format!("#{room_id}");
             let key = keys.next().map(str::to_string);
-            if !rooms.insert(room_id.clone()) {
-                continue;
-            }
             let join = JoinRoom { history: Some(0), key, ..JoinRoom::default() };
-            let answer = match self.request(MessageType::JoinRoom, &room_id, &join)? {
-                Ok((answer, _)) => answer,
-                Err(error) => {
-                    self.refused(&error, "473", channel);
-                    continue;
-                }
-            };
-            let joined: Joined = answer.content.parse().unwrap_or_default();
-            let notice = Message::new(MessageType::JoinRoom, &*self.nick).in_room(&*room_id);
-            self.add_notices(&[notice.with_content(&entrant)]);
-            if let Some(topic) = &joined.topic {
-                self.add_topic(channel, topic);
+            if rooms.insert(room_id.clone()) && self.enter(&room_id, &join, &entrant)? {
+                self.follow(&room_id, false)?;
             }
-            self.add_names(&room_id)?;
-            if self.capabilities.has("draft/read-marker") {
-                self.add_read_marker(channel, joined.read_until);
-            }
-            self.reply("366", format_args!("{channel} :End of /NAMES list"));
-            self.add_missed(channel, answer.position.as_ref())?;
         }
         Ok(())
+    }
+
+    /// What the client's own JOIN says about its user.
+    pub(super) fn entrant(&mut self) -> Result<Entrant, Halt> {
+        let is_told = self.capabilities.has("extended-join");
+        let user = if is_told { self.named_user(&self.nick.clone())? } else { None };
+        let entrant =
+            user.map(|it| Entrant { logged_in: it.logged_in, real_name: it.profile.real_name });
+        Ok(entrant.unwrap_or_default())
+    }
+
+    /// Joins one room, and adds the answer. False if that was refused.
+    pub(super) fn enter(
+        &mut self,
+        room_id: &Name,
+        join: &JoinRoom,
+        entrant: &Entrant,
+    ) -> Result<bool, Halt> {
+        self.client.hold();
+        self.names.quotes.forget(|room| room == &**room_id);
+        let channel = &*format!("#{room_id}");
+        let answer = match self.request(MessageType::JoinRoom, room_id, join)? {
+            Ok((answer, _)) => answer,
+            Err(error) => {
+                self.refused(&error, "473", channel);
+                return Ok(false);
+            }
+        };
+        let joined: Joined = answer.content.parse().unwrap_or_default();
+        let notice = Message::new(MessageType::JoinRoom, &*self.nick).in_room(&**room_id);
+        self.add_notices(&[notice.with_content(entrant)]);
+        if let Some(topic) = &joined.topic {
+            self.add_topic(channel, topic);
+        }
+        self.add_names(room_id)?;
+        if self.capabilities.has("draft/read-marker") {
+            self.add_read_marker(channel, joined.read_until);
+        }
+        self.reply("366", format_args!("{channel} :End of /NAMES list"));
+        self.add_missed(channel, answer.position.as_ref())?;
+        Ok(true)
     }
 
     pub(super) fn part(&mut self, line: &Line) -> Result<(), Halt> {
@@ -109,7 +124,10 @@ impl Session<'_> {
                 .in_room(&*room_id)
                 .with_content(&leave);
             match self.ask(request.clone())? {
-                Ok(_) => self.add_notices(&[request]),
+                Ok(_) => {
+                    self.add_notices(&[request]);
+                    self.follow(&room_id, true)?;
+                }
                 Err(error) => self.refused(&error, "403", channel),
             }
         }
@@ -195,7 +213,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// INVITE: sends the user a private message with the channel. A private room admits the user from then on.
+    /// INVITE. Unless both users have accounts, it is a private message with the channel. A private room admits the user from then on.
     pub(super) fn invite(&mut self, line: &Line) -> Result<(), Halt> {
         if line.params.is_empty() {
             self.reply("337", ":End of /INVITE list");
@@ -204,6 +222,9 @@ impl Session<'_> {
         let (nick, channel) = (word(line.param(0)), word(line.param(1)));
         let Some(room_id) = self.room(channel) else { return Ok(()) };
         let Some(user) = self.user(nick)? else {
+            if self.invite_account(nick, &room_id)? {
+                return Ok(());
+            }
             return Err(self.refuse("401", format_args!("{nick} :No such nick")));
         };
         let status = self.status_of(&room_id)?.unwrap_or_default();
@@ -226,6 +247,9 @@ impl Session<'_> {
                 self.refused(&error, "482", channel);
                 return Ok(());
             }
+        }
+        if user.logged_in && self.invite_account(nick, &room_id)? {
+            return Ok(());
         }
         let mut chat = Message::new(MessageType::Chat, "").in_room(conversation(&own, &user.name));
         let text = ChatText::new(TextKind::Invite, &format!("#{room_id}")).to_string();

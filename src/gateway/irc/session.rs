@@ -1,6 +1,7 @@
 //! Carries out the commands of one client.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::mem;
 use std::time::{Duration, Instant};
@@ -8,6 +9,7 @@ use std::time::{Duration, Instant};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::account::Account;
 use super::capabilities::Capabilities;
 use super::client::{Answer, Client};
 use super::history::Missed;
@@ -16,7 +18,7 @@ use super::render::Names;
 use super::reply::{Reply, list};
 use super::{LINE_BYTES_MAX, Line, Link, is_too_long};
 use crate::domain::content::{ClientHeartbeat, ErrorContent, Leave};
-use crate::domain::{Message, MessageType};
+use crate::domain::{Message, MessageType, TeamType};
 use crate::error::RequestError;
 use crate::network::Batch;
 
@@ -72,6 +74,10 @@ pub(super) struct Session<'a> {
     pub(super) last_read: Option<(String, u64)>,
     /// What the user has missed while no client was connected.
     pub(super) missed: Option<Missed>,
+    /// `None` for a guest, and in the design `ring`.
+    pub(super) account: Option<Account>,
+    /// The display names that a client with `setname` was told, by user.
+    pub(super) display_names: BTreeMap<String, String>,
     /// Why the session ends.
     reason: String,
 }
@@ -104,6 +110,8 @@ impl<'a> Session<'a> {
             monitored: Vec::new(),
             last_read: None,
             missed: None,
+            account: None,
+            display_names: BTreeMap::new(),
             reason: "Connection closed".into(),
         }
     }
@@ -146,7 +154,7 @@ impl<'a> Session<'a> {
             self.carry_out_latin1(&line)
         };
         self.finish(label);
-        if done == Err(Halt::Refused) { Ok(()) } else { done }
+        if done == Err(Halt::Ended) { done } else { self.catch_up() }
     }
 
     /// A line that is not UTF-8 is refused, so that the user can say it again. But clients send some lines only once, by themselves, and
@@ -164,8 +172,10 @@ impl<'a> Session<'a> {
     fn carry_out(&mut self, line: &Line) -> Result<(), Halt> {
         let missing = |count| line.params.len() < count || line.param(0).is_empty();
         let params_min = match line.command.as_str() {
-            "JOIN" | "PART" | "TOPIC" | "MODE" | "WHOIS" | "USERHOST" | "ISON" | "SETNAME" => 1,
+            "JOIN" | "PART" | "TOPIC" | "MODE" | "WHOIS" | "USERHOST" | "ISON" | "SETNAME"
+            | "CREATE" => 1,
             "KICK" => 2,
+            "EDIT" => 3,
             "INVITE" if !line.params.is_empty() => 2,
             _ => 0,
         };
@@ -175,10 +185,7 @@ impl<'a> Session<'a> {
         }
         match line.command.as_str() {
             "PING" => self.ping(line),
-            "PONG" => {
-                self.pong();
-                Ok(())
-            }
+            "PONG" => self.take_pong(line),
             "QUIT" => self.quit(line),
             "CAP" => self.cap(line),
             "NICK" | "USER" | "PASS" | "AUTHENTICATE" | "WEBIRC" => self.register(line),
@@ -206,6 +213,8 @@ impl<'a> Session<'a> {
             "CHATHISTORY" => self.chat_history(line),
             "MARKREAD" => self.mark_read(line),
             "REDACT" => self.redact(line),
+            "EDIT" => self.edit(line),
+            "CREATE" => self.create(line),
             _ if self.inform(line) => Ok(()),
             command => Err(self.refuse("421", format_args!("{command} :Unknown command"))),
         }
@@ -341,6 +350,12 @@ impl<'a> Session<'a> {
         self.ask(Message::new(message_type, "").in_room(room_id).with_content(content))
     }
 
+    /// Sends `request`, which has no answer. With an id, its refusal does not reach the client.
+    pub(super) fn tell(&mut self, request: Message) {
+        let id = self.next_id();
+        self.pass_on(Message::receive(&request.with_id(id).to_frame()));
+    }
+
     fn pass_on(&self, request: Result<Message, RequestError>) {
         let mut batch = Batch::default();
         batch.push(request);
@@ -397,7 +412,19 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    /// PONG: a sign of life.
+    /// PONG. The PING may have stood for a notice, whose type it names.
+    fn take_pong(&mut self, line: &Line) -> Result<(), Halt> {
+        self.pong();
+        if let Some(account) = &mut self.account {
+            account.is_stale |= line.params.contains(&TeamType::Rooms.as_str());
+        }
+        if line.params.contains(&TeamType::People.as_str()) {
+            self.tell_display_names()?;
+        }
+        Ok(())
+    }
+
+    /// Sends a sign of life.
     fn pong(&mut self) {
         if self.is_registered() {
             self.pass_on(Ok(Message::new(MessageType::Heartbeat, "")));

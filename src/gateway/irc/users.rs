@@ -6,11 +6,11 @@ use super::registration::{name_of, word};
 use super::rooms::prefix_of;
 use super::session::{Halt, Session, content_of};
 use crate::domain::content::{
-    Away, Profile, Status, UserStatus, Users, UsersRequest, matches_mask,
+    Away, Naming, Profile, Status, UserStatus, Users, UsersRequest, matches_mask,
 };
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::Name;
-use crate::domain::{Message, MessageType};
+use crate::domain::{Message, MessageType, TeamType};
 
 /// The most users that a client can monitor.
 pub(super) const MONITORED_MAX: usize = 100;
@@ -67,6 +67,16 @@ impl Session<'_> {
             let most = Profile::TEXT_BYTES_MAX;
             let text = format!("A real name has at most {most} bytes, and no control characters");
             return Err(self.fail("SETNAME", "INVALID_REALNAME", "", &text));
+        }
+        if self.account.is_some() {
+            let naming = Naming { user: None, display_name: changed.real_name.clone() };
+            match self.ask(Message::team(TeamType::Person, "").with_content(&naming))? {
+                Err(error) if error.code == "INVALID_FIELD" => {
+                    return Err(self.fail("SETNAME", "INVALID_REALNAME", "", &error.reason));
+                }
+                // Older servers have only the real name of the connection.
+                _ => drop(self.display_names.remove(&self.nick.to_ascii_lowercase())),
+            }
         }
         self.change_profile(|profile| profile.real_name = changed.real_name)
     }
@@ -155,6 +165,12 @@ impl Session<'_> {
         Ok(self.users(vec![name.to_ascii_lowercase()])?.pop())
     }
 
+    /// [`user`](Self::user), with the display name as the real name.
+    pub(super) fn named_user(&mut self, name: &str) -> Result<Option<UserStatus>, Halt> {
+        let user = self.user(name)?;
+        Ok(self.named(user.into_iter().collect())?.pop())
+    }
+
     /// WHO: the members of a channel, or the users whose names match a mask.
     pub(super) fn who(&mut self, line: &Line) -> Result<(), Halt> {
         let mask = if line.param(0).is_empty() { "*" } else { word(line.param(0)) };
@@ -165,7 +181,8 @@ impl Session<'_> {
             if let Ok(room_id) = room.parse::<Name>() {
                 self.each_status(&room_id, |session, status| {
                     for names in status.members.chunks(100) {
-                        for user in session.users(names.to_vec())? {
+                        let users = session.users(names.to_vec())?;
+                        for user in session.named(users)? {
                             let sign = prefix_of(status, &user.name, gets_both);
                             session.add_who(&user, &format!("#{room_id}"), sign, fields);
                         }
@@ -180,7 +197,7 @@ impl Session<'_> {
             let mut request = UsersRequest { names, ..UsersRequest::default() };
             loop {
                 let page = self.ask_users(&request)?;
-                for user in &page.users {
+                for user in &self.named(page.users)? {
                     if matches_mask(&wanted, &user.name)
                         && !(is_search
                             && user.profile.is_hidden
@@ -248,7 +265,7 @@ impl Session<'_> {
     pub(super) fn whois(&mut self, line: &Line) -> Result<(), Halt> {
         // The first of two parameters is a server.
         let nick = word(line.params.last().copied().unwrap_or_default());
-        if let Some(user) = self.user(nick)? {
+        if let Some(user) = self.named_user(nick)? {
             let (shown, login, real_name) = shown(&user);
             let network = &self.names.network;
             self.reply("311", format!("{shown} {login} {network} * :{real_name}"));

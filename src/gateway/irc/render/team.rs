@@ -1,0 +1,121 @@
+//! Edits, reactions, replies and typing: the form of IRCv3 where the client has one, and else a line that people can read.
+//!
+//! ```text
+//!              with message-tags                                 without
+//!   reaction   @+draft/react=🎉;+draft/reply=12 :bob TAGMSG #a   * bob reacted 🎉 to alice: lunch?
+//!   reply      @+draft/reply=12 :bob PRIVMSG #a :me too          :bob NOTICE #a :[replying to alice: lunch?]   before the reply
+//!   typing     @+typing=active :bob TAGMSG #a
+//!   edit       @+draft/reply=12 :alice NOTICE #a :[edited] tea?  the same, without the tag
+//! ```
+
+use super::{Names, channel, tagged};
+use crate::domain::content::{Cause, Update};
+use crate::domain::{ChatText, Index, Message, MessageType, TeamType, TextKind};
+use crate::gateway::irc::capabilities::Capabilities;
+use crate::gateway::irc::reply::Reply;
+
+/// The most reactions to one message of a history that are told.
+const HISTORY_REACTIONS_MAX: usize = 20;
+
+impl Names {
+    /// The lines about `msg`, which has the type `team_type`.
+    pub(super) fn team(
+        &self,
+        team_type: TeamType,
+        msg: &Message,
+        capabilities: Capabilities,
+    ) -> Vec<Reply> {
+        match team_type {
+            TeamType::Update => self.update(msg, capabilities).unwrap_or_default(),
+            TeamType::Typing if capabilities.has("message-tags") => {
+                let line = format!(":{} TAGMSG {}", self.source(&msg.sender_id), channel(msg));
+                vec![Reply::new(line).tagged("+typing", "active")]
+            }
+            // The thread of the connection waits for a line. The client's PONG makes it ask what has changed.
+            TeamType::Rooms => vec![Reply::new(format_args!("PING :{team_type}"))],
+            TeamType::People if capabilities.has("setname") => {
+                vec![Reply::new(format_args!("PING :{team_type}"))]
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn update(&self, msg: &Message, capabilities: Capabilities) -> Option<Vec<Reply>> {
+        let (index, update) = (msg.seq?, msg.content.parse::<Update>().ok()?);
+        let by = |user: String| Message::new(MessageType::Chat, user).in_room(&msg.room_id);
+        let has_tags = capabilities.has("message-tags");
+        let mut chat;
+        match update.cause? {
+            Cause::Edit => {
+                let text = update.text?;
+                let text =
+                    &format!("[edited] {}", ChatText::parse(&text).text.replace('\u{1}', ""));
+                let said = ChatText {
+                    tags: &format!("+draft/reply={index}"),
+                    kind: TextKind::Notice,
+                    text,
+                };
+                chat = by(msg.sender_id.clone());
+                (chat.content, chat.timestamp) =
+                    (said.to_string().as_str().into(), update.edited_ms);
+            }
+            Cause::React { by: user, emoji } => {
+                chat = self.reaction(by(user), index, (&emoji, true), has_tags);
+            }
+            Cause::Unreact { by: user, emoji } => {
+                chat = self.reaction(by(user), index, (&emoji, false), has_tags);
+            }
+        }
+        Some(self.chat(&chat, capabilities, false))
+    }
+
+    /// `chat` with a content that adds `emoji` to the message at `index`, or removes it.
+    fn reaction(
+        &self,
+        chat: Message,
+        index: Index,
+        (emoji, adds): (&str, bool),
+        as_tags: bool,
+    ) -> Message {
+        let content = if as_tags {
+            let name = if adds { "react" } else { "unreact" };
+            let tags = &format!("+draft/{name}={emoji};+draft/reply={index}");
+            ChatText { tags, ..ChatText::default() }.to_string()
+        } else {
+            let (does, to) = if adds { ("reacted", "to") } else { ("took back", "from") };
+            ChatText::action_of(&format!(
+                "{does} {emoji} {to} {}",
+                self.quotes.of(&chat.room_id, index)
+            ))
+        };
+        Message { content: content.as_str().into(), ..chat }
+    }
+
+    /// The lines about the reactions in `details`, the UPDATE of a message in a history.
+    pub(in crate::gateway::irc) fn reactions(
+        &self,
+        details: &Message,
+        capabilities: Capabilities,
+    ) -> Vec<Reply> {
+        let Update { reactions, .. } = details.content.parse().unwrap_or_default();
+        let as_tags = capabilities.has("message-tags") && capabilities.has("draft/event-playback");
+        let all = reactions.iter().flat_map(|it| it.by.iter().map(|user| (user, &*it.emoji)));
+        let lines = all.take(HISTORY_REACTIONS_MAX).flat_map(|(user, emoji)| {
+            let chat = Message::new(MessageType::Chat, user).in_room(&details.room_id);
+            let chat = Message { timestamp: details.timestamp, ..chat };
+            let chat = self.reaction(chat, details.seq.unwrap_or_default(), (emoji, true), as_tags);
+            self.chat(&chat, capabilities, false)
+        });
+        lines.collect()
+    }
+
+    /// The line that says what `msg` answers, if it is a reply and the client gets no tags.
+    pub(super) fn context(&self, msg: &Message, capabilities: Capabilities) -> Option<Reply> {
+        let said = ChatText::parse(msg.content.text());
+        let index =
+            said.reply_to().filter(|_| !capabilities.has("message-tags") && msg.seq.is_some())?;
+        let (source, quote) = (self.source(&msg.sender_id), self.quotes.of(&msg.room_id, index));
+        let line = format!(":{source} NOTICE {} :[replying to {quote}]", channel(msg));
+        Some(tagged(line, msg, capabilities, false))
+    }
+}
