@@ -3,6 +3,7 @@
 use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::PermissionsExt;
+use std::time::Instant;
 
 use data_encoding::BASE64;
 use roundtable::config::key_file::create_key;
@@ -12,26 +13,26 @@ use super::support::wire::RawClient;
 use super::support::{DEADLINE, run, wait_until};
 
 /// An IRC client that sends lines, and reads what it gets.
-struct IrcClient {
+pub(crate) struct IrcClient {
     reader: BufReader<TcpStream>,
     nick: String,
 }
 
 impl IrcClient {
-    fn connect(address: SocketAddr, nick: &str) -> Self {
+    pub(crate) fn connect(address: SocketAddr, nick: &str) -> Self {
         let stream = TcpStream::connect(address).unwrap();
         stream.set_read_timeout(Some(DEADLINE)).unwrap();
         Self { reader: BufReader::new(stream), nick: nick.into() }
     }
 
     /// Tries SASL PLAIN, and returns the answer.
-    fn log_in(&mut self, password: &str) -> String {
+    pub(crate) fn log_in(&mut self, password: &str) -> String {
         let answer = BASE64.encode(format!("\0{}\0{password}", self.nick).as_bytes());
         self.ask(&format!("AUTHENTICATE PLAIN\r\nAUTHENTICATE {answer}")).join("\n")
     }
 
     /// Registers as `nick` with `capabilities`.
-    fn join(address: SocketAddr, nick: &str, capabilities: &str) -> Self {
+    pub(crate) fn join(address: SocketAddr, nick: &str, capabilities: &str) -> Self {
         let mut client = Self::connect(address, nick);
         client.send(&format!(
             "CAP REQ :{capabilities}\r\nNICK {nick}\r\nUSER u 0 * :Some Name\r\nCAP END"
@@ -41,26 +42,37 @@ impl IrcClient {
         client
     }
 
-    fn send(&mut self, line: &str) {
+    pub(crate) fn send(&mut self, line: &str) {
         self.reader.get_mut().write_all(format!("{line}\r\n").as_bytes()).unwrap();
     }
 
-    /// The next line. Panics if there is none.
-    fn next(&mut self) -> String {
+    /// The next line. Panics if there is none. A PING is answered, and its line is empty.
+    fn read(&mut self) -> String {
         let mut line = String::new();
         let count =
             self.reader.read_line(&mut line).unwrap_or_else(|e| panic!("{}: {e}", self.nick));
         assert!(count > 0, "{}: the connection is closed", self.nick);
-        line.trim_end().into()
+        let Some(token) = line.trim_end().strip_prefix("PING ") else {
+            return line.trim_end().into();
+        };
+        self.send(&format!("PONG {token}"));
+        String::new()
     }
 
-    fn wait_for(&mut self, part: &str) -> String {
-        loop {
-            let line = self.next();
-            if line.contains(part) {
-                return line;
+    /// The next line that is no PING.
+    pub(crate) fn next(&mut self) -> String {
+        self.wait_for("")
+    }
+
+    pub(crate) fn wait_for(&mut self, part: &str) -> String {
+        let (deadline, mut others) = (Instant::now() + DEADLINE, Vec::new());
+        while Instant::now() < deadline {
+            match self.read() {
+                line if !line.is_empty() && line.contains(part) => return line,
+                line => others.push(line),
             }
         }
+        panic!("{}: no {part:?} in {others:?}", self.nick)
     }
 
     /// Everything that came before the answer to a new PING.
@@ -76,7 +88,7 @@ impl IrcClient {
     }
 
     /// The answer to `line`.
-    fn ask(&mut self, line: &str) -> Vec<String> {
+    pub(crate) fn ask(&mut self, line: &str) -> Vec<String> {
         self.send(line);
         self.sync()
     }

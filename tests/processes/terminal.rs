@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{Read, Write};
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
-use std::process::{Child, Command};
+use std::process::{Child, Command, ExitStatus};
 use std::sync::Arc;
 use std::thread::spawn;
 
@@ -18,7 +18,7 @@ use crate::support::wire::RawClient;
 use crate::support::{DEADLINE, program, wait_until, wait_within};
 
 /// A user at a terminal.
-struct Terminal {
+pub(crate) struct Terminal {
     keyboard: File,
     side_of_client: OwnedFd,
     screen: Arc<Mutex<String>>,
@@ -28,14 +28,28 @@ struct Terminal {
 impl Terminal {
     /// Runs the client for `name`, and waits until it is in the room.
     fn open(address: SocketAddr, name: &str) -> Self {
+        let mut terminal = Self::start(&address.to_string(), name, &[], "", true);
+        terminal.shows("* you joined lobby");
+        terminal
+    }
+
+    /// Runs the client with further `options`. The `password` may be empty.
+    pub(crate) fn start(
+        servers: &str,
+        name: &str,
+        options: &[&str],
+        password: &str,
+        is_plain: bool,
+    ) -> Self {
         let master = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
         grantpt(&master).unwrap();
         unlockpt(&master).unwrap();
         let path = ptsname(&master, Vec::new()).unwrap();
         let side_of_client = open(path, OFlags::RDWR | OFlags::NOCTTY, Mode::empty()).unwrap();
         let mut command = program();
-        command.args(["client", "--name", name, "--connect", &address.to_string()]);
-        command.env("TERM", "xterm").env("NO_COLOR", "1");
+        command.args(["client", "--name", name, "--connect", servers]).args(options);
+        command.env("TERM", "xterm").env("ROUNDTABLE_PASSWORD", password).env_remove("NO_COLOR");
+        command.envs(is_plain.then_some(("NO_COLOR", "1")));
         let end = || side_of_client.try_clone().unwrap();
         let client = command.stdin(end()).stdout(end()).stderr(end()).spawn().unwrap();
         let keyboard = File::from(master);
@@ -47,23 +61,25 @@ impl Terminal {
                 *seen.lock() += &String::from_utf8_lossy(&bytes[..count]);
             }
         });
-        let mut terminal = Self { keyboard, side_of_client, screen, client };
-        terminal.shows("* you joined lobby");
-        terminal
+        Self { keyboard, side_of_client, screen, client }
     }
 
-    fn types(&mut self, keys: &str) {
+    pub(crate) fn types(&mut self, keys: &str) {
         self.keyboard.write_all(keys.as_bytes()).unwrap();
     }
 
     /// Waits until `text` is on the screen, and clears it.
-    fn shows(&mut self, text: &str) -> String {
+    pub(crate) fn shows(&mut self, text: &str) -> String {
         let shown = || {
             let mut screen = self.screen.lock();
             screen.contains(text).then(|| std::mem::take(&mut *screen))
         };
         wait_within(DEADLINE, shown)
             .unwrap_or_else(|| panic!("no {text:?} on the screen: {:?}", self.screen.lock()))
+    }
+
+    pub(crate) fn wait_exit(&mut self) -> ExitStatus {
+        wait_until("the client ends", || self.client.try_wait().unwrap())
     }
 
     fn echoes(&self) -> bool {
@@ -139,8 +155,7 @@ fn a_client_that_is_told_to_end_leaves_the_terminal_as_it_was() {
         bob.shows("* alice joined lobby");
         wait_until("it reads keys", || (!alice.echoes()).then_some(()));
         alice.signal(signal);
-        let status = wait_within(DEADLINE, || alice.client.try_wait().unwrap()).unwrap();
-        assert_eq!(status.code(), None, "ended by the signal");
+        assert_eq!(alice.wait_exit().code(), None, "ended by the signal");
         assert!(alice.echoes());
         bob.shows("* alice left lobby");
     }
