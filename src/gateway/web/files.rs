@@ -94,7 +94,10 @@ const FILES: &[File] = &[
     file!("/chat/errands.js"),
     file!("/chat/events.js"),
     file!("/chat/excerpt.js"),
+    file!("/chat/file_view.js"),
     file!("/chat/finder.js"),
+    file!("/chat/pictures.js"),
+    file!("/chat/uploads.js"),
     file!("/chat/inbox.js"),
     file!("/chat/irc_styles.js"),
     file!("/chat/jump.js"),
@@ -183,11 +186,16 @@ impl File {
         text.into_bytes().into()
     }
 
-    /// The content in the format gzip, if that is shorter.
+    /// The content in the format gzip, if that is shorter. A script then has no comments, which are a quarter of its weight.
     pub(super) fn gzipped(&self, facts: Facts) -> Option<&'static [u8]> {
         let compress = || {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
             let bytes = self.bytes(facts);
+            let bytes = if self.media_type().starts_with("text/javascript") {
+                without_comments(&bytes).into()
+            } else {
+                bytes
+            };
             encoder.write_all(&bytes).ok()?;
             encoder.finish().ok().filter(|short| short.len() < bytes.len())
         };
@@ -213,6 +221,20 @@ impl File {
             _ => "text/html; charset=utf-8",
         }
     }
+}
+
+/// `script` without the comments that have their lines to themselves. The numbers of the lines stay.
+fn without_comments(script: &[u8]) -> Vec<u8> {
+    let (mut code, mut is_open) = (Vec::new(), false);
+    for line in script.split_inclusive(|byte| *byte == b'\n') {
+        let text = line.trim_ascii();
+        let is_whole =
+            text.starts_with(b"//") || text.starts_with(b"/** ") && text.ends_with(b"*/");
+        let is_comment = is_whole || is_open || text == b"/**";
+        is_open = is_comment && !is_whole && text != b"*/";
+        code.extend_from_slice(if is_comment { b"\n" } else { line });
+    }
+    code
 }
 
 impl Facts {

@@ -159,7 +159,12 @@ fn a_file_is_compressed_for_a_client_that_accepts_it() {
             bytes.split_at(bytes.windows(4).position(|it| it == b"\r\n\r\n").unwrap() + 4);
         let head = str::from_utf8(head).unwrap();
         assert!(head.contains("Vary: Accept-Encoding\r\nContent-Encoding: gzip\r\n"), "{head}");
-        assert_eq!(io::read_to_string(flate2::read::GzDecoder::new(body)).unwrap(), script);
+        let served = io::read_to_string(flate2::read::GzDecoder::new(body)).unwrap();
+        let is_kept = |(line, own): (&str, &str)| {
+            line == own || line.is_empty() && own.trim().starts_with(['/', '*'])
+        };
+        assert!(served.lines().zip(script.lines()).all(is_kept) && served.len() < script.len());
+        assert_eq!(served.lines().count(), script.lines().count());
     }
     for codings in ["identity", "br, gzip;q=0.0", ""] {
         assert!(answer(&accepting(codings)).ends_with(script), "{codings}");

@@ -9,7 +9,11 @@ const withoutTags = (text) => text.replace(/^\u0001TAGS [^\u0001]*\u0001/, "");
 // The text of a notice or an invitation of an IRC client. Any other text is unchanged.
 export const withoutCommand = (text) => withoutTags(text).replace(/^\u0001(?:NOTICE )?([^]*)\u0001$/, "$1");
 // A reply in the thread of the message with the index `root`.
-export const reply = (root, text) => `\u0001TAGS +draft/reply=${root}\u0001${text}`;
+export const reply = (root, text) => `\u0001TAGS +draft/reply=${root}${text.startsWith("\u0001TAGS ") ? `;${text.slice(6)}` : `\u0001${text}`}`;
+// The text of a message with `files` that has no caption. Older clients show only that.
+export const namesOf = (files) => files.map(({ name }) => name).join(", ");
+// A message with `files`, each {number, name}.
+export const withFiles = (files, text) => `\u0001TAGS +roundtable/files=${files.map(({ number }) => number)}\u0001${text.trim() ? text : namesOf(files)}`;
 // The root of a reply that this page has written.
 export const rootOf = (text) => Number(/^\u0001TAGS \+draft\/reply=(\d+)/.exec(text)?.[1]) || undefined;
 // The words of a text, as its sender typed them.

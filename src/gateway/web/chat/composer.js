@@ -1,12 +1,14 @@
 // The field where the user writes or edits a message: Enter sends, Shift+Enter starts a new line, ↑ edits the last message. Names and
 // emoji are suggested. Drafts are stored as they are typed.
 
+import { withFiles } from "./commands.js";
 import { isComposing } from "./dom.js";
 import { emojiNames } from "./emoji.js";
 import { keepForUser, ofUser, pairs } from "./memory.js";
 import { people } from "./people.js";
 import { chat } from "./state.js";
 import { suggest } from "./suggestions.js";
+import { Uploads } from "./uploads.js";
 
 const LINES_MAX = 12;
 const SUGGESTED_MAX = 8;
@@ -32,11 +34,17 @@ function userNames(before) {
 export class Composer {
   // While a message is edited: takes its new text.
   #save = null;
+  // Whether the message is sent as soon as its files are stored.
+  #waits = false;
 
   // `hooks`: say(text) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
   constructor(form, hooks) {
     const field = form.querySelector("textarea");
     Object.assign(this, { form, field, hooks, room: "", user: "" });
+    this.uploads = new Uploads(form, (isStored) => {
+      this.#waits &&= isStored;
+      if (this.#waits) this.#send();
+    });
     form.onsubmit = (event) => {
       event.preventDefault();
       this.#send();
@@ -62,11 +70,13 @@ export class Composer {
     if (this.field.placeholder !== placeholder) Object.assign(this.field, { placeholder, ariaLabel: label });
     if (id === this.room && me === this.user) return;
     Object.assign(this, { room: id, user: me });
+    this.uploads.open(id);
     this.#showDraft();
   }
 
   close() {
     Object.assign(this, { room: "", user: "" });
+    this.uploads.close();
     this.#show("", null);
   }
 
@@ -83,6 +93,7 @@ export class Composer {
 
   #show(text, save) {
     this.#save = save;
+    this.#waits = false;
     this.field.value = text;
     this.form.querySelector(".editing").hidden = !save;
     this.#resize();
@@ -93,17 +104,20 @@ export class Composer {
     const { room } = this;
     // A command may open a dialog, or another room.
     this.field.focus();
-    if (text.trim() === "") return;
     const save = this.#save;
+    const files = save ? [] : this.uploads.present;
+    this.#waits = files.some(({ number }) => !number);
+    if (this.#waits || (text.trim() === "" && files.length === 0)) return;
     if (save) {
       this.#showDraft();
       save(text);
-    } else if (this.hooks.say(text)) this.#clear(room);
+    } else if (this.hooks.say(files.length > 0 ? withFiles(files, text) : text)) this.#clear(room);
     this.#changed();
   }
 
   #clear(room) {
     this.#keep(room, "");
+    this.uploads.clear(room);
     if (room === this.room) this.field.value = "";
   }
 

@@ -1,7 +1,8 @@
 // One message as an element: its sender, its text, its state, its reactions, and the line that leads to its thread.
 
-import { actionOf, wordsOf } from "./commands.js";
+import { actionOf, namesOf, wordsOf } from "./commands.js";
 import { element, place } from "./dom.js";
+import { filesView } from "./file_view.js";
 import { withoutStyles } from "./irc_styles.js";
 import { nameOf, people } from "./people.js";
 import { counted, formatted, hueOf, isolated } from "./text.js";
@@ -50,7 +51,7 @@ export class MessageView {
     const state = isMine && text !== null ? this.hooks.stateOf(message) : "";
     if (this.#differs("name", name)) this.#showName(name);
     if (this.#differs("body", text, text?.includes("@") && people.version)) this.#fill();
-    if (this.#differs("foot", state, text === null, details, unread, details && people.version)) this.#showFoot(state, details ?? {}, unread);
+    if (this.#differs("foot", state, text, details, unread, details && people.version)) this.#showFoot(state, details ?? {}, unread);
   }
 
   #differs(part, ...values) {
@@ -93,7 +94,11 @@ export class MessageView {
     const { node, message } = this;
     if (message.isMine) node.dataset.state = state;
     const isThere = message.text !== null;
+    const files = isThere && details.files;
+    if (files) this.files ??= filesView(files);
+    this.body.hidden = Boolean(files) && wordsOf(message.text) === namesOf(files);
     const parts = [
+      files && this.files,
       isThere && details.edited_ms && element("small", { className: "edited", title: fullTime(details.edited_ms) }, "(edited)"),
       state && this.#state(state),
       isThere && details.reactions?.length > 0 && this.#reactions(details.reactions),

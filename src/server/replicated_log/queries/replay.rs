@@ -118,6 +118,18 @@ impl<'a> Entries<'a> {
     /// What the session of `replay` is sent for `entry` of `room_id`.
     fn frame_of(&mut self, room_id: &str, entry: Item, replay: &OrderedReplay) -> Read<Vec<Frame>> {
         let (storage, about) = (self.storage, entry.about());
+        if !replay.tells(entry)
+            && self.has_updates
+            && let Item::Deletion { of, .. } = entry
+            && storage.history().details(room_id, of)?.thread.is_some_and(|it| it <= replay.after)
+        {
+            // The client never got this reply, but the details that came with its root may have counted it.
+            return Ok(storage
+                .updates_before(room_id, of)?
+                .iter()
+                .map(Message::to_frame)
+                .collect());
+        }
         if !replay.tells(entry) || !self.has_updates && matches!(entry, Item::Change { .. }) {
             return Ok(Vec::new());
         }

@@ -91,6 +91,25 @@ fn replies_make_a_thread_that_outlives_its_root() {
 }
 
 #[test]
+fn a_client_that_returns_learns_that_a_reply_is_gone_which_it_only_had_the_count_of() {
+    let mut team = Team::new();
+    let [alice, bob, _] = team.users.clone();
+    let root = team.say(&alice, "lobby", "lunch?");
+    let reply = team.reply(&alice, "lobby", root, "no");
+    team.done(
+        &alice,
+        "DELETE",
+        "lobby",
+        json!({"target": format!("r{}", team.last_id), "index": reply}),
+    );
+    team.take(&bob);
+    assert_eq!(
+        updates_in(&team.send(&bob, "JOIN_ROOM", "lobby", json!({"after": root}))),
+        [(root, json!({}))]
+    );
+}
+
+#[test]
 fn a_user_without_the_right_changes_and_reads_nothing() {
     let mut team = Team::new();
     let [alice, bob, carol] = team.users.clone();

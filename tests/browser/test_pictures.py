@@ -1,0 +1,89 @@
+"""Files in the chat page: pasted, chosen and dropped; without their location; and still there when their server is gone."""
+
+import shutil
+
+from browser import ENTER, PASSWORD
+from test_failover import TeamCase
+
+# Makes `window.file`, a noisy picture of 1200 by 800 pixels. As a JPEG it has a location, and was taken with the camera turned.
+MAKE = """
+    const [type, name] = arguments;
+    const canvas = Object.assign(document.createElement('canvas'), {width: 1200, height: 800});
+    const pen = canvas.getContext('2d');
+    const pixels = pen.createImageData(1200, 800);
+    pixels.data.forEach((_, at) => { pixels.data[at] = at % 4 == 3 ? 255 : (at % 4) * 40 + at / 32000 + Math.random() * 40 });
+    pen.putImageData(pixels, 0, 0);
+    const place = [...new TextEncoder().encode('GPS 52.5N')];
+    const exif = [69, 120, 105, 102, 0, 0, 73, 73, 42, 0, 8, 0, 0, 0, 1, 0, 0x12, 1, 3, 0, 1, 0, 0, 0, 6, 0, 0, 0, 0, 0, 0, 0, ...place];
+    return new Promise((resolve) => canvas.toBlob(resolve, type)).then((blob) => {
+        const parts = type == 'image/jpeg' ? [blob.slice(0, 2), Uint8Array.of(255, 225, 0, exif.length + 2, ...exif), blob.slice(2), 'GPS'] : [blob];
+        window.file = new File(parts, name);
+    })"""
+GIVE = """
+    const data = new DataTransfer();
+    data.items.add(window.file);
+    const event = arguments[0] == 'paste' ? new ClipboardEvent('paste', {clipboardData: data, bubbles: true})
+        : new DragEvent('drop', {dataTransfer: data, bubbles: true});
+    document.querySelector('#field').dispatchEvent(event)"""
+HASH = "(bytes) => crypto.subtle.digest('SHA-256', bytes).then((hash) => [...new Uint8Array(hash)].join())"
+
+
+def opened(page, selector, read):
+    """What `read` makes of the bytes that a click on `selector` opens."""
+    page.js("window.link = null; HTMLAnchorElement.prototype.click = function () { window.link = this.href }")
+    page.click(selector)
+    page.until("the file opens", lambda: page.js("return window.link"))
+    return page.js(f"return fetch(window.link).then((answer) => answer.arrayBuffer()).then({read})")
+
+
+def shown(page, name):
+    """The size of the picture `name` in the timeline, and its own size, once it is loaded."""
+    look = "const it = document.querySelector(arguments[0]); return it?.naturalWidth && [it.width, it.height, it.naturalWidth, it.naturalHeight]"
+    return page.until(f"{name} is shown", lambda: page.js(look, f"img[alt='{name}']"))
+
+
+class Pictures(TeamCase):
+    def test_a_pasted_picture_outlives_its_server_and_its_disk(self):
+        servers, authority = self.team()
+        for name in ("anna", "li"):
+            servers.add_user(name, PASSWORD)
+        anna = self.browser(servers.url(0), authority=authority)
+        li = self.browser(servers.url(1), authority=authority, is_phone=True)
+        first = servers.named(anna.log_in("anna", PASSWORD))
+        li.log_in("li", PASSWORD)
+
+        anna.js(MAKE, "image/png", "plan.png")
+        sent = anna.js(f"return window.file.arrayBuffer().then({HASH})")
+        anna.js(GIVE, "paste")
+        anna.type("#field", "the plan" + ENTER)
+        anna.wait_for("[data-state=safe] .body", "the plan")
+        first.kill()
+        shutil.rmtree(servers.folder / first.name)
+        self.assertEqual(shown(li, "plan.png")[2:], [960, 640])
+        self.assertEqual(opened(li, ".files .picture", HASH), sent)
+
+        # This upload begins while the page may still be on the dead server.
+        anna.js(MAKE, "image/jpeg", "photo.jpg")
+        anna.js(GIVE, "drop")
+        anna.type("#field", ENTER)
+        self.assertEqual(shown(anna, "photo.jpg")[:2], [200, 300])
+        shown(li, "photo.jpg")
+        check = "async (bytes) => [new TextDecoder().decode(bytes).includes('GPS 52'), (await createImageBitmap(new Blob([bytes]))).height]"
+        self.assertEqual(opened(li, ".message:last-child .picture", check), [False, 1200])
+
+        name = "<b>计划.svg"
+        (servers.folder / name).write_text("<svg/>")
+        for _ in range(2):
+            found = anna.call("/element", {"using": "css selector", "value": "#composer [type=file]"})
+            anna.call(f"/element/{next(iter(found.values()))}/value", {"text": str(servers.folder / name)})
+        anna.until("both are stored", lambda: len(anna.texts(".uploads li")) == 2 and not anna.texts(".uploads progress"))
+        anna.picture("uploads")
+        anna.click(".uploads button")
+        anna.type("#field", ENTER)
+        li.wait_for(".files .download", f"{name} 6 bytes")
+        self.assertEqual(len(li.texts(".files .download")), 1)
+        li.picture("files")
+
+        anna.js("window.file = new File([new Uint8Array(101 << 20)], 'large.bin')")
+        anna.js(GIVE, "drop")
+        anna.wait_for("body", "the limit is 100 MiB")
