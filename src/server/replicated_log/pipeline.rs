@@ -199,6 +199,8 @@ impl LogEngine {
         if self.is_superseded(&msg) || !(handler_of(&msg).append)(self, &mut msg) {
             return true;
         }
+        // First, because that entry may fill the log.
+        self.begin_teams_for(&msg, step);
         if !step.log.takes_more() || !self.log.takes_proposals() {
             self.pipeline.intake.refused(from);
             return false;
@@ -207,7 +209,6 @@ impl LogEngine {
             return true;
         }
         let mut entry = msg.into_owned();
-        self.begin_teams_for(&entry, step);
         (entry.seq, entry.term, entry.position, entry.arrival) = (None, None, None, None);
         entry.timestamp = Some(not_before(self.storage.log_time_ms(), step.wall_ms));
         self.log.propose(entry, step).is_some()
