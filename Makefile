@@ -163,6 +163,10 @@ browser-test: build ## the chat page with Firefox, with certificates from pebble
 	tests/browser/with-pebble.sh $(BROWSER_TEST) -k Story
 	TIMED=1 $(BROWSER_TEST) -k Silence
 
+.PHONY: push-test
+push-test: build ## Web Push to a mock service on loopback, also while the leader is killed (pip install http-ece)
+	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/push --verbose
+
 # The names of version 0.1.
 .PHONY: build-simulated build-others test-simulated
 build-simulated build-others: build-tests

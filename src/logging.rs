@@ -87,6 +87,8 @@ pub fn init(level: Option<LevelFilter>, label: NodeLabel) -> Result<(), StartErr
         Some(level) => builder.filter_level(level),
         None => builder.parse_env(Env::default().default_filter_or("info")),
     };
+    // These would log the secret addresses of devices, and each failed handshake of a stranger.
+    builder.filter_module("ureq", LevelFilter::Off).filter_module("rustls", LevelFilter::Off);
     builder.target(Target::Pipe(Box::new(&OUTPUT)));
     let is_journal = is_journal();
     builder.format(move |buf, record| {

@@ -26,6 +26,7 @@ mod limits;
 mod link;
 mod member;
 mod people;
+mod push;
 mod room;
 mod rule;
 mod search;
@@ -57,6 +58,9 @@ pub use member::{
     Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, UNANSWERED,
 };
 pub use people::{Device, Devices, Naming, OwnLogin, People, PeopleRequest, Person};
+#[cfg(feature = "replicated-log")]
+pub(crate) use push::Notification;
+pub use push::{Push, Subscription};
 pub use room::{
     Away, Entrance, JoinRoom, Joined, Kick, Mode, ModeChange, NewName, ReadMarker, Rename, Topic,
     TopicChange,

@@ -66,10 +66,18 @@ pub fn without_secrets(frame: &str) -> &str {
     if has_secret(frame) { "(hidden: it may contain a password or a secret)" } else { frame }
 }
 
-/// The fields that have a password, a secret, the hash of a password, the key of a room, or a piece of a snapshot; and the type of a login. Without their closing
-/// quotes they also match inside a text.
-const SECRETS: [&str; 7] =
-    ["\"password", "\"new_password", "\"secret", "\"verifier", "\"key", "\"data", "\"CLIENT_JOIN"];
+/// The fields that have a password, a secret, the hash of a password, the key of a room, a piece of a snapshot, or where a device gets pushes;
+/// and the type of a login. Without their closing quotes they also match inside a text.
+const SECRETS: [&str; 8] = [
+    "\"password",
+    "\"new_password",
+    "\"secret",
+    "\"verifier",
+    "\"key",
+    "\"data",
+    "\"endpoint",
+    "\"CLIENT_JOIN",
+];
 
 /// Whether a JSON object may contain one of [`SECRETS`], even if the name of the field has escaped letters.
 fn has_secret(object: &str) -> bool {

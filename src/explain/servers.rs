@@ -25,6 +25,7 @@ pub(super) fn findings(answers: &[Answer], said: &[&Status]) -> Vec<Finding> {
         all.extend(other_leader(status, said));
         all.extend(alone(status));
         all.extend(no_time(status));
+        all.extend(failing_pushes(status));
     }
     all
 }
@@ -193,6 +194,14 @@ fn unhealthy(said: &[&Status]) -> Vec<Finding> {
         )
     };
     refused.into_iter().map(finding).collect()
+}
+
+fn failing_pushes(status: &Status) -> Option<Finding> {
+    let failing = status.limits.get("failing_pushes").filter(|it| it.now > 0)?;
+    Some(Finding::note(
+        format!("{} cannot push to {} of {} devices.", status.node, failing.now, failing.most),
+        "Its log names the push service and the reason. Servers need HTTPS to the internet, and the package ca-certificates.",
+    ))
 }
 
 fn no_time(status: &Status) -> Option<Finding> {

@@ -59,6 +59,9 @@ pub mod interfaces;
 
 pub mod health_check;
 
+#[cfg(feature = "push")]
+pub(crate) mod push;
+
 pub use batch::{Batch, Inbound};
 pub use connection_manager::ConnectionManager;
 pub use frames::Frames;

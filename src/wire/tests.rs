@@ -121,6 +121,7 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "InboxPage" => rewrite::<content::InboxPage>(content),
         "Create" => rewrite::<content::Create>(content),
         "Invite" => rewrite::<content::Invite>(content),
+        "Push" => rewrite::<content::Push>(content),
         "Naming" => rewrite::<content::Naming>(content),
         "People" => rewrite::<content::People>(content),
         "OwnLogin" => rewrite::<content::OwnLogin>(content),

@@ -127,6 +127,7 @@ impl TeamType {
             T::Edit | T::React => Rules { effort: ONE_BLOCK, ..COMMAND },
             T::Follow | T::ReadThread => COMMAND,
             T::Create | T::Invite => Rules { effort: ALL_CLIENTS, ..COMMAND },
+            T::Push => Rules { effort: MANY_ROOMS, ..COMMAND },
             T::Person => {
                 let forwarded = Forwarded::ForAnybody;
                 Rules { forwarded, is_timely: true, effort: MANY_ROOMS, ..COMMAND }

@@ -46,6 +46,8 @@ pub enum TeamType {
     Create,
     /// An account invites another one to a room.
     Invite,
+    /// An account subscribes a device to notifications, or asks for the key that this needs.
+    Push,
     /// Sets the display name of an account.
     Person,
     /// A client asks for the accounts; the answer; and the notice that they have changed.

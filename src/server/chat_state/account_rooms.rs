@@ -30,7 +30,7 @@ pub(super) struct AccountRooms {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Followed {
     /// No message up to this index is unread: the account has come then, or has written.
-    since: Index,
+    pub(super) since: Index,
     pub(super) notify: Notify,
 }
 

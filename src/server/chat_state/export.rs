@@ -25,6 +25,7 @@ impl ReplicatedStorage {
             .get(name)
             .into_iter()
             .for_each(|it| write(json!({ "rooms": it })));
+        self.pushes.of(name).for_each(|it| write(json!({ "push_service": it.to.service() })));
         let sessions = self.sessions.iter().filter(|session| session.user == name);
         for session in sessions.filter(|session| session.login.is_some()) {
             write(json!({ "session": { "id": session.id(), "used_ms": session.used_ms } }));

@@ -45,6 +45,7 @@ mod inbox;
 mod invitations;
 pub mod messages;
 mod names;
+pub(crate) mod push;
 mod removals;
 pub(crate) mod revisions;
 pub mod rooms;
@@ -156,6 +157,7 @@ pub struct ReplicatedStorage {
     notes: Notes,
     account_rooms: AllAccountRooms,
     files: files::Files,
+    pushes: push::Pushes,
     applied: Index,
     /// The log time: the [timestamp] of the last entry that was applied, in milliseconds since 1970.
     log_time_ms: u64,
@@ -216,6 +218,9 @@ impl ReplicatedStorage {
             self.files.drop_messages(None, index, index);
         }
         self.files.expire(self.log_time_ms);
+        if applied == Applied::Managed {
+            self.end_subscriptions();
+        }
         // Expire sessions only now: a session that is still known when it sends again is safe, however long it was
         // silent.
         for user in self.sessions.forget(self.log_time_ms) {

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use super::rooms::RoomRules;
 use super::{Refusal, ReplicatedStorage};
 use crate::domain::Index;
-use crate::domain::content::{Rule, matches_mask};
+use crate::domain::content::{Role, Rule, matches_mask};
 use crate::domain::ids::Name;
 
 /// The most rules of a room.
@@ -169,6 +169,20 @@ impl ReplicatedStorage {
         } else {
             None
         }
+    }
+
+    /// Whether the rules of `room_id` let the account `user` find and join it without a key.
+    pub(super) fn is_open_to(&self, user: &str, room_id: &str) -> bool {
+        let Some(rules) = self.rules(room_id) else { return true };
+        let is_invited = rules.rules.iter().any(|(rule, since)| {
+            matches!(rule, Rule::Invited(name) if **name == *user)
+                && self.is_still_owned(user, *since)
+        });
+        let moderates = self.accounts.get(user).is_some_and(|it| it.role >= Role::Moderator)
+            || self.moderators(room_id).any(|name| name == user);
+        let is_let_in = (is_invited || !rules.bans(user) && rules.admits(user))
+            && !rules.any(|rule| matches!(rule, Rule::Key(_)));
+        (moderates || is_let_in) && (!rules.has(&Rule::Secret) || self.follows(user, room_id))
     }
 
     /// Whether `session` of `user` may write in `room_id` and change it, according to the access list and the rules.

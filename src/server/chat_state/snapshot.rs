@@ -6,6 +6,7 @@
 //!   {"user":["alice",{…}]}                                                       per user who is away or has read something,
 //!   {"account_rooms":["alice",{…}]}                                              per account with a list of rooms or an inbox,
 //!   {"file":[33,{…}]}                                                            per file,
+//!   {"push":{…}}                                                                 for the key of Web Push, and per subscription,
 //!   {"rules":["lobby",{…}]}                                                      per room with a topic, moderators or rules,
 //!   {"online":["5f1c0a9e",{…}]}                                                  per session that is online,
 //!   {"forgotten":["lobby",12]}                                                   per room with discarded entries,
@@ -27,6 +28,7 @@ use super::account_rooms::AccountRooms;
 use super::chain::{Chain, Link};
 use super::files::KnownFile;
 use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory};
+use super::push::SavedPush;
 use super::rooms::{Notes, RoomRules, UserNotes};
 use super::sessions::{SavedSession, Session};
 use super::{Access, Account, Erasure, OldNames, ReplicatedStorage};
@@ -90,6 +92,7 @@ enum Line<'a> {
     User(String, Arc<UserNotes>),
     AccountRooms(String, Arc<AccountRooms>),
     File(Index, Arc<KnownFile>),
+    Push(SavedPush),
     Rules(String, Arc<RoomRules>),
     Online(String, Online),
     /// There is one for each message, so the name of the room is borrowed for writing.
@@ -121,6 +124,7 @@ pub struct FrozenStorage {
     notes: Notes,
     files: BTreeMap<Index, Arc<KnownFile>>,
     account_rooms: BTreeMap<String, Arc<AccountRooms>>,
+    pushes: Vec<SavedPush>,
     online: BTreeMap<String, Online>,
     rooms: FrozenRooms,
 }
@@ -155,6 +159,7 @@ impl FrozenStorage {
             lines.write(&Line::AccountRooms(user.clone(), rooms.clone()));
         }
         self.files.iter().for_each(|(number, it)| lines.write(&Line::File(*number, it.clone())));
+        self.pushes.iter().for_each(|saved| lines.write(&Line::Push(saved.clone())));
         for (room_id, rules) in &self.notes.rooms {
             lines.write(&Line::Rules(room_id.clone(), rules.clone()));
         }
@@ -176,6 +181,7 @@ impl ReplicatedStorage {
         let notes =
             self.notes.users.len() + self.notes.rooms.len() + self.account_rooms.by_user.len();
         let history = rooms.history.take();
+        let pushes = self.pushes.to_saved();
         let head = Head {
             version: if history.is_some() { VERSION } else { VERSION_WITHOUT_BLOCKS },
             applied: self.applied,
@@ -188,7 +194,11 @@ impl ReplicatedStorage {
             erasures: self.erasures.clone(),
             old_names: self.old_names.to_saved(),
             history,
-            lines: self.sessions.len() + notes + self.files.by_number.len() + of_rooms,
+            lines: self.sessions.len()
+                + notes
+                + self.files.by_number.len()
+                + pushes.len()
+                + of_rooms,
         };
         FrozenStorage {
             head,
@@ -196,6 +206,7 @@ impl ReplicatedStorage {
             notes: self.notes.clone(),
             files: self.files.by_number.clone(),
             account_rooms: self.account_rooms.by_user.clone(),
+            pushes,
             online: BTreeMap::new(),
             rooms,
         }
@@ -275,6 +286,7 @@ impl ReplicatedStorage {
                 Line::User(user, notes) => _ = storage.notes.users.insert(user, notes),
                 Line::AccountRooms(user, it) => _ = storage.account_rooms.by_user.insert(user, it),
                 Line::File(number, file) => storage.files.insert(number, file),
+                Line::Push(saved) => storage.pushes.restore(saved),
                 Line::Rules(room_id, it) => _ = storage.notes.rooms.insert(room_id, it),
                 Line::Online(session, online) => _ = storage.online.insert(session, online),
                 Line::Forgotten(room_id, up_to) => {

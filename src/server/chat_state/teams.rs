@@ -30,6 +30,7 @@ impl ReplicatedStorage {
         let noted = match (team_type, id) {
             _ if !self.has_teams() => Err(Refusal::NotAllowed),
             (T::Person, _) => self.set_display_name(entry, id),
+            (T::Push, _) => self.apply_push(entry, id),
             (T::FileSynced, None) => Ok(self.note_synced(entry)),
             (_, None) | (T::FileSynced, _) => Err(Refusal::NotAllowed),
             (T::Edit, Some(id)) => self.edit(entry, seq, id),

@@ -302,6 +302,7 @@ impl Engine for LogEngine {
         let accounts = Limit { now: now as u64, most: most as u64, refused: 0 };
         status.limits.insert("accounts".into(), accounts);
         status.limits.extend(self.missing_files(core));
+        status.limits.insert("failing_pushes".into(), self.failing_pushes());
         let is_alone = status.rooms.len() == 1;
         for room in &mut status.rooms {
             room.replicas = core.ring();

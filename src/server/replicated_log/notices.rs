@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::LogEngine;
+use super::commands::push::PushNotes;
 use crate::domain::content::Accepts;
 use crate::domain::{Frame, Index, Message, TeamType};
 use crate::network::ConnId;
@@ -10,9 +11,14 @@ use crate::server::chat_state::store::Read;
 use crate::server::core::{Core, Request};
 use crate::server::step::Step;
 
-/// The connections that accept some of these notices.
+/// Who is told of news.
 #[derive(Debug, Default)]
-pub(super) struct Listeners(BTreeMap<ConnId, Vec<TeamType>>);
+pub(super) struct Listeners {
+    /// The connections that accept some of these notices.
+    accepted: BTreeMap<ConnId, Vec<TeamType>>,
+    /// About the devices without a connection.
+    pub(super) push: PushNotes,
+}
 
 impl Listeners {
     /// Notes what the CLIENT_JOIN `request` accepts.
@@ -20,21 +26,22 @@ impl Listeners {
         let Accepts { accepts } = request.msg.content.parse().unwrap_or_default();
         let is_named = |it: &&TeamType| accepts.iter().any(|name| name == it.as_str());
         if !accepts.is_empty() {
-            self.0.insert(request.conn, TeamType::ALL.iter().filter(is_named).copied().collect());
+            self.accepted
+                .insert(request.conn, TeamType::ALL.iter().filter(is_named).copied().collect());
         }
     }
 
     /// `conn` has ended.
     pub(super) fn forget(&mut self, conn: ConnId) {
-        self.0.remove(&conn);
+        self.accepted.remove(&conn);
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.accepted.is_empty()
     }
 
     pub(super) fn accepts(&self, conn: ConnId, team_type: TeamType) -> bool {
-        self.0.get(&conn).is_some_and(|accepted| accepted.contains(&team_type))
+        self.accepted.get(&conn).is_some_and(|accepted| accepted.contains(&team_type))
     }
 
     /// Sends `notice` to those of `conns` that accept its type.
@@ -52,7 +59,11 @@ impl Listeners {
 
     /// Tells all clients that the answer to a question of `team_type` has changed.
     pub(super) fn ask_all_again(&self, core: &Core, team_type: TeamType, step: &Step) {
-        self.send(self.0.keys().copied(), &Message::team(team_type, core.server_id.as_str()), step);
+        self.send(
+            self.accepted.keys().copied(),
+            &Message::team(team_type, core.server_id.as_str()),
+            step,
+        );
     }
 }
 

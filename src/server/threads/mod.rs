@@ -10,6 +10,7 @@
 //!   log-writer ────┤
 //!   hasher-<n> ────┤  one for every two cores
 //!   searcher ──────┤  answers SEARCH from the index that `indexer` fills
+//!   push ──────────┤  on the leader, starts a `pusher` for each notification
 //!   log-reader ────┤
 //!   store ─────────┤  reads and writes old messages
 //!   files ─────────┤  fetches and removes the files that users share
@@ -78,6 +79,8 @@ mod health_check;
 #[cfg(feature = "irc")]
 mod irc;
 mod log_threads;
+#[cfg(feature = "push")]
+mod push;
 #[cfg(feature = "search")]
 mod search;
 mod stepping;
@@ -346,6 +349,8 @@ impl RunningServer {
         #[cfg(feature = "deadlock-detection")]
         spawn("deadlock-watch", watch_for_deadlocks)?;
         spawn("log-reader", Shell::read_log)?;
+        #[cfg(feature = "push")]
+        push::start(shell)?;
         #[cfg(feature = "search")]
         data.map_or(Ok(()), |data| search::start(shell, data))?;
         #[cfg(all(feature = "replicated-log", feature = "web"))]

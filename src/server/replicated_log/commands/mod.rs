@@ -35,6 +35,7 @@ mod mode;
 mod own_login;
 mod person;
 pub(super) mod presence;
+pub(super) mod push;
 mod react;
 mod read;
 mod rename;
@@ -86,6 +87,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         Some(T::Create) => &create::HANDLER,
         Some(T::Invite) => &invite::HANDLER,
         Some(T::Person) => &person::HANDLER,
+        Some(T::Push) => &push::HANDLER,
         Some(T::Typing) => &typing::HANDLER,
         Some(T::Upload) => &upload::HANDLER,
         Some(T::CancelUpload) => &upload::CANCEL,

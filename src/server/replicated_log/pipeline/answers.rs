@@ -6,6 +6,7 @@ use crate::domain::{Entry, Message, MessageType, RequestError, TeamType};
 use crate::input::quantity::size_text;
 use crate::network::ConnId;
 use crate::server::chat_state::files::Reservation;
+use crate::server::chat_state::push::SUBSCRIPTIONS_MAX;
 use crate::server::chat_state::revisions::{EMOJI_MAX, REACTIONS_MAX, target_of};
 use crate::server::chat_state::{Applied, FOLLOWED_MAX, Refusal};
 use crate::server::core::Core;
@@ -128,6 +129,10 @@ pub(crate) fn refused(refusal: Refusal, message_id: &str, entry: &Message) -> Re
         Refusal::TooManyRules if entry.team_type() == Some(TeamType::Follow) => {
             limit(message_id, format!("an account follows at most {FOLLOWED_MAX} rooms"))
         }
+        Refusal::TooManyRules if entry.team_type() == Some(TeamType::Push) => limit(
+            message_id,
+            format!("at most {SUBSCRIPTIONS_MAX} devices of an account get pushes"),
+        ),
         Refusal::NameInUse if entry.team_type() == Some(TeamType::Create) => {
             no_change(message_id, "there is a room with this name already")
         }

@@ -2,6 +2,7 @@
 
 mod messages;
 mod people;
+mod push;
 mod rooms;
 
 use serde_json::{Value, json};

@@ -1,0 +1,178 @@
+//! Sends one notification to a push service: encrypted for the browser (RFC 8291), signed (RFC 8292), and posted (RFC 8030).
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use data_encoding::BASE64URL_NOPAD;
+use p256::ecdsa::signature::Signer;
+use p256::ecdsa::{Signature, SigningKey};
+use serde_json::json;
+use sha2::{Digest, Sha256};
+use ureq::Agent;
+use ureq::tls::{Certificate, TlsConfig};
+use ureq::unversioned::transport::DefaultConnector;
+
+use crate::domain::content::{Notification, Subscription};
+
+mod addresses;
+
+/// How long after its message a notification is of use, in milliseconds.
+pub(crate) const LASTS_MS: u64 = 24 * 60 * 60 * 1000;
+/// The longest time of an attempt.
+const TIMEOUT: Duration = Duration::from_secs(10);
+const HOUR_MS: u64 = 60 * 60 * 1000;
+
+/// What became of an attempt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    /// The service has taken the notification.
+    Taken,
+    /// The subscription has ended, or can never work.
+    Gone,
+    /// The service wants a shorter one.
+    TooLarge,
+    /// It has failed for this reason, and may succeed after this time.
+    Later(String, Duration),
+    /// It has failed for this reason, and would fail again.
+    Refused(String),
+}
+
+/// Draws a key: its secret, and its public part in base64url.
+pub(crate) fn draw_key() -> std::io::Result<([u8; 32], String)> {
+    loop {
+        let mut secret = [0; 32];
+        getrandom::fill(&mut secret).map_err(|error| std::io::Error::other(error.to_string()))?;
+        if let Ok(key) = SigningKey::from_slice(&secret) {
+            return Ok((secret, public_part(&key)));
+        }
+    }
+}
+
+fn public_part(key: &SigningKey) -> String {
+    BASE64URL_NOPAD.encode(key.verifying_key().to_sec1_point(false).as_bytes())
+}
+
+/// A client of push services. Its clones share their connections.
+#[derive(Clone)]
+pub(crate) struct PushClient {
+    agent: Agent,
+    secret: [u8; 32],
+}
+
+impl PushClient {
+    /// One that signs with `secret`. It reaches only public addresses, or for tests only `loopback`.
+    pub(crate) fn new(secret: [u8; 32], loopback: bool) -> Self {
+        let roots = rustls_native_certs::load_native_certs().certs;
+        let roots = roots.iter().map(|der| Certificate::from_der(der).to_owned());
+        let tls = TlsConfig::builder()
+            .unversioned_rustls_crypto_provider(super::tls::provider())
+            .root_certs(roots.into());
+        let config = Agent::config_builder()
+            .tls_config(tls.build())
+            .https_only(true)
+            // A proxy or a redirect would choose the address.
+            .proxy(None)
+            .max_redirects(0)
+            .http_status_as_error(false)
+            .timeout_global(Some(TIMEOUT))
+            .user_agent("roundtable");
+        let rule: fn(IpAddr) -> bool =
+            if loopback { |ip| ip.is_loopback() } else { addresses::is_public };
+        let resolver = addresses::Allowed(rule);
+        Self { agent: Agent::with_parts(config.build(), DefaultConnector::new(), resolver), secret }
+    }
+
+    /// Sends `notification`, and waits for the answer. `now_ms` is the time since 1970.
+    pub(crate) fn send(
+        &self,
+        to: &Subscription,
+        notification: &Notification,
+        now_ms: u64,
+    ) -> Outcome {
+        let Some(body) = encrypted(to, notification) else { return Outcome::Gone };
+        let Some(authorization) = self.authorization(to, now_ms) else {
+            return Outcome::Refused("the cluster's key for pushes is damaged".into());
+        };
+        let left_ms = LASTS_MS.saturating_sub(now_ms.saturating_sub(notification.ms));
+        // The service reads the topic, and must not learn the room from it.
+        let topic = Sha256::new().chain_update(&to.auth).chain_update(&notification.room_id);
+        let request = (self.agent.post(&to.endpoint))
+            .header("Authorization", authorization)
+            .header("Content-Encoding", "aes128gcm")
+            .header("Content-Type", "application/octet-stream")
+            .header("TTL", left_ms / 1000)
+            .header("Topic", BASE64URL_NOPAD.encode(&topic.finalize()[..24]))
+            .header("Urgency", if notification.is_urgent { "high" } else { "normal" });
+        match request.send(&body[..]) {
+            Ok(answer) => {
+                let wait = answer.headers().get("Retry-After").and_then(|it| it.to_str().ok());
+                outcome_of(answer.status().as_u16(), wait.unwrap_or_default(), now_ms)
+            }
+            Err(ureq::Error::Http(_)) => Outcome::Gone,
+            Err(ureq::Error::BadUri(reason)) => Outcome::Refused(reason),
+            Err(error) => Outcome::Later(error.to_string(), Duration::ZERO),
+        }
+    }
+
+    /// The signed token for the service of `to`. It stays the same for an hour, so that the service can remember its check.
+    fn authorization(&self, to: &Subscription, now_ms: u64) -> Option<String> {
+        let key = SigningKey::from_slice(&self.secret).ok()?;
+        let host = to.service().strip_suffix(":443").unwrap_or(to.service());
+        let expires = (now_ms / HOUR_MS + 12) * HOUR_MS / 1000;
+        let mut claims = json!({ "aud": format!("https://{host}"), "exp": expires });
+        if !to.origin.is_empty() {
+            claims["sub"] = to.origin.as_str().into();
+        }
+        let parts = [json!({ "typ": "JWT", "alg": "ES256" }), claims];
+        let signed = parts.map(|it| BASE64URL_NOPAD.encode(it.to_string().as_bytes())).join(".");
+        let signature: Signature = key.sign(signed.as_bytes());
+        let signature = BASE64URL_NOPAD.encode(&signature.to_bytes());
+        Some(format!("vapid t={signed}.{signature}, k={}", public_part(&key)))
+    }
+}
+
+/// `None` if the keys of the browser are none.
+fn encrypted(to: &Subscription, notification: &Notification) -> Option<Vec<u8>> {
+    let bytes = |text: &str| BASE64URL_NOPAD.decode(text.as_bytes()).ok();
+    let public = web_push_native::p256::PublicKey::from_sec1_bytes(&bytes(&to.p256dh)?).ok()?;
+    let auth: [u8; 16] = bytes(&to.auth)?.try_into().ok()?;
+    let plain = serde_json::to_vec(notification).ok()?;
+    let mut body = web_push_native::encrypt(plain, &public, &auth.into()).ok()?;
+    // The header names the size of a record. The crate gives the exact one, but RFC 8291 demands a greater one.
+    body.get_mut(16..20)?.copy_from_slice(&4096_u32.to_be_bytes());
+    Some(body)
+}
+
+/// What an answer with this `status` means. `retry_after` is a number of seconds, a date, or empty.
+fn outcome_of(status: u16, retry_after: &str, now_ms: u64) -> Outcome {
+    let reason = format!("it answers with the status {status}");
+    match status {
+        200..300 => Outcome::Taken,
+        404 | 410 => Outcome::Gone,
+        413 => Outcome::TooLarge,
+        408 | 429 | 500.. => {
+            let date = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(retry_after).ok();
+            let until_ms = date.and_then(|date| u64::try_from(date.as_millisecond()).ok());
+            let seconds = retry_after.parse::<u64>().unwrap_or(0);
+            let ms = until_ms.map_or(seconds.saturating_mul(1000), |it| it.saturating_sub(now_ms));
+            Outcome::Later(reason, Duration::from_millis(ms.min(LASTS_MS)))
+        }
+        _ => Outcome::Refused(reason),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_service_names_a_pause_in_seconds_or_by_a_date() {
+        let date = "Thu, 01 Jan 1970 00:02:00 GMT";
+        for (text, seconds) in [("7", 7), (date, 100), ("", 0), ("-1", 0), ("99999999999", 86_400)]
+        {
+            let Outcome::Later(_, pause) = outcome_of(429, text, 20_000) else { panic!("{text}") };
+            assert_eq!(pause, Duration::from_secs(seconds), "{text}");
+        }
+        assert!(matches!(outcome_of(307, "", 0), Outcome::Refused(_)));
+    }
+}

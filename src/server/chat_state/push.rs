@@ -1,0 +1,186 @@
+//! Web Push: the subscriptions of devices, the key that signs for them, and how far the leader has got.
+//!
+//! A subscription belongs to the login that made it, and ends with that. No message changes this state: what a device is owed
+//! [follows](news) from the history after its position.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::rooms::Noted;
+use super::{Login, Refusal, ReplicatedStorage};
+use crate::domain::content::Subscription;
+use crate::domain::{Index, Message, TokenId};
+
+mod news;
+
+/// The most subscriptions of an account.
+pub(crate) const SUBSCRIPTIONS_MAX: usize = 20;
+
+/// The key with which the cluster signs its pushes (RFC 8292). `Debug` never shows it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PushKey {
+    #[serde(with = "hex")]
+    pub(crate) secret: [u8; 32],
+    /// In base64url.
+    pub(crate) public: String,
+}
+
+impl fmt::Debug for PushKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("PushKey(…)")
+    }
+}
+
+/// A subscription with its owner.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Subscribed {
+    /// The index of the entry that made it. Earlier messages are not pushed.
+    pub(crate) id: Index,
+    pub(crate) user: String,
+    /// `checked` and `token` are its [`Login`].
+    checked: Index,
+    token: Option<TokenId>,
+    pub(crate) to: Subscription,
+}
+
+/// How far pushes are done.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    /// The position of most subscriptions: they are owed no message up to this index.
+    pub(crate) up_to: Index,
+    /// The ids and positions of the others, by id.
+    pub(crate) behind: Vec<(Index, Index)>,
+}
+
+/// A PUSH entry.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub(crate) enum PushEntry {
+    /// From the server that was asked for the key. The first one counts.
+    Key(PushKey),
+    Subscribe(Subscription),
+    Unsubscribe {
+        endpoint: String,
+    },
+    /// From the leader. `gone` are the subscriptions that their services have ended.
+    Sent {
+        progress: Progress,
+        gone: Vec<Index>,
+    },
+}
+
+/// A line of a snapshot.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum SavedPush {
+    Sender(PushKey, Progress),
+    Subscribed(Arc<Subscribed>),
+}
+
+/// The replicated state of Web Push. Without a key the rest is empty.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Pushes {
+    pub(crate) key: Option<PushKey>,
+    pub(crate) progress: Progress,
+    /// By id. The login of some may be over.
+    pub(crate) subscribed: BTreeMap<Index, Arc<Subscribed>>,
+}
+
+impl Pushes {
+    /// The index up to which the subscription `id` is owed nothing.
+    pub(crate) fn position_of(&self, id: Index) -> Index {
+        let Progress { up_to, behind } = &self.progress;
+        let found = behind.binary_search_by_key(&id, |it| it.0);
+        found.map_or(*up_to, |at| behind[at].1).max(id)
+    }
+
+    pub(super) fn of<'a>(&'a self, user: &'a str) -> impl Iterator<Item = &'a Arc<Subscribed>> {
+        self.subscribed.values().filter(move |it| it.user == user)
+    }
+
+    pub(super) fn to_saved(&self) -> Vec<SavedPush> {
+        let sender = self.key.clone().map(|key| SavedPush::Sender(key, self.progress.clone()));
+        sender
+            .into_iter()
+            .chain(self.subscribed.values().cloned().map(SavedPush::Subscribed))
+            .collect()
+    }
+
+    pub(super) fn restore(&mut self, saved: SavedPush) {
+        match saved {
+            SavedPush::Sender(key, progress) => (self.key, self.progress) = (Some(key), progress),
+            SavedPush::Subscribed(it) => _ = self.subscribed.insert(it.id, it),
+        }
+    }
+}
+
+impl ReplicatedStorage {
+    /// Applies a PUSH of the session `id`, or of the leader.
+    pub(super) fn apply_push(&mut self, entry: &Message, id: Option<&str>) -> Noted {
+        let Ok(change) = entry.content.parse() else { return Ok(false) };
+        let (user, login) = (&entry.sender_id, id.and_then(|id| self.sessions.get(id)?.login));
+        self.end_subscriptions();
+        match (change, login) {
+            (PushEntry::Key(key), Some(_)) => _ = self.pushes.key.get_or_insert(key),
+            _ if self.pushes.key.is_none() => return Err(Refusal::NotAllowed),
+            (PushEntry::Subscribe(to), Some(login)) => self.subscribe(user, login, to)?,
+            (PushEntry::Unsubscribe { endpoint }, Some(_)) => {
+                self.pushes
+                    .subscribed
+                    .retain(|_, it| it.user != *user || it.to.endpoint != endpoint);
+            }
+            (PushEntry::Sent { progress, gone }, _) if id.is_none() => {
+                self.pushes.progress = progress;
+                gone.iter().for_each(|id| _ = self.pushes.subscribed.remove(id));
+            }
+            _ => return Err(Refusal::NotAllowed),
+        }
+        Ok(true)
+    }
+
+    /// Adds a subscription in place of the former one of its device.
+    fn subscribe(&mut self, user: &str, login: Login, to: Subscription) -> Result<(), Refusal> {
+        let Login { checked, token } = login;
+        let device = token.filter(|token| token.is_lasting());
+        let (former, others): (Vec<_>, Vec<_>) = self.pushes.of(user).cloned().partition(|it| {
+            it.to.endpoint == to.endpoint || device.is_some() && it.token == device
+        });
+        if others.len() >= SUBSCRIPTIONS_MAX {
+            return Err(Refusal::TooManyRules);
+        }
+        // With another login the same subscription keeps its position.
+        let id = former.iter().find(|it| it.to == to).map_or(self.applied, |it| it.id);
+        former.iter().for_each(|it| _ = self.pushes.subscribed.remove(&it.id));
+        let subscribed = Subscribed { id, user: user.into(), checked, token, to };
+        self.pushes.subscribed.insert(id, subscribed.into());
+        Ok(())
+    }
+
+    /// Drops the subscriptions whose login is over.
+    pub(super) fn end_subscriptions(&mut self) {
+        let mut all = std::mem::take(&mut self.pushes.subscribed);
+        all.retain(|_, it| self.is_in_force(it));
+        self.pushes.subscribed = all;
+    }
+
+    fn is_in_force(&self, subscribed: &Subscribed) -> bool {
+        self.accepts_login(&subscribed.user, subscribed.checked, subscribed.token)
+    }
+
+    /// Whether the login of `session` has the subscription `to` already.
+    pub(crate) fn is_subscribed(&self, session: &str, to: &Subscription) -> bool {
+        let Some(known) = self.sessions.get(session) else { return false };
+        let token = known.login.and_then(Login::token);
+        self.pushes
+            .of(&known.user)
+            .any(|it| it.to == *to && it.token == token && self.is_in_force(it))
+    }
+
+    /// The state of Web Push.
+    pub(crate) fn pushes(&self) -> &Pushes {
+        &self.pushes
+    }
+}

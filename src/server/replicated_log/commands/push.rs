@@ -1,0 +1,93 @@
+//! PUSH: an account asks for the cluster's public key, or subscribes one of its devices to notifications.
+//!
+//! The cluster has no key until somebody asks for it. Then the server that is asked submits the one that its shell has drawn.
+
+use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step};
+use crate::domain::content::{Limit, Push};
+use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::{Message, RequestError, TeamType};
+use crate::server::chat_state::push::{PushEntry, PushKey};
+use crate::server::core::Request;
+use crate::server::core::limits::REQUEST_WORK;
+
+pub(super) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
+
+/// What the thread `push` tells the engine. It is not replicated.
+#[derive(Debug, Default)]
+pub(crate) struct PushNotes {
+    /// A random key, in case the cluster has none. `None` if this server cannot push.
+    pub(crate) drawn: Option<PushKey>,
+    /// The devices whose last push has failed.
+    pub(crate) failing: u64,
+    /// The attempts that have failed since the start.
+    pub(crate) failures: u64,
+}
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, session, msg, step, .. } = request;
+    check_id(msg)?;
+    engine.must_have_account(request)?;
+    let refused = |reason: &str| {
+        let (message_id, reason) = (msg.message_id.clone(), reason.into());
+        RequestError::ChangeRefused { message_id, reason, later: false }
+    };
+    let entry = match parse(msg)? {
+        Push::Key { .. } => {
+            if let Some(key) = engine.public_key(core, msg) {
+                request.send(&key);
+                core.charge(conn, REQUEST_WORK, step);
+                return Ok(());
+            }
+            let drawn = engine.listeners.push.drawn.clone();
+            PushEntry::Key(drawn.ok_or_else(|| refused("this server was built without push"))?)
+        }
+        Push::Subscribe(to) => {
+            if let Some(fault) = to.fault() {
+                return Err(invalid(msg, &fault).into());
+            }
+            if engine.storage.is_subscribed(session, &to)
+                && engine.forwards.waiting_of(session).0 == 0
+            {
+                // The page sends it with each connection.
+                request.send(&core.ack(msg));
+                core.charge(conn, REQUEST_WORK, step);
+                return Ok(());
+            }
+            PushEntry::Subscribe(to)
+        }
+        Push::Unsubscribe { endpoint } => PushEntry::Unsubscribe { endpoint },
+    };
+    // Each server then checks all subscriptions.
+    let checked = engine.storage.pushes().subscribed.len() / 8;
+    engine.submit_note(core, request, request.entry(&entry), checked)
+}
+
+fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
+    let asks_key = matches!(answer.entry.content.parse(), Ok(PushEntry::Key(_)));
+    match engine.public_key(core, &answer.entry).filter(|_| asks_key && answer.is_connected(core)) {
+        Some(key) => step.cm.send_to_conn(answer.conn, &key.to_frame()),
+        None => engine.acknowledge(core, answer, step),
+    }
+}
+
+impl LogEngine {
+    /// The answer to the `question` for the key, if there is one.
+    fn public_key(&self, core: &Core, question: &Message) -> Option<Message> {
+        let key = self.storage.pushes().key.as_ref()?.public.clone();
+        let answer = Message::team(TeamType::Push, core.server_id.as_str());
+        Some(answer.with_id(&question.message_id).with_content(&Push::Key { key }))
+    }
+
+    /// For the thread `push`.
+    #[cfg(any(feature = "push", test))]
+    pub(in crate::server) fn push_notes(&mut self) -> &mut PushNotes {
+        &mut self.listeners.push
+    }
+
+    /// For STATUS: how many of the subscribed devices are failing, and how many attempts have failed.
+    pub(crate) fn failing_pushes(&self) -> Limit {
+        let PushNotes { failing, failures, .. } = self.listeners.push;
+        let most = self.storage.pushes().subscribed.len() as u64;
+        Limit { now: failing.min(most), most, refused: failures }
+    }
+}

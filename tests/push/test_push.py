@@ -1,0 +1,127 @@
+"""Real servers push to a mock service on loopback: `make push-test`.
+
+A device gets its notifications in the order of their messages. So when a later one has arrived, an earlier one will not come.
+"""
+
+import contextlib
+import json
+import re
+import tempfile
+import threading
+import unittest
+import urllib.request
+from pathlib import Path
+from unittest import mock
+
+from servers import ENV, Client, Cluster, until
+from service import Service, write_certificate
+
+PASSWORD = "a long enough phrase"
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+class Push(unittest.TestCase):
+    def start(self, count):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
+        self.certificate = self.folder / "push.pem"
+        write_certificate(self.certificate)
+        self.enterContext(mock.patch.dict(ENV, SSL_CERT_FILE=str(self.certificate), ROUNDTABLE_PUSH_TO_LOOPBACK="1"))
+        traces = (["--log", "trace", "--trace", self.folder / f"trace{number}.log"] for number in range(count))
+        cluster = Cluster(self.folder, ["127.0.0.1"] * count, flags_of=lambda _: next(traces))
+        self.cluster = self.enterContext(contextlib.closing(cluster)).wait()
+        for name in ("alice", "bob"):
+            self.cluster.add_user(name, PASSWORD)
+
+    def service(self):
+        return self.enterContext(contextlib.closing(Service(self.certificate)))
+
+    def living(self):
+        return [server for server in self.cluster.servers if server.process.poll() is None]
+
+    def client(self, name):
+        return Client(self.living()[0], name, PASSWORD, rooms=("lobby", "tea"))
+
+    def status(self, server):
+        return json.loads(self.cluster.run("status", "--format", "json", "--connect", server.address, check=False).stdout)
+
+    def leader(self):
+        return until("a server leads", lambda: next((it for it in self.living() if self.status(it).get("leader") == it.name), None))
+
+    def failing(self):
+        return self.status(self.leader())["limits"]["failing_pushes"]
+
+    def test_a_mention_survives_the_leader_and_nothing_comes_for_what_was_read_or_deleted(self):
+        self.start(3)
+        never = threading.Event()
+        self.addCleanup(never.set)
+        phone = self.service().device((201, {}), never)
+        with self.client("bob") as bob:
+            phone.subscribe(bob)
+        leader = self.leader()
+        with self.client("alice") as alice:
+            alice.say("nothing for anybody")
+            alice.say("@bob 你好")
+            leader.kill()
+        until("the mention has arrived", phone.texts)
+        [push] = phone.pushes()
+        self.assertEqual((push.room_id, push.by, push.text, push.headers["Urgency"]), ("lobby", "alice", "@bob 你好", "high"))
+        self.assertTrue(86000 < int(push.headers["TTL"]) <= 86400)
+
+        leader.start()
+        self.cluster.wait()
+        with self.client("alice") as alice, self.client("bob") as bob:
+            alice.say("@bob this is read", "tea")
+            bob.ask("READ", room_id="tea", content={"until": 2**50})
+            deleted = alice.ask("CHAT", room_id="alice+bob", content="this is deleted")["message_id"]
+            alice.ask("DELETE", room_id="alice+bob", content={"target": deleted})
+            alice.say("@bob again")
+        # The leader dies while the service has not answered.
+        until("the second one has arrived", lambda: len(phone.received) > 1)
+        self.leader().kill()
+        until("it is repeated", lambda: len(phone.received) > 2)
+        self.assertEqual(phone.texts()[:3], ["@bob 你好", "@bob again", "@bob again"])
+        self.assertEqual(len({push.headers["Topic"] for push in phone.pushes()}), 1)
+
+    def check_that_nothing_is_disclosed(self, device):
+        journal = b"".join(file.read_bytes() for file in self.folder.glob("n1/log/*.jsonl"))
+        secret = re.search(rb'"secret":"([0-9a-f]{64})"', journal)[1].decode()
+        self.cluster.close()
+        exported = self.cluster.run("export", self.folder / "n1", "bob").stdout
+        self.assertIn("push_service", exported)
+        for text in [exported, *(file.read_text() for file in self.folder.glob("*.log"))]:
+            self.assertFalse(secret in text or device.path in text)
+
+    def test_the_answers_of_services_are_followed_and_a_slow_one_delays_no_other(self):
+        self.start(1)
+        slow, service, release = self.service(), self.service(), threading.Event()
+        self.addCleanup(release.set)
+        stuck = [slow.device(release) for _ in range(10)]
+        plain, gone, small, target = service.device(), service.device((410, {})), service.device((413, {})), service.device()
+        busy = service.device((429, {"Retry-After": "6"}))
+        broken = service.device((503, {}), (503, {}))
+        moved = service.device((307, {"Location": service.url + target.path}))
+        with self.client("bob") as bob, self.client("alice") as alice:
+            for device in [*stuck, plain, gone, small, busy, broken, moved]:
+                device.subscribe(bob)
+            alice.say('\x05"' * 5000, "alice+bob")
+        until("the other service has it", plain.texts)
+        until("the slow one has its share", lambda: sum(len(it.received) for it in stuck) >= 8)
+        self.assertEqual((sum(len(it.received) for it in stuck), plain.pushes()[0].is_private), (8, True))
+        release.set()
+
+        until("all are tried again", lambda: (len(busy.received), len(broken.received), len(small.received)) == (2, 3, 2))
+        self.assertGreaterEqual(busy.pushes()[1].at - busy.pushes()[0].at, 6)
+        self.assertGreaterEqual(broken.pushes()[2].at - broken.pushes()[1].at, 4)
+        self.assertEqual(small.texts(), ['\x05"' * 200 + "…", ""])
+        until("one is failing, and one is gone", lambda: self.failing() == {"now": 1, "most": 15, "refused": 4})
+        server = self.leader()
+        self.assertIn("n1 cannot push to 1 of 15 devices.", self.cluster.run("explain", "--connect", server.address, check=False).stdout)
+        with DIRECT.open(f"http://{server.address}/metrics") as metrics:
+            self.assertIn(b"\nroundtable_failing_pushes 1\n", metrics.read())
+
+        with self.client("alice") as alice:
+            alice.say("later", "alice+bob")
+        until("all have the next one", lambda: all(it.texts()[-1:] == ["later"] for it in [*stuck, plain, busy, broken, moved]))
+        until("none is failing", lambda: self.failing()["now"] == 0)
+        self.assertEqual([len(it.received) for it in (plain, gone, moved, target)], [2, 1, 2, 0])
+        self.check_that_nothing_is_disclosed(moved)
