@@ -113,6 +113,7 @@ const FILES: &[File] = &[
     file!("/chat/outage.js"),
     file!("/chat/panels.js"),
     file!("/chat/people.js"),
+    file!("/chat/push.js"),
     file!("/chat/reach.js"),
     file!("/chat/reading.js"),
     file!("/chat/refresher.js"),

@@ -25,7 +25,7 @@ export function readOut(text) {
 
 // Browsers allow notifications only on loopback and over HTTPS.
 const isPossible = () => "Notification" in window && isSecureContext;
-const isOn = () => isPossible() && Notification.permission === "granted" && ofAll().notify === true;
+export const isNotifying = () => isPossible() && Notification.permission === "granted" && ofAll().notify === true;
 
 // On Android only a service worker can show a notification.
 function canPageNotify() {
@@ -39,24 +39,26 @@ function canPageNotify() {
   }
 }
 
-export async function offerNotifications(button) {
+// `switched()` is called when the user has pressed `button`.
+export async function offerNotifications(button, switched) {
   const show = () => {
-    button.ariaPressed = String(isOn());
-    button.title = isOn() ? "Notifications are on" : "Notify me when somebody mentions me";
+    button.ariaPressed = String(isNotifying());
+    button.title = isNotifying() ? "Notifications are on" : "Notify me when somebody mentions me";
   };
   button.onclick = async () => {
-    keepForAll({ notify: !isOn() && (await Notification.requestPermission()) === "granted" });
+    keepForAll({ notify: !isNotifying() && (await Notification.requestPermission()) === "granted" });
     show();
+    switched();
   };
   show();
   button.hidden = !(isPossible() && ((await registration) || canPageNotify()));
 }
 
-// A click on the notification calls `open(room)`.
-export async function notify(title, text, room, open) {
-  if (!isOn()) return;
+// A click on the notification calls `open(room)`, or leads to the message at `seq`.
+export async function notify(title, text, room, open, seq) {
+  if (!isNotifying()) return;
   // It replaces the last one of its room, which is silent without `renotify`.
-  const options = { body: withoutStyles(wordsOf(text)).slice(0, 200), tag: room, renotify: true };
+  const options = { body: withoutStyles(wordsOf(text)).slice(0, 200), tag: room, renotify: true, data: { seq } };
   const worker = await registration;
   if (worker?.active) worker.showNotification(title, options);
   else if (canPageNotify()) {

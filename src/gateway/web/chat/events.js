@@ -83,9 +83,9 @@ function onMessage({ room, chat: said }) {
   if (!looks && (chat.roster.isKept ? known.notify === "all" && !root : message.isMention)) tellOf(message, known);
 }
 
-function tellOf({ sender, text }, room) {
+function tellOf({ sender, text, seq }, room) {
   const title = room.isPrivate ? nameOf(sender) : `${isolated(nameOf(sender))} in ${room.title}`;
-  notify(title, text, room.id, open);
+  notify(title, text, room.id, open, seq);
   if (room !== chat.present) readOut(`New message from ${title}`);
 }
 

@@ -74,7 +74,7 @@ export class Inbox {
       const isTold = item.reason === "mention" && !item.thread && chat.rooms.get(item.room_id)?.notify === "all";
       if (told === undefined || isTold) continue;
       if (item.message) readOut(sentence);
-      notify(sentence, item.message?.content ?? "", item.room_id, (id) => this.hooks.jump(id, item.message?.seq));
+      notify(sentence, item.message?.content ?? "", item.room_id, (id) => this.hooks.jump(id, item.message?.seq), item.message?.seq);
     }
   }
 

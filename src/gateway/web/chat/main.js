@@ -21,6 +21,7 @@ import { say, warn } from "./notice.js";
 import { onNotificationClick } from "./offline.js";
 import { Outage } from "./outage.js";
 import { forgetPeople, people } from "./people.js";
+import { endPush, keepPush } from "./push.js";
 import { Reach } from "./reach.js";
 import { Reading } from "./reading.js";
 import { LOBBY, Roster, isRoom } from "./roster.js";
@@ -111,6 +112,7 @@ async function settleIn() {
   outage.ends();
   for (const part of [chat.roster, people, inbox]) part.refresher.now();
   keepUp();
+  keepPush();
   for (const { room, text, at, failure } of await entrance.deliverLeft()) {
     if (chat.session?.unsent !== unsent) return;
     chat.roster.open(chat.roster.enter(room), true);
@@ -197,7 +199,10 @@ $("show-inbox").onclick = () => inbox.show();
 $("show-people").onclick = go.showPeople;
 $("show-admin").onclick = async () => (await import("./admin.js")).showAdministration(ownAccount());
 $("me").onclick = async () => (await import("./account.js")).showAccount(ownAccount());
-$("leave").onclick = () => entrance.leave();
+$("leave").onclick = () => {
+  entrance.leave();
+  if (!chat.session) endPush();
+};
 $("invite").onclick = go.showInvitation;
 $("notify").onchange = () => chat.roster.setNotify(chat.present, $("notify").value);
 $("leave-room").onclick = go.leaveRoom;
@@ -214,9 +219,9 @@ $("scroller").onclick = $("thread-scroller").onclick = (event) => {
 for (const dialog of document.querySelectorAll(".popup")) {
   dialog.addEventListener("click", ({ target }) => (target === dialog || target.matches(".close")) && dialog.close());
 }
-offerNotifications($("notifications"));
+offerNotifications($("notifications"), () => keepPush(true));
 offerThemes($("theme-switch"));
-onNotificationClick((id) => chat.present && isRoom(id) && open(id));
+onNotificationClick((id, seq) => chat.present && isRoom(id) && open(id, seq));
 
 function onEscape(target) {
   if (threadPanel.thread) threadPanel.leave();

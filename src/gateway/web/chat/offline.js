@@ -19,8 +19,8 @@ export const isUntrusted = Promise.resolve(registering).then(
   ({ name, message }) => name === "SecurityError" && /certificate/i.test(message),
 );
 
-// Calls `open(room)` when the user clicks on a notification.
+// Calls `open(room, seq)` when the user clicks on a notification.
 export function onNotificationClick(open) {
-  workers?.addEventListener("message", ({ data }) => open(data.room));
+  workers?.addEventListener("message", ({ data }) => open(data.room, data.seq));
   workers?.startMessages();
 }

@@ -1,4 +1,4 @@
-// Keeps a copy of the page, so that it opens while its server is dead and connects to another one.
+// Keeps a copy of the page, so that it opens while its server is dead and connects to another one. Shows pushed notifications.
 //
 // The server fills in the two constants. So each version of the files is another worker, which replaces the former one and its copy.
 
@@ -41,11 +41,22 @@ async function file(request) {
   return (await caches.match(request, { cacheName: CACHE })) ?? fetch(request);
 }
 
-async function showRoom(room) {
+/**
+ * Browsers demand a notification for each push. One that repeats what is shown, or is older, makes no sound.
+ * @param {{room_id: string, index: number, ms: number, by: string, text: string, is_private: boolean}} pushed
+ */
+async function showPushed({ room_id: tag, index: seq, ms: timestamp, by, text: body, is_private: isPrivate }) {
+  const [shown] = await self.registration.getNotifications({ tag });
+  if (shown?.data?.seq >= seq) return self.registration.showNotification(shown.title, { tag, body: shown.body, data: shown.data });
+  const title = isPrivate ? by : `\u2068${by}\u2069 in #${tag}`;
+  return self.registration.showNotification(title, { tag, body, timestamp, data: { seq }, renotify: true });
+}
+
+async function showRoom(room, seq) {
   const windows = await self.clients.matchAll({ type: "window" });
   const tab = windows.find(({ url }) => url.split(/[?#]/)[0] === PAGE);
-  if (!tab) return self.clients.openWindow(`${PAGE}#${room}`);
-  tab.postMessage({ room });
+  if (!tab) return self.clients.openWindow(`${PAGE}#${room}${seq ? `/${seq}` : ""}`);
+  tab.postMessage({ room, seq });
   return tab.focus();
 }
 
@@ -56,7 +67,8 @@ self.addEventListener("fetch", (event) => {
   if (url === PAGE) event.respondWith(freshPage(event.request));
   else if (url.startsWith(`${PAGE}${VERSION}/`)) event.respondWith(file(event.request));
 });
+self.addEventListener("push", (event) => event.waitUntil(showPushed(event.data.json())));
 self.addEventListener("notificationclick", (event) => {
   event.notification.close();
-  event.waitUntil(showRoom(event.notification.tag));
+  event.waitUntil(showRoom(event.notification.tag, event.notification.data?.seq));
 });

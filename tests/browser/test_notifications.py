@@ -1,0 +1,71 @@
+"""The page's part of Web Push. The browser never subscribes at a service: a stand-in takes its place, and DevTools delivers the pushes."""
+
+import json
+import unittest
+
+from browser import IS_FIREFOX, PASSWORD, Case
+from servers import Client
+
+STAND_IN = """
+  const keys = { p256dh: "B".repeat(87), auth: "A".repeat(22) };
+  const endpoint = "https://127.0.0.1/device";
+  const unsubscribe = async () => { window.subscription = null };
+  PushManager.prototype.getSubscription = async () => window.subscription ?? null;
+  PushManager.prototype.subscribe = async (options) => (window.subscription = { options, endpoint, unsubscribe, toJSON: () => ({ endpoint, keys }) });
+"""
+SHOWN = """return navigator.serviceWorker.ready.then((worker) => worker.getNotifications())
+  .then((all) => all.map(({ title, body, tag, data, renotify }) => ({ title, body, tag, data, renotify })))"""
+# No tool can tap a notification of the system. So the worker's script runs once more, with the page's registration and a window that is this page.
+TAP = """return (async (isOpen) => {
+  const [registration, listeners] = [await navigator.serviceWorker.ready, {}];
+  const postMessage = (data) => navigator.serviceWorker.dispatchEvent(new MessageEvent("message", { data }));
+  const clients = { matchAll: async () => (isOpen ? [{ url: location.href, postMessage, focus() {} }] : []), openWindow: (url) => url };
+  const self = { registration, clients, addEventListener: (type, listener) => { listeners[type] = listener } };
+  window.runWorker(self);
+  const [notification] = await registration.getNotifications();
+  return new Promise((waitUntil) => listeners.notificationclick({ notification, waitUntil }));
+})(arguments[0])"""
+
+
+@unittest.skipIf(IS_FIREFOX, "needs DevTools")
+class Notifications(Case):
+    def test_the_bell_subscribes_and_a_push_leads_to_its_message(self):
+        cluster = self.cluster(["127.0.0.1"])
+        cluster.add_user("bob", PASSWORD)
+        with Client(cluster.servers[0], "alice", rooms=["tea"]) as alice:
+            alice.say("the first", "tea")
+            index = alice.ask("HISTORY", room_id="tea", content={"since": 0})["content"]["messages"][0]["seq"]
+        page, origin = self.browser(cluster.url()), cluster.url().rstrip("/")
+        page.js(STAND_IN)
+        page.devtools("Browser.grantPermissions", origin=origin, permissions=["notifications"])
+        page.log_in("bob", PASSWORD)
+        page.wait_until_installed()
+
+        def subscribed():
+            return json.loads(cluster.operate("status", "--format", "json").stdout)["limits"]["failing_pushes"]["most"]
+
+        page.click("#notifications")
+        page.until("the servers have the subscription", lambda: subscribed() == 1)
+        self.assertEqual(page.js("return window.subscription.options.applicationServerKey.length"), 65)
+
+        def push(text, expected):
+            data = json.dumps({"room_id": "tea", "index": index, "ms": 1, "by": "<b>李雷", "text": text, "is_private": False})
+            page.devtools("ServiceWorker.deliverPushMessage", origin=origin, registrationId="0", data=data)
+            page.until(f"{expected} is the only notification", lambda: page.js(SHOWN) == [expected])
+
+        page.devtools("ServiceWorker.enable")
+        shown = {"title": "\u2068<b>李雷\u2069 in #tea", "body": "the first", "tag": "tea", "data": {"seq": index}, "renotify": True}
+        push("the first", shown)
+        push("the first", {**shown, "renotify": False})
+
+        source = page.js("return fetch('service_worker.js').then((answer) => answer.text())")
+        page.js(f"window.runWorker = (self) => {{ {source} }}")
+        self.assertEqual(page.js(TAP, False), f"{origin}/#tea/{index}")
+        page.until("it is closed", lambda: page.js(SHOWN) == [])
+        push("the first", shown)
+        page.js(TAP, True)
+        page.wait_for(".message .body", "the first")
+        self.assertEqual(page.js("return location.hash"), f"#tea/{index}")
+
+        page.click("#notifications")
+        page.until("the subscription has ended", lambda: subscribed() == 0 and page.js("return !window.subscription"))
