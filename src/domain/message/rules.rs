@@ -127,14 +127,13 @@ impl TeamType {
             T::Edit | T::React => Rules { effort: ONE_BLOCK, ..COMMAND },
             T::Follow | T::ReadThread => COMMAND,
             T::Create | T::Invite => Rules { effort: ALL_CLIENTS, ..COMMAND },
-            T::Push => Rules { effort: MANY_ROOMS, ..COMMAND },
             T::Person => {
                 let forwarded = Forwarded::ForAnybody;
                 Rules { forwarded, is_timely: true, effort: MANY_ROOMS, ..COMMAND }
             }
             T::Typing | T::Thread | T::Rooms | T::Inbox | T::People => QUESTION,
             T::Update => INTERNAL,
-            T::Upload => Rules { effort: MANY_ROOMS, ..COMMAND },
+            T::Upload | T::Push => Rules { effort: MANY_ROOMS, ..COMMAND },
             T::CancelUpload => COMMAND,
             T::Download => QUESTION,
             T::FileSynced => Rules { forwarded: Forwarded::ForAnybody, ..INTERNAL },

@@ -12,7 +12,7 @@ use ureq::http::Uri;
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::NextTimeout;
 
-/// Networks for special purposes: private, local, multicast, tunnels, examples. For IPv6, all outside of 2000::/3 too.
+/// Networks for special purposes: private, local, multicast, tunnels, examples. For IPv6, all outside of `2000::/3` too.
 static SPECIAL: LazyLock<Vec<IpNet>> = LazyLock::new(|| {
     let all = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.0.2.0/24 \
                192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3 \
