@@ -48,30 +48,48 @@ impl<'a> Ticket<'a> {
     /// The path, for a file with this `name`.
     pub(crate) fn to_path(self, name: &str, key: &Key) -> String {
         let fields = format!("{}-{}-{}", self.file, self.last_day, self.holder);
-        let mut encoded = String::new();
-        for (at, byte) in name.bytes().enumerate() {
-            // Browsers remove a part that is `.` or `..`, even if it is encoded.
-            match byte {
-                b'.' if at == 0 && name.len() <= 2 => encoded.push('_'),
-                b'-' | b'.' | b'_' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' => {
-                    encoded.push(byte.into())
-                }
-                _ => _ = write!(encoded, "%{byte:02X}"),
-            }
-        }
+        let encoded = encode(name.as_bytes());
         let seal = key.seal(LABEL, format!("{fields}/{encoded}").as_bytes());
         format!("{PREFIX}{fields}-{seal}/{encoded}")
     }
 
     /// The ticket in `path` and the encoded name, if it was sealed with `key`.
-    pub(crate) fn parse(path: &'a str, key: &Key) -> Option<(Self, &'a str)> {
+    pub(crate) fn parse(path: &'a str, key: &Key) -> Option<(Self, String)> {
         let (sealed, name) = path.strip_prefix(PREFIX)?.split_once('/')?;
+        // A proxy may have encoded other characters.
+        let name = encode(&decode(name)?);
         let (fields, seal) = sealed.rsplit_once('-')?;
         let is_sealed = key.verify(LABEL, format!("{fields}/{name}").as_bytes(), seal);
         let mut fields = is_sealed.then(|| fields.splitn(3, '-'))?;
         let (file, last_day) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
         Some((Self { file, last_day, holder: fields.next()? }, name))
     }
+}
+
+/// `name` as one part of a path. Browsers and proxies act on `/`, `.` and `..` even if they are encoded, and refuse some controls.
+fn encode(name: &[u8]) -> String {
+    let mut encoded = String::new();
+    for (at, byte) in name.iter().copied().enumerate() {
+        match byte {
+            b'.' if at == 0 && name.len() <= 2 => encoded.push('_'),
+            b'/' | b'\\' | ..b' ' => encoded.push('_'),
+            b'-' | b'.' | b'_' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' => {
+                encoded.push(byte.into());
+            }
+            _ => _ = write!(encoded, "%{byte:02X}"),
+        }
+    }
+    encoded
+}
+
+fn decode(encoded: &str) -> Option<Vec<u8>> {
+    let mut parts = encoded.split('%');
+    let mut bytes = parts.next()?.as_bytes().to_vec();
+    for part in parts {
+        let (digits, rest) = part.split_at_checked(2)?;
+        bytes.extend(hex::decode(digits).ok()?.into_iter().chain(rest.bytes()));
+    }
+    Some(bytes)
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import tempfile
 import time
 import unittest
@@ -61,7 +62,9 @@ class Transfers(FilesCase):
         path = alice.path(team.share(alice, PICTURE, HOSTILE))
         status, headers, body = team.http(server, "GET", path)
         self.assertEqual((status, headers["Content-Type"], headers["Set-Cookie"], body), (200, "image/png", None, PICTURE))
-        self.assertEqual(headers["Content-Disposition"], "inline; filename*=UTF-8''" + urllib.parse.quote(HOSTILE, safe=""))
+        self.assertEqual(headers["Content-Disposition"], "inline; filename*=UTF-8''" + urllib.parse.quote(re.sub("[\r\n/]", "_", HOSTILE)))
+        # As nginx passes it on.
+        self.assertEqual(team.http(server, "GET", urllib.parse.quote(urllib.parse.unquote(path), safe="/;:=")).status, 200)
         self.assertEqual(list(team.folder.rglob("*evil*")), [])
         for asked, wanted in [
             ("100-", (206, f"bytes 100-{size - 1}/{size}", PICTURE[100:])),

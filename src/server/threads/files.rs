@@ -133,11 +133,7 @@ impl Files for FileService<'_> {
             hash
         };
         let lacking = |_| (503, "No server that can be reached has this file now.".to_string());
-        Ok(Download {
-            file: self.folder.open((file, hash)).map_err(lacking)?,
-            hash,
-            name: name.into(),
-        })
+        Ok(Download { file: self.folder.open((file, hash)).map_err(lacking)?, hash, name })
     }
 }
 
@@ -165,7 +161,7 @@ impl FileService<'_> {
     }
 
     /// The ticket in `path`, and the name of the file. For a client, waits until this server knows the file.
-    fn ticket<'a>(&self, path: &'a str) -> Result<(Ticket<'a>, &'a str), Refused> {
+    fn ticket<'a>(&self, path: &'a str) -> Result<(Ticket<'a>, String), Refused> {
         let not_ready = || (503, "This server is catching up.".to_string());
         if self.look(|engine, _| engine.log.cluster_id().is_none()) {
             return Err(not_ready());
