@@ -171,6 +171,28 @@ pub fn markdown(data: &[u8]) {
     crate::cli::markdown::check(&String::from_utf8_lossy(data));
 }
 
+/// Reads a text for its mentions, as a header Range, as the path of a file, and as its name.
+#[cfg(all(feature = "replicated-log", feature = "web"))]
+pub fn sharing(data: &[u8]) {
+    use crate::domain::ticket::{PREFIX, Ticket};
+
+    let (text, key) = (String::from_utf8_lossy(data), Key::new([7; 32]));
+    for name in crate::domain::mentions::mentions(&text) {
+        assert!(text.to_ascii_lowercase().contains(&format!("@{name}")), "{name}");
+    }
+    for size in [0, 10, u64::MAX] {
+        let range = crate::gateway::web::transfer::range_of(&format!("bytes={text}"), size);
+        assert!(range.is_none_or(|range| range.end <= size));
+    }
+    assert_eq!(Ticket::parse(&format!("{PREFIX}{text}"), &key), None);
+    let ticket = Ticket::of_session(33, "478f", 0);
+    let path = ticket.to_path(&text, &key);
+    let (read, name) = Ticket::parse(&path, &key).expect("a path that was given out");
+    assert!(
+        read == ticket && name.chars().all(|c| c.is_ascii_alphanumeric() || "-._%".contains(c))
+    );
+}
+
 /// A folder in memory, where files need no disk.
 pub(crate) fn memory() -> &'static Path {
     let memory = Path::new("/dev/shm");
@@ -197,6 +219,8 @@ mod tests {
         ("markdown", markdown),
         #[cfg(feature = "replicated-log")]
         ("query", query),
+        #[cfg(all(feature = "replicated-log", feature = "web"))]
+        ("sharing", sharing),
         ("values", values),
         #[cfg(feature = "web")]
         ("web", web),

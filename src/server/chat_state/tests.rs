@@ -6,6 +6,7 @@ use crate::domain::content::TermStart;
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Content, Message};
 
+mod files;
 mod guests;
 mod random;
 
