@@ -71,6 +71,8 @@ const HELP: &str = "\
 /group NAME NAME…      talk with two or more others
 /private ROOM [NAME…]  make a private room, and invite these users
 /invite NAME           invite somebody to this room; /uninvite NAME takes that back
+/upload PATH           share a file in this room
+/download #3 [FOLDER]  save the files of a message
 /stats                 show how much is stored
 /access CHANGE         set who uses this room: private, public, read-only, archived, open, invite NAME, exclude NAME
 /user …                manage accounts, if you are an admin; /user alone lists the commands
@@ -81,7 +83,9 @@ const HELP: &str = "\
 //TEXT                 send /TEXT";
 
 /// The beginnings of the lines that are left out in the design `ring`, which does not support these commands.
-const WITH_LOG: [&str; 24] = [
+const WITH_LOG: [&str; 26] = [
+    "/upload",
+    "/download",
     "/edit",
     "/reply",
     "/thread",

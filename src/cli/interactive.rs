@@ -5,6 +5,8 @@
 //!   printer thread:  events ──▶ Window ──▶ Screen, above the line that is being typed
 //! ```
 
+#[cfg(feature = "web")]
+mod files;
 mod team;
 
 use std::io::stdin;

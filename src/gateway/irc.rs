@@ -101,6 +101,12 @@ impl IrcGateway {
         Self { offered: Capabilities::of_server(has_log, has_passwords), ..self }
     }
 
+    /// Links to messages lead to the chat page at the address `page`.
+    pub(crate) fn linking_to(mut self, page: String) -> Self {
+        self.names.page = page;
+        self
+    }
+
     /// Serves the client of `conn` until one of the two ends the connection. `link` leads to the server.
     pub fn serve(&self, conn: &TCPConnection, link: &dyn Link) {
         let prefix = hex::encode(fastrand::Rng::new().u64(..).to_be_bytes());

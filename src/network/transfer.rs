@@ -64,6 +64,25 @@ pub(crate) fn get<'a>(
     answer(conn, STALL_MAX)
 }
 
+/// Sends the server `host` the `length` bytes of `source` for the file at `path`. Its [`answer`] follows.
+pub(crate) fn put(
+    conn: &TCPConnection,
+    host: &str,
+    path: &str,
+    source: &mut dyn Read,
+    length: u64,
+) -> io::Result<()> {
+    let head = format!(
+        "PUT {path} HTTP/1.1\r\nHost: {host}\r\nContent-Length: {length}\r\nExpect: 100-continue\r\n\r\n"
+    );
+    conn.write_raw(head.as_bytes(), STALL_MAX)?;
+    // So a refusal is not lost among bytes that nobody reads. An empty file has no `100 Continue`.
+    if length > 0 {
+        answer(conn, STALL_MAX)?;
+    }
+    send(conn, source, length)
+}
+
 /// Waits at most `patience` for an answer, and returns its body. An error has the text of the server. Its kind is
 /// [`PermissionDenied`](ErrorKind::PermissionDenied) if no other attempt can succeed.
 pub(crate) fn answer(conn: &TCPConnection, patience: Duration) -> io::Result<Body<'_>> {

@@ -252,3 +252,21 @@ fn a_full_name_becomes_a_user_name_and_a_display_name() {
     let mut old = IrcClient::connect(cluster.address(0), "anna-schmidt");
     assert!(old.log_in(PASSWORD).contains(" 904 ") && old.log_in("another one").contains(" 903 "));
 }
+
+#[test]
+fn a_file_goes_from_terminal_to_terminal_past_a_dead_server_and_irc_gets_a_link() {
+    let mut cluster = team(3, &["alice", "bob"]);
+    let (folder, bytes) = (tempfile::tempdir().unwrap(), vec![7; 300_000]);
+    let path = folder.path().join("my \u{8ba1}.bin");
+    std::fs::write(&path, &bytes).unwrap();
+    let (mut alice, mut bob_at_irc) =
+        (terminal(&cluster, "alice"), irc(&cluster, "bob", "echo-message"));
+    alice.types(&format!("/upload '{}'\r", path.display()));
+    assert!(bob_at_irc.wait_for(" NOTICE #lobby :[file] http://").contains("/#lobby/"));
+    let mut bob = terminal(&cluster, "bob");
+    bob.shows("my \u{8ba1}.bin, 293 KiB; /download #1 saves it");
+    cluster.servers[0].kill();
+    bob.types(&format!("/download #1 {}\r", folder.path().display()));
+    bob.shows("* saved ");
+    assert!(std::fs::read(folder.path().join("2-my \u{8ba1}.bin")).unwrap() == bytes);
+}

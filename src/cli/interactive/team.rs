@@ -35,6 +35,10 @@ impl TerminalClient {
             ("name", _) => |it, _, argument| it.name(argument),
             ("group" | "private", _) => Self::create,
             ("invite" | "uninvite", _) => Self::invite,
+            #[cfg(feature = "web")]
+            ("upload", _) => |it, _, argument| it.upload(argument),
+            #[cfg(feature = "web")]
+            ("download", _) => |it, _, argument| it.download(argument),
             _ => return None,
         };
         if !self.window.lock().has_team() {
@@ -58,12 +62,16 @@ impl TerminalClient {
         }
     }
 
-    fn request(&self, request: Message) -> Result<(), String> {
+    pub(super) fn request(&self, request: Message) -> Result<(), String> {
         self.client.request(request).map(drop).map_err(|error| format!("not sent: {error}"))
     }
 
     /// The message that `argument` begins with, or the last one, and the rest of `argument`.
-    fn chosen<'a>(&self, argument: &'a str, own: bool) -> Result<(Numbered, &'a str), String> {
+    pub(super) fn chosen<'a>(
+        &self,
+        argument: &'a str,
+        own: bool,
+    ) -> Result<(Numbered, &'a str), String> {
         let (number, rest) = numbered(argument);
         let mut window = self.window.lock();
         // The user's last message may still be on its way.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::cli::render::plain;
-use crate::domain::content::Update;
+use crate::domain::content::{SharedFile, Update};
 use crate::domain::formatting::unformatted;
 use crate::domain::{ChatText, Index};
 
@@ -41,6 +41,7 @@ pub(super) struct Details {
     pub(super) thread: Option<Index>,
     /// Such as `🎉 2 · 3 replies · edited`, safe to print.
     pub(super) summary: String,
+    pub(super) files: Vec<SharedFile>,
 }
 
 /// The numbered messages, and the details of messages.
@@ -97,6 +98,7 @@ impl Shown {
         if self.details.len() >= SHOWN_MAX {
             self.details.pop_first();
         }
-        self.details.insert(index, Details { thread: update.thread, summary });
+        self.details
+            .insert(index, Details { thread: update.thread, summary, files: update.files.clone() });
     }
 }

@@ -9,9 +9,11 @@ use super::{Errand, NAMES_MAX, UNREAD_MAX, Window};
 use crate::cli::render::{formatted, plain, told};
 use crate::client::Delivery;
 use crate::domain::content::{
-    Cause, Create, ErrorContent, Follow, HistoryPage, Notify, Position, ThreadRequest, Update,
+    Cause, Create, ErrorContent, FilePath, Follow, HistoryPage, Notify, Position, SharedFile,
+    ThreadRequest, Update,
 };
 use crate::domain::{ChatText, Index, Message, TeamType};
+use crate::input::quantity::size_text;
 
 /// The notices that the window shows.
 pub(in crate::cli) const NOTICES: [TeamType; 4] =
@@ -47,6 +49,8 @@ pub(in crate::cli) struct Awaited {
     pub(in crate::cli) is_creating: bool,
     /// That answer: the room, or the reason of a refusal.
     pub(in crate::cli) created: Option<Result<String, String>>,
+    /// The answer to the last UPLOAD or DOWNLOAD.
+    pub(in crate::cli) path: Option<Result<FilePath, String>>,
 }
 
 impl Window {
@@ -200,6 +204,11 @@ impl Window {
         Some(format!("#{} {name}{}", message.number, message.quoted()))
     }
 
+    /// The files of the message at `index`.
+    pub(in crate::cli) fn files_of(&self, index: Index) -> Vec<SharedFile> {
+        self.shown.details(index).map(|it| it.files.clone()).unwrap_or_default()
+    }
+
     /// The lines below the message with this `number`: what it answers, and its details.
     pub(super) fn lines_below(&self, delivery: &Delivery, number: u64) -> String {
         let Some(details) = delivery.index().and_then(|index| self.shown.details(index)) else {
@@ -210,7 +219,13 @@ impl Window {
             let unknown = || format!("an earlier message; /thread #{number} shows it");
             format!("↳ to {}", self.quote(answered).unwrap_or_else(unknown))
         });
-        let lines = answers.iter().chain([&details.summary]).filter(|line| !line.is_empty());
+        let file = |it: &SharedFile| {
+            let (name, size) = (plain(&it.upload.name), size_text(it.upload.size));
+            format!("{name}, {size}; /download #{number} saves it")
+        };
+        let files: Vec<String> = details.files.iter().map(file).collect();
+        let lines =
+            answers.iter().chain(&files).chain([&details.summary]).filter(|line| !line.is_empty());
         lines
             .map(|line| self.style.paint("2", &format!("      {line}")) + "\n")
             .collect::<Vec<_>>()
@@ -265,6 +280,10 @@ impl Window {
                     self.account.add_group(&ack.room_id, members.collect());
                 }
                 self.awaited.created = Some(answer.map(|ack| ack.room_id.clone()));
+                String::new()
+            }
+            (TeamType::Upload | TeamType::Download, answer) => {
+                self.awaited.path = Some(answer.map(content));
                 String::new()
             }
             // Joining and leaving have worked, although older servers keep no list.

@@ -26,13 +26,19 @@ pub(super) struct Names {
     pub(super) network: String,
     /// How lines name earlier messages. All clients of the server share them.
     pub(super) quotes: Arc<Quotes>,
+    /// The address of the chat page, for links to messages with files.
+    pub(super) page: String,
 }
 
 impl Names {
     /// The names of the server `server` in the cluster `network`.
     pub(super) fn new(server: &str, network: &str) -> Self {
-        let mut names =
-            Self { server: String::new(), network: network.into(), quotes: Arc::default() };
+        let mut names = Self {
+            server: String::new(),
+            network: network.into(),
+            quotes: Arc::default(),
+            page: String::new(),
+        };
         names.server = names.server_of(server);
         names
     }
@@ -65,6 +71,7 @@ impl Names {
         if msg.message_type == MessageType::Chat {
             let mut lines = self.chat(msg, capabilities, true);
             lines.splice(..0, self.context(msg, capabilities));
+            lines.extend(self.link(msg, capabilities));
             return lines;
         }
         let text = self.change(msg, capabilities).or_else(|| self.notice(msg, capabilities));

@@ -28,6 +28,11 @@ pub(super) fn gateway_of(config: &NodeConfig) -> IrcGateway {
     let has_passwords = has_log || config.key.is_some();
     IrcGateway::new(config.server_id.as_str(), config.cluster.as_str())
         .offering(has_log, has_passwords)
+        .linking_to(format!(
+            "http{}://{}/",
+            if config.key.is_some() { "s" } else { "" },
+            config.address
+        ))
 }
 
 impl Shell {

@@ -19,17 +19,20 @@ use roundtable::domain::Index;
 type Room = BTreeMap<Index, Shown>;
 
 /// Checks the screens of the final `readers` and of the `users`, each with the name of its owner.
+/// The servers have `discarded` the drafts up to an index, perhaps while the readers read.
 pub(in crate::sim) fn check(
     drafts: &Drafts,
     readers: &[(&str, &Screen)],
     users: &[(&str, &Screen)],
+    discarded: Index,
 ) -> Checked {
     for (id, draft) in drafts {
         check_served(draft).map_err(named("former text", id))?;
         check_once(draft).map_err(named("changed twice", id))?;
     }
     let Some((reader, first)) = readers.first() else { return Ok(()) };
-    let starts = readers.iter().chain(users).map(|(_, screen)| screen.starts).max().unwrap_or(0);
+    let starts =
+        readers.iter().chain(users).map(|(_, screen)| screen.starts).fold(discarded, Index::max);
     let room = part_of(first, 0, starts);
     let whole = readers.iter().map(|(name, screen)| (name, screen, 0));
     let parts = users.iter().filter_map(|(name, screen)| Some((name, screen, screen.first?)));

@@ -109,6 +109,19 @@ impl Names {
         lines.collect()
     }
 
+    /// The line with the link to `msg` in the chat page, if it has files. The page asks for a login, so they keep their rights.
+    pub(super) fn link(&self, msg: &Message, capabilities: Capabilities) -> Option<Reply> {
+        let index = msg.seq.filter(|_| !ChatText::parse(msg.content.text()).files().is_empty())?;
+        let (source, link) =
+            (self.source(&msg.sender_id), format!("{}#{}/{index}", self.page, msg.room_id));
+        Some(tagged(
+            format!(":{source} NOTICE {} :[file] {link}", channel(msg)),
+            msg,
+            capabilities,
+            false,
+        ))
+    }
+
     /// The line that says what `msg` answers, if it is a reply and the client gets no tags.
     pub(super) fn context(&self, msg: &Message, capabilities: Capabilities) -> Option<Reply> {
         let said = ChatText::parse(msg.content.text());

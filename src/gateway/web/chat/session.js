@@ -18,7 +18,7 @@ import { Silence } from "./silence.js";
 const UNTOLD_MS = 1000;
 // The notices that a server sends only to a client that names them.
 const ACCEPTS = ["UPDATE", "TYPING", "ROOMS", "PEOPLE"];
-const ANSWERS = ["STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "THREAD", "ROOMS", "INBOX", "PEOPLE", "PUSH"];
+const ANSWERS = ["STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "THREAD", "ROOMS", "INBOX", "PEOPLE", "UPLOAD", "DOWNLOAD", "PUSH"];
 
 export class Session {
   #phase = "offline";

@@ -59,7 +59,7 @@ type Spoil = fn(&mut Run);
 fn broken(spoil: Spoil) -> Option<&'static str> {
     let mut run = Run::correct();
     spoil(&mut run);
-    let checked = check(&run.drafts, &[("reader", &run.reader)], &[("user", &run.user)]);
+    let checked = check(&run.drafts, &[("reader", &run.reader)], &[("user", &run.user)], 0);
     checked.err().map(|violation| violation.invariant)
 }
 

@@ -268,7 +268,9 @@ impl World {
         let screens = self.people.iter().map(|person| (person.user.as_str(), &person.screen));
         let screens: Vec<_> = screens.collect();
         let (users, readers) = screens.split_at(self.plan.clients);
-        checker::drafts::check(&self.drafting.drafts, readers, users)
+        let engines = self.machines.iter().filter_map(|it| it.running.as_ref()?.node.log_engine());
+        let discarded = engines.filter_map(|it| Some(it.storage.room(ROOM)?.forgotten())).max();
+        checker::drafts::check(&self.drafting.drafts, readers, users, discarded.unwrap_or(0))
     }
 
     /// Checks that the `messages` of a server have no deleted draft, and all other acknowledged ones that it must keep.
