@@ -109,6 +109,12 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "Erase" => rewrite::<raft_content::Erase>(content),
         "ReadIndex" => rewrite::<raft_content::ReadIndex>(content),
         "Configuration" => rewrite::<raft_content::Configuration>(content),
+        other => rewrite_for_teams_as(other, content),
+    }
+}
+
+fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content, String> {
+    match content_type {
         "Accepts" => rewrite::<content::Accepts>(content),
         "Edit" => rewrite::<content::Edit>(content),
         "React" => rewrite::<content::React>(content),

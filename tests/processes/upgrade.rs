@@ -113,7 +113,7 @@ fn texts_in(output: &str) -> Vec<String> {
 fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
     let previous = std::env::var("PREVIOUS_PROGRAM").unwrap();
     let mut cluster = old_cluster(&["--compact-after", "200"]);
-    let mut clients: Vec<Child> = (0..3).map(|index| client(&cluster, index, PROGRAM)).collect();
+    let clients: Vec<Child> = (0..3).map(|index| client(&cluster, index, PROGRAM)).collect();
     cluster.wait_members(ROOM, &["c0", "c1", "c2"]);
     let folder = cluster.folder.path().to_owned();
     let read =

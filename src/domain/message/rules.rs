@@ -125,17 +125,15 @@ impl TeamType {
         use TeamType as T;
         let rules = match self {
             T::Edit | T::React => Rules { effort: ONE_BLOCK, ..COMMAND },
-            T::Follow | T::ReadThread => COMMAND,
+            T::Follow | T::ReadThread | T::CancelUpload => COMMAND,
             T::Create | T::Invite => Rules { effort: ALL_CLIENTS, ..COMMAND },
+            T::Push | T::Upload => Rules { effort: MANY_ROOMS, ..COMMAND },
             T::Person => {
                 let forwarded = Forwarded::ForAnybody;
                 Rules { forwarded, is_timely: true, effort: MANY_ROOMS, ..COMMAND }
             }
-            T::Typing | T::Thread | T::Rooms | T::Inbox | T::People => QUESTION,
+            T::Typing | T::Thread | T::Rooms | T::Inbox | T::People | T::Download => QUESTION,
             T::Update => INTERNAL,
-            T::Upload | T::Push => Rules { effort: MANY_ROOMS, ..COMMAND },
-            T::CancelUpload => COMMAND,
-            T::Download => QUESTION,
             T::FileSynced => Rules { forwarded: Forwarded::ForAnybody, ..INTERNAL },
         };
         Rules { feature: "features for teams; start all servers with --design raft", ..rules }

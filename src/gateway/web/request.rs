@@ -46,6 +46,7 @@ pub struct Request {
 
 /// A [`Request`], and what only the gateway needs of its head.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a header of its own")]
 pub(super) struct Head {
     pub(super) request: Request,
     /// The name of the method.

@@ -54,7 +54,7 @@ impl ReplicatedStorage {
         self.access.insert(room_id.into(), access);
         self.notes.rooms.remove(room_id);
         self.change_rules(room_id, |rules| {
-            rules.moderators.extend(moderator.map(|it| (it.clone(), seq)))
+            rules.moderators.extend(moderator.map(|it| (it.clone(), seq)));
         });
     }
 

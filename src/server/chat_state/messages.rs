@@ -129,7 +129,7 @@ impl MessageStore for MessageStorage {
         self.times.push(ms, seq, size_of(msg));
         let (said, block_bytes) = (Some((msg, Some(ms))), self.block_bytes.unwrap_or(BLOCK_BYTES));
         self.change(&msg.room_id, |room| {
-            room.append(Item::Message(seq), said, details, block_bytes)
+            room.append(Item::Message(seq), said, details, block_bytes);
         });
     }
 
@@ -142,7 +142,7 @@ impl MessageStore for MessageStorage {
         let details = Details { cause: Some(cause), ..Details::default() };
         let block_bytes = self.block_bytes.unwrap_or(BLOCK_BYTES);
         self.change(room_id, |room| {
-            room.append(Item::Change { seq, of }, None, &details, block_bytes)
+            room.append(Item::Change { seq, of }, None, &details, block_bytes);
         });
     }
 

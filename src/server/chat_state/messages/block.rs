@@ -171,7 +171,7 @@ impl Part {
                 rows.push(seq, msg, ms, (Some(by), details));
             }
             (Item::Deletion { seq, of } | Item::Change { seq, of }, _) => {
-                rows.push_link(seq, of, details)
+                rows.push_link(seq, of, details);
             }
             (_, None) => return,
         }

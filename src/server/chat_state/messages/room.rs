@@ -282,7 +282,7 @@ impl Room {
         for at in (0..=self.blocks.len()).rev() {
             if self.head(at).loses(seq) {
                 self.rewrite(at, usize::MAX, |room, part, row| {
-                    room.keep_unless_forgotten(seq, part, row)
+                    room.keep_unless_forgotten(seq, part, row);
                 });
             }
         }

@@ -130,7 +130,7 @@ impl Loader {
         match line {
             Saved::Said(msg) => take(Item::Message(index_of(&msg)), Some(&msg))?,
             Saved::Gone { entry, by } => {
-                take(Item::Tombstone { seq: index_of(&entry), by }, Some(&entry))?
+                take(Item::Tombstone { seq: index_of(&entry), by }, Some(&entry))?;
             }
             Saved::Deletion { seq, of } => take(Item::Deletion { seq, of }, None)?,
             Saved::Change { seq, of } => take(Item::Change { seq, of }, None)?,

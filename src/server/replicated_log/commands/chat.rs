@@ -86,8 +86,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     }
     if engine.storage.has_teams() {
         if mentioned_in(entry).iter().any(|name| name == HERE) {
-            let users =
-                core.presence.sessions_in(&entry.room_id).map(|(_, it)| it.user.to_string());
+            let users = core.presence.sessions_in(&entry.room_id).map(|(_, it)| it.user.clone());
             engine.storage.mention_here(entry, users.collect());
         }
         if !ChatText::parse(entry.content.text()).tags.is_empty() {

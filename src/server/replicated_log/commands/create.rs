@@ -25,8 +25,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         );
         return Err(invalid(msg, &reason).into());
     }
-    let is_new = !engine.storage.contains(session, &msg.message_id)
-        && !(is_group && engine.storage.group_of(&members).is_some());
+    let is_known_group = is_group && engine.storage.group_of(&members).is_some();
+    let is_new = !is_known_group && !engine.storage.contains(session, &msg.message_id);
     let most = core.config.limits.rooms_max;
     if is_new && !engine.storage.has_space_for_access_list(&msg.room_id, most) {
         let reason = format!("there are {most} private rooms and groups (--rooms-max)");

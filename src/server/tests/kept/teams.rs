@@ -122,7 +122,7 @@ impl Team {
         let states =
             IDS.map(|id| self.cluster.node(id).log_engine().unwrap().storage.to_snapshot());
         assert!(states.iter().all(|state| *state == states[0]));
-        let read = ReplicatedStorage::read(&states[0][..], Default::default()).unwrap();
+        let read = ReplicatedStorage::read(&states[0][..], std::sync::Arc::default()).unwrap();
         assert!(read.to_snapshot() == states[0]);
     }
 }
