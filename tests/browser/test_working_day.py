@@ -34,7 +34,7 @@ def use(page, text, tool, within="#messages"):
 
 def write(page, text, field="#field"):
     page.type(field, text.replace("\n", SHIFT + ENTER + RELEASE))
-    page.click(f"{field} + button")
+    page.click(f"{field} ~ button:last-child")
 
 
 def in_menu(page, selector):

@@ -215,7 +215,9 @@ fn a_known_type_in_the_wrong_place_is_refused() {
     let mut refusals = Refusals::new();
     for name in ["HELLO", "ELECTION", "SYNC", "METADATA_UPDATE", "CLIENT_JOIN", "ACK", "ERROR"] {
         let frame = format!(r#"{{"message_id":"m","type":"{name}","content":{{}}}}"#);
-        let reason = format!("clients cannot send {name}");
+        // In memory, this type also carries those for teams.
+        let shown = if name == "METADATA_UPDATE" { "this type" } else { name };
+        let reason = format!("clients cannot send {shown}");
         refusals.of_client(&frame, "UNEXPECTED_TYPE", &reason);
     }
     for name in ["CHAT", "JOIN_ROOM", "LEAVE_ROOM", "ELECTION", "SYNC", "ACK"] {

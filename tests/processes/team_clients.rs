@@ -263,7 +263,7 @@ fn a_file_goes_from_terminal_to_terminal_past_a_dead_server_and_irc_gets_a_link(
         (terminal(&cluster, "alice"), irc(&cluster, "bob", "echo-message"));
     alice.types(&format!("/upload '{}'\r", path.display()));
     assert!(bob_at_irc.wait_for(" NOTICE #lobby :[file] http://").contains("/#lobby/"));
-    let mut bob = terminal(&cluster, "bob");
+    let mut bob = Terminal::start(&cluster.connect_list(0), "bob", &[], PASSWORD, true);
     bob.shows("my \u{8ba1}.bin, 293 KiB; /download #1 saves it");
     cluster.servers[0].kill();
     bob.types(&format!("/download #1 {}\r", folder.path().display()));

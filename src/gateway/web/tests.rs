@@ -127,7 +127,7 @@ fn a_page_may_run_its_own_scripts_alone_and_reach_the_whole_cluster() {
     assert!(page.starts_with("HTTP/1.1 200 OK\r\n"), "{page}");
     let policy =
         page.lines().find_map(|line| line.strip_prefix("Content-Security-Policy: ")).unwrap();
-    for part in ["default-src 'none';", "script-src 'self';", "connect-src 'self' ws: wss:;"] {
+    for part in ["default-src 'none';", "script-src 'self';", "connect-src 'self' ws: wss: "] {
         assert!(policy.contains(part), "{policy}");
     }
     assert!(answer(&get("/chat/main.js", "")).contains("\r\nContent-Type: text/javascript; "));

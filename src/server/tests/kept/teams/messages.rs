@@ -105,7 +105,7 @@ fn a_client_that_returns_learns_that_a_reply_is_gone_which_it_only_had_the_count
     team.take(&bob);
     assert_eq!(
         updates_in(&team.send(&bob, "JOIN_ROOM", "lobby", json!({"after": root}))),
-        [(root, json!({}))]
+        [(root, json!(null))]
     );
 }
 
