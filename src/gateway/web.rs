@@ -32,6 +32,7 @@ use crate::network::{TCPConnection, TlsSettings};
 use crate::trace::live::Watch;
 
 #[cfg(feature = "tls")]
+mod bundle;
 mod certificate;
 mod emoji;
 mod files;

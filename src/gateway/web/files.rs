@@ -1,6 +1,6 @@
 //! The files of the pages. They are compiled into the program.
 //!
-//! The pages name their scripts and styles with the version of all files: `3f2a90c1/chat/main.js`. So a browser can keep these files and
+//! The pages name their scripts and styles with the version of all files: `3f2a90c1/chat/bundle.js`. So a browser can keep these files and
 //! ask for them only once, and never mixes files of two versions. The same files without the version are for the laboratory. The names
 //! are relative, so that a proxy can serve the pages under any path.
 
@@ -12,6 +12,7 @@ use std::sync::{LazyLock, OnceLock};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
+use super::bundle::bundle;
 use super::emoji;
 
 /// The version of all files: a checksum.
@@ -24,6 +25,14 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 /// It is not below `/chat/`, so the service worker does not fetch it in advance.
 static EMOJI: LazyLock<File> =
     LazyLock::new(|| File { path: "/emoji/table.txt", bytes: emoji::TABLE.as_bytes() });
+
+/// The modules of the chat page, as the page loads them. Tests import single ones.
+static BUNDLE: LazyLock<File> = LazyLock::new(|| {
+    let modules = FILES
+        .iter()
+        .filter_map(|file| Some((file.module_name()?, str::from_utf8(file.bytes).ok()?)));
+    File { path: "/chat/bundle.js", bytes: bundle(modules).leak().as_bytes() }
+});
 
 /// The results of [`File::gzipped`], by path. Each is computed when it is first asked for.
 static GZIPPED: LazyLock<BTreeMap<&str, Gzipped>> =
@@ -58,7 +67,7 @@ macro_rules! file {
     };
 }
 
-/// All files that are served, except [`EMOJI`].
+/// All files that are served, except [`EMOJI`] and [`BUNDLE`].
 const FILES: &[File] = &[
     File { path: "/", bytes: include_bytes!("chat/index.html") },
     File { path: "/manifest.webmanifest", bytes: include_bytes!("chat/manifest.webmanifest") },
@@ -151,7 +160,7 @@ const FILES: &[File] = &[
 ];
 
 fn all() -> impl Iterator<Item = &'static File> {
-    FILES.iter().chain([&*EMOJI])
+    FILES.iter().chain([&*EMOJI, &*BUNDLE])
 }
 
 /// The file at `path`, and whether `path` has its version, so that it never changes.
@@ -167,6 +176,12 @@ impl File {
         self.path.rfind('/') == Some(0)
     }
 
+    /// Its name, if it is a module of the chat page.
+    fn module_name(&self) -> Option<&'static str> {
+        let is_module = self.media_type().starts_with("text/javascript") && self.is_part_of_page();
+        self.path.strip_prefix("/chat/").filter(|_| is_module)
+    }
+
     /// The content. A template names its files with the version, and gets `$FACTS`, `$VERSION` and the `$FILES` of the chat filled in.
     pub(super) fn bytes(&self, facts: Facts) -> Cow<'static, [u8]> {
         if !self.is_template() {
@@ -176,6 +191,8 @@ impl File {
         // The page opens without the large icon.
         let of_chat = FILES
             .iter()
+            .filter(|file| file.module_name().is_none())
+            .chain([&*BUNDLE])
             .filter(|file| file.path.starts_with("/chat/") && file.media_type() != "image/png");
         let of_chat: Vec<String> = of_chat.map(|file| format!("{version}{}", file.path)).collect();
         let text = String::from_utf8_lossy(self.bytes)

@@ -138,7 +138,7 @@ fn a_page_may_run_its_own_scripts_alone_and_reach_the_whole_cluster() {
 
 #[test]
 fn a_browser_keeps_the_files_that_a_page_names_and_asks_for_the_page_itself() {
-    for (path, script) in [("/", "/chat/main.js"), ("/cluster", "/cluster/main.js")] {
+    for (path, script) in [("/", "/chat/bundle.js"), ("/cluster", "/cluster/main.js")] {
         let page = answer(&get(path, ""));
         assert!(page.contains("\r\nCache-Control: no-cache\r\n"), "{page}");
         let named = page.split('"').find(|part| part.ends_with(script)).unwrap();

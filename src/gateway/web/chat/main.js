@@ -20,7 +20,7 @@ import * as go from "./navigation.js";
 import { say, warn } from "./notice.js";
 import { onNotificationClick } from "./offline.js";
 import { Outage } from "./outage.js";
-import { forgetPeople, people } from "./people.js";
+import { people } from "./people.js";
 import { endPush, keepPush } from "./push.js";
 import { Reach } from "./reach.js";
 import { Reading } from "./reading.js";
@@ -72,7 +72,7 @@ function stop(goesOn) {
   chat.reading.tell();
   chat.connection.stop();
   for (const part of [chat.roster, inbox]) part.refresher.stop();
-  forgetPeople();
+  people.forget();
   if (!goesOn) for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
   composer.close();
   search.reset();

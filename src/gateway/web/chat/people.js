@@ -26,6 +26,15 @@ class People {
   // The users that a folded name can mean.
   #bearers = new Map();
 
+  /** The session has ended. A request that it left is never answered, so the refresher is replaced. */
+  forget() {
+    this.refresher.stop();
+    this.refresher = new Refresher(() => this.#load());
+    Object.assign(this, { isTeam: false, isComplete: false, version: this.version + 1, accounts: new Map() });
+    this.#met.clear();
+    this.#bearers.clear();
+  }
+
   /** The display name, with the user name if it could be taken for somebody else's. @param {string} name */
   nameOf(name) {
     this.#meet(name);
@@ -105,13 +114,7 @@ class People {
   }
 }
 
-export let people = new People();
-
-/** The session has ended. */
-export function forgetPeople() {
-  people.refresher.stop();
-  people = new People();
-}
+export const people = new People();
 
 /** @param {string} name a user name @returns {string} */
 export const nameOf = (name) => people.nameOf(name);

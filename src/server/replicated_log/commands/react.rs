@@ -1,4 +1,4 @@
-//! REACT: a user adds an emoji to a message, or takes it back. Members are told as of an [edit](super::edit).
+//! REACT: a user adds an emoji to a message, or takes it back. Members are told as of an [edit].
 
 use super::{Core, Handled, Handler, LogEngine, edit};
 use crate::domain::content::{React, emoji_of};
