@@ -38,8 +38,8 @@ TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
 # Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 BROWSER_TEST = python3 -B -m unittest discover --start-directory tests/browser --verbose
-# A target that `test` makes while the tests in the browser run, which mostly wait.
-BESIDE_BROWSER =
+# `true` keeps the program that the tests have built.
+BUILD = cargo build --locked
 # The laboratory: it shows, breaks, simulates and measures clusters.
 LABORATORY = cargo run --release --quiet --locked --package roundtable-lab
 TEXTBOOK = cargo run --quiet --locked --package textbook --
@@ -122,7 +122,7 @@ explain: build ## diagnose the cluster: can clients write, and if not, why
 	@exec $(PROGRAM) explain --connect '$(CONNECT)'
 
 build: ## build the program
-	@cargo build --locked
+	@$(BUILD)
 
 install: ## build roundtable and roundtable-lab with optimisation, and put them into ~/.cargo/bin
 	cargo install --locked --path . $(OPTIONS)
@@ -130,7 +130,7 @@ install: ## build roundtable and roundtable-lab with optimisation, and put them 
 
 test: build-tests ## run all tests
 	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) test-units test-processes
-	@$(MAKE) --no-print-directory -j 2 test-browser $(BESIDE_BROWSER)
+	@$(MAKE) --no-print-directory test-browser
 
 check: build-tests ## run all tests, and lint
 	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) lint-last test-processes
@@ -148,11 +148,6 @@ test-units:
 	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide
 	$(TEST) --doc
 
-# Most of `build`, with the processor time that others leave. It does not replace the program, which tests may be running.
-.PHONY: build-library
-build-library:
-	@nice -n 19 cargo build --locked --quiet --lib
-
 .PHONY: test-browser browser-test
 # Alone, because one of them measures a failover. They are skipped without Debian's chromium-driver and libnss3-tools.
 test-browser:
@@ -162,6 +157,10 @@ browser-test: build ## the chat page with Firefox, with certificates from pebble
 	TEST_BROWSER=firefox $(BROWSER_TEST) -k Story
 	tests/browser/with-pebble.sh $(BROWSER_TEST) -k Story
 	TIMED=1 $(BROWSER_TEST) -k Silence
+
+.PHONY: team-test
+team-test: build ## a working day of three people in browsers, and the dialogs for accounts and admins, for some two minutes
+	LONG=1 $(BROWSER_TEST) -k WorkingDay -k Dialogs
 
 .PHONY: push-test
 push-test: build ## Web Push to a mock service on loopback, also while the leader is killed (pip install http-ece)
@@ -270,14 +269,17 @@ alerts-test: build ## provoke each alert by a real fault, for some five minutes 
 https-test: build ## try certificates and proxies as the manual says (Debian's certbot, pebble, nginx, caddy and libnss3-tools)
 	@exec deploy/test-https.py "$(PROGRAM)"
 
-lint: ## check format, lints, documentation and dependencies; warnings are errors (biome, ruff, mypy, shellcheck)
+.PHONY: lint-code
+lint-code:
 	scripts/lint-scripts.sh
 	cargo fmt --check
 	cargo clippy --locked --workspace --all-targets -- -D warnings
+	sh scripts/check-dependencies.sh
+
+lint: lint-code ## check format, lints, documentation and dependencies; warnings are errors (biome, ruff, mypy, shellcheck)
 	RUSTDOCFLAGS='-D warnings' cargo doc --locked --workspace --no-deps --document-private-items
 	cargo check --locked --quiet --no-default-features --features ring
 	cargo check --locked --quiet --no-default-features --features replicated-log
-	sh scripts/check-dependencies.sh
 
 docs: ## build the documentation of the API; start at target/doc/roundtable/index.html
 	cargo doc --locked --workspace --no-deps --document-private-items

@@ -1,7 +1,9 @@
 """The parts of the chat page: Markdown, emoji, the dialogs, and what the page weighs."""
 
 import gzip
+import os
 import re
+import unittest
 import urllib.request
 from pathlib import Path
 
@@ -85,6 +87,7 @@ class Texts(Case):
             self.assertIn("default-src 'none'", fetched(path)[1]["Content-Security-Policy"])
 
 
+@unittest.skipUnless(os.environ.get("LONG"), "takes a minute: make team-test")
 class Dialogs(Case):
     def setUp(self):
         self.servers = self.cluster(["127.0.0.1"], "--guests", "no")

@@ -71,6 +71,7 @@ def expect_label(page, room, label):
     page.until(f"the list says {label!r}", lambda: page.label(room) == label)
 
 
+@unittest.skipUnless(os.environ.get("LONG"), "takes a minute: make team-test")
 class WorkingDay(TeamCase):
     """Anna is the admin, and José her colleague. Li has a phone. Each begins on another server."""
 

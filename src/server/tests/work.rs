@@ -180,6 +180,7 @@ fn costs(cluster: &mut TestCluster, client: &End, is_ring: bool) -> Vec<(String,
 }
 
 #[test]
+#[ignore = "slow without optimisation: make soak"]
 fn no_request_costs_more_where_others_made_many_rooms_and_messages() {
     for design in ["ring", "sequencer", "raft"] {
         let [few, many] = [FEW, MANY].map(|count| {
