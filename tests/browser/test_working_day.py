@@ -365,10 +365,12 @@ class ManyRooms(Case):
             for room in read:
                 alice.ask("JOIN_ROOM", room_id=room, content={"history": 0})
                 alice.ask("READ", room_id=room, content={"until": markers[room]})
+            # A team does not write a million messages in a minute, so its index is not behind.
+            until("the index is built", lambda: not alice.ask("SEARCH", content={"query": "ordinary"})["content"].get("incomplete"), 300)
         wanted = [f"{room}, {half} unread, 1 mention" if room in read else f"{room}, {2 * half} unread, 2 mentions" for room in self.ROOMS]
         page.devtools("Page.addScriptToEvaluateOnNewDocument", source=WATCH.replace("WANTED", json.dumps(wanted)))
         times = []
-        for _ in range(5):
+        for _ in range(15):
             page.go(cluster.url())
             times.append(round(page.until("the counts are right", lambda: page.js("return window.shownAt"))))
             page.wait_for(".body", "see you")
