@@ -22,7 +22,7 @@
 //!
 //! # Proof that the checks can fail
 //!
-//! Each of these deliberate faults in the servers is found within 500 seeds (`make planted`). The table has a seed that shows it:
+//! `make planted` looks for each of these deliberate faults in the servers, in 500 seeds. The table has a seed that shows it, if one is known:
 //! `cargo run --release --package roundtable-lab --features planted-faults -- sim --plant NAME --nodes N --faults KINDS --seed SEED --seeds 1`.
 //!
 //! | fault | nodes | kinds | caught by | seed |
@@ -61,12 +61,12 @@
 //! | fault | promise that it breaks | nodes | kinds | caught by | seed |
 //! |---|---|---|---|---|---|
 //! | `AckBeforeCommit` | acknowledged when committed | 3 | `all` | majority | 5 |
-//! | `NoDuplicateCheck` | exactly once | 3 | `all` | twice | 5 |
-//! | `VoteTwice` | election safety | 3 | `cut` | one leader | 67 |
+//! | `NoDuplicateCheck` | exactly once | 3 | `all` | twice | – |
+//! | `VoteTwice` | election safety | 3 | `cut` | one leader | – |
 //! | `VoteWithoutLogCheck` | leader completeness | 3 | `all` | state | 72 |
 //! | `AppendsWithoutMatch` | log matching | 3 | `all` | state | 5 |
-//! | `ReadUnconfirmed` | linearizable reads | 3 | `all` | stale | 95 |
-//! | `ReadFromFollower` | linearizable reads | 3 | `all` | stale | 2 |
+//! | `ReadUnconfirmed` | linearizable reads | 3 | `all` | stale | – |
+//! | `ReadFromFollower` | linearizable reads | 3 | `all` | stale | – |
 //!
 //! Must not know: the inside of a server, except to decide whether the next fault is due.
 //!
