@@ -73,12 +73,14 @@ pub fn run(client: Arc<ChatClient>, args: &ClientArgs) -> Result<Outcome, StartE
     let threads = Threads::new("cli");
     let failed = |error| StartError::Other(format!("cannot start a thread: {error}"));
     leave_on_signal(&terminal.client, &threads)?;
+    // Before the list of the account's rooms can arrive, which would count this one among the others.
+    terminal.window.lock().open(&args.room);
     let (printing, screen, stop) = (Arc::clone(&terminal), editor.screen(), threads.clone());
     threads.spawn("printer", move || printing.print_events(screen, &stop)).map_err(failed)?;
     say!("/help lists the commands; ctrl-d leaves.");
     // The display names should arrive before the history.
     terminal.run_errands();
-    terminal.enter(&args.room, args.history);
+    terminal.read(&args.room, args.history);
     super::connect::join_restored_rooms(&terminal.client);
     while !terminal.over.load(Ordering::Relaxed) {
         let (prompt, room) = terminal.window.lock().prompt_and_room();
