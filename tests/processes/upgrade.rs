@@ -70,7 +70,9 @@ fn assert_converted(cluster: &mut Cluster) {
         let before = files(&server.data);
         server.program = std::env::var("PREVIOUS_PROGRAM").unwrap().into();
         let (code, told) = server.start_in_vain();
-        assert!(code == Some(1) && told.contains("start version 0.3 or later"), "{told}");
+        // Before the first block is stored, it stops at an entry that it does not know.
+        let reasons = ["start version 0.3 or later", "is from a later version"];
+        assert!(code == Some(1) && reasons.iter().any(|it| told.contains(it)), "{told}");
         assert!(files(&server.data) == before, "{} was changed", server.id);
     }
 }
