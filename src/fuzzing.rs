@@ -193,6 +193,21 @@ pub fn sharing(data: &[u8]) {
     );
 }
 
+/// Reads an export of Slack or Mattermost, or one file of it.
+#[cfg(feature = "import")]
+pub fn export(data: &[u8]) {
+    let folder = tempfile::tempdir_in(memory()).expect("a folder");
+    crate::import::test_readers::check(data, folder.path());
+}
+
+/// Reads a text in Slack's markup, and a message in Slack's format.
+#[cfg(feature = "import")]
+pub fn slack(data: &[u8]) {
+    let text = String::from_utf8_lossy(data);
+    assert!(crate::slack_text::from_mrkdwn(&text, &()).len() <= 8 * text.len());
+    crate::slack_text::markdown(&serde_json::from_str(&text).unwrap_or_default(), &());
+}
+
 /// A folder in memory, where files need no disk.
 pub(crate) fn memory() -> &'static Path {
     let memory = Path::new("/dev/shm");
@@ -209,6 +224,8 @@ mod tests {
 
     const TARGETS: &[(&str, Target)] = &[
         ("cluster", cluster),
+        #[cfg(feature = "import")]
+        ("export", export),
         ("files", files),
         ("first", first),
         ("folder", folder),
@@ -221,6 +238,8 @@ mod tests {
         ("query", query),
         #[cfg(all(feature = "replicated-log", feature = "web"))]
         ("sharing", sharing),
+        #[cfg(feature = "import")]
+        ("slack", slack),
         ("values", values),
         #[cfg(feature = "web")]
         ("web", web),

@@ -53,6 +53,8 @@ mod fairness;
 pub mod fuzzing;
 pub mod gateway;
 pub mod guide;
+#[cfg(feature = "import")]
+mod import;
 pub mod input;
 pub mod logging;
 pub mod network;
@@ -62,6 +64,8 @@ pub mod open_files;
 #[cfg(feature = "replicated-log")]
 mod search;
 pub mod server;
+#[cfg(feature = "import")]
+mod slack_text;
 pub mod storage;
 pub mod system_limits;
 #[cfg(any(test, fuzzing))]

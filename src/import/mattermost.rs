@@ -1,0 +1,195 @@
+//! Reads a bulk export of Mattermost: JSON lines, and the files under `data/`.
+//!
+//! The lines are read twice. The first pass collects people and rooms, because the members of a channel are in the lines of its users, and
+//! a name depends on what other teams there are. The second pass reads the messages.
+
+mod directory;
+mod text;
+
+use std::collections::BTreeMap;
+use std::io::Read;
+use std::path::Path;
+
+use serde::Deserialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use self::directory::{Directory, conversation, former};
+use super::archive::{Archive, Listing};
+use super::json::{self, Fault, list, text};
+use super::records::{Attachment, Export, ImportError, Post, Reaction, Sink};
+use crate::slack_text;
+
+/// How the name of the file of lines ends, the most likely first.
+const ENDINGS: [&str; 3] = ["import.jsonl", ".jsonl", ".json"];
+
+struct Mattermost {
+    archive: Archive,
+    /// The number of the entry with the lines.
+    lines: usize,
+    /// The path, for errors.
+    name: String,
+}
+
+/// The fields of an object, not parsed yet.
+type Fields<'a> = BTreeMap<String, &'a RawValue>;
+
+/// Opens the file of lines, the zip archive or the folder at `path`.
+pub(crate) fn open(path: &Path) -> Result<Box<dyn Export>, ImportError> {
+    let mut archive = Archive::open(path)?;
+    let mut found = Vec::new();
+    // Older versions let the operator choose the name.
+    archive.enter(|name| ENDINGS.iter().any(|ending| name.ends_with(ending)))?;
+    for ending in ENDINGS {
+        let is_lines = |name: &str| name.ends_with(ending) && !name.contains('/');
+        if found.is_empty() {
+            let numbers = 0..archive.entries().len();
+            found.extend(numbers.filter(|number| is_lines(&archive.entries()[*number].name)));
+        }
+    }
+    let [lines] = found[..] else {
+        return Err(ImportError(format!(
+            "{} is no export of Mattermost: it must have one file *.jsonl; name the zip archive of `mmctl export`, or that file",
+            path.display()
+        )));
+    };
+    Ok(Box::new(Mattermost { archive, lines, name: path.display().to_string() }))
+}
+
+impl Export for Mattermost {
+    fn read(&mut self, sink: &mut dyn Sink) -> Result<(), ImportError> {
+        let size = self.archive.entries()[self.lines].size;
+        let mut directory = Directory::default();
+        let mut is_empty = true;
+        json::lines(&self.name, self.archive.read(self.lines).1, |line, done| {
+            is_empty = false;
+            // This pass takes about a fifth of the time.
+            sink.progress(done.min(size), size.saturating_mul(5));
+            let (kind, body) = parts(line)?;
+            if is_post(&kind) {
+                Ok(())
+            } else {
+                directory.add(&kind, Value::deserialize(body)?, sink)
+            }
+        })?;
+        if is_empty {
+            return Err(ImportError(format!("{} is empty; make the export again", self.name)));
+        }
+        directory.finish(sink);
+        let (files, input) = self.archive.read(self.lines);
+        json::lines(&self.name, input, |line, done| {
+            sink.progress(size.saturating_add(4 * done.min(size)), size.saturating_mul(5));
+            let (kind, body) = parts(line)?;
+            if is_post(&kind) { thread(body, files, sink) } else { Ok(()) }
+        })
+    }
+
+    fn open(&mut self, attachment: &Attachment) -> Result<Box<dyn Read + '_>, ImportError> {
+        self.archive.read_attachment(attachment)
+    }
+}
+
+fn is_post(kind: &str) -> bool {
+    matches!(kind, "post" | "direct_post")
+}
+
+/// The type of a line, and the field of that name.
+fn parts(line: &str) -> Result<(String, &RawValue), Fault> {
+    let fields: Fields = serde_json::from_str(line)?;
+    let kind = fields.get("type").and_then(|kind| String::deserialize(*kind).ok());
+    let kind =
+        kind.ok_or_else(|| Fault::Line("it has no type, as Mattermost's lines do".into()))?;
+    let body = fields.get(&kind).copied().unwrap_or(RawValue::NULL);
+    Ok((kind, body))
+}
+
+/// Passes on a message and its replies, which are parsed one at a time.
+fn thread(body: &RawValue, files: Listing, sink: &mut dyn Sink) -> Result<(), Fault> {
+    let mut fields = Fields::deserialize(body)?;
+    let replies =
+        fields.remove("replies").map(Option::<Vec<&RawValue>>::deserialize).transpose()?;
+    let parsed = fields.into_iter().map(|(name, value)| Ok((name, Value::deserialize(value)?)));
+    let root: Value = parsed.collect::<Result<_, serde_json::Error>>()?;
+    let team = text(&root["team"]);
+    let room = match list(&root["channel_members"]) {
+        [] => format!("{team}/{}", text(&root["channel"])),
+        members => conversation(members.iter().map(text), sink),
+    };
+    let mut add = |message: &Value, thread: Option<String>| {
+        let Some(post) = post(message, team, &room, files, sink) else { return Ok(None) };
+        let id = post.id.clone();
+        sink.post(Post { thread, ..post }).map(|()| Some(id)).map_err(Fault::Other)
+    };
+    let root = add(&root, None)?;
+    for reply in replies.flatten().unwrap_or_default() {
+        add(&Value::deserialize(reply)?, root.clone())?;
+    }
+    Ok(())
+}
+
+/// `message`, unless it is left out.
+fn post(
+    message: &Value,
+    team: &str,
+    room: &str,
+    files: Listing,
+    sink: &mut dyn Sink,
+) -> Option<Post> {
+    let (kind, source) = (text(&message["type"]), text(&message["message"]));
+    let sender = text(&message["user"]).to_lowercase();
+    let time_ms = match message["create_at"].as_u64() {
+        _ if kind.starts_with("system_") => Err("notices of joins, topics and other changes"),
+        Some(time_ms) if !sender.is_empty() => Ok(time_ms),
+        _ => Err("messages without a time or a sender"),
+    };
+    let time_ms = time_ms.map_err(|what| sink.left_out(what, room)).ok()?;
+    if sink.user_name(&sender).is_none() {
+        sink.person(former(&sender));
+    }
+    // `/me` puts marks around its text.
+    let action = source.strip_prefix('*').and_then(|rest| rest.strip_suffix('*'));
+    let mut lines =
+        vec![text::convert(action.filter(|_| kind == "me").unwrap_or(source), team, sink)];
+    // What a webhook has sent, in Slack's format.
+    let cards = serde_json::json!({"attachments": message["props"]["attachments"]});
+    lines.push(text::convert(&slack_text::markdown(&cards, &()), team, sink));
+    let (mut attachments, mut checksum) = (Vec::new(), crc32fast::Hasher::new());
+    checksum.update(source.as_bytes());
+    checksum.update(cards.to_string().as_bytes());
+    for path in list(&message["attachments"]).iter().map(|file| text(&file["path"])) {
+        let name = path.rsplit('/').next().unwrap_or_default();
+        if let Some(number) = files.find(&format!("data/{path}")).or_else(|| files.find(path)) {
+            attachments.push(files.attachment(number, name));
+        } else {
+            sink.left_out("files that the export names but does not contain", name);
+            lines.push(format!("📎 {name}"));
+        }
+        checksum.update(path.as_bytes());
+    }
+    if message["is_pinned"] == true {
+        sink.left_out("pins (their messages are imported)", room);
+    }
+    lines.retain(|line| !line.trim().is_empty());
+    if lines.is_empty() && attachments.is_empty() {
+        sink.left_out("messages without a text or a file", room);
+        return None;
+    }
+    Some(Post {
+        room: room.into(),
+        id: format!("{time_ms}-{sender}-{:08x}", checksum.finalize()),
+        sender,
+        time_ms,
+        text: lines.join("\n"),
+        is_action: kind == "me",
+        thread: None,
+        edited_ms: message["edit_at"].as_u64().filter(|time| *time > 0),
+        reactions: list(&message["reactions"]).iter().map(reaction).collect(),
+        attachments,
+    })
+}
+
+fn reaction(reaction: &Value) -> Reaction {
+    let name = text(&reaction["emoji_name"]);
+    let emoji = slack_text::emoji(name).map_or_else(|| format!(":{name}:"), String::from);
+    Reaction { emoji, by: text(&reaction["user"]).to_lowercase() }
+}

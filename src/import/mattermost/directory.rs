@@ -1,0 +1,131 @@
+//! The people, teams and channels of an export of Mattermost.
+//!
+//! Roundtable has no teams. So a channel whose name several teams use gets the name of its team in front. And an open channel of a team
+//! that others may not join becomes private, or the import would show it to them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use crate::import::json::{Fault, first, list, text};
+use crate::import::records::{Person, PersonKind, Room, RoomKind, Sink};
+
+#[derive(Default)]
+pub(super) struct Directory {
+    /// The teams that one joins only by invitation.
+    closed: BTreeSet<String>,
+    /// The teams of each active person who has any.
+    teams_of_people: BTreeSet<BTreeSet<String>>,
+    /// Each channel with its team.
+    channels: Vec<(String, Room)>,
+    /// By the id of their channel.
+    members: BTreeMap<String, Vec<String>>,
+}
+
+impl Directory {
+    /// Takes the `body` of a line of the type `kind`.
+    pub(super) fn add(
+        &mut self,
+        kind: &str,
+        body: Value,
+        sink: &mut dyn Sink,
+    ) -> Result<(), Fault> {
+        match kind {
+            "version" if body != 1 => {
+                return Err(Fault::Line("only version 1 of the format is known".into()));
+            }
+            "team" if body["type"] == "I" || body["allow_open_invite"] == false => {
+                self.closed.insert(text(&body["name"]).into());
+            }
+            "channel" => self.add_channel(&body),
+            "user" | "bot" => self.add_user(&body, kind == "bot", sink),
+            "emoji" => sink.left_out("the team's own emoji", text(&body["name"])),
+            // A conversation is added with its first message.
+            "version" | "team" | "direct_channel" => {}
+            "role" | "scheme" => sink.left_out("roles and permissions", text(&body["name"])),
+            _ => sink.left_out("lines of an unknown type", kind),
+        }
+        Ok(())
+    }
+
+    fn add_channel(&mut self, channel: &Value) {
+        let (team, name) = (text(&channel["team"]), text(&channel["name"]));
+        let room = Room {
+            id: format!("{team}/{name}"),
+            name: name.into(),
+            kind: if channel["type"] == "O" { RoomKind::Public } else { RoomKind::Private },
+            topic: first([&channel["header"], &channel["purpose"]]).into(),
+            members: Vec::new(),
+            is_archived: is_set(&channel["deleted_at"]) || is_set(&channel["delete_at"]),
+        };
+        self.channels.push((team.into(), room));
+    }
+
+    fn add_user(&mut self, user: &Value, is_bot: bool, sink: &mut dyn Sink) {
+        let id = text(&user["username"]).to_lowercase();
+        let kind = match text(&user["roles"]) {
+            _ if is_bot => PersonKind::Bot,
+            _ if is_set(&user["delete_at"]) => PersonKind::Former,
+            roles if roles.contains("system_guest") => PersonKind::Guest,
+            _ => PersonKind::Member,
+        };
+        let teams = list(&user["teams"]);
+        for team in teams {
+            for channel in list(&team["channels"]) {
+                let room = format!("{}/{}", text(&team["name"]), text(&channel["name"]));
+                self.members.entry(room).or_default().push(id.clone());
+            }
+        }
+        if kind == PersonKind::Member && !teams.is_empty() {
+            self.teams_of_people
+                .insert(teams.iter().map(|team| text(&team["name"]).into()).collect());
+        }
+        let full = format!("{} {}", text(&user["first_name"]), text(&user["last_name"])).into();
+        let display_name = first([&full, &user["display_name"], &user["nickname"]]).trim().into();
+        let email = text(&user["email"]).into();
+        sink.person(Person { name: id.clone(), id, display_name, email, kind });
+    }
+
+    /// Passes on the channels.
+    pub(super) fn finish(mut self, sink: &mut dyn Sink) {
+        let mut uses = BTreeMap::<String, usize>::new();
+        self.channels.iter().for_each(|(_, room)| *uses.entry(room.name.clone()).or_default() += 1);
+        self.closed.retain(|team| self.teams_of_people.iter().any(|teams| !teams.contains(team)));
+        for (team, mut room) in self.channels {
+            if uses[&room.name] > 1 {
+                room.name = format!("{team}-{}", room.name);
+            }
+            if room.kind == RoomKind::Public && self.closed.contains(&team) {
+                room.kind = RoomKind::Private;
+                sink.left_out(
+                    "open access to channels of closed teams (they are private)",
+                    &room.id,
+                );
+            }
+            room.members = self.members.remove(&room.id).unwrap_or_default();
+            sink.room(room);
+        }
+    }
+}
+
+/// Whether `time` is one: Mattermost writes 0 for never.
+fn is_set(time: &Value) -> bool {
+    time.as_u64().is_some_and(|time| time > 0)
+}
+
+/// Somebody whom no line describes.
+pub(super) fn former(name: &str) -> Person {
+    Person { id: name.into(), name: name.into(), kind: PersonKind::Former, ..Person::default() }
+}
+
+/// Adds the conversation of `members`, and returns its id.
+pub(super) fn conversation<'a>(
+    members: impl Iterator<Item = &'a str>,
+    sink: &mut dyn Sink,
+) -> String {
+    let members = Vec::from_iter(members.map(str::to_lowercase).collect::<BTreeSet<_>>());
+    members.iter().for_each(|member| sink.person(former(member)));
+    let id = members.join(",");
+    sink.room(Room { id: id.clone(), kind: RoomKind::Conversation, members, ..Room::default() });
+    id
+}

@@ -1,0 +1,150 @@
+//! What an export contains, in terms that belong to neither format.
+//!
+//! ```text
+//!   Export::read ──▶ Sink::person, Sink::room     each before its first use
+//!                ──▶ Sink::post                   in any order: the sink sorts them on disk
+//!                ──▶ Sink::left_out, progress     at any time
+//!   Export::open ◀── later, for each attachment
+//! ```
+//!
+//! An *id* is the export's own, and is the same in each export of one team. A reader passes names and texts on as they are, however long
+//! or strange. The sink chooses valid names, splits long texts, drops repeated ids, and reports what refers to nothing.
+
+use std::io::Read;
+
+use serde::{Deserialize, Serialize};
+
+/// Why an import cannot go on: a sentence for the operator, with the entry or line, and what to do.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct ImportError(pub(crate) String);
+
+/// An export that is open.
+pub(crate) trait Export {
+    /// Passes all of the export to `sink`. It holds no more than one day of one room in memory, or one line.
+    fn read(&mut self, sink: &mut dyn Sink) -> Result<(), ImportError>;
+
+    /// The bytes of `attachment`.
+    fn open(&mut self, attachment: &Attachment) -> Result<Box<dyn Read + '_>, ImportError>;
+}
+
+/// Takes the records of an export.
+pub(crate) trait Sink {
+    /// Adds a person or a bot, and chooses its name. A repeated id is ignored.
+    fn person(&mut self, person: Person);
+
+    /// Adds a room or a conversation, and chooses its name. A repeated id is ignored.
+    fn room(&mut self, room: Room);
+
+    /// Adds a message.
+    fn post(&mut self, post: Post) -> Result<(), ImportError>;
+
+    /// Counts one thing that is not imported. `what` is a plural with the reason, such as `files that the export only links to`. The report
+    /// shows the first few of `example`, such as a name or an entry.
+    fn left_out(&mut self, what: &'static str, example: &str);
+
+    /// `done` of `total` are read, in any unit.
+    fn progress(&mut self, done: u64, total: u64);
+
+    /// The user name of the person `id`, if that was added. A mention is `@` and this name.
+    fn user_name(&self, id: &str) -> Option<&str>;
+
+    /// The name of the room `id`, if that was added. A text refers to it by `#` and this name.
+    fn room_name(&self, id: &str) -> Option<&str>;
+}
+
+/// A person or a bot.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Person {
+    /// Slack's `U024BE7LH`, or Mattermost's user name.
+    pub(crate) id: String,
+    /// The user name in the export.
+    pub(crate) name: String,
+    /// The full name. May be empty.
+    pub(crate) display_name: String,
+    /// Only shown to the operator, who sends the invitation. May be empty.
+    pub(crate) email: String,
+    pub(crate) kind: PersonKind,
+}
+
+/// Whether a person is to be invited.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum PersonKind {
+    /// Also an owner or an admin: an import makes no admins.
+    #[default]
+    Member,
+    /// Could see only some rooms.
+    Guest,
+    /// Was deactivated, or belongs to another organisation.
+    Former,
+    Bot,
+}
+
+/// A room or a conversation.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Room {
+    /// Slack's `C024BE91L`. For Mattermost `TEAM/CHANNEL`, or the sorted members of a conversation.
+    pub(crate) id: String,
+    /// The name in the export. Unused for a conversation.
+    pub(crate) name: String,
+    pub(crate) kind: RoomKind,
+    /// The topic, or else the purpose. May be empty.
+    pub(crate) topic: String,
+    /// The ids of its members.
+    pub(crate) members: Vec<String>,
+    /// Nobody follows an archived room.
+    pub(crate) is_archived: bool,
+}
+
+/// Who may read a room.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum RoomKind {
+    Public,
+    #[default]
+    Private,
+    /// Direct messages among one, two or more people.
+    Conversation,
+}
+
+/// A message.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Post {
+    /// The id of its room.
+    pub(crate) room: String,
+    /// Unique in the room: Slack's `ts`. For Mattermost the time, the sender and, to tell equal ones apart, a checksum of the text.
+    pub(crate) id: String,
+    /// The id of its sender.
+    pub(crate) sender: String,
+    /// When it was sent, in milliseconds since 1970. Messages of the same time keep the order in which they were added.
+    pub(crate) time_ms: u64,
+    /// Markdown, with the final names in its mentions. May be empty if there are attachments.
+    pub(crate) text: String,
+    /// Whether it says what the sender does, as `/me` does.
+    pub(crate) is_action: bool,
+    /// For a reply: the id of the root of its thread.
+    pub(crate) thread: Option<String>,
+    /// When it was last edited.
+    pub(crate) edited_ms: Option<u64>,
+    pub(crate) reactions: Vec<Reaction>,
+    pub(crate) attachments: Vec<Attachment>,
+}
+
+/// One person's reaction to a message.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Reaction {
+    /// The emoji itself. For one that the reader does not know, its `:name:`, which the sink reports.
+    pub(crate) emoji: String,
+    /// The id of the person.
+    pub(crate) by: String,
+}
+
+/// A file whose bytes are in the export.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Attachment {
+    /// The name that people see.
+    pub(crate) name: String,
+    /// Its size in bytes.
+    pub(crate) size: u64,
+    /// What [`Export::open`] finds it by. Only the reader interprets it.
+    pub(crate) entry: String,
+}

@@ -1,0 +1,166 @@
+//! Turns a message in Slack's format into the Markdown of our clients. Webhooks and the import use it.
+//!
+//! ```text
+//!   text                 *done* <https://ci.example/7|#7> <@U1> :tada:        **done** [#7](https://ci.example/7) @anna 🎉
+//!   blocks               shown instead of the text, as Slack does
+//!   attachments          a quote each, below the text
+//! ```
+//!
+//! Nothing is refused: a missing field, `null` or a value of another type counts as empty. Buttons and menus are left out, unless they are
+//! links. Our Markdown has no escapes, so marks in Slack's plain text may show as styles.
+
+mod emoji;
+mod mrkdwn;
+mod rich_text;
+
+use std::borrow::Cow;
+
+use serde_json::Value;
+
+pub(crate) use self::emoji::{emoji, emoji_at};
+pub(crate) use self::mrkdwn::link;
+use self::mrkdwn::{quoted, styled};
+
+/// Our names for the ids in a text. Without one, the text shows the label that Slack has put beside the id, or else the id.
+pub(crate) trait Names {
+    fn user(&self, id: &str) -> Option<&str>;
+    fn room(&self, id: &str) -> Option<&str>;
+}
+
+/// Knows no id: a webhook has no list of Slack's users.
+impl Names for () {
+    fn user(&self, _: &str) -> Option<&str> {
+        None
+    }
+
+    fn room(&self, _: &str) -> Option<&str> {
+        None
+    }
+}
+
+/// The `text`, `blocks` and `attachments` of `message` as one text. It is empty if they show nothing.
+pub(crate) fn markdown(message: &Value, names: &dyn Names) -> String {
+    let mut body = blocks(&message["blocks"], names);
+    if body.is_empty() {
+        body = mrkdwn::convert(&string(&message["text"]), message["mrkdwn"] != false, names);
+    }
+    let attachments = join(list(&message["attachments"]).map(|one| attachment(one, names)), "\n\n");
+    join([body, attachments], "\n")
+}
+
+/// A text in Slack's markup, such as the topic of a channel.
+pub(crate) fn from_mrkdwn(text: &str, names: &dyn Names) -> String {
+    mrkdwn::convert(text, true, names)
+}
+
+/// Tools put numbers where Slack expects texts.
+fn string(value: &Value) -> Cow<'_, str> {
+    match value {
+        Value::String(text) => text.into(),
+        Value::Number(_) | Value::Bool(_) => value.to_string().into(),
+        _ => "".into(),
+    }
+}
+
+fn list(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+fn kind(value: &Value) -> &str {
+    value["type"].as_str().unwrap_or_default()
+}
+
+/// The `parts` that are not blank, with `separator` between them.
+fn join(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
+    let mut whole = String::new();
+    for part in parts.into_iter().filter(|part| !part.trim().is_empty()) {
+        if !whole.is_empty() {
+            whole.push_str(separator);
+        }
+        whole.push_str(part.trim_end().trim_start_matches('\n'));
+    }
+    whole
+}
+
+/// A text object, or a bare string in mrkdwn.
+fn text(object: &Value, names: &dyn Names) -> String {
+    let text = if object.is_object() { &object["text"] } else { object };
+    mrkdwn::convert(&string(text), !matches!(kind(object), "plain_text" | "raw_text"), names)
+}
+
+fn blocks(blocks: &Value, names: &dyn Names) -> String {
+    join(list(blocks).map(|one| block(one, names)), "\n")
+}
+
+/// A block, or an element of one.
+fn block(block: &Value, names: &dyn Names) -> String {
+    let text_of = |field: &str| text(&block[field], names);
+    let row = |parts: &Value, separator| {
+        join(list(parts).map(|part| self::block(part, names)), separator)
+    };
+    match kind(block) {
+        "rich_text" => rich_text::convert(block, names),
+        "markdown" => string(&block["text"]).into(),
+        "mrkdwn" | "plain_text" | "raw_text" => text(block, names),
+        "header" => styled(&text_of("text"), "**"),
+        "divider" => "———".into(),
+        "context" | "actions" => row(&block["elements"], " · "),
+        "table" => join(list(&block["rows"]).map(|cells| row(cells, " | ")), "\n"),
+        "image" => {
+            let label = if block["title"].is_null() { "alt_text" } else { "title" };
+            link(&text_of(label), &string(&block["image_url"]))
+        }
+        "video" => {
+            let address = if block["title_url"].is_null() { "video_url" } else { "title_url" };
+            join([link(&text_of("title"), &string(&block[address])), text_of("description")], "\n")
+        }
+        "button" if block["url"].is_string() => link(&text_of("text"), &string(&block["url"])),
+        "button" => String::new(),
+        // A section, and whatever resembles one.
+        _ => {
+            let fields = list(&block["fields"]).map(|field| text(field, names));
+            let accessory = block.get("accessory").map(|one| self::block(one, names));
+            join([text_of("text")].into_iter().chain(fields).chain(accessory), "\n")
+        }
+    }
+}
+
+fn attachment(attachment: &Value, names: &dyn Names) -> String {
+    let text_of = |field: &str| text(&attachment[field], names);
+    let linked = |label, address: &str| link(&text_of(label), &string(&attachment[address]));
+    let field = |field: &Value| {
+        let (title, value) = (text(&field["title"], names), text(&field["value"], names));
+        let separator = if value.contains('\n') { "\n" } else { ": " };
+        join([styled(title.trim_end_matches(':'), "**"), value], separator)
+    };
+    let parts = [
+        linked("author_name", "author_link"),
+        styled(&linked("title", "title_link"), "**"),
+        text_of("text"),
+        join(list(&attachment["fields"]).map(field), "\n"),
+        blocks(&attachment["blocks"], names),
+        link("", &string(&attachment["image_url"])),
+        join(list(&attachment["actions"]).map(|action| block(action, names)), " · "),
+    ];
+    let (pretext, mut body) = (text_of("pretext"), join(parts, "\n"));
+    if body.is_empty() && pretext.is_empty() {
+        body = text_of("fallback");
+    }
+    let mut body = join([body, text_of("footer")], "\n");
+    // The colour of the bar is often all that tells an alarm from its end.
+    let colour = match attachment["color"].as_str() {
+        Some("good") => "🟢",
+        Some("warning") => "🟡",
+        Some("danger") => "🔴",
+        _ => "",
+    };
+    if !body.is_empty() {
+        // A list or a quote must begin its line.
+        let separator = if body.starts_with(['-', '•', '>']) { "\n" } else { " " };
+        body = join([colour.into(), body], separator);
+    }
+    join([pretext, quoted(&body)], "\n")
+}
+
+#[cfg(test)]
+mod tests;

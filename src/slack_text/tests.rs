@@ -1,0 +1,138 @@
+use serde_json::json;
+
+use super::*;
+
+struct Team;
+
+impl Names for Team {
+    fn user(&self, id: &str) -> Option<&str> {
+        (id == "U1").then_some("anna")
+    }
+
+    fn room(&self, id: &str) -> Option<&str> {
+        (id == "C1").then_some("ops")
+    }
+}
+
+#[test]
+fn markup_becomes_markdown() {
+    let table = [
+        ("*bold* _slanted_ ~gone~ *a* *b c*.", "**bold** _slanted_ ~~gone~~ **a** **b c**."),
+        ("*a ~b~ c* ~*d*~ 这是*重点*吗", "**a ~~b~~ c** ~~**d**~~ 这是**重点**吗"),
+        ("a &lt;b&gt; &amp;amp; c", "a <b> &amp; c"),
+        ("<https://a.example/?x=1&amp;y=2>", "https://a.example/?x=1&y=2"),
+        ("*<https://a.example/a (b)|the *b*>*", "**[the **b**](https://a.example/a%20%28b%29)**"),
+        ("<http://a.example|[1] up>", "[1] up ([link](http://a.example))"),
+        ("<mailto:a@b.example|write> <tel:12|call>", "[write](mailto:a@b.example) call (tel:12)"),
+        ("<@U1>, <@U1|old> <@U2|bob> <@U3> x<@U1>s", "@anna, @anna @bob @U3 x @anna s"),
+        ("<#C1> <#C2|dev> <#C1|>", "#ops #dev #ops"),
+        ("<!here|@here> <!everyone> <!subteam^S1|@db>", "@here @channel @db"),
+        ("<!date^1700000000^{date} at {time}|14 Nov>", "14 Nov"),
+        (":tada::+1::skin-tone-4: :ours: 10:100:20", "🎉👍🏽 :ours: 10:100:20"),
+        ("`*a* &lt; :tada:` `<http://a.example|a.example>`", "`*a* < :tada:` `a.example`"),
+        ("```make\n*all* &amp;&amp; <@U1>```", "```\nmake\n*all* && @anna\n```"),
+        ("&gt;one\r\n&gt; *two*\nthree", "> one\n> **two**\nthree"),
+        ("a\n&gt;&gt;&gt; b\nc", "a\n> b\n> c"),
+        ("• a\n    ◦ b", "• a\n    • b"),
+    ];
+    for (slack, ours) in table {
+        assert_eq!(from_mrkdwn(slack, &Team), ours, "{slack}");
+    }
+}
+
+#[test]
+fn what_only_resembles_markup_stays() {
+    let texts = ["2*3*4, 2 * 3 * 4", "src/*/a/*", "**ours**", "*a\nb*", "~5 or ~6", "``` ` x"];
+    for text in texts.into_iter().chain(["a < b > c", "Vec<std::u8>", "<!-- x -->", "<# a>", "<"]) {
+        assert_eq!(from_mrkdwn(text, &Team), text);
+    }
+}
+
+#[test]
+fn emoji_are_found_by_the_names_of_slack_and_mattermost() {
+    let names = "thinking_face flag-de man-shrugging large_green_circle male-technologist \
+        face_with_rolling_eyes simple_smile wave_medium_dark_skin_tone tada::skin-tone-2";
+    let found: Vec<_> = names.split(' ').map(|name| emoji(name).unwrap_or(name)).collect();
+    assert_eq!(found.join(" "), "🤔 🇩🇪 🤷‍♂️ 🟢 👨‍💻 🙄 🙂 👋🏾 🎉");
+    assert_eq!(emoji("our-logo"), None);
+}
+
+#[test]
+fn blocks_replace_the_text() {
+    let text = |text: &str| json!({"type": "mrkdwn", "text": text});
+    let plain = |text: &str| json!({"type": "plain_text", "text": text});
+    let message = json!({"text": "for notifications", "blocks": [
+        {"type": "header", "text": plain("Build 7 :tada:")},
+        {"type": "section", "text": text("*passed*"), "fields": [text("a"), plain("~b~")],
+            "accessory": {"type": "image", "image_url": "https://a.example/g.png", "alt_text": "graph"}},
+        {"type": "divider"},
+        {"type": "table", "rows": [[{"type": "raw_text", "text": "x"}, {"type": "raw_text", "text": 1}]]},
+        {"type": "actions", "elements": [
+            {"type": "button", "text": plain("Log"), "url": "https://a.example/7"},
+            {"type": "button", "text": plain("Again"), "value": "7"},
+            {"type": "static_select", "placeholder": plain("Choose")}]},
+        {"type": "context", "elements": [text("by <@U1>"), plain("today")]},
+        {"type": "markdown", "text": "*as it is*"},
+    ]});
+    let expected = "**Build 7 🎉**\n**passed**\na\n~b~\n[graph](https://a.example/g.png)\n———\nx | 1\n\
+        [Log](https://a.example/7)\nby @anna · today\n*as it is*";
+    assert_eq!(markdown(&message, &Team), expected);
+    assert_eq!(markdown(&json!({"text": "a", "blocks": [{"type": "call"}]}), &Team), "a");
+}
+
+#[test]
+fn rich_text_keeps_styles_lists_quotes_and_code() {
+    let run = |text: &str, styles: &[&str]| {
+        let style: Value = styles.iter().map(|style| (*style, true)).collect();
+        json!({"type": "text", "text": text, "style": style})
+    };
+    let section = |text: &str| json!({"type": "rich_text_section", "elements": [run(text, &[])]});
+    let parts = json!([
+        {"type": "rich_text_section", "elements": [
+            run("a &amp; ", &[]), run("b ", &["bold"]), run("c ", &["bold", "italic"]),
+            {"type": "user", "user_id": "U1", "style": {"bold": true}}, run(" \nd\n", &["bold"]),
+            run("un", &[]), run("even ", &["strike"]), run("x*y", &["code"]), run(" ", &[]),
+            {"type": "link", "url": "https://a.example"}, run(" ", &[]),
+            {"type": "emoji", "name": "wave", "skin_tone": 2}, {"type": "emoji", "name": "ours"},
+            {"type": "broadcast", "range": "here"}, run(" ", &[]), {"type": "canvas"}]},
+        {"type": "rich_text_list", "style": "ordered", "elements": [section("one")]},
+        {"type": "rich_text_list", "style": "bullet", "indent": 1, "elements": [section("inner")]},
+        {"type": "rich_text_list", "style": "ordered", "offset": 1, "elements": [section("two")]},
+        {"type": "rich_text_quote", "elements": [run("p\nq", &[])]},
+        {"type": "rich_text_preformatted", "elements": [run("ls\ncd", &["bold"])]},
+    ]);
+    let message = json!({"blocks": [{"type": "rich_text", "elements": parts}]});
+    let expected = "a &amp; **b _c_ @anna** \n**d**\nuneven `x*y` https://a.example 👋🏻:ours:@here [canvas]\n\
+        1. one\n  - inner\n2. two\n> p\n> q\n```\nls\ncd\n```";
+    assert_eq!(markdown(&message, &Team), expected);
+}
+
+#[test]
+fn attachments_become_quotes() {
+    let message = json!({"text": "Alarm", "attachments": [
+        {"color": "danger", "pretext": "Look:", "title": "Disk", "title_link": "https://a.example",
+            "text": "full ```a\nb``` now", "fallback": "unused", "footer": "monitor", "image_url": null,
+            "fields": [{"title": "Free:", "value": 0}, {"title": null, "value": "v"}, {"title": "t"}]},
+        {"fallback": "only this"},
+        {"title": "Relative", "title_link": "/alerts"},
+        {"color": "good", "title": null},
+    ]});
+    let expected = "Alarm\nLook:\n> 🔴 **[Disk](https://a.example)**\n> full ```\na\nb\n``` now\n\
+        > **Free**: 0\n> v\n> **t**\n> monitor\n\n> only this\n\n> **Relative**";
+    assert_eq!(markdown(&message, &Team), expected);
+}
+
+#[test]
+fn values_of_other_types_are_empty() {
+    for message in [json!(null), json!([1]), json!({"text": {}, "blocks": 1, "attachments": [2]})] {
+        assert_eq!(markdown(&message, &()), "");
+    }
+}
+
+proptest::proptest! {
+    #[test]
+    fn no_letter_is_lost(text in "([*~_`<>|@#!:& \nжщ]|&gt;|```){0,30}") {
+        let letters = |text: &str| text.matches(['ж', 'щ']).collect::<String>();
+        assert_eq!(letters(&from_mrkdwn(&text, &())), letters(&text));
+    }
+}
