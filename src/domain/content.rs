@@ -71,7 +71,9 @@ pub(in crate::domain) use status::is_zero;
 pub use status::{
     Lateness, Liveness, LoginStatus, RoomStatus, ServerStatus, Status, StatusRequest, TimeState,
 };
-pub use team::{Accepts, Cause, Edit, React, Reaction, ThreadRequest, Typing, Update, emoji_of};
+pub use team::{
+    Accepts, Cause, Edit, React, Reaction, ThreadRequest, Typing, Update, Visits, emoji_of,
+};
 pub(crate) use user::Entrant;
 pub use user::{ClientHeartbeat, Leave, Profile, UserStatus, Users, UsersRequest};
 

@@ -17,6 +17,8 @@ pub mod vector_clock;
 pub mod chat;
 mod chat_text;
 pub(crate) mod formatting;
+#[cfg(any(feature = "replicated-log", feature = "web"))]
+pub(crate) mod keyed_id;
 pub mod mentions;
 pub mod message;
 

@@ -174,6 +174,11 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
         true
     }
 
+    /// Whether `session` may use `room_id` without joining it: see [`Visits`](crate::domain::content::Visits).
+    fn may_visit(&self, _core: &Core, _session: &str, _room_id: &str) -> bool {
+        false
+    }
+
     /// The first rooms after the name `after` that `reader` may know of, at least `most` of them if there are that many.
     fn room_names(&self, core: &Core, reader: Reader, after: &str, most: usize)
     -> BTreeSet<String>;

@@ -115,6 +115,7 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
 
 fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content, String> {
     match content_type {
+        "Visits" => rewrite::<content::Visits>(content),
         "Accepts" => rewrite::<content::Accepts>(content),
         "Edit" => rewrite::<content::Edit>(content),
         "React" => rewrite::<content::React>(content),

@@ -13,6 +13,14 @@ pub struct Accepts {
     pub accepts: Vec<String>,
 }
 
+/// CLIENT_JOIN, beside [`Accepts`]: whether the client is a *visitor*.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Visits {
+    /// With an account, it writes and reads without JOIN_ROOM in the existing rooms that it could join. The ACK of its CHAT has the `seq`.
+    #[serde(default)]
+    pub visits: bool,
+}
+
 /// EDIT.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Edit {

@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::keys::Keys;
 use super::sessions::Session;
 use super::{Applied, Erasure, Refusal, ReplicatedStorage};
 use crate::domain::checked::NUMBER_MAX;
@@ -50,6 +51,8 @@ pub struct Account {
     /// How its owner is shown; empty for the user name.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) display_name: String,
+    #[serde(default, skip_serializing_if = "Keys::is_empty")]
+    pub(super) keys: Keys,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,6 +115,7 @@ impl Account {
             password_since: since,
             tokens,
             display_name: String::new(),
+            keys: Keys::default(),
         }
     }
 

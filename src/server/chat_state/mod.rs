@@ -43,6 +43,7 @@ mod export;
 pub(crate) mod files;
 mod inbox;
 mod invitations;
+mod keys;
 pub mod messages;
 mod names;
 pub(crate) mod push;
@@ -270,7 +271,7 @@ impl ReplicatedStorage {
     }
 
     fn say(&mut self, entry: &Entry, seq: Index, id: &str) -> Applied {
-        if let Some(applied) = self.unless_new(entry, id) {
+        if let Some(applied) = self.unless_new(entry, id).or_else(|| self.unless_new_key(entry)) {
             return applied;
         }
         if Self::is_of_others(&entry.room_id, &entry.sender_id) && !self.old_names.are_in_use()
@@ -283,6 +284,7 @@ impl ReplicatedStorage {
             Err(refusal) => return Applied::Refused(refusal),
         };
         self.remember(entry, id);
+        self.remember_key(entry, seq);
         let thread = if self.has_teams() { self.join_thread(entry, seq) } else { None };
         let details =
             Details { thread: thread.as_ref().map(|it| it.root), files, ..Details::default() };

@@ -21,6 +21,7 @@ use std::time::{Duration, Instant};
 
 use super::LogEngine;
 use crate::domain::content::Release;
+use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Index, Message, MessageType, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
@@ -279,8 +280,11 @@ impl LogEngine {
 
     /// Leader: appends the first conversion if `entry`, which follows, needs these features. A second one does no harm.
     pub(super) fn begin_teams_for(&mut self, entry: &Message, step: &Step) {
-        let is_reply = || target_of(entry).is_some() && self.must_have_teams(entry).is_ok();
-        if !self.storage.has_teams() && (entry.team_type().is_some() || is_reply()) {
+        let is_new_chat = || {
+            (target_of(entry).is_some() || KeyedId::parse(&entry.message_id).is_some())
+                && self.must_have_teams(entry).is_ok()
+        };
+        if !self.storage.has_teams() && (entry.team_type().is_some() || is_new_chat()) {
             self.convert(step);
         }
     }

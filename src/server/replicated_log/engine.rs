@@ -274,6 +274,14 @@ impl Engine for LogEngine {
             && (!is_secret || core.presence.is_in(session, room_id))
     }
 
+    fn may_visit(&self, core: &Core, session: &str, room_id: &str) -> bool {
+        let client = core.clients.get(session).filter(|it| self.listeners.is_visitor(it.conn));
+        client.is_some_and(|client| self.storage.is_logged_in(session, &client.user))
+            && Name::is_valid(room_id)
+            && self.is_used(core, room_id)
+            && self.could_join(core, session, room_id)
+    }
+
     fn room_names(
         &self,
         core: &Core,

@@ -1,10 +1,10 @@
 //! The notices that a client gets only if it has [asked for them](Accepts): UPDATE, TYPING, ROOMS and PEOPLE.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::LogEngine;
 use super::commands::push::PushNotes;
-use crate::domain::content::Accepts;
+use crate::domain::content::{Accepts, Visits};
 use crate::domain::{Frame, Index, Message, TeamType};
 use crate::network::ConnId;
 use crate::server::chat_state::store::Read;
@@ -16,6 +16,8 @@ use crate::server::step::Step;
 pub(super) struct Listeners {
     /// The connections that accept some of these notices.
     accepted: BTreeMap<ConnId, Vec<TeamType>>,
+    /// The connections that use rooms without joining them, and so are told nothing of these.
+    visitors: BTreeSet<ConnId>,
     /// About the devices without a connection.
     pub(super) push: PushNotes,
 }
@@ -24,6 +26,9 @@ impl Listeners {
     /// Notes what the CLIENT_JOIN `request` accepts.
     pub(super) fn add(&mut self, request: Request) {
         let Accepts { accepts } = request.msg.content.parse().unwrap_or_default();
+        if request.msg.content.parse().is_ok_and(|Visits { visits }| visits) {
+            self.visitors.insert(request.conn);
+        }
         let is_named = |it: &&TeamType| accepts.iter().any(|name| name == it.as_str());
         if !accepts.is_empty() {
             self.accepted
@@ -34,6 +39,11 @@ impl Listeners {
     /// `conn` has ended.
     pub(super) fn forget(&mut self, conn: ConnId) {
         self.accepted.remove(&conn);
+        self.visitors.remove(&conn);
+    }
+
+    pub(super) fn is_visitor(&self, conn: ConnId) -> bool {
+        self.visitors.contains(&conn)
     }
 
     pub(super) fn is_empty(&self) -> bool {

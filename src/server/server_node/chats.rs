@@ -80,7 +80,10 @@ impl ServerNode {
         }
         // The engine checks private messages.
         let is_private = partners(chat.room_id).is_some();
-        if !is_private && !self.core.is_member_here(session, chat.room_id) {
+        if !is_private
+            && !self.core.is_member_here(session, chat.room_id)
+            && !self.engine.may_visit(&self.core, session, chat.room_id)
+        {
             check_name(&chat.to_message(), "room name", chat.room_id)?;
             let (message_id, room_id) = (chat.message_id.into(), chat.room_id.into());
             return Err(RequestError::NotAMember { message_id, room_id }.into());

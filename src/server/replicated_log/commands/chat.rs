@@ -2,13 +2,14 @@
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step};
 use crate::domain::ids::{partner, partners};
+use crate::domain::keyed_id::KeyedId;
 use crate::domain::mentions::HERE;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Message, MessageType, RequestError};
 use crate::server::chat_state::{Applied, mentioned_in};
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
-use crate::server::replicated_log::pipeline::not_allowed;
+use crate::server::replicated_log::pipeline::{not_allowed, refused};
 
 pub(super) const HANDLER: Handler =
     Handler { append: |engine, msg| !engine.has_stored(msg), is_certain: true, tell, ..PLAIN };
@@ -28,7 +29,7 @@ impl LogEngine {
         let mut entry =
             Message::new(MessageType::Chat, &*client.user).with_id(message_id).in_room(room_id);
         entry.session = Some(session.into());
-        if self.has_stored(&entry) {
+        if self.has_stored(&entry) || self.has_stored_key(&entry, step)? {
             self.send_ack(core, conn, &entry, step);
             core.charge(conn, REQUEST_WORK, step);
             return Ok(());
@@ -58,6 +59,17 @@ impl LogEngine {
     pub(crate) fn has_stored(&self, msg: &Message) -> bool {
         let is_known = |(session, message_id)| self.storage.contains(session, message_id);
         msg.message_type == MessageType::Chat && msg.duplicate_key().is_some_and(is_known)
+    }
+
+    /// Whether the CHAT `msg` repeats one with the same [key](crate::domain::keyed_id).
+    fn has_stored_key(&self, msg: &Message, step: &Step) -> Result<bool, RequestError> {
+        if KeyedId::parse(&msg.message_id).is_none() {
+            return Ok(false);
+        }
+        self.must_have_teams(msg)?;
+        // In a quiet cluster the log time stands still.
+        let found = self.storage.find_keyed(msg, self.storage.log_time_ms().max(step.wall_ms));
+        Ok(found.transpose().map_err(|it| refused(it, &msg.message_id, msg))?.is_some())
     }
 
     /// Refuses the private message `msg` unless its sender is one of the two users, and the other one exists.

@@ -68,6 +68,11 @@ impl LogEngine {
         if entry.session.as_ref().is_some_and(|it| core.is_member_here(it, &entry.room_id)) {
             ack.position = Some(Position::Sequence(self.storage.applied()));
         }
+        if self.listeners.is_visitor(conn) {
+            // It was not sent its message, which has the index.
+            let earlier = self.storage.find_keyed(entry, 0).and_then(Result::ok);
+            ack.seq = earlier.or(entry.seq);
+        }
         step.cm.send_to_conn(conn, &ack.to_frame());
     }
 }
@@ -138,6 +143,9 @@ pub(crate) fn refused(refusal: Refusal, message_id: &str, entry: &Message) -> Re
         }
         Refusal::TooManyRules => {
             no_change(message_id, "the room has too many rules; remove some of them first")
+        }
+        Refusal::NameInUse if entry.message_type == MessageType::Chat => {
+            no_change(message_id, "another message has this key")
         }
         Refusal::NameInUse => no_change(message_id, "another guest has this name"),
         Refusal::Moved => RequestError::SessionMoved { node: String::new() },

@@ -84,8 +84,12 @@ impl LogEngine {
 
     /// Whether `conn` uses the first protocol, in which HISTORY needs no JOIN_ROOM, and its `session` could join the room.
     fn may_look_in(&self, core: &Core, conn: ConnId, session: &str, room_id: &str) -> bool {
-        let client = core.clients.get(session).filter(|_| core.first_client(conn).is_some());
-        client.is_some_and(|client| {
+        core.first_client(conn).is_some() && self.could_join(core, session, room_id)
+    }
+
+    /// Whether the client of `session` could join the room without a key.
+    pub(crate) fn could_join(&self, core: &Core, session: &str, room_id: &str) -> bool {
+        core.clients.get(session).is_some_and(|client| {
             let members = core.presence.count_in(room_id);
             self.storage.why_not_join((session, &client.user), room_id, None, members).is_none()
                 && self.storage.may_read(session, room_id)

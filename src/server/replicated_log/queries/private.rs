@@ -22,6 +22,7 @@ use crate::domain::ids::{partner, partners};
 use crate::domain::{Index, RequestError};
 use crate::network::ConnId;
 use crate::server::core::Core;
+use crate::server::engine::Engine;
 use crate::server::replicated_log::pipeline::not_allowed;
 
 /// The key of a session's private messages among its [feeds](super::feeds). No room has this name.
@@ -80,10 +81,12 @@ impl LogEngine {
         iter::once(room_id).chain(private.into_iter().flatten())
     }
 
-    /// Refuses `request` unless its client is in the room and may read it, or has a part in the conversation.
+    /// Refuses `request` unless its client is in the room and may read it, may visit it, or has a part in the conversation.
     pub(crate) fn must_be_in(&self, core: &Core, request: Request) -> Result<(), RequestError> {
         let Request { session, user, msg, .. } = request;
-        if partner(&msg.room_id, user).is_some() && self.storage.has_name(session, user) {
+        if partner(&msg.room_id, user).is_some() && self.storage.has_name(session, user)
+            || self.may_visit(core, session, &msg.room_id)
+        {
             return Ok(());
         }
         core.must_be_member(session, msg)?;
