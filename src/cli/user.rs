@@ -81,7 +81,7 @@ pub fn run(args: &UserArgs) -> Result<Outcome, StartError> {
 /// [`run`], with the further options.
 pub(super) fn run_with(args: &UserArgs, more: MoreUserArgs) -> Result<Outcome, StartError> {
     let (servers, mut what) = (Servers::find(&args.connect)?, args.what.clone());
-    let mut operator = operator(&args.connect);
+    let is_bot = more.add.bot;
     let naming = match &mut what {
         UserCommand::List => {
             let accounts = accounts(&servers)?;
@@ -95,13 +95,22 @@ pub(super) fn run_with(args: &UserArgs, more: MoreUserArgs) -> Result<Outcome, S
         _ => None,
     };
     let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
-    let Order { request, token } = order(what, new_password)?;
     let mut asked = String::new();
-    let answer = servers.ask(|address, tls| {
-        address.clone_into(&mut asked);
-        operator.ask_accounts(address, &request, tls)
-    });
-    answer.map_err(|error| failure(&error, &operator, "user list"))?;
+    let mut execute = |what| {
+        let (order, mut operator) = (order(what, new_password)?, operator(&args.connect));
+        let answer = servers.ask(|address, tls| {
+            address.clone_into(&mut asked);
+            operator.ask_accounts(address, &order.request, tls)
+        });
+        answer.map(|_| order).map_err(|error| failure(&error, &operator, "user list"))
+    };
+    if let (UserCommand::Add { name, role, .. }, true) = (what.clone(), is_bot) {
+        // An account begins with a password or an invitation.
+        execute(UserCommand::Add { name: name.clone(), role, invite: true })?;
+        execute(UserCommand::Revoke { name: name.clone(), token: None })?;
+        what = UserCommand::Token { name, lasts_ms: None };
+    }
+    let Order { request, token } = execute(what)?;
     if let Some(naming) = naming
         && let Err(error) = servers.ask(|address, tls| set_display_name(address, &naming, tls))
     {
@@ -204,7 +213,7 @@ fn order(
             "In the terminal client, {name} gives this invitation in place of a password:"
         )),
         UserCommand::Token { name, .. } => {
-            Some(format!("{name} logs in with this token in place of the password:"))
+            Some(format!("{name} uses this token for the HTTP API, or in place of a password:"))
         }
         _ => None,
     };

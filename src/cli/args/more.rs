@@ -65,6 +65,9 @@ pub(crate) struct MoreAddArgs {
     /// The name that others see, in any script [default: NAME, unless that is the user name]
     #[arg(long, value_name = "TEXT", value_parser = naming::display_name)]
     pub(crate) display_name: Option<String>,
+    /// Print a token for a program, instead of asking for a password
+    #[arg(long, conflicts_with = "invite")]
+    pub(crate) bot: bool,
     /// NAME as it was typed.
     #[arg(skip)]
     pub(crate) typed: String,
