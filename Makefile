@@ -143,6 +143,7 @@ build-tests:
 test-processes:
 	$(TEST) --test processes
 	$(TEST) --test textbook
+	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/api --verbose
 
 test-units:
 	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide
@@ -165,6 +166,10 @@ team-test: build ## a working day of three people in browsers, and the dialogs f
 .PHONY: push-test
 push-test: build ## Web Push to a mock service on loopback, also while the leader is killed (pip install http-ece)
 	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/push --verbose
+
+.PHONY: api-test
+api-test: build ## look for answers of the HTTP API that contradict its description (pip install schemathesis)
+	PYTHONPATH=tests/browser python3 -B tests/api/described.py $(OPTIONS)
 
 # The names of version 0.1.
 .PHONY: build-simulated build-others test-simulated

@@ -51,6 +51,7 @@ pub fn web(data: &[u8]) {
     if let Some((Ok(request), length)) = Request::parse(data) {
         assert!(Request::parse(&data[..length - 1]).is_none(), "{request:?} was whole earlier");
     }
+    crate::gateway::api::play(data);
     let decode = |bytes: usize| {
         let mut decoder = Decoder::new(4096);
         decoder.upgrade();

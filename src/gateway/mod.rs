@@ -2,6 +2,8 @@
 //!
 //! A gateway runs on the reader thread of its connection. It must not depend on the server: the caller passes in what it needs.
 
+#[cfg(feature = "web")]
+pub(crate) mod api;
 pub(crate) mod first;
 #[cfg(feature = "irc")]
 pub mod irc;

@@ -4,6 +4,7 @@
 //!   GET /chat/main.js ──▶ head read ──▶ Host and Origin are of this cluster? ──▶ answer, then the next request
 //!   GET /ws           ──▶       the same        ──▶ 101 ──▶ WebSocket frames: an ordinary session from here on
 //!   GET /ws/trace     ──▶       the same        ──▶ 101 ──▶ the events of this server, until the page leaves ([`stream`])
+//!   POST /api/v1/…    ──▶ a token is its proof ──▶ the HTTP API, in `gateway::api`
 //! ```
 //!
 //! Each connection has a thread, which answers one request after the other. Its reads and writes block, but have a deadline. It does not
@@ -25,12 +26,14 @@ use std::time::{Duration, Instant};
 use ipnet::IpNet;
 use parking_lot::Mutex;
 
+use super::api::{self, Seats, Server};
 use crate::domain::content::Status;
 #[cfg(feature = "tls")]
 use crate::network::tls::PrivateCertificates;
 use crate::network::{TCPConnection, TlsSettings};
 use crate::trace::live::Watch;
 
+pub(crate) mod body;
 #[cfg(feature = "tls")]
 mod bundle;
 mod certificate;
@@ -40,7 +43,7 @@ pub mod hosts;
 mod metrics;
 mod proxies;
 pub mod request;
-mod response;
+pub(super) mod response;
 mod stream;
 pub(crate) mod transfer;
 
@@ -48,10 +51,9 @@ use hosts::Hosts;
 use proxies::{Mistake, Warnings};
 use request::{Fault, Head, Method};
 use response::{NO_UPGRADE, Response};
-use transfer::Files;
 
 /// The time limit for receiving a request, and for sending an answer.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The least time between two answers, over all connections.
 const TURN: Duration = Duration::from_micros(500);
 
@@ -106,6 +108,7 @@ pub struct WebGateway {
     #[cfg(feature = "tls")]
     private: Option<Arc<PrivateCertificates>>,
     warnings: Warnings,
+    seats: Seats,
     status: Mutex<Option<(Instant, Arc<Status>)>>,
     /// When the last request was answered, or will be.
     last_turn: Mutex<Option<Instant>>,
@@ -156,16 +159,16 @@ impl WebGateway {
         self.serve_with(conn, access, None, look, watch)
     }
 
-    /// [`serve`](Self::serve) for a connection that has this `access`, to a server that may store `files`.
+    /// [`serve`](Self::serve) for a connection that has this `access`, to a `server` that may have accounts and files.
     pub(crate) fn serve_with(
         &self,
         conn: &TCPConnection,
         access: Access,
-        files: Option<&dyn Files>,
+        server: Option<&dyn Server>,
         look: impl Fn() -> Status,
         watch: impl Fn(bool) -> Option<Watch>,
     ) -> Served {
-        self.try_serve(conn, access, files, &look, &watch).unwrap_or_else(|error| {
+        self.try_serve(conn, access, server, &look, &watch).unwrap_or_else(|error| {
             log::debug!("HTTP with {} ends: {error}", conn.peer());
             Served::Closed
         })
@@ -175,18 +178,19 @@ impl WebGateway {
         &self,
         conn: &TCPConnection,
         access: Access,
-        files: Option<&dyn Files>,
+        server: Option<&dyn Server>,
         look: &impl Fn() -> Status,
         watch: &impl Fn(bool) -> Option<Watch>,
     ) -> io::Result<Served> {
+        let mut client = server.map(|server| api::Client::new(conn, server, &self.seats));
         loop {
             let Some(head) = receive(conn)? else { return Ok(Served::Closed) };
             // This is short: only the few readers that may compute get here.
             std::thread::sleep(self.take_turn(Instant::now()));
-            if let (Ok(head), Access::Everything, Some(files)) = (&head, access, files)
-                && head.request.path.starts_with("/files/")
+            if let Ok(head) = &head
+                && let Some(goes_on) = self.serve_programs(conn, head, access, client.as_mut())
             {
-                if transfer::serve(conn, head, files)? {
+                if goes_on? {
                     continue;
                 }
                 return Ok(Served::Closed);
@@ -223,6 +227,28 @@ impl WebGateway {
                 return Ok(Served::Closed);
             }
         }
+    }
+
+    /// Answers `head` if it has its own proof: a token, or the path of a file. Returns whether another request may follow.
+    fn serve_programs(
+        &self,
+        conn: &TCPConnection,
+        head: &Head,
+        access: Access,
+        client: Option<&mut api::Client>,
+    ) -> Option<io::Result<bool>> {
+        let path = &head.request.path;
+        if api::has(path) && access != Access::Irc {
+            self.find_client(conn, head);
+            return Some(api::serve(conn, head, access, client));
+        }
+        if head.wants_web_socket && conn.is_translated() {
+            // A proxy has reused a connection of the API. It tries again on a new one.
+            return Some(Ok(false));
+        }
+        let client =
+            client.filter(|_| access == Access::Everything && path.starts_with("/files/"))?;
+        Some(transfer::serve(conn, head, client.server.files()))
     }
 
     /// How long a request has to wait. Anybody can send thousands at once, and side by side they would leave no processor time for
@@ -293,7 +319,8 @@ impl WebGateway {
         if request.method == Method::Other
             && !(head.method == "OPTIONS" && request.path == "/health")
         {
-            return Response::text(405, "Only GET and HEAD are served.".into());
+            let text = "Only GET and HEAD are served here. Programs use /api/v1/openapi.json";
+            return Response::text(405, text.into()).with_header("Allow", "GET, HEAD");
         }
         match request.path.as_str() {
             "/health" => match &status.not_ready {

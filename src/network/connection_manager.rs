@@ -138,6 +138,12 @@ impl ConnectionManager {
         self.settings.tls.accepts.as_ref()?.public()
     }
 
+    /// The longest frame of a client, in bytes.
+    #[cfg(all(feature = "replicated-log", feature = "web"))]
+    pub(crate) fn frame_bytes_max(&self) -> usize {
+        self.settings.frame_bytes_max
+    }
+
     /// Whether clients on other machines must use TLS.
     pub fn needs_tls(&self) -> bool {
         let elsewhere = std::net::Ipv4Addr::UNSPECIFIED.into();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::TCPConnection;
 
 /// A transfer ends if no byte moves for this long.
-const STALL_MAX: Duration = Duration::from_secs(30);
+pub(crate) const STALL_MAX: Duration = Duration::from_secs(30);
 /// The size of one write, in bytes.
 const CHUNK_BYTES: usize = 64 * 1024;
 /// The longest head of an answer, and the longest text of an error, in bytes.

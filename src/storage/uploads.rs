@@ -90,6 +90,12 @@ impl Uploads {
         Ok(hash)
     }
 
+    /// A file without a name, for an upload whose size is not known yet.
+    #[cfg(feature = "web")]
+    pub(crate) fn spool(&self) -> io::Result<File> {
+        tempfile::tempfile_in(self.0.parent().unwrap_or(&self.0))
+    }
+
     /// Opens the file `id`, without a check.
     pub(crate) fn open(&self, id: FileId) -> io::Result<File> {
         files::read(&self.path_of(id))

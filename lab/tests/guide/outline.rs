@@ -16,6 +16,7 @@ fn words(text: &str) -> usize {
 fn the_manual_is_short() {
     let apart = [
         "docs/learn",
+        "docs/api.md",
         "docs/protocol.md",
         "docs/messages.md",
         "docs/team-messages.md",

@@ -12,6 +12,19 @@ const HEADERS_MAX: usize = 64;
 /// The protocols for IRC over a WebSocket: with text frames and with binary ones.
 const IRC_PROTOCOLS: [&str; 2] = ["text.ircv3.net", "binary.ircv3.net"];
 
+/// The headers that only the HTTP API reads.
+const API_HEADERS: [&str; 4] =
+    ["authorization", "content-type", "idempotency-key", "last-event-id"];
+
+/// How the end of a body is found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::gateway) enum Length {
+    /// The head says nothing, so there is no body.
+    Absent,
+    Bytes(u64),
+    Chunked,
+}
+
 /// The method of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Method {
@@ -23,7 +36,7 @@ pub enum Method {
     Other,
 }
 
-/// A request. Only the body of an upload is read.
+/// A request, without its body.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
     /// The method.
@@ -44,26 +57,33 @@ pub struct Request {
     pub keeps_alive: bool,
 }
 
-/// A [`Request`], and what only the gateway needs of its head.
-#[derive(Debug)]
+/// A [`Request`], and what only the gateway needs of its head. It has no `Debug`, since it may contain a token.
 #[expect(clippy::struct_excessive_bools, reason = "each is a header of its own")]
-pub(super) struct Head {
-    pub(super) request: Request,
+pub(in crate::gateway) struct Head {
+    pub(in crate::gateway) request: Request,
     /// The name of the method.
-    pub(super) method: String,
-    pub(super) content_length: Option<u64>,
+    pub(in crate::gateway) method: String,
+    /// What follows `?` in the URL.
+    pub(in crate::gateway) query: String,
+    pub(in crate::gateway) length: Length,
+    /// Whether it is of HTTP/1.1, and not of 1.0.
+    pub(in crate::gateway) is_new: bool,
+    /// Whether another request may follow once the body is read.
+    pub(in crate::gateway) goes_on_after_body: bool,
+    /// The values of [`API_HEADERS`].
+    api_headers: [Option<String>; API_HEADERS.len()],
     /// Whether the client waits for `100 Continue` before it sends the body.
-    pub(super) expects_continue: bool,
+    pub(in crate::gateway) expects_continue: bool,
     /// The header Range.
-    pub(super) range: Option<String>,
+    pub(in crate::gateway) range: Option<String>,
     /// Whether a proxy says that it has passed the request on. Anybody can claim that.
-    pub(super) is_proxied: bool,
+    pub(in crate::gateway) is_proxied: bool,
     /// The entries of `X-Forwarded-For`. `None` for one that is no address.
-    pub(super) forwarded_for: Vec<Option<IpAddr>>,
+    pub(in crate::gateway) forwarded_for: Vec<Option<IpAddr>>,
     /// Whether the client has asked for a WebSocket, even if a proxy has dropped the header `Upgrade`.
-    pub(super) wants_web_socket: bool,
+    pub(in crate::gateway) wants_web_socket: bool,
     /// Whether the client can read an answer in the format gzip.
-    pub(super) accepts_gzip: bool,
+    pub(in crate::gateway) accepts_gzip: bool,
 }
 
 /// Why a request cannot be parsed.
@@ -82,7 +102,7 @@ impl Request {
     }
 
     /// Whether the browser already has the version with the `ETag` `tag`. A proxy that compresses makes a tag weak.
-    pub(super) fn has_version(&self, tag: &str) -> bool {
+    pub(in crate::gateway) fn has_version(&self, tag: &str) -> bool {
         let mut known = self.if_none_match.iter().flat_map(|list| list.split(',')).map(str::trim);
         known.any(|known| known == "*" || known.trim_start_matches("W/") == tag)
     }
@@ -90,7 +110,7 @@ impl Request {
 
 impl Head {
     /// See [`Request::parse`].
-    pub(super) fn parse(bytes: &[u8]) -> Option<(Result<Self, Fault>, usize)> {
+    pub(in crate::gateway) fn parse(bytes: &[u8]) -> Option<(Result<Self, Fault>, usize)> {
         let mut headers = [EMPTY_HEADER; HEADERS_MAX];
         let mut head = httparse::Request::new(&mut headers);
         let length = match head.parse(&bytes[..bytes.len().min(HEAD_BYTES_MAX)]) {
@@ -102,6 +122,11 @@ impl Head {
             Err(_) => return Some((Err(Fault::Malformed), 0)),
         };
         Some((Self::of(&head), length))
+    }
+
+    /// The value of `name`, which is one of [`API_HEADERS`].
+    pub(in crate::gateway) fn header(&self, name: &str) -> Option<&str> {
+        self.api_headers[API_HEADERS.iter().position(|known| *known == name)?].as_deref()
     }
 
     fn of(head: &httparse::Request) -> Result<Self, Fault> {
@@ -118,8 +143,8 @@ impl Head {
         if !path.starts_with('/') || (is_new && host.is_none()) {
             return Err(Fault::Malformed);
         }
-        let has_body = headers.all("transfer-encoding").next().is_some()
-            || headers.all("content-length").any(|length| length != "0");
+        let length = headers.length()?;
+        let goes_on_after_body = is_new && !headers.has("connection", "close");
         let is_upgrade = method == Method::Get
             && headers.has("connection", "upgrade")
             && headers.has("upgrade", "websocket")
@@ -137,7 +162,7 @@ impl Head {
             irc_protocol: headers
                 .list("sec-websocket-protocol")
                 .find_map(|wanted| IRC_PROTOCOLS.into_iter().find(|known| *known == wanted)),
-            keeps_alive: is_new && !has_body && !headers.has("connection", "close"),
+            keeps_alive: goes_on_after_body && matches!(length, Length::Absent | Length::Bytes(0)),
         };
         let forwarded_for: Vec<_> = headers.list("x-forwarded-for").map(forwarded_ip).collect();
         let is_proxied = !forwarded_for.is_empty() || headers.all("forwarded").next().is_some();
@@ -145,8 +170,16 @@ impl Head {
         Ok(Self {
             request,
             method: head.method.unwrap_or_default().into(),
-            content_length: headers.all("content-length").next().and_then(|it| it.parse().ok()),
-            expects_continue: headers.has("expect", "100-continue"),
+            query: head.path.and_then(|it| it.split_once('?')).unwrap_or_default().1.into(),
+            length,
+            is_new,
+            goes_on_after_body,
+            api_headers: API_HEADERS.map(|name| {
+                let values = headers.0.iter().filter(|it| it.name.eq_ignore_ascii_case(name));
+                // No two values become the same text.
+                values.map(|it| it.value.trim_ascii().escape_ascii().to_string()).next_back()
+            }),
+            expects_continue: is_new && headers.has("expect", "100-continue"),
             range: headers.all("range").next().map(String::from),
             is_proxied,
             forwarded_for,
@@ -196,6 +229,18 @@ impl<'a> Headers<'a> {
         let mut values = self.all(name);
         let value = values.next().map(String::from);
         if values.next().is_none() { Ok(value) } else { Err(Fault::Malformed) }
+    }
+
+    /// Fails if a proxy could find another end of the body (RFC 9112, 6.3).
+    fn length(&self) -> Result<Length, Fault> {
+        match (self.only("transfer-encoding")?, self.only("content-length")?) {
+            (None, None) => Ok(Length::Absent),
+            (Some(coding), None) if coding.eq_ignore_ascii_case("chunked") => Ok(Length::Chunked),
+            (None, Some(digits)) if !digits.starts_with('+') => {
+                digits.parse().map(Length::Bytes).map_err(|_| Fault::Malformed)
+            }
+            _ => Err(Fault::Malformed),
+        }
     }
 
     /// The items of the list in the header `name`.

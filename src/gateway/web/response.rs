@@ -32,7 +32,7 @@ const FULL_NAME_BYTES_MAX: usize = 200;
 
 /// An answer.
 #[derive(Debug)]
-pub(super) struct Response {
+pub(in crate::gateway) struct Response {
     status: u16,
     /// Complete lines.
     headers: String,
@@ -41,13 +41,13 @@ pub(super) struct Response {
 
 impl Response {
     /// A short text.
-    pub(super) fn text(status: u16, mut text: String) -> Self {
+    pub(in crate::gateway) fn text(status: u16, mut text: String) -> Self {
         text.push('\n');
         Self::new(status, "text/plain; charset=utf-8", text.into())
     }
 
     /// Success without a body.
-    pub(super) fn empty() -> Self {
+    pub(in crate::gateway) fn empty() -> Self {
         Self { status: 204, headers: SECURITY.into(), body: Vec::new() }
     }
 
@@ -152,14 +152,14 @@ impl Response {
         Self { status: 101, headers, body: Vec::new() }
     }
 
-    pub(super) fn new(status: u16, media_type: &str, body: Vec<u8>) -> Self {
+    pub(in crate::gateway) fn new(status: u16, media_type: &str, body: Vec<u8>) -> Self {
         // Pages and figures change.
         let headers =
             format!("Content-Type: {media_type}\r\nCache-Control: no-cache\r\n{SECURITY}{OF_PAGE}");
         Self { status, headers, body }
     }
 
-    pub(super) fn with_header(mut self, name: &str, value: &str) -> Self {
+    pub(in crate::gateway) fn with_header(mut self, name: &str, value: &str) -> Self {
         let _ = write!(self.headers, "{name}: {value}\r\n");
         self
     }
@@ -169,28 +169,34 @@ impl Response {
     }
 
     /// Serializes the answer, without its body if `is_head`. `goes_on` says that another request may follow.
-    pub(super) fn to_bytes(&self, is_head: bool, goes_on: bool) -> Vec<u8> {
+    pub(in crate::gateway) fn to_bytes(&self, is_head: bool, goes_on: bool) -> Vec<u8> {
         let body = if is_head { &[][..] } else { &self.body };
-        [&self.head(self.body.len() as u64, goes_on), body].concat()
+        [&self.head(Some(self.body.len() as u64), goes_on), body].concat()
     }
 
-    /// Serializes what precedes a body of `length` bytes.
-    pub(super) fn head(&self, length: u64, goes_on: bool) -> Vec<u8> {
+    /// Serializes what precedes a body of `length` bytes, or one whose length is not known.
+    pub(in crate::gateway) fn head(&self, length: Option<u64>, goes_on: bool) -> Vec<u8> {
         let reason = match self.status {
             101 => "Switching Protocols",
             200 => "OK",
+            201 => "Created",
             204 => "No Content",
             206 => "Partial Content",
             304 => "Not Modified",
             400 => "Bad Request",
+            401 => "Unauthorized",
             403 => "Forbidden",
             404 => "Not Found",
-            405 => "Method Not Allowed\r\nAllow: GET, HEAD",
+            405 => "Method Not Allowed",
             409 => "Conflict",
             411 => "Length Required",
+            413 => "Content Too Large",
+            415 => "Unsupported Media Type",
             416 => "Range Not Satisfiable",
             426 => "Upgrade Required",
+            429 => "Too Many Requests",
             431 => "Request Header Fields Too Large",
+            501 => "Not Implemented",
             507 => "Insufficient Storage",
             _ => "Service Unavailable",
         };
@@ -203,7 +209,7 @@ impl Response {
         if let Ok(date) = DateTimePrinter::new().timestamp_to_rfc9110_string(&Timestamp::now()) {
             let _ = write!(head, "Date: {date}\r\n");
         }
-        if ![101, 204, 304].contains(&self.status) {
+        if let Some(length) = length.filter(|_| ![101, 204, 304].contains(&self.status)) {
             let _ = write!(head, "Content-Length: {length}\r\n");
         }
         let _ = write!(head, "{}\r\n", self.headers);

@@ -9,11 +9,12 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
 use super::REQUEST_TIMEOUT;
-use super::request::{Head, Method};
+use super::body::Body;
+use super::request::{Head, Length, Method};
 use super::response::Response;
 use crate::domain::content::{FileHash, media_of};
 use crate::network::TCPConnection;
-use crate::network::transfer::{self, Body};
+use crate::network::transfer;
 
 /// The status and the text of an error.
 pub(crate) type Refused = (u16, String);
@@ -39,17 +40,15 @@ pub(crate) trait Files {
 pub(super) fn serve(conn: &TCPConnection, head: &Head, files: &dyn Files) -> io::Result<bool> {
     let (request, mut goes_on) = (&head.request, head.request.keeps_alive);
     conn.end_turn();
-    let answer = match (&*head.method, head.content_length) {
+    let answer = match (&*head.method, head.length) {
         ("OPTIONS", _) => Ok(Response::empty()
             .with_header("Access-Control-Allow-Methods", "GET, PUT")
             .with_header("Access-Control-Allow-Headers", "Content-Type, Range, If-Range")),
-        ("PUT", None) => Err((411, "An upload needs a Content-Length.".into())),
-        ("PUT", Some(size)) => {
-            let mut body =
-                Continued { conn, body: Body::new(conn, size)?, is_awaited: head.expects_continue };
+        ("PUT", Length::Bytes(size)) => {
             goes_on = false;
-            files.upload(&request.path, size, &mut body).map(|()| Response::empty())
+            files.upload(&request.path, size, &mut Body::of(conn, head)).map(|()| Response::empty())
         }
+        ("PUT", _) => Err((411, "An upload needs a Content-Length.".into())),
         ("GET" | "HEAD", _) => match files.download(&request.path) {
             Ok(download) => return send(conn, head, download).map(|()| goes_on),
             Err(refused) => Err(refused),
@@ -61,24 +60,12 @@ pub(super) fn serve(conn: &TCPConnection, head: &Head, files: &dyn Files) -> io:
     conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| goes_on)
 }
 
-/// A body that its client may send only after `100 Continue`.
-struct Continued<'a> {
-    conn: &'a TCPConnection,
-    body: Body<'a>,
-    is_awaited: bool,
-}
-
-impl Read for Continued<'_> {
-    fn read(&mut self, space: &mut [u8]) -> io::Result<usize> {
-        if std::mem::take(&mut self.is_awaited) {
-            self.conn.write_raw(b"HTTP/1.1 100 Continue\r\n\r\n", REQUEST_TIMEOUT)?;
-        }
-        self.body.read(space)
-    }
-}
-
 /// Sends `download`, or the part that `head` asks for.
-fn send(conn: &TCPConnection, head: &Head, download: Download) -> io::Result<()> {
+pub(in crate::gateway) fn send(
+    conn: &TCPConnection,
+    head: &Head,
+    download: Download,
+) -> io::Result<()> {
     let Download { mut file, hash, name } = download;
     let (size, tag, mut first) = (file.metadata()?.len(), format!("\"{hash}\""), [0; 12]);
     let media = file.read_at(&mut first, 0).map(|count| media_of(&first[..count]))?;
@@ -106,7 +93,7 @@ fn send(conn: &TCPConnection, head: &Head, download: Download) -> io::Result<()>
     }
     let length = range.end - range.start;
     conn.write_raw(
-        &response.for_any_page().head(length, head.request.keeps_alive),
+        &response.for_any_page().head(Some(length), head.request.keeps_alive),
         REQUEST_TIMEOUT,
     )?;
     if head.request.method == Method::Head {

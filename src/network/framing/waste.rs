@@ -31,7 +31,7 @@ impl Decoder {
     }
 
     /// Accounts for `bytes` bytes of requests.
-    pub(super) fn account(&mut self, bytes: usize) {
+    pub(in crate::network) fn account(&mut self, bytes: usize) {
         self.unaccounted = self.unaccounted.saturating_sub(with_heads(bytes) + HEADS_BYTES);
     }
 

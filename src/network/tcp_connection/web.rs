@@ -2,9 +2,10 @@
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use super::{Decoder, Framing, TCPConnection};
+use super::{Decoder, Framing, TCPConnection, Translator};
 use crate::network::frames::Block;
 use crate::network::web_socket;
 
@@ -21,7 +22,8 @@ impl TCPConnection {
             (count > 0).then_some((count, count))
         });
         self.end_turn();
-        Ok(count?.unwrap_or(0))
+        let count = count?.unwrap_or(0);
+        self.with_decoder(|decoder| decoder.account(count)).map(|()| count)
     }
 
     /// From now on both sides send WebSocket frames, this side binary ones if `is_binary`. Only the thread that receives may call this.
@@ -32,6 +34,12 @@ impl TCPConnection {
             // Frames may have come with the request.
             self.send_pongs(decoder);
         })
+    }
+
+    /// [`translate_with`](Self::translate_with), for a connection that stays HTTP: no byte of a later body chooses a framing.
+    pub(crate) fn translate_into_lines(&self, translator: Arc<dyn Translator>) {
+        self.choose_framing(Framing::Lines);
+        self.translate_with(translator);
     }
 
     /// From now on the limits for each address count this connection for `client`, not for the proxy between.

@@ -131,15 +131,15 @@ impl Shell {
             false => Access::Everything,
         };
         #[cfg(feature = "replicated-log")]
-        let files = self.files();
+        let link = self.api_link(conn);
         #[cfg(feature = "replicated-log")]
-        let files = files.as_ref().map(|files| files as _);
+        let server = link.as_ref().map(|link| link as _);
         #[cfg(not(feature = "replicated-log"))]
-        let files = None;
+        let server = None;
         let served = self.web.serve_with(
             conn,
             access,
-            files,
+            server,
             || self.step_in_turn(conn, |node, step| node.status_without_rooms(step)),
             |is_stranger| {
                 self.step_in_turn(conn, |node, step| self.trace.watch(node, step.now, is_stranger))

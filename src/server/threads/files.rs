@@ -40,7 +40,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(10);
 /// The files of a running server.
 pub(super) struct FileService<'a> {
     shell: &'a Shell,
-    folder: &'a Uploads,
+    pub(super) folder: &'a Uploads,
 }
 
 /// Starts the thread, if the design has a replicated log. `data` is the data folder.

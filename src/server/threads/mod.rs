@@ -65,6 +65,8 @@ use stepping::StepCombiner;
 use tracing::Tracing;
 
 mod address;
+#[cfg(all(feature = "replicated-log", feature = "web"))]
+mod api;
 mod backlog;
 mod certificate;
 mod connections;

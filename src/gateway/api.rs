@@ -1,0 +1,202 @@
+//! The HTTP API for programs. `docs/api.md` and `api/openapi.json` describe it.
+//!
+//! ```text
+//!   POST /api/v1/rooms/ci/messages ──▶ Bot ── CLIENT_JOIN, CHAT ──▶ server     a request becomes the messages that any client sends
+//!   201 {"id":12}                  ◀── Bot ◀── Inbox ◀── ACK ────── server     their answers become its answer
+//! ```
+//!
+//! The thread that reads the connection answers one request after the other. The connection logs in with its first request, and stays an
+//! ordinary session of the token's account. So the server checks all rights and limits.
+//!
+//! * The session is a [visitor](crate::domain::content::Visits): it joins no room, so nobody is told that it comes and goes.
+//! * A token has a few [seats] at each server, each with a session of its own. So any number of requests leaves only these sessions behind.
+//! * An `Idempotency-Key` becomes a [keyed id](crate::domain::keyed_id), which the account stores once.
+//!
+//! No cookie counts, and a browser adds no token by itself. So, unlike the page, the API needs no check of Host and Origin.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "the shell reads the clock: requests have deadlines"
+)]
+
+use std::fs::File;
+use std::io;
+
+use serde::Serialize;
+
+use super::web::body::Body;
+use super::web::request::{Head, Method};
+use super::web::response::Response;
+use super::web::transfer::{self, Download, Files};
+use super::web::{Access, REQUEST_TIMEOUT};
+use crate::domain::TokenId;
+use crate::network::{Batch, TCPConnection};
+
+mod bot;
+mod call;
+mod error;
+mod events;
+mod files;
+mod inbox;
+mod messages;
+mod reading;
+mod seats;
+mod view;
+
+pub(crate) use bot::Client;
+use call::{Call, decoded};
+use error::ApiError;
+pub(crate) use seats::Seats;
+
+/// The description for programs.
+const OPENAPI: &str = include_str!("api/openapi.json");
+
+/// The server behind the gateway, and one connection.
+pub(crate) trait Server {
+    fn facts(&self) -> Facts;
+
+    /// The account that has `token`, as far as this server has applied the log.
+    fn owner_of(&self, token: TokenId) -> Option<String>;
+
+    /// Prepares the server for a CLIENT_JOIN from this connection.
+    fn open(&self);
+
+    /// Makes the server forget this connection, as if it had ended.
+    fn close(&self);
+
+    /// Passes messages of the client to the server. Blocks while the server lets them wait.
+    fn pass_on(&self, messages: &Batch);
+
+    fn files(&self) -> &dyn Files;
+
+    /// A file without a name, and how many bytes its disk has room for.
+    fn spool(&self) -> io::Result<(File, u64)>;
+}
+
+/// What never changes about a server.
+#[derive(Clone, Debug)]
+pub(crate) struct Facts {
+    pub(crate) node: String,
+    pub(crate) frame_bytes_max: usize,
+    pub(crate) file_bytes_max: u64,
+}
+
+/// What a request is answered with.
+enum Answer {
+    Whole(Response),
+    File(Download),
+    /// The answer was sent, and the connection ends.
+    Streamed,
+}
+
+impl From<Response> for Answer {
+    fn from(response: Response) -> Self {
+        Self::Whole(response)
+    }
+}
+
+/// An answer in JSON.
+fn json(status: u16, value: &impl Serialize) -> Response {
+    let mut body = serde_json::to_vec(value).expect("answers have string keys");
+    body.push(b'\n');
+    Response::new(status, "application/json", body)
+}
+
+/// Whether `path` is one of the API.
+pub(super) fn has(path: &str) -> bool {
+    path.starts_with("/api/")
+}
+
+/// Answers `head`. There is no `client` if the design has no accounts. Returns whether another request may follow.
+pub(super) fn serve(
+    conn: &TCPConnection,
+    head: &Head,
+    access: Access,
+    client: Option<&mut Client>,
+) -> io::Result<bool> {
+    conn.end_turn();
+    let mut body = Body::of(conn, head);
+    let answer = match client {
+        _ if access == Access::Certificate => {
+            Err(ApiError::new("TLS_NEEDED", "this server accepts only encrypted connections"))
+        }
+        None => Err(ApiError::new("UNSUPPORTED", "the design of this cluster has no accounts")),
+        Some(client) => route(&mut Call { head, body: &mut body, client }),
+    };
+    let response = match answer {
+        Ok(Answer::Whole(response)) => response,
+        Ok(Answer::File(download)) => {
+            let goes_on = head.request.keeps_alive && !head.is_proxied;
+            return transfer::send(conn, head, download).map(|()| goes_on);
+        }
+        Ok(Answer::Streamed) => return Ok(false),
+        Err(error) => error.to_response(),
+    };
+    // The next request of a proxy may be that of another address.
+    let goes_on = head.goes_on_after_body && body.is_over() && !head.is_proxied;
+    let bytes = response.to_bytes(head.request.method == Method::Head, goes_on);
+    conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| goes_on)
+}
+
+#[expect(clippy::match_same_arms, reason = "the arms are grouped by path")]
+fn route(call: &mut Call) -> Result<Answer, ApiError> {
+    let head = call.head;
+    let path = head.request.path.strip_prefix("/api/v1/").unwrap_or_default();
+    let parts = path.strip_suffix('/').unwrap_or(path).split('/');
+    let parts: Vec<String> = parts.map(decoded).collect::<Result<_, _>>()?;
+    let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
+    let method = if head.request.method == Method::Head { "GET" } else { &head.method };
+    let allowed = match (method, &parts[..]) {
+        ("GET", ["openapi.json"]) => {
+            return Ok(Response::new(200, "application/json", OPENAPI.into()).into());
+        }
+        ("GET", ["rooms"]) => return reading::rooms(call),
+        ("GET", ["search"]) => return reading::search(call),
+        ("GET", ["files", file]) => return files::download(call, file),
+        (_, ["openapi.json" | "rooms" | "search"] | ["files", _]) => "GET, HEAD",
+
+        (_, ["events"]) if head.method == "GET" => return events::follow(call),
+        (_, ["events"]) => "GET",
+
+        ("POST", ["rooms", room, "files"]) => return files::upload(call, room),
+        (_, ["rooms", _, "files"]) => "POST",
+
+        ("GET", ["rooms", room, "messages"]) => return reading::history(call, room),
+        ("POST", ["rooms", room, "messages"]) => return messages::post(call, room),
+        (_, ["rooms", _, "messages"]) => "GET, HEAD, POST",
+
+        ("GET", ["rooms", room, "messages", id]) => return reading::message(call, room, id),
+        ("PATCH", ["rooms", room, "messages", id]) => return messages::edit(call, room, id),
+        ("DELETE", ["rooms", room, "messages", id]) => return messages::delete(call, room, id),
+        (_, ["rooms", _, "messages", _]) => "GET, HEAD, PATCH, DELETE",
+
+        ("GET", ["rooms", room, "messages", id, "thread"]) => {
+            return reading::thread(call, room, id);
+        }
+        (_, ["rooms", _, "messages", _, "thread"]) => "GET, HEAD",
+
+        ("PUT" | "DELETE", ["rooms", room, "messages", id, "reactions", emoji]) => {
+            return messages::react(call, room, id, emoji);
+        }
+        (_, ["rooms", _, "messages", _, "reactions", _]) => "PUT, DELETE",
+
+        _ => return Err(ApiError::new("UNKNOWN_PATH", "the API has no such path")),
+    };
+    let error = ApiError::new("WRONG_METHOD", format!("this path takes only {allowed}"));
+    Ok(error.to_response().with_header("Allow", allowed).into())
+}
+
+/// Parses `data` as each part of a request, for the fuzzer.
+#[cfg(any(test, fuzzing))]
+pub(crate) fn play(data: &[u8]) {
+    let text = String::from_utf8_lossy(data);
+    for is_first in [true, false] {
+        let taken = super::web::body::next_chunk(data, is_first).map_or(0, |(_, taken)| taken);
+        assert!(taken <= data.len());
+    }
+    let _ = (call::form_value(&text, "q"), call::room_of(&text, "bot"));
+    let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
+    if let Ok(positions) = events::Positions::parse(&text) {
+        assert_eq!(events::Positions::parse(&positions.to_string()).ok(), Some(positions));
+    }
+}

@@ -1,0 +1,112 @@
+//! Errors: the code and the reason of the server, with the status and the remedy that belong to the code.
+
+use serde_json::{Value, json};
+
+use crate::domain::content::ErrorContent;
+use crate::gateway::web::response::Response;
+
+/// Why a request has failed.
+#[derive(Clone, Debug)]
+pub(super) struct ApiError(ErrorContent);
+
+const TRY_AGAIN: &str = "Repeat the request, here or at another server. \
+    A change may have been made: with an Idempotency-Key, a message is stored once.";
+
+impl ApiError {
+    pub(super) fn new(code: &str, reason: impl Into<String>) -> Self {
+        let retryable =
+            matches!(code, "NOT_READY" | "SESSION_ENDED" | "TOO_MANY_REQUESTS" | "STORAGE_FULL");
+        Self(ErrorContent {
+            code: code.into(),
+            reason: reason.into(),
+            retryable,
+            retry_after_s: None,
+        })
+    }
+
+    pub(super) fn invalid(reason: impl Into<String>) -> Self {
+        Self::new("INVALID_FIELD", reason)
+    }
+
+    pub(super) fn invalid_token() -> Self {
+        Self::new(
+            "INVALID_TOKEN",
+            "the token is unknown, revoked or expired, or its account is disabled",
+        )
+    }
+
+    pub(super) fn code(&self) -> &str {
+        &self.0.code
+    }
+
+    /// The status and the remedy.
+    fn meaning(&self) -> (u16, &'static str) {
+        match self.code() {
+            "TOKEN_NEEDED" | "INVALID_TOKEN" => (
+                401,
+                "Send the header `Authorization: Bearer TOKEN`. `roundtable user token NAME` prints a new token.",
+            ),
+            "TLS_NEEDED" => (403, "Use https:// in the address."),
+            "NOT_YOURS" => (403, "Change only messages of this account."),
+            "NOT_ALLOWED" | "BANNED" | "INVITE_NEEDED" | "ROOM_KEY_NEEDED" | "ROOM_FULL" => (
+                403,
+                "Change only your own messages, and ask a moderator to invite this account to the room.",
+            ),
+            "UNKNOWN_PATH" => (404, "/api/v1/openapi.json lists the paths."),
+            "NOT_FOUND" | "UNKNOWN_USER" => {
+                (404, "Check the name and the id. A private room needs an invitation.")
+            }
+            "WRONG_METHOD" => (405, "Use a method from the header Allow."),
+            "CHANGE_REFUSED" => {
+                (409, "Do what the reason says. Each new message needs a new Idempotency-Key.")
+            }
+            "TOO_LARGE" => (413, "Send less, or send a long text as a file."),
+            "WRONG_MEDIA_TYPE" => (415, "Send the bytes themselves: curl --data-binary @FILE"),
+            "LIMIT_REACHED" | "TOO_MANY_ROOMS" => {
+                (429, "Stay below the limit, or ask the operator to raise it.")
+            }
+            "TOO_MANY_LOGINS" | "TOO_MANY_REQUESTS" => {
+                (429, "Wait, send fewer requests at once, and keep connections open.")
+            }
+            "UNSUPPORTED" => {
+                (501, "This needs servers with --design raft, and all cargo features.")
+            }
+            "STORAGE_FULL" => (507, "Use another server, and tell the operator."),
+            _ if self.0.retryable => (503, TRY_AGAIN),
+            _ => (400, "Correct the request. /api/v1/openapi.json describes it."),
+        }
+    }
+
+    pub(super) fn to_json(&self) -> Value {
+        let ErrorContent { code, reason, retryable, .. } = &self.0;
+        json!({ "code": code, "reason": reason, "remedy": self.meaning().1, "retryable": retryable })
+    }
+
+    pub(super) fn to_response(&self) -> Response {
+        let (status, _) = self.meaning();
+        let response = super::json(status, &self.to_json());
+        match (status, self.0.retryable) {
+            (401, _) => response.with_header("WWW-Authenticate", "Bearer"),
+            (_, true) => {
+                response.with_header("Retry-After", &self.0.retry_after_s.unwrap_or(1).to_string())
+            }
+            _ => response,
+        }
+    }
+}
+
+impl From<ErrorContent> for ApiError {
+    fn from(error: ErrorContent) -> Self {
+        match &*error.code {
+            "WRONG_PASSWORD" | "PASSWORD_NEEDED" | "CHOOSE_PASSWORD" => Self::invalid_token(),
+            // A visitor needs no membership.
+            "NOT_A_MEMBER" => {
+                Self::new("NOT_FOUND", "there is no such room, or this account may not enter it")
+            }
+            "SESSION_MOVED" | "SESSION_EXPIRED" | "HELLO_TIMEOUT" | "CLIENT_TIMEOUT" => {
+                Self(ErrorContent { code: "SESSION_ENDED".into(), retryable: true, ..error })
+            }
+            _ => Self(error),
+        }
+    }
+}

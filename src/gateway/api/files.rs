@@ -1,0 +1,95 @@
+//! Uploads a file with its message, and downloads one.
+
+use std::fs::File;
+use std::io::{self, Read, Seek};
+
+use super::bot::{Bot, content_of};
+use super::call::{Call, must_be_single, number_of, room_of, unread};
+use super::messages::{content, created};
+use super::{Answer, ApiError};
+use crate::domain::content::{FileNumber, FilePath, Upload};
+use crate::domain::{Message, TeamType};
+use crate::gateway::web::request::Length;
+use crate::gateway::web::transfer::Refused;
+use crate::input::quantity::size_text;
+
+/// The error for a transfer that the server has refused.
+fn refused((status, reason): Refused) -> ApiError {
+    let code = match status {
+        404 => "NOT_FOUND",
+        507 => "STORAGE_FULL",
+        _ => "NOT_READY",
+    };
+    ApiError::new(code, reason)
+}
+
+/// Stores `body` on the disk to learn its size, which the server needs first. Stops beyond `most` bytes.
+fn spool(bot: &Bot, body: &mut dyn Read, most: u64) -> Result<(File, u64), ApiError> {
+    let full = || ApiError::new("STORAGE_FULL", "the server's disk has no room for the file");
+    let (mut file, free_bytes) = bot.client.server.spool().map_err(|_| full())?;
+    // The server makes a copy.
+    let room = free_bytes / 2;
+    let copied = io::copy(&mut body.take(most.min(room).saturating_add(1)), &mut file);
+    let size = copied.map_err(|error| match error.kind() {
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => full(),
+        _ => unread(error),
+    })?;
+    if size > room || file.rewind().is_err() {
+        return Err(full());
+    }
+    Ok((file, size))
+}
+
+pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
+    let (name, caption, thread) = (call.text("name")?, call.text("text")?, call.number("thread")?);
+    let (key, token, media_type) = (call.key()?, call.token()?, call.media_type());
+    let mut bot = call.client.bot(token)?;
+    must_be_single(&media_type)?;
+    let name = name.ok_or_else(|| ApiError::invalid("the parameter name is missing"))?;
+    let (room, most) = (room_of(room, &bot.name)?, bot.client.facts().file_bytes_max);
+    bot.must_know(&room)?;
+    let (mut spooled, size) = match call.head.length {
+        Length::Absent => (None, 0),
+        Length::Bytes(size) => (None, size),
+        Length::Chunked => spool(&bot, call.body, most).map(|(file, size)| (Some(file), size))?,
+    };
+    if size > most {
+        let reason = format!("a file has at most {} (--file-bytes-max)", size_text(most));
+        return Err(ApiError::new("TOO_LARGE", reason));
+    }
+    let text = caption.filter(|text| !text.trim().is_empty()).unwrap_or_else(|| name.clone());
+    let about = ["file", &room, &name, &size.to_string(), &content(&text, thread, None)];
+    let key = key.map(|key| bot.keyed(key, &about));
+    let upload = Upload { name, size, ..Upload::default() };
+    let FilePath { file, path } =
+        content_of(&bot.ask(Message::team(TeamType::Upload, "").with_content(&upload))?)?;
+    let bytes: &mut dyn Read = match &mut spooled {
+        Some(file) => file,
+        None => call.body,
+    };
+    let stored = bot.client.server.files().upload(&path, size, bytes).map_err(refused);
+    let posted = stored.and_then(|()| bot.post(&room, &content(&text, thread, Some(file)), key));
+    // A repeat has an earlier message, and that has its own file.
+    if !posted.as_ref().is_ok_and(|index| *index > file) {
+        // Otherwise the space is free after a day.
+        let _ =
+            bot.ask(Message::team(TeamType::CancelUpload, "").with_content(&FileNumber { file }));
+    }
+    Ok(created(&room, posted?))
+}
+
+pub(super) fn download(call: &mut Call, file: &str) -> Result<Answer, ApiError> {
+    let mut bot = call.bot()?;
+    let asked = FileNumber { file: number_of("id", file)? };
+    bot.catch_up()?;
+    let answer = bot.ask(Message::team(TeamType::Download, "").with_content(&asked));
+    let answer = answer.map_err(|error| match error.code() {
+        "CHANGE_REFUSED" => {
+            ApiError::new("NOT_FOUND", "no message that you may read has this file")
+        }
+        _ => error,
+    })?;
+    let FilePath { path, .. } = content_of(&answer)?;
+    bot.stand_up();
+    bot.client.server.files().download(&path).map(Answer::File).map_err(refused)
+}

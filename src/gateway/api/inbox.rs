@@ -1,0 +1,79 @@
+//! Takes what the server sends to a connection of the API: the answer to its request, and events.
+
+use std::collections::BTreeMap;
+
+use parking_lot::Mutex;
+
+use super::events::Stream;
+use crate::domain::content::Update;
+use crate::domain::{Index, Message, MessageType, RequestError, TeamType};
+use crate::network::frames::Blocks;
+use crate::network::translator::{Translated, Translator};
+
+/// The details of messages, by their indexes.
+pub(super) type Details = BTreeMap<Index, Update>;
+
+/// Shared by the connection's thread and the threads that send to it.
+#[derive(Debug, Default)]
+pub(super) struct Inbox(pub(super) Mutex<Mail>);
+
+#[derive(Debug, Default)]
+pub(super) struct Mail {
+    /// The id of the request that waits. Empty if there is none.
+    pub(super) awaited: String,
+    /// Its answer, or the error that has ended the session.
+    pub(super) answer: Option<Message>,
+    /// What came before that answer.
+    pub(super) details: Details,
+    /// Whether the server knows the connection.
+    pub(super) is_open: bool,
+    /// Present while the connection follows rooms.
+    pub(super) stream: Option<Stream>,
+}
+
+impl Translator for Inbox {
+    fn translate(&self, message: &[u8], send: &mut dyn FnMut(&[u8])) -> bool {
+        let mut mail = self.0.lock();
+        if mail.awaited.is_empty() && mail.stream.is_none() {
+            return false;
+        }
+        let Ok(msg) = Message::decode(message) else { return false };
+        if let Some(stream) = &mut mail.stream {
+            stream.tell(&msg, send);
+        }
+        let is_answer = match msg.message_type {
+            _ if msg.team_type() == Some(TeamType::Update) => {
+                if mail.stream.is_none() {
+                    mail.details.extend(msg.seq.zip(msg.content.parse().ok()));
+                }
+                false
+            }
+            MessageType::Error if msg.message_id.is_empty() => true,
+            // The copy of its own message has the id of the request.
+            MessageType::Chat => false,
+            _ => !mail.awaited.is_empty() && msg.message_id == mail.awaited,
+        };
+        if is_answer {
+            mail.answer.get_or_insert(msg);
+        }
+        is_answer
+    }
+
+    fn translate_all(&self, messages: &mut Blocks, send: &mut dyn FnMut(Translated)) -> bool {
+        let mut is_awaited = false;
+        for message in messages.bodies() {
+            is_awaited |= self.translate(message, &mut |line| send(Translated::Line(line)));
+        }
+        is_awaited
+    }
+
+    /// Nothing: the last event may be cut, and a client must not take it for complete.
+    fn last_words(&self, _: &RequestError) -> Vec<u8> {
+        b":".into()
+    }
+
+    fn session_ended(&self) -> bool {
+        self.0.lock().is_open = false;
+        false
+    }
+}

@@ -1,0 +1,163 @@
+//! Posts, edits and deletes messages, and reacts to them.
+
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+use super::bot::{Bot, new_id};
+use super::call::{Call, number_of, room_of};
+use super::{Answer, ApiError, json};
+use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::{Deletion, Edit, React, emoji_of};
+use crate::domain::keyed_id::KeyedId;
+use crate::domain::{ChatText, Index, Message, MessageType, TeamType};
+use crate::gateway::web::response::Response;
+use crate::input::text::decode;
+
+/// The body of a new message, or of an edit.
+#[derive(Debug, Deserialize)]
+pub(super) struct Draft {
+    text: String,
+    #[serde(default)]
+    thread: Option<Index>,
+}
+
+impl Draft {
+    /// Unless the body `is_json`, it is the text. `curl -d` calls that a form, but does not encode it.
+    pub(super) fn parse(body: &[u8], is_json: bool) -> Result<Self, ApiError> {
+        let text = decode(body).map_err(|_| ApiError::invalid("the body is no text in UTF-8"))?;
+        let draft = if is_json {
+            let object = serde_json::from_str::<Map<String, Value>>(&text);
+            let draft = object.and_then(|object| serde_json::from_value(object.into()));
+            draft.map_err(|error| ApiError::new("INVALID_JSON", format!("in the body: {error}")))?
+        } else {
+            Self { text: text.trim_end_matches('\n').into(), thread: None }
+        };
+        if draft.text.trim().is_empty() {
+            return Err(ApiError::invalid("the text is empty"));
+        }
+        if draft.thread >= Some(NUMBER_MAX) {
+            return Err(ApiError::invalid("thread must be a whole number below 2^53"));
+        }
+        Ok(draft)
+    }
+}
+
+/// The bot of `call`, and its body.
+fn draft_of<'a, 'b>(call: &'b mut Call<'a, '_, '_>) -> Result<(Bot<'a, 'b>, Draft), ApiError> {
+    let is_json = call.media_type() == "application/json";
+    let (bot, body) = call.bot_and_body(call.token()?)?;
+    Ok((bot, Draft::parse(&body, is_json)?))
+}
+
+/// The content of a CHAT with `text`, perhaps in a thread or with a file.
+pub(super) fn content(text: &str, thread: Option<Index>, file: Option<Index>) -> String {
+    let thread = thread.map(|root| format!("+draft/reply={root}"));
+    let file = file.map(|number| format!("+roundtable/files={number}"));
+    let tags = thread.into_iter().chain(file).collect::<Vec<_>>().join(";");
+    ChatText { tags: &tags, text, ..ChatText::default() }.to_string()
+}
+
+/// The answer for the message at `index`, which is stored.
+pub(super) fn created(room: &str, index: Index) -> Answer {
+    json(201, &json!({ "id": index, "room": room })).into()
+}
+
+impl Bot<'_, '_> {
+    /// The id for the Idempotency-Key `key` of the request that consists of `parts`.
+    pub(super) fn keyed(&self, key: &str, parts: &[&str]) -> KeyedId {
+        KeyedId { key: self.digest(&["key", key]), message: self.digest(parts) }
+    }
+
+    /// Sends a CHAT with `content`, and returns its index when it is acknowledged. Makes the room if there is none.
+    pub(super) fn post(
+        &mut self,
+        room: &str,
+        content: &str,
+        key: Option<KeyedId>,
+    ) -> Result<Index, ApiError> {
+        let id = key.map_or_else(new_id, |key| key.with(&new_id()));
+        let chat = Message::new(MessageType::Chat, &*self.name).with_id(id).in_room(room);
+        let chat = Message { content: content.into(), ..chat };
+        let ack = match self.ask(chat.clone()) {
+            // A JOIN_ROOM makes the room, or says why the bot may not enter it.
+            Err(error) if error.code() == "NOT_FOUND" && !room.contains('+') => {
+                let join = Message::new(MessageType::JoinRoom, "").in_room(room);
+                self.ask(join.with_content(&json!({ "history": 0 })))?;
+                let ack = self.ask(chat);
+                if self.ask(Message::new(MessageType::LeaveRoom, "").in_room(room)).is_err() {
+                    self.client.log_out();
+                }
+                ack
+            }
+            ack => ack,
+        };
+        ack?.seq
+            .ok_or_else(|| ApiError::new("NOT_READY", "the message is stored, but its id is lost"))
+    }
+}
+
+pub(super) fn post(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
+    let (key, thread) = (call.key()?, call.number("thread")?);
+    let (mut bot, draft) = draft_of(call)?;
+    let room = room_of(room, &bot.name)?;
+    let content = content(&draft.text, draft.thread.or(thread), None);
+    let key = key.map(|key| bot.keyed(key, &["message", &room, &content]));
+    Ok(created(&room, bot.post(&room, &content, key)?))
+}
+
+pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
+    let (mut bot, Draft { text, .. }) = draft_of(call)?;
+    let request = Message::team(TeamType::Edit, "").in_room(room_of(room, &bot.name)?);
+    bot.ask(request.with_content(&Edit { index: number_of("id", id)?, text }))?;
+    Ok(Response::empty().into())
+}
+
+pub(super) fn delete(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
+    let mut bot = call.bot()?;
+    let room = room_of(room, &bot.name)?;
+    let said = bot.message(&room, number_of("id", id)?)?;
+    let deletion = Deletion { target: said.message_id, session: None, index: said.seq };
+    match bot.ask(Message::new(MessageType::Delete, "").in_room(room).with_content(&deletion)) {
+        Err(error) if error.code() == "NOT_FOUND" && said.sender_id != bot.name => {
+            Err(ApiError::new("NOT_YOURS", "only its sender and moderators delete a message"))
+        }
+        done => done.map(|_| Response::empty().into()),
+    }
+}
+
+pub(super) fn react(
+    call: &mut Call,
+    room: &str,
+    id: &str,
+    emoji: &str,
+) -> Result<Answer, ApiError> {
+    let remove = call.head.method == "DELETE";
+    let mut bot = call.bot()?;
+    let known = emoji_of(emoji).or_else(|| emoji_of(&format!(":{emoji}:")));
+    let unknown = || ApiError::invalid("a reaction is one emoji, or its name, such as tada");
+    let react =
+        React { index: number_of("id", id)?, emoji: known.ok_or_else(unknown)?.into(), remove };
+    let request = Message::team(TeamType::React, "").in_room(room_of(room, &bot.name)?);
+    bot.ask(request.with_content(&react))?;
+    Ok(Response::empty().into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::input::text::tests::as_saved;
+
+    #[test]
+    fn a_body_is_read_as_editors_save_it() {
+        let text = "100% = a+b&c\n  grüß";
+        for body in as_saved(&format!("{text}\n")) {
+            assert_eq!(Draft::parse(&body, false).unwrap().text, text);
+        }
+        for body in as_saved(&format!("{}\n", json!({ "text": text, "thread": null, "more": 1 }))) {
+            assert_eq!(Draft::parse(&body, true).unwrap().text, text);
+        }
+        for wrong in [r#"["text"]"#, r#"{"text":" "}"#, r#"{"text":"a","thread":-1}"#, "{"] {
+            assert!(Draft::parse(wrong.as_bytes(), true).is_err(), "{wrong}");
+        }
+    }
+}

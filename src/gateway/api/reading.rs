@@ -1,0 +1,133 @@
+//! Lists rooms, reads their messages, and searches.
+
+use std::collections::VecDeque;
+
+use serde_json::{Value, json};
+
+use super::bot::{Bot, content_of};
+use super::call::{Call, number_of, room_of};
+use super::{Answer, ApiError, json, view};
+use crate::domain::content::{
+    HistoryPage, HistoryRequest, SearchPage, SearchRequest, Status, StatusRequest, ThreadRequest,
+};
+use crate::domain::{Index, Message, MessageType, TeamType};
+
+/// The messages of an answer, unless the request says how many.
+const LIMIT_DEFAULT: u64 = 50;
+const LIMIT_MAX: u64 = 1000;
+/// An answer has fewer messages if their texts exceed this many bytes.
+const TEXTS_BYTES_MAX: usize = 4 << 20;
+
+impl Bot<'_, '_> {
+    fn page(&mut self, room: &str, asked: &HistoryRequest) -> Result<HistoryPage, ApiError> {
+        content_of(
+            &self.ask(Message::new(MessageType::History, "").in_room(room).with_content(asked))?,
+        )
+    }
+
+    /// The message at `index`.
+    pub(super) fn message(&mut self, room: &str, index: Index) -> Result<Message, ApiError> {
+        let (after, before) = (Some(index.saturating_sub(1)), Some(index + 1));
+        let mut page =
+            self.page(room, &HistoryRequest { after, before, ..HistoryRequest::default() })?;
+        let gone = || ApiError::new("NOT_FOUND", "the room has no such message, or it was deleted");
+        page.messages.pop().ok_or_else(gone)
+    }
+
+    /// Refuses a room that the bot may not read. One that does not exist yet is fine.
+    pub(super) fn must_know(&mut self, room: &str) -> Result<(), ApiError> {
+        match self.page(
+            room,
+            &HistoryRequest { before: Some(0), last: Some(1), ..HistoryRequest::default() },
+        ) {
+            Err(error) if error.code() == "NOT_FOUND" => {
+                self.ask(Message::team(TeamType::Rooms, "").in_room(room)).map(drop)
+            }
+            page => page.map(drop),
+        }
+    }
+
+    fn view(&self, msg: &Message) -> Value {
+        view::message(msg, msg.content.text(), msg.seq.and_then(|index| self.details.get(&index)))
+    }
+
+    /// An answer with `messages`. `next` is the value for the parameter that asks for the following ones.
+    fn list<'m>(
+        &self,
+        messages: impl IntoIterator<Item = &'m Message>,
+        next: Option<Index>,
+    ) -> Value {
+        let messages: Vec<Value> = messages.into_iter().map(|msg| self.view(msg)).collect();
+        json!({ "messages": messages, "next": next })
+    }
+}
+
+pub(super) fn rooms(call: &mut Call) -> Result<Answer, ApiError> {
+    let asked = StatusRequest { after: call.text("after")? };
+    let mut bot = call.bot()?;
+    bot.catch_up()?;
+    let status: Status =
+        content_of(&bot.ask(Message::new(MessageType::Status, "").with_content(&asked))?)?;
+    let rooms = status.rooms.into_iter().map(|room| {
+        json!({ "name": room.room_id, "topic": room.topic.map(|it| it.text), "messages": room.messages })
+    });
+    Ok(json(200, &json!({ "rooms": rooms.collect::<Vec<_>>(), "next": status.next })).into())
+}
+
+pub(super) fn message(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
+    let mut bot = call.bot()?;
+    let msg = bot.message(&room_of(room, &bot.name)?, number_of("id", id)?)?;
+    Ok(json(200, &bot.view(&msg)).into())
+}
+
+/// The first messages `after` an index, or else the last ones.
+pub(super) fn history(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
+    let (after, before) = (call.number("after")?, call.number("before")?);
+    let limit = call.number("limit")?.unwrap_or(LIMIT_DEFAULT);
+    let mut bot = call.bot()?;
+    if !(1..=LIMIT_MAX).contains(&limit) {
+        return Err(ApiError::invalid(format!("limit must be from 1 to {LIMIT_MAX}")));
+    }
+    let (room, limit, goes_back) = (room_of(room, &bot.name)?, limit as usize, after.is_none());
+    // One more message shows whether there is another page.
+    let last = goes_back.then_some(limit as u32 + 1);
+    let mut asked = HistoryRequest { since: 0, after, before, last };
+    let (mut found, mut bytes, mut has_more) = (VecDeque::new(), 0, false);
+    loop {
+        let page = bot.page(&room, &asked)?;
+        bytes += page.messages.iter().map(|it| it.content.text().len()).sum::<usize>();
+        found.extend(page.messages);
+        while found.len() > limit || found.len() > 1 && bytes > TEXTS_BYTES_MAX {
+            let dropped = if goes_back { found.pop_front() } else { found.pop_back() };
+            bytes -= dropped.map_or(0, |it| it.content.text().len());
+            has_more = true;
+        }
+        if page.next.is_none() || has_more && !goes_back {
+            break;
+        }
+        (asked.after, asked.last) = (page.next, None);
+    }
+    let edge = if goes_back { found.front() } else { found.back() };
+    Ok(json(200, &bot.list(&found, edge.and_then(|it| it.seq).filter(|_| has_more))).into())
+}
+
+pub(super) fn thread(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
+    let after = call.number("after")?;
+    let mut bot = call.bot()?;
+    let request = Message::team(TeamType::Thread, "").in_room(room_of(room, &bot.name)?);
+    let asked = ThreadRequest { index: number_of("id", id)?, after };
+    let page: HistoryPage = content_of(&bot.ask(request.with_content(&asked))?)?;
+    Ok(json(200, &bot.list(&page.messages, page.next)).into())
+}
+
+pub(super) fn search(call: &mut Call) -> Result<Answer, ApiError> {
+    let (query, before) = (call.text("q")?, call.number("before")?);
+    let mut bot = call.bot()?;
+    let query = query.ok_or_else(|| ApiError::invalid("the parameter q is missing"))?;
+    let asked = SearchRequest { query, before, utc_offset_min: None };
+    let page: SearchPage =
+        content_of(&bot.ask(Message::new(MessageType::History, "").with_content(&asked))?)?;
+    let mut answer = bot.list(&page.messages, page.next);
+    answer["incomplete"] = page.incomplete.into();
+    Ok(json(200, &answer).into())
+}

@@ -1,0 +1,41 @@
+//! A message as the API shows it.
+
+use serde_json::{Value, json};
+
+use crate::domain::content::Update;
+use crate::domain::{ChatText, Message, TextKind};
+
+/// A time in milliseconds since 1970, in the form of RFC 3339.
+fn time(ms: u64) -> String {
+    let time = i64::try_from(ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
+    format!("{:.3}", time.unwrap_or(jiff::Timestamp::MAX))
+}
+
+/// The message `msg`, which has this `content` and these `details`.
+pub(super) fn message(msg: &Message, content: &str, details: Option<&Update>) -> Value {
+    let (said, none) = (ChatText::parse(content), Update::default());
+    let details = details.unwrap_or(&none);
+    let kind = match said.kind {
+        TextKind::Words => "text",
+        TextKind::Action => "action",
+        TextKind::Notice => "notice",
+        TextKind::Invite => "invitation",
+        TextKind::Topic => "topic",
+    };
+    let files = details.files.iter();
+    let files =
+        files.map(|it| json!({ "id": it.file, "name": it.upload.name, "size": it.upload.size }));
+    json!({
+        "id": msg.seq,
+        "room": msg.room_id,
+        "sender": msg.sender_id,
+        "time": time(msg.timestamp.unwrap_or(0)),
+        "kind": kind,
+        "text": said.text,
+        "edited": details.edited_ms.map(time),
+        "thread": details.thread,
+        "replies": details.replies,
+        "reactions": details.reactions,
+        "files": files.collect::<Vec<_>>(),
+    })
+}

@@ -1,0 +1,88 @@
+//! Connects the HTTP API with the node.
+
+use std::fs::File;
+use std::io;
+use std::sync::Arc;
+
+use super::Shell;
+use super::files::FileService;
+use crate::domain::TokenId;
+use crate::gateway::api::{Facts, Server};
+use crate::gateway::web::transfer::Files;
+use crate::network::{Batch, TCPConnection};
+
+/// How many accounts one step looks through for a token.
+const ACCOUNTS_AT_ONCE: usize = 1000;
+
+/// An HTTP connection and its server.
+pub(super) struct ApiLink<'a> {
+    shell: &'a Arc<Shell>,
+    conn: &'a TCPConnection,
+    files: FileService<'a>,
+}
+
+impl Shell {
+    /// The link for `conn`, if the design has a replicated log.
+    pub(super) fn api_link<'a>(
+        self: &'a Arc<Self>,
+        conn: &'a TCPConnection,
+    ) -> Option<ApiLink<'a>> {
+        Some(ApiLink { shell: self, conn, files: self.files()? })
+    }
+}
+
+impl Server for ApiLink<'_> {
+    fn facts(&self) -> Facts {
+        self.shell.step_in_turn(self.conn, |node, _| Facts {
+            node: node.core.server_id.to_string(),
+            frame_bytes_max: self.shell.cm.frame_bytes_max(),
+            file_bytes_max: node.core.limits.files.bytes_max,
+        })
+    }
+
+    fn owner_of(&self, token: TokenId) -> Option<String> {
+        let mut after = String::new();
+        loop {
+            let (name, is_owner) = self.shell.step_in_turn(self.conn, |node, _| {
+                let (storage, mut last) = (&node.log_engine()?.storage, None);
+                for (name, account) in storage.accounts_after(&after, ACCOUNTS_AT_ONCE) {
+                    if account.token(&token, storage.log_time_ms()) == Some(false) {
+                        return Some((name.clone(), true));
+                    }
+                    last = Some(name);
+                }
+                Some((last?.clone(), false))
+            })?;
+            if is_owner {
+                return Some(name);
+            }
+            after = name;
+        }
+    }
+
+    fn open(&self) {
+        let (id, addr) = (self.conn.id(), self.conn.peer());
+        self.shell.step_in_turn(self.conn, |node, step| node.handle_join(id, addr, None, step));
+    }
+
+    fn close(&self) {
+        self.shell.step_in_turn(self.conn, |node, step| {
+            step.cm.close(self.conn.id());
+            node.handle_closed(self.conn.id(), "its request is over", step);
+        });
+    }
+
+    fn pass_on(&self, messages: &Batch) {
+        // If the node has ended the session, the gateway learns it from the connection.
+        let _ = self.shell.take_batch(self.conn, messages);
+        self.shell.start_dials();
+    }
+
+    fn files(&self) -> &dyn Files {
+        &self.files
+    }
+
+    fn spool(&self) -> io::Result<(File, u64)> {
+        Ok((self.files.folder.spool()?, self.files.folder.free_bytes()))
+    }
+}

@@ -1,0 +1,81 @@
+"""A program that uses the HTTP API of real servers."""
+
+import http.client
+import json
+import ssl
+import subprocess
+
+from servers import DEADLINE
+
+
+def connect(server, authority=None):
+    if authority:
+        return http.client.HTTPSConnection(server.address, timeout=DEADLINE, context=ssl.create_default_context(cafile=authority))
+    return http.client.HTTPConnection(server.address, timeout=DEADLINE)
+
+
+def save_authority(cluster):
+    """The file with the certificate of the cluster's authority."""
+    file = cluster.folder / "authority.crt"
+    url = f"http://{cluster.servers[0].address}/certificate/authority.crt"
+    file.write_bytes(subprocess.run(["curl", "-sSf", "--noproxy", "*", url], check=True, capture_output=True).stdout)
+    return file
+
+
+class Bot:
+    """Each request has a connection of its own, unless it is given one."""
+
+    def __init__(self, cluster, name, authority=None):
+        self.name, self.authority = name, authority
+        self.token = cluster.operate("user", "add", name, "--bot").stdout.strip()
+
+    def connect(self, server):
+        return connect(server, self.authority)
+
+    def begin(self, connection, method, path, body=None, headers=None):
+        connection.request(method, f"/api/v1/{path}", body, {"Authorization": f"Bearer {self.token}", **(headers or {})})
+        return connection.getresponse()
+
+    def ask(self, to, method, path, body=None, headers=None):
+        """The status and the body of the answer."""
+        connection = to if isinstance(to, http.client.HTTPConnection) else self.connect(to)
+        answer = self.begin(connection, method, path, body, headers)
+        content = answer.read()
+        if connection is not to:
+            connection.close()
+        return answer.status, json.loads(content) if answer.getheader("Content-Type") == "application/json" else content
+
+    def refusal(self, *request):
+        status, error = self.ask(*request)
+        assert status >= 400 and error["reason"] and error["remedy"], (status, error)
+        return status, error["code"]
+
+    def post(self, to, room, text, key=None):
+        status, answer = self.ask(to, "POST", f"rooms/{room}/messages", text.encode(), key and {"Idempotency-Key": key})
+        assert status == 201, answer
+        return answer["id"]
+
+    def texts(self, to, room):
+        """All texts of the room, read page by page."""
+        texts, after = [], 0
+        while after is not None:
+            _, page = self.ask(to, "GET", f"rooms/{room}/messages?limit=1000&after={after}")
+            texts, after = texts + [message["text"] for message in page["messages"]], page["next"]
+        return texts
+
+    def follow(self, server, rooms, last_id=None):
+        """The events, each as its name, its data and its id. The stream has begun when this returns."""
+        answer = self.begin(self.connect(server), "GET", f"events?rooms={rooms}", None, last_id and {"Last-Event-ID": last_id})
+        assert answer.status == 200, answer.read()
+        return events_of(answer)
+
+
+def events_of(answer):
+    with answer:
+        fields = {}
+        for line in answer:
+            name, _, value = line.decode().rstrip("\n").partition(": ")
+            fields[name] = value
+            if not name and "event" in fields:
+                yield fields["event"], json.loads(fields["data"]), fields["id"]
+                fields = {}
