@@ -214,6 +214,11 @@ files-bench: ## measure memory and the delay of other messages while files of 10
 	@cargo build --release --locked
 	@exec python3 -B tests/browser/files_bench.py "$${CARGO_TARGET_DIR:-target}/release/roundtable" $(OPTIONS)
 
+.PHONY: import-bench
+import-bench: ## import 100,000 and 1 million messages into three servers, and again while the leader is killed (Linux)
+	@cargo build --release --locked
+	@exec python3 -B tests/browser/import_bench.py "$${CARGO_TARGET_DIR:-target}/release/roundtable" $(OPTIONS)
+
 fuzz: ## feed made-up input to each part that reads bytes, for FOR=60s; needs: cargo install cargo-fuzz
 	@for target in $$(cargo fuzz list); do \
 	  mkdir -p fuzz/corpus/$$target && \

@@ -1,12 +1,99 @@
-//! Brings the history of a team from Slack or Mattermost into a running cluster.
-
-#![allow(dead_code, reason = "the command follows")]
+//! `roundtable import`: brings the history of a team from Slack or Mattermost into a running cluster.
+//!
+//! ```text
+//!   export ─▶ slack, mattermost ─▶ records ─▶ plan: names ─▶ spool: by time ─▶ posts: within limits ─▶ link ─▶ any server
+//! ```
+//!
+//! Promise: a second run, or one after an interruption, adds nothing twice. The importer keeps nothing between runs: the
+//! [servers](crate::server::chat_state::imports) know what they have.
 
 mod archive;
 mod json;
+mod link;
 pub(crate) mod mattermost;
+mod names;
+mod plan;
+mod posts;
 pub(crate) mod records;
+mod report;
 pub(crate) mod slack;
-
+mod spool;
 #[cfg(any(test, fuzzing))]
 pub(crate) mod test_readers;
+
+use std::collections::BTreeSet;
+
+pub(crate) use link::Link;
+use plan::Planner;
+use posts::Sender;
+use records::{Export, ImportError};
+use report::Report;
+
+use crate::domain::content::import::Fact;
+use crate::domain::ids::Name;
+
+/// What the operator has chosen.
+#[derive(Debug)]
+pub(crate) struct Options {
+    /// Tells the exports of different teams apart, whose ids may be equal.
+    pub(crate) source: String,
+    /// People who have an account already: the name or id in the export, and that account.
+    pub(crate) same: Vec<(String, Name)>,
+    /// Whether nothing is changed.
+    pub(crate) is_dry: bool,
+}
+
+/// What an import is doing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stage {
+    Reading,
+    /// In posts.
+    Sending,
+}
+
+/// Is told how much of a stage is done, and its total.
+pub(crate) type Progress<'a> = &'a mut dyn FnMut(Stage, u64, u64);
+
+/// The result of an import.
+#[derive(Debug)]
+pub(crate) struct Imported {
+    pub(crate) report: Report,
+    /// The accounts that wait for an invitation, each with its e-mail address, which may be empty.
+    pub(crate) waiting: Vec<(Name, String)>,
+}
+
+/// Imports `export` through `link`.
+pub(crate) fn run(
+    export: &mut dyn Export,
+    link: &mut Link,
+    options: &Options,
+    progress: Progress,
+) -> Result<Imported, ImportError> {
+    let survey = link.survey()?;
+    let mut planner = Planner::new(survey.facts, options, progress)?;
+    export.read(&mut planner)?;
+    let (mut plan, spool) = planner.finish()?;
+    let sorted = &spool.sort().map_err(spool_fault)?;
+    plan.report.is_dry = options.is_dry;
+    (0..sorted.repeated).for_each(|_| plan.report.left_out.add("copies of other messages", ""));
+    let (real, file_bytes_max) = ((!options.is_dry).then_some(&mut *link), survey.file_bytes_max);
+    let sent =
+        Sender { plan: &mut plan, sorted, export, link: real, file_bytes_max }.send_all(progress);
+    sent.map_err(|error| {
+        ImportError(format!("{error}; the same command goes on where this one has stopped"))
+    })?;
+    let facts: BTreeSet<Fact> = link.survey()?.facts.into_iter().collect();
+    let invited = plan.people.into_values().filter_map(|person| person.name.zip(person.email));
+    let waits = |(name, _): &(Name, _)| facts.contains(&Fact::Account(name.to_string(), true));
+    let mut waiting: Vec<_> = invited.filter(waits).collect();
+    waiting.sort();
+    Ok(Imported { report: plan.report, waiting })
+}
+
+fn spool_fault(error: std::io::Error) -> ImportError {
+    let folder = std::env::temp_dir();
+    ImportError(format!(
+        "cannot use a temporary file in {}: {error}; TMPDIR names another folder",
+        folder.display()
+    ))
+}

@@ -11,6 +11,7 @@ use super::{complain, password};
 use crate::client::discovery::discover;
 use crate::client::{AskError, ChatClient, ClientSettings, Operator, Password};
 use crate::config;
+use crate::domain::ClusterName;
 use crate::error::StartError;
 use crate::input::name::spelling;
 use crate::network::UDPHandler;
@@ -78,7 +79,12 @@ impl Servers {
 
 /// The operator of one command. With `--cluster`, it changes no other cluster that has the same key.
 pub(super) fn operator(args: &ConnectArgs) -> Operator {
-    Operator::of(Some(args.cluster.clone()).filter(|name| name.as_str() != config::CLUSTER))
+    Operator::of(named_cluster(args))
+}
+
+/// The cluster in `--cluster`, unless that is the default.
+pub(super) fn named_cluster(args: &ConnectArgs) -> Option<ClusterName> {
+    Some(args.cluster.clone()).filter(|name| name.as_str() != config::CLUSTER)
 }
 
 /// The message for `error`, with which a command of `operator` ends. `list` is the command that shows what has changed.

@@ -33,6 +33,8 @@ mod backup;
 mod connect;
 mod editor;
 mod environment;
+#[cfg(feature = "import")]
+pub mod import;
 #[cfg(feature = "tls")]
 mod invite;
 mod laboratory;
@@ -84,6 +86,9 @@ pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     if let Err(error) = laboratory::pass_on(&words) {
         return ExitCode::from(failure(&error) as u8);
     }
+    #[cfg(feature = "import")]
+    return run(words, import::Program::run);
+    #[cfg(not(feature = "import"))]
     run(words, |CommandLine::<Cli> { cli, more }| dispatch_with(cli.command, more))
 }
 

@@ -128,6 +128,24 @@ pub(super) fn run_with(args: &UserArgs, more: MoreUserArgs) -> Result<Outcome, S
     Ok(Outcome::Done)
 }
 
+/// Gives the account `name` a new invitation in place of its password, and returns the link. `page` is found out once, if it is not given.
+#[cfg(feature = "import")]
+pub(super) fn invite(
+    name: &Name,
+    servers: &Servers,
+    operator: &mut crate::client::Operator,
+    page: &mut Option<String>,
+) -> Result<String, StartError> {
+    let no_password = |_: &Name| Err(StartError::Other("use an invitation".into()));
+    let Order { request, token } =
+        order(UserCommand::Passwd { name: name.clone(), invite: true }, no_password)?;
+    let page = servers.ask(|address, tls| {
+        operator.ask_accounts(address, &request, tls)?;
+        Ok(page.get_or_insert_with(|| page_at(address, servers)).clone())
+    })?;
+    Ok(token.and_then(|(code, _)| link_of(&request, &code, || page)).unwrap_or_default())
+}
+
 /// All accounts.
 fn accounts(servers: &Servers) -> Result<Vec<AccountStatus>, AskError> {
     let (mut all, mut after) = (Vec::new(), None);

@@ -235,6 +235,9 @@ impl Window {
             self.hear(sender);
             return self.read(delivery);
         }
+        if delivery.index().and_then(|at| self.shown.details(at)).is_some_and(|it| it.is_imported) {
+            return String::new();
+        }
         let unread = self.unread.entry(room.clone()).or_default();
         unread.push_back(delivery.clone());
         if unread.len() > UNREAD_MAX {

@@ -228,8 +228,7 @@ pub(crate) fn connected<T>(
 
 /// Sends `question` and waits for an answer of the same type.
 fn exchange<T: DeserializeOwned>(conn: &TCPConnection, question: &Message) -> Result<T, AskError> {
-    let is_safe = conn.is_encrypted() || is_local(conn.peer().ip());
-    if !is_safe && question.message_type == MessageType::Account {
+    if !is_safe(conn) && question.message_type == MessageType::Account {
         // The request may have the hash of a password, and anybody may answer at this address.
         let reason = "accounts on another machine need the cluster's key: give --key-file";
         return Err(refused("NOT_ALLOWED", reason));
@@ -238,14 +237,19 @@ fn exchange<T: DeserializeOwned>(conn: &TCPConnection, question: &Message) -> Re
     Ok(wait_for(conn, question.message_type)?.content.parse().map_err(io::Error::other)?)
 }
 
+/// Whether nobody else can read `conn`, or answer on it.
+pub(crate) fn is_safe(conn: &TCPConnection) -> bool {
+    conn.is_encrypted() || is_local(conn.peer().ip())
+}
+
 /// A refusal that no other try changes.
-fn refused(code: &str, reason: &str) -> AskError {
+pub(crate) fn refused(code: &str, reason: &str) -> AskError {
     let (code, reason) = (code.into(), reason.into());
     AskError::Refused(ErrorContent { code, reason, retryable: false, retry_after_s: None })
 }
 
 /// The next message of the type `wanted`, or the server's refusal as an error.
-fn wait_for(conn: &TCPConnection, wanted: MessageType) -> Result<Message, AskError> {
+pub(crate) fn wait_for(conn: &TCPConnection, wanted: MessageType) -> Result<Message, AskError> {
     loop {
         match conn.receive() {
             Ok(Some(msg)) if msg.message_type == wanted => return Ok(msg),

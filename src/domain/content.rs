@@ -22,6 +22,8 @@ mod cluster;
 mod election;
 mod file;
 mod held_back;
+#[cfg(feature = "replicated-log")]
+pub(crate) mod import;
 mod limits;
 mod link;
 mod member;

@@ -13,6 +13,8 @@ use super::{Index, Key};
 
 /// What all these paths begin with.
 pub(crate) const PREFIX: &str = "/files/";
+/// Stands in place of a session for an operator who imports a file. No session has this id.
+pub(crate) const IMPORTER: &str = "import";
 const LABEL: &str = "file ticket v1";
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 

@@ -136,6 +136,8 @@ fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content
         "Upload" => rewrite::<content::Upload>(content),
         "FilePath" => rewrite::<content::FilePath>(content),
         "FileNumber" => rewrite::<content::FileNumber>(content),
+        "Import" => rewrite::<content::import::Import>(content),
+        "Survey" => rewrite::<content::import::Survey>(content),
         "FileSynced" => rewrite::<content::FileSynced>(content),
         other => panic!("{other} is no content"),
     }

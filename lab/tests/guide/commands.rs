@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use clap::Parser;
 use roundtable::cli::args::CommandLine;
+use roundtable::cli::import::ImportArgs;
 use roundtable::server::planted::Planted;
 use roundtable_lab::cli::args::Cli;
 
@@ -54,7 +55,11 @@ fn check_roundtable(line: &str) {
         words.drain(at..at + 2);
     }
     // To ask for help is an error without a fault.
-    if let Err(error) = CommandLine::<Cli>::try_parse_from(words)
+    let parsed = match words.get(1) {
+        Some(&"import") => ImportArgs::try_parse_from(&words[1..]).map(drop),
+        _ => CommandLine::<Cli>::try_parse_from(words).map(drop),
+    };
+    if let Err(error) = parsed
         && error.exit_code() != 0
     {
         panic!("{line}\n{error}");

@@ -42,6 +42,7 @@ pub(super) struct Details {
     /// Such as `🎉 2 · 3 replies · edited`, safe to print.
     pub(super) summary: String,
     pub(super) files: Vec<SharedFile>,
+    pub(super) is_imported: bool,
 }
 
 /// The numbered messages, and the details of messages.
@@ -98,7 +99,14 @@ impl Shown {
         if self.details.len() >= SHOWN_MAX {
             self.details.pop_first();
         }
-        self.details
-            .insert(index, Details { thread: update.thread, summary, files: update.files.clone() });
+        self.details.insert(
+            index,
+            Details {
+                thread: update.thread,
+                summary,
+                files: update.files.clone(),
+                is_imported: update.imported,
+            },
+        );
     }
 }

@@ -80,6 +80,9 @@ pub struct Update {
     /// Whether it was deleted.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub deleted: bool,
+    /// Whether it was imported from another chat. It is no news then.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub imported: bool,
     /// After an edit: the current content of the CHAT.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,

@@ -60,6 +60,8 @@ pub enum TeamType {
     Download,
     /// An entry of the log: a server has synced an upload.
     FileSynced,
+    /// An operator adds people, rooms and messages of another chat.
+    Import,
 }
 
 impl TeamType {

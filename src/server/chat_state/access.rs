@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{Refusal, ReplicatedStorage};
+use crate::domain::content::import::Readers;
 use crate::domain::content::{AccessChange, ListedRoom, Role};
 use crate::domain::ids::{partner, partners};
 
@@ -52,6 +53,22 @@ impl Access {
     /// That of a private room which a CREATE makes.
     pub(super) fn created(invited: BTreeSet<String>, is_group: bool) -> Self {
         Self { is_private: true, invited, is_created: true, is_group, writers: Writers::Readers }
+    }
+
+    /// That of an imported room; `None` if it needs none.
+    pub(super) fn imported(
+        readers: Readers,
+        members: &BTreeSet<String>,
+        is_archived: bool,
+    ) -> Option<Self> {
+        let access = match readers {
+            Readers::Public | Readers::Partners => Self::default(),
+            Readers::Private | Readers::Group => {
+                Self::created(members.clone(), readers == Readers::Group)
+            }
+        };
+        let writers = if is_archived { Writers::Nobody } else { Writers::Readers };
+        Some(Self { writers, ..access }).filter(|access| *access != Self::default())
     }
 
     /// Whether an account with this name and role may read the room. Without an account the role is `None`.
@@ -132,6 +149,11 @@ impl ReplicatedStorage {
             invited,
             ..ListedRoom::default()
         }
+    }
+
+    /// Whether `room_id` has neither messages nor an access list.
+    pub(crate) fn is_unused(&self, room_id: &str) -> bool {
+        !self.has_room(room_id) && !self.access.contains_key(room_id)
     }
 
     /// Whether any room has an access list.

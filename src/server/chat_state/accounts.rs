@@ -105,7 +105,7 @@ impl Login {
 }
 
 impl Account {
-    fn new(since: Index, role: Role) -> Self {
+    pub(super) fn new(since: Index, role: Role) -> Self {
         let (verifier, tokens) = (None, BTreeMap::new());
         Self {
             verifier,
@@ -277,9 +277,7 @@ impl ReplicatedStorage {
                 let login = login.map(|login| Login { checked: password_since, ..login });
                 let account = Account::new(seq, Role::default());
                 let account = Account { verifier: Some(verifier), password_since, ..account };
-                self.forget_notes(user);
-                self.sessions.free_name(user);
-                self.accounts.insert(user.into(), account);
+                self.add_account(user, account);
                 Ok(login)
             }
             // With the invitation, or with the password that is replaced.
@@ -328,9 +326,7 @@ impl ReplicatedStorage {
                 None => {
                     let mut account = Account::new(seq, role);
                     account.set_login(&login, seq, now_ms);
-                    self.forget_notes(&name);
-                    self.sessions.free_name(&name);
-                    self.accounts.insert(name.into(), account);
+                    self.add_account(&name, account);
                     Ok(())
                 }
             },
@@ -376,6 +372,13 @@ impl ReplicatedStorage {
             | AccountContent::Listed { .. }
             | AccountContent::Done => Ok(()),
         }
+    }
+
+    /// The free `name` belongs to `account` from now on, and no longer to a guest.
+    pub(super) fn add_account(&mut self, name: &str, account: Account) {
+        self.forget_notes(name);
+        self.sessions.free_name(name);
+        self.accounts.insert(name.into(), account);
     }
 
     fn remove_account(&mut self, name: &str) -> Result<Account, Refusal> {

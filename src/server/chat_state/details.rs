@@ -39,6 +39,8 @@ pub(crate) struct Details {
     pub(super) reactions: Vec<Reaction>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) files: Vec<SharedFile>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) imported: bool,
     /// For the row of a change, which has nothing else.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cause: Option<Cause>,
@@ -58,7 +60,7 @@ impl Details {
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         if !self.is_empty() {
-            bytes.push(if self.thread.is_some() { QUIET } else { 0 });
+            bytes.push(if self.thread.is_some() || self.imported { QUIET } else { 0 });
             serde_json::to_writer(&mut bytes, self).expect("details serialise");
         }
         bytes
@@ -84,7 +86,7 @@ impl Details {
 
     /// What clients are told.
     pub(super) fn to_update(&self) -> Update {
-        let Self { thread, repliers, last_reply_ms, edited_ms, reactions, files, .. } =
+        let Self { thread, repliers, last_reply_ms, edited_ms, reactions, files, imported, .. } =
             self.clone();
         let replies = self.replies.len() as u64;
         Update {
@@ -95,6 +97,7 @@ impl Details {
             edited_ms,
             reactions,
             files,
+            imported,
             ..Update::default()
         }
     }

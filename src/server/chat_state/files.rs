@@ -26,8 +26,10 @@ use crate::storage::backup::NeededFiles;
 const RESERVED_MS: u64 = 24 * 60 * 60 * 1000;
 /// The least that a file counts for the quota, in bytes. So the quota limits their number, too.
 const COUNTED_BYTES_LEAST: u64 = 64 * 1024;
+/// The longest name of a file, in bytes.
+pub(crate) const NAME_BYTES_MAX: usize = 255;
 /// The most files of a message, without their previews.
-const OF_MESSAGE_MAX: usize = 10;
+pub(crate) const OF_MESSAGE_MAX: usize = 10;
 
 /// UPLOAD as an entry.
 #[derive(Debug, Serialize, Deserialize)]
@@ -44,6 +46,9 @@ pub(crate) struct KnownFile {
     /// The account whose quota it uses; empty for that of all guests.
     pub(super) payer: String,
     pub(crate) size: u64,
+    /// Whether an operator has imported it. It uses no quota then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_imported: bool,
     /// Known once a server has synced it.
     pub(crate) hash: Option<FileHash>,
     #[serde(flatten)]
@@ -136,25 +141,44 @@ impl Files {
 
 impl ReplicatedStorage {
     /// Applies the UPLOAD at `seq`.
-    pub(super) fn reserve(&mut self, entry: &Message, seq: Index, id: &str) -> Noted {
+    pub(super) fn reserve(&mut self, entry: &Message, seq: Index) -> Noted {
         let Ok(Reservation { upload, quota }) = entry.content.parse() else { return Ok(false) };
         let (user, size) = (entry.sender_id.clone(), upload.size);
         let payer = if self.accounts.contains_key(&user) { user.clone() } else { String::new() };
-        let own = self.files.by_number.values().filter(|file| file.payer == payer);
+        let own =
+            self.files.by_number.values().filter(|file| file.payer == payer && !file.is_imported);
         let sizes = own.map(|file| file.size).chain([size]);
         if sizes.map(|size| size.max(COUNTED_BYTES_LEAST)).fold(0, u64::saturating_add) > quota {
             return Err(Refusal::TooManyRules);
         }
-        let waiting = Waiting {
+        let owner = self.waiting_for(entry, seq, (user, upload));
+        self.files
+            .insert(seq, KnownFile { payer, size, is_imported: false, hash: None, owner }.into());
+        Ok(true)
+    }
+
+    /// Applies the IMPORT at `seq` of a file of the account `user`.
+    pub(super) fn reserve_imported(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        (user, upload): (&str, Upload),
+    ) {
+        let (payer, size) = (user.into(), upload.size);
+        let owner = self.waiting_for(entry, seq, (user.into(), upload));
+        self.files
+            .insert(seq, KnownFile { payer, size, is_imported: true, hash: None, owner }.into());
+    }
+
+    /// The state of an upload of `user` that `entry` at `seq` has just reserved.
+    fn waiting_for(&self, entry: &Message, seq: Index, (user, upload): (String, Upload)) -> Owner {
+        Owner::Waiting(Box::new(Waiting {
             user,
-            request: (id.into(), entry.message_id.clone()),
+            request: (entry.session.clone().unwrap_or_default(), entry.message_id.clone()),
             shared: SharedFile { file: seq, upload, media: None },
             until_ms: self.log_time_ms + RESERVED_MS,
             holders: BTreeSet::new(),
-        };
-        let owner = Owner::Waiting(waiting.into());
-        self.files.insert(seq, KnownFile { payer, size, hash: None, owner }.into());
-        Ok(true)
+        }))
     }
 
     /// Applies a CANCEL_UPLOAD.

@@ -24,7 +24,7 @@ impl ReplicatedStorage {
         }
         let members = members_of(entry);
         members.iter().try_for_each(|user| self.must_be_invitable(user))?;
-        let is_free = |name: &String| !self.has_room(name) && !self.access.contains_key(name);
+        let is_free = |name: &String| self.is_unused(name);
         if entry.room_id.is_empty() {
             let known = self.group_of(&members).cloned();
             let room_id =

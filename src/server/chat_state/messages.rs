@@ -256,6 +256,27 @@ fn as_page(row: Row, take: &mut impl FnMut(Index, Option<Message>) -> bool) -> b
     }
 }
 
+/// [Imported](super::imports) messages.
+impl MessageStorage {
+    /// Appends `msg` with its original time `ms`. For [`oldest`](MessageStore::oldest) it has the time `now_ms`.
+    pub(super) fn store_imported(
+        &mut self,
+        seq: Index,
+        msg: &Message,
+        (ms, now_ms): (u64, u64),
+        details: &Details,
+    ) {
+        self.times.push(now_ms, seq, size_of(msg));
+        let block_bytes = self.block_bytes.unwrap_or(BLOCK_BYTES);
+        self.change(&msg.room_id, |room| room.append_imported(msg, ms, details, block_bytes));
+    }
+
+    /// The index of the message or tombstone with the time `ms` and this id.
+    pub(super) fn find_at_time(&self, room_id: &str, ms: u64, id: &str) -> Read<Option<Index>> {
+        self.ask(room_id, |room| room.find_at_time(ms, id))
+    }
+}
+
 /// The way of the blocks to the store.
 impl MessageStorage {
     /// The blocks that were read lately.

@@ -41,6 +41,7 @@ mod details;
 mod dropped;
 mod export;
 pub(crate) mod files;
+pub(crate) mod imports;
 mod inbox;
 mod invitations;
 mod keys;
@@ -159,6 +160,7 @@ pub struct ReplicatedStorage {
     account_rooms: AllAccountRooms,
     files: files::Files,
     pushes: push::Pushes,
+    imports: imports::Imports,
     applied: Index,
     /// The log time: the [timestamp] of the last entry that was applied, in milliseconds since 1970.
     log_time_ms: u64,
@@ -191,7 +193,10 @@ impl ReplicatedStorage {
         let seq = entry.seq.unwrap_or_default();
         let needs = self.needs_of_deletion(entry).or_else(|| dropped::needs(entry, seq));
         let needs = needs.or_else(|| self.needs_of_revision(entry));
-        needs.map_or(Ok(()), |(only, needs)| self.messages.prepare(only, needs))
+        needs.map_or_else(
+            || self.prepare_import(entry),
+            |(only, needs)| self.messages.prepare(only, needs),
+        )
     }
 
     /// Why the messages that this state has returned may be incomplete, or an entry was not applied: a block in the store could not be read.
@@ -285,7 +290,8 @@ impl ReplicatedStorage {
         };
         self.remember(entry, id);
         self.remember_key(entry, seq);
-        let thread = if self.has_teams() { self.join_thread(entry, seq) } else { None };
+        let thread =
+            if self.has_teams() { self.join_thread(entry, seq, self.log_time_ms) } else { None };
         let details =
             Details { thread: thread.as_ref().map(|it| it.root), files, ..Details::default() };
         // Not the entry's own time: a new leader does not know the timestamps of entries that its predecessor has not

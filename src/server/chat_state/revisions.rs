@@ -133,8 +133,8 @@ impl ReplicatedStorage {
         Ok(true)
     }
 
-    /// Adds the CHAT `entry` at `seq` to the thread of the message to which it replies, if there is one.
-    pub(super) fn join_thread(&mut self, entry: &Message, seq: Index) -> Option<Thread> {
+    /// Adds the CHAT `entry` at `seq`, with the time `ms`, to the thread of the message to which it replies, if there is one.
+    pub(super) fn join_thread(&mut self, entry: &Message, seq: Index, ms: u64) -> Option<Thread> {
         let (named, room_id) = (target_of(entry)?, &entry.room_id);
         let root = self.target(room_id, named)?.1.thread.unwrap_or(named);
         let (said, mut details) = self.target(room_id, root)?;
@@ -152,7 +152,7 @@ impl ReplicatedStorage {
         }
         add(&mut details.repliers, entry.sender_id.clone());
         details.replies.push(seq);
-        details.last_reply_ms = Some(self.log_time_ms);
+        details.last_reply_ms = Some(ms);
         self.messages.revise(&said, &details);
         let participants = [vec![said.sender_id], details.repliers, details.mentioned].concat();
         Some(Thread { root, participants })

@@ -27,6 +27,7 @@ use serde::{Deserialize, Serialize};
 use super::account_rooms::AccountRooms;
 use super::chain::{Chain, Link};
 use super::files::KnownFile;
+use super::imports::Imports;
 use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory};
 use super::push::SavedPush;
 use super::rooms::{Notes, RoomRules, UserNotes};
@@ -80,6 +81,8 @@ struct Head {
     /// Absent before the first conversion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     history: Option<SavedHistory>,
+    #[serde(default, skip_serializing_if = "Imports::is_empty")]
+    imports: Imports,
     /// The number of lines that follow, to detect a snapshot that was truncated between two lines.
     lines: usize,
 }
@@ -194,6 +197,7 @@ impl ReplicatedStorage {
             erasures: self.erasures.clone(),
             old_names: self.old_names.to_saved(),
             history,
+            imports: self.imports.clone(),
             lines: self.sessions.len()
                 + notes
                 + self.files.by_number.len()
@@ -276,6 +280,7 @@ impl ReplicatedStorage {
             chain: Chain::new(head.chain, head.digest),
             accounts: head.accounts,
             access: head.access,
+            imports: head.imports,
             ..Self::default()
         };
         let (mut count, mut rooms) = (0, Loader::new(head.history, cache));

@@ -209,7 +209,7 @@ pub(crate) struct Following {
     pub(crate) changes: u64,
     /// The messages among them.
     pub(crate) messages: u64,
-    /// These messages without replies.
+    /// These messages without replies and imported ones.
     pub(crate) unread: u64,
     /// These messages, and the deletions of messages up to the index.
     pub(crate) news: u64,

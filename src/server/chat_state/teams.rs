@@ -31,15 +31,16 @@ impl ReplicatedStorage {
             _ if !self.has_teams() => Err(Refusal::NotAllowed),
             (T::Person, _) => self.set_display_name(entry, id),
             (T::Push, _) => self.apply_push(entry, id),
+            (T::Import, None) => return self.import(entry, seq),
             (T::FileSynced, None) => Ok(self.note_synced(entry)),
-            (_, None) | (T::FileSynced, _) => Err(Refusal::NotAllowed),
+            (_, None) | (T::FileSynced | T::Import, _) => Err(Refusal::NotAllowed),
             (T::Edit, Some(id)) => self.edit(entry, seq, id),
             (T::React, Some(id)) => self.react(entry, seq, id),
             (T::ReadThread, _) => Ok(self.read_thread(entry)),
             (T::Follow, Some(id)) => self.follow(entry, seq, id),
             (T::Create, Some(id)) => self.create(entry, seq, id),
             (T::Invite, Some(id)) => self.invite(entry, id),
-            (T::Upload, Some(id)) => self.reserve(entry, seq, id),
+            (T::Upload, _) => self.reserve(entry, seq),
             (T::CancelUpload, _) => self.cancel_upload(entry),
             // Notices and questions, which are never appended.
             (

@@ -60,7 +60,9 @@ pub(crate) struct Conn {
     pub(crate) addr: SocketAddr,
     /// The address that this server dialled, if it opened the connection.
     pub(crate) dialled: Option<String>,
-    /// When it was opened.
+    /// Whether it is that of an [operator who imports](Core::keep_operator). Its work has no limit.
+    pub(crate) is_operator: bool,
+    /// When it was opened, or that operator has last asked something.
     pub(crate) opened_at: Instant,
     /// The time of the last step that handled a message from it.
     pub(crate) heard_at: Option<Instant>,
@@ -139,6 +141,7 @@ impl Core {
             role: Role::New,
             addr,
             dialled,
+            is_operator: false,
             opened_at: now,
             heard_at: None,
             waiting: None,
@@ -160,6 +163,15 @@ impl Core {
             self.failure_detector.reset_timer(session, TimerType::Client, step.now);
         }
         Some(role)
+    }
+
+    /// Lets the operator on `conn` send long requests, under the name `session`, for as long as it does not pause.
+    pub(crate) fn keep_operator(&mut self, conn: ConnId, session: &str, step: &Step) {
+        let Some(known) = self.conns.get_mut(&conn) else { return };
+        known.opened_at = step.now;
+        if !std::mem::replace(&mut known.is_operator, true) {
+            step.cm.bind_client(conn, session);
+        }
     }
 
     /// The gateway of `conn`, if its client uses the first protocol.

@@ -95,7 +95,7 @@ impl ServerNode {
             MessageType::Member | MessageType::Account => {
                 return self.engine.request(&mut self.core, request);
             }
-            _ if msg.team_type() == Some(TeamType::Person) => {
+            _ if matches!(msg.team_type(), Some(TeamType::Person | TeamType::Import)) => {
                 return self.engine.request(&mut self.core, request);
             }
             MessageType::Discovery => self.answer_discovery(request, reader),

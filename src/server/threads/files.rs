@@ -19,7 +19,7 @@ use crossbeam_channel::bounded;
 
 use super::Shell;
 use crate::domain::content::{FileSynced, media_of};
-use crate::domain::ticket::Ticket;
+use crate::domain::ticket::{IMPORTER, Ticket};
 use crate::domain::{Index, Key};
 use crate::gateway::web::transfer::{Download, Files, Refused};
 use crate::network::transfer;
@@ -76,12 +76,14 @@ impl Files for FileService<'_> {
     fn upload(&self, path: &str, size: u64, body: &mut dyn Read) -> Result<(), Refused> {
         let (Ticket { file, holder: session, .. }, _) = self.ticket(path)?;
         let known = self.look(|engine, _| {
-            let user = &engine.storage.session(session)?.user;
-            engine
-                .storage
-                .upload_of(user, file)
-                .filter(|_| engine.storage.may_stay(session, user))?;
-            engine.storage.file(file).map(|known| (known.size, known.hash))
+            let (storage, known) = (&engine.storage, engine.storage.file(file)?);
+            let is_own =
+                |user| storage.upload_of(user, file).is_some() && storage.may_stay(session, user);
+            let may_upload = match session {
+                IMPORTER => known.is_imported && known.waiting().is_some(),
+                _ => is_own(&storage.session(session)?.user),
+            };
+            may_upload.then_some((known.size, known.hash))
         });
         let (reserved, hash) = known.ok_or_else(gone)?;
         if size != reserved {

@@ -67,16 +67,16 @@ function dropArrived({ id: room, byKey }) {
 function onMessage({ room, chat: said }) {
   if (!chat.rooms.has(room) && !chat.roster.isKept) act(chat.session.askOwn());
   const known = chat.roster.enter(room);
-  const root = known.detailsOf(said.seq)?.thread;
+  const { thread: root, imported } = known.detailsOf(said.seq) ?? {};
   const looks = root ? threadPanel.isLooking(root) : isLooking(known);
-  const message = known.add(said, looks);
+  const message = known.add(said, looks || imported);
   if (root && root === threadPanel.thread?.root) threadPanel.thread.add(said, true);
   if (!message) return;
   stopsTyping(message.sender);
   recount(RECOUNT_MS);
   if (known.isPrivate) chat.roster.watchPartners();
   if (looks && !root) timeline.shifted(-known.trim());
-  if (message.isMine) return;
+  if (message.isMine || imported) return;
   if (root && !looks && !known.listing) known.threads.set(root, (known.threads.get(root) ?? 0) + 1);
   if (root ? root === threadPanel.thread?.root : known === chat.present) readOut(`${nameOf(message.sender)}: ${wordsOf(message.text).slice(0, 300)}`);
   // The inbox tells an account of its mentions and replies.

@@ -46,6 +46,9 @@ pub(in crate::server::chat_state) struct RoomNotes {
     pub(super) is_converted: bool,
     /// The time of the last message or tombstone, in milliseconds since 1970.
     last_ms: Option<u64>,
+    /// The imported messages that follow later ones: from each index on, a search by time takes all messages to be at least this late.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    floors: Vec<(Index, u64)>,
     /// For each sender the number of messages, and the index of the last one. Blocks in the store are discarded unread, so the number may
     /// be too high.
     senders: Arc<BTreeMap<Box<str>, (u64, Index)>>,
@@ -162,6 +165,22 @@ impl Room {
         self.notes.last_ms = msg.map_or(self.notes.last_ms, |(_, ms)| ms);
         let text_bytes = msg.map_or(0, |(msg, _)| msg.content.text().len());
         self.grow(text_bytes, block_bytes, |tail| tail.push(entry, msg, details));
+    }
+
+    /// Appends the imported `msg`, whose time `ms` may be before that of the last one.
+    pub(super) fn append_imported(
+        &mut self,
+        msg: &Message,
+        ms: u64,
+        details: &Details,
+        block_bytes: usize,
+    ) {
+        let (seq, latest) = (msg.seq.unwrap_or_default(), self.notes.last_ms.unwrap_or(0));
+        if ms < latest && self.notes.floors.last().is_none_or(|(_, floor)| *floor < latest) {
+            self.notes.floors.push((seq, latest));
+        }
+        self.append(Item::Message(seq), Some((msg, Some(ms))), details, block_bytes);
+        self.notes.last_ms = Some(ms.max(latest));
     }
 
     /// Lets `push` add a row with a text of `text_bytes` to the tail. A long text gets its own block, so that reading others is cheap.

@@ -105,7 +105,8 @@ impl ReplicatedStorage {
             }
             let is_said =
                 msg.sender_id != user && !ChatText::parse(msg.content.text()).text.is_empty();
-            if is_said && self.history().details(room_id, left.end)?.thread.is_none() {
+            let details = self.history().details(room_id, left.end)?;
+            if is_said && details.thread.is_none() && !details.imported {
                 return Ok(Some(left.end));
             }
         }

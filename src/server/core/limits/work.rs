@@ -193,7 +193,7 @@ impl Core {
         let Request { conn, session, msg, step, .. } = request;
         let bytes = if let Content::Object(raw) = &msg.content { raw.get().len() } else { 0 };
         let is_goodbye = msg.message_type == MessageType::ClientLeave && bytes <= SHORT_BYTES;
-        if is_goodbye {
+        if is_goodbye || self.conns.get(&conn).is_some_and(|conn| conn.is_operator) {
             return Ok(());
         }
         self.may_go_on(conn, &msg.message_id, step)?;
@@ -237,7 +237,7 @@ impl Core {
     /// Charges `conn` for `work`, in microseconds.
     pub(crate) fn charge(&mut self, conn: ConnId, work: u64, step: &Step) {
         let drain = self.drain(step);
-        let Some(conn) = self.conns.get_mut(&conn) else { return };
+        let Some(conn) = self.conns.get_mut(&conn).filter(|it| !it.is_operator) else { return };
         add_work(&mut conn.work, work, drain);
         if let Some(payer) = conn.payer() {
             self.charge_payer(payer, work, step);

@@ -27,6 +27,7 @@ mod create;
 pub(super) mod delete;
 mod edit;
 mod follow;
+mod import;
 mod invite;
 pub(super) mod join;
 pub(super) mod kick;
@@ -85,6 +86,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         Some(T::Follow) => &follow::HANDLER,
         Some(T::ReadThread) => &follow::READ_THREAD,
         Some(T::Create) => &create::HANDLER,
+        Some(T::Import) => &import::HANDLER,
         Some(T::Invite) => &invite::HANDLER,
         Some(T::Person) => &person::HANDLER,
         Some(T::Push) => &push::HANDLER,

@@ -12,14 +12,11 @@ use crate::domain::ticket::Ticket;
 use crate::domain::{Index, Key, Message, RequestError, TeamType};
 use crate::input::quantity::size_text;
 use crate::server::chat_state::Refusal;
-use crate::server::chat_state::files::{Reservation, Waiting};
+use crate::server::chat_state::files::{NAME_BYTES_MAX, Reservation, Waiting};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::pipeline::refused;
-
-/// The longest name of a file, in bytes.
-const NAME_BYTES_MAX: usize = 255;
 
 pub(super) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
 pub(super) const CANCEL: Handler = Handler { request: cancel, ..PLAIN };
@@ -27,9 +24,19 @@ pub(super) const DOWNLOAD: Handler = Handler { request: download, ..PLAIN };
 pub(super) const SYNCED: Handler = Handler { tell: wake_fetcher, ..PLAIN };
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let (msg, limits) = (request.msg, &core.limits.files);
-    check_id(msg)?;
-    let upload: Upload = parse(msg)?;
+    check_id(request.msg)?;
+    let upload: Upload = parse(request.msg)?;
+    check_upload(core, request.msg, &upload)?;
+    let entry = request.entry(&Reservation { upload, quota: core.limits.files.quota });
+    engine.submit_note(core, request, entry, 0)?;
+    // Each server adds up the files of the account.
+    core.charge(request.conn, REWRITE_WORK, request.step);
+    Ok(())
+}
+
+/// Refuses `msg` unless this server can store `upload`.
+pub(super) fn check_upload(core: &Core, msg: &Message, upload: &Upload) -> Handled {
+    let limits = &core.limits.files;
     let Some(free_bytes) = limits.free_bytes else {
         return Err(core.unsupported(msg, "files on this server").into());
     };
@@ -53,10 +60,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         );
         return Err(RequestError::LimitReached { message_id, reason }.into());
     }
-    let entry = request.entry(&Reservation { upload, quota: limits.quota });
-    engine.submit_note(core, request, entry, 0)?;
-    // Each server adds up the files of the account.
-    core.charge(request.conn, REWRITE_WORK, request.step);
     Ok(())
 }
 
@@ -110,7 +113,13 @@ impl LogEngine {
         core.config.key.clone().unwrap_or_else(|| Key::new(of_id().into()))
     }
 
-    fn file_path(&self, core: &Core, session: &str, file: Index, name: &str) -> FilePath {
+    pub(super) fn file_path(
+        &self,
+        core: &Core,
+        session: &str,
+        file: Index,
+        name: &str,
+    ) -> FilePath {
         let ticket = Ticket::of_session(file, session, self.storage.log_time_ms());
         FilePath { file, path: ticket.to_path(name, &self.ticket_key(core)) }
     }

@@ -153,7 +153,9 @@ impl LogEngine {
         // The range may be a little too wide. The query checks the time of each message.
         let (before, all) =
             (|ms| self.storage.history().oldest(End::BeforeMs(ms)), self.storage.applied() + 1);
-        let end = query.before_ms.map_or(all, |ms| before(ms).next.min(all));
+        let end = query.before_ms.map_or(all, |ms| {
+            before(ms).next.max(self.storage.last_imported_before(ms) + 1).min(all)
+        });
         let range = query.since_ms.map_or(0, |ms| before(ms).up_to + 1)
             ..end.min(asked.before.unwrap_or(end));
         let owner = core.conns.get(&conn).map(|known| match &known.login {

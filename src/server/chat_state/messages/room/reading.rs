@@ -91,14 +91,34 @@ impl Room {
 
     /// The last index with a time before `ms`, if that is after `least`.
     pub(in super::super) fn last_before(&self, ms: u64, least: Index) -> Read<Index> {
-        let is_early = |at: &usize| self.head(*at).has_times() && self.head(*at).ms.0 < ms;
-        let Some(at) = self.parts_after(least).rfind(is_early) else { return Ok(least) };
-        if self.head(at).ms.1 < ms && self.head(at).last != self.head(at).last_deletion {
-            return Ok(self.head(at).last);
+        let late = self.notes.floors.iter().find(|(_, floor)| *floor >= ms);
+        let end = late.map_or(Index::MAX, |(first, _)| *first);
+        let is_early = |head: &Head| head.has_times() && head.ms.0 < ms && head.first < end;
+        for at in self.parts_after(least).rev().filter(|at| is_early(self.head(*at))) {
+            let head = self.head(at);
+            if head.ms.1 < ms && head.last != head.last_deletion && head.last < end {
+                return Ok(head.last);
+            }
+            let rows = self.rows(at)?;
+            let rows = rows.iter_from(least + 1).take_while(|row| row.seq < end);
+            if let Some(row) = rows.filter(|row| !row.is_bare() && row.ms < ms).last() {
+                return Ok(row.seq);
+            }
         }
-        let rows = self.rows(at)?;
-        let early = rows.iter_from(least + 1).filter(|row| !row.is_bare() && row.ms < ms);
-        Ok(early.last().map_or(least, |row| row.seq))
+        Ok(least)
+    }
+
+    /// The index of the message or tombstone with the time `ms` and this id.
+    pub(in super::super) fn find_at_time(&self, ms: u64, id: &str) -> Read<Option<Index>> {
+        let may_have = |head: &Head| head.has_times() && (head.ms.0..=head.ms.1).contains(&ms);
+        let is_it =
+            |row: &Row| row.ms == ms && row.without_text().is_some_and(|it| it.message_id == id);
+        for at in self.parts_after(0).rev().filter(|at| may_have(self.head(*at))) {
+            if let Some(row) = self.rows(at)?.iter_from(0).find(is_it) {
+                return Ok(Some(row.seq));
+            }
+        }
+        Ok(None)
     }
 
     /// Counts the entries after the index `after`.

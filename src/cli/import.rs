@@ -1,0 +1,203 @@
+//! `roundtable import`: its options, its progress, and the invitations of the imported people.
+
+#![expect(clippy::disallowed_methods, reason = "progress is shown by the clock")]
+
+use std::fs::File;
+use std::io::{IsTerminal, Write, stderr};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Parser, ValueEnum};
+
+use super::args::ConnectArgs;
+use super::connect::{Servers, failure, named_cluster, operator};
+use super::output::{note_down, say, show};
+use super::{Cli, CommandLine, Outcome, dispatch_with, page_link, user};
+use crate::domain::ids::Name;
+use crate::error::StartError;
+use crate::import::records::ImportError;
+use crate::import::{self, Imported, Link, Options, Stage};
+use crate::visible::visible_lines;
+
+const EXAMPLES: &str = "\
+Examples:
+  roundtable import slack export.zip --dry-run                    see what would happen
+  roundtable import slack export.zip --invitations links.csv      import, and make a link for each person
+  roundtable import mattermost export.zip --same anna.berg=anna   anna.berg has the account anna already
+
+A second run adds nothing twice.";
+
+/// Bring a team's history from Slack or Mattermost into a running cluster
+#[derive(Debug, Parser)]
+#[command(name = "import", after_help = EXAMPLES)]
+pub struct ImportArgs {
+    /// Where the export comes from
+    format: Source,
+    /// The export: a zip file, or for Mattermost also its JSON lines
+    export: PathBuf,
+    /// Report what would be imported, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// This person of the export owns that existing account, which gets the person's private messages
+    #[arg(long, value_name = "PERSON[=ACCOUNT],…", value_delimiter = ',', value_parser = same)]
+    same: Vec<(String, Name)>,
+    /// Write a new invitation for each person without a password to this new CSV file
+    #[arg(long, value_name = "FILE", conflicts_with = "dry_run")]
+    invitations: Option<PathBuf>,
+    /// Address of the chat page in invitations, such as that of a proxy [default: the server's]
+    #[arg(long, value_name = "URL", value_parser = page_link::page_url)]
+    page_url: Option<String>,
+    /// Any name for the server that the export comes from, if you import from several Mattermost servers
+    #[arg(long, value_name = "NAME", default_value = "", hide_default_value = true)]
+    source: String,
+    #[command(flatten)]
+    connect: ConnectArgs,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Source {
+    Slack,
+    Mattermost,
+}
+
+fn same(text: &str) -> Result<(String, Name), String> {
+    let text = text.trim().trim_start_matches('@');
+    let (person, account) = text.split_once('=').unwrap_or((text, text));
+    Ok((
+        person.into(),
+        crate::input::name::new_user(account).map_err(|fault| format!("the account {fault}"))?,
+    ))
+}
+
+/// The command line of the program. [`Subcommand`](super::Subcommand) is released, and cannot gain a variant.
+pub(super) enum Program {
+    Import(Box<ImportArgs>),
+    Other(Box<CommandLine<Cli>>),
+}
+
+impl CommandFactory for Program {
+    fn command() -> Command {
+        CommandLine::<Cli>::command().subcommand(ImportArgs::command())
+    }
+
+    fn command_for_update() -> Command {
+        Self::command()
+    }
+}
+
+impl FromArgMatches for Program {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        Ok(match matches.subcommand_matches("import") {
+            Some(matches) => Self::Import(ImportArgs::from_arg_matches(matches)?.into()),
+            None => Self::Other(CommandLine::from_arg_matches(matches)?.into()),
+        })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|parsed| *self = parsed)
+    }
+}
+
+impl Parser for Program {}
+
+impl Program {
+    pub(super) fn run(self) -> Result<Outcome, StartError> {
+        match self {
+            Self::Import(args) => run(&args),
+            Self::Other(line) => dispatch_with(line.cli.command, line.more),
+        }
+    }
+}
+
+fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
+    let failed = |error: ImportError| StartError::Other(error.0);
+    if let Some(path) = args.invitations.as_ref().filter(|path| path.exists()) {
+        return Err(StartError::Usage(format!(
+            "{} exists; name a new file for the invitations",
+            path.display()
+        )));
+    }
+    let (export, format) = match args.format {
+        Source::Slack => (import::slack::open(&args.export), "slack"),
+        Source::Mattermost => (import::mattermost::open(&args.export), "mattermost"),
+    };
+    let (mut export, servers) = (export.map_err(failed)?, Servers::find(&args.connect)?);
+    let mut link =
+        Link::new(servers.addresses.clone(), servers.tls.clone(), named_cluster(&args.connect));
+    let source = format!("{format} {}", args.source);
+    let options = Options { source, same: args.same.clone(), is_dry: args.dry_run };
+    let mut meter = Meter { is_terminal: stderr().is_terminal(), shown: None };
+    let imported = import::run(&mut *export, &mut link, &options, &mut |stage, done, total| {
+        meter.show(stage, done, total);
+    });
+    meter.clear();
+    let Imported { report, waiting } = imported.map_err(failed)?;
+    show!("{}", visible_lines(&report.to_string()));
+    if let Some(path) = &args.invitations {
+        let unwritten =
+            |error| StartError::Other(format!("cannot write {}: {error}", path.display()));
+        let mut file = File::options()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(path)
+            .map_err(unwritten)?;
+        writeln!(file, "user,email,link").map_err(unwritten)?;
+        let (servers, mut page) =
+            (Servers { addresses: link.addresses().to_vec(), ..servers }, args.page_url.clone());
+        for (name, email) in &waiting {
+            let mut operator = operator(&args.connect);
+            let link = user::invite(name, &servers, &mut operator, &mut page);
+            let link = link.map_err(|error| failure(&error, &operator, "user list"))?;
+            writeln!(file, "{name},{},{link}", cell(email)).map_err(unwritten)?;
+        }
+        say!(
+            "\nInvitations: {} in {}. Send each person the link. It works once, within 7 days.",
+            waiting.len(),
+            path.display()
+        );
+    } else if !waiting.is_empty() {
+        say!(
+            "\nAccounts that wait for an invitation: {}. For their links, repeat this command with --invitations FILE.",
+            waiting.len()
+        );
+        say!("For one link: roundtable user passwd NAME --invite");
+    }
+    Ok(Outcome::Done)
+}
+
+/// `email` as a cell of the CSV file: empty if a spreadsheet could take it for a formula, or for several cells.
+fn cell(email: &str) -> &str {
+    let is_plain = |c: char| c.is_alphanumeric() || "@.-_+'".contains(c);
+    if email.starts_with(char::is_alphanumeric) && email.chars().all(is_plain) { email } else { "" }
+}
+
+/// Shows the progress on standard error: at a terminal in one line, else in a new one every few seconds.
+struct Meter {
+    is_terminal: bool,
+    shown: Option<(Stage, Instant)>,
+}
+
+impl Meter {
+    fn show(&mut self, stage: Stage, done: u64, total: u64) {
+        let pause = Duration::from_millis(if self.is_terminal { 200 } else { 2000 });
+        if self.shown.is_some_and(|(shown, at)| shown == stage && at.elapsed() < pause) {
+            return;
+        }
+        self.shown = Some((stage, Instant::now()));
+        let percent = (u128::from(done) * 100 / u128::from(total.max(1))).min(100);
+        let line = match stage {
+            Stage::Reading => format!("reading the export: {percent} %"),
+            Stage::Sending => format!("message {done} of {total}: {percent} %"),
+        };
+        self.clear();
+        note_down(format_args!("{line}{}", if self.is_terminal { "" } else { "\n" }));
+    }
+
+    fn clear(&self) {
+        if self.is_terminal {
+            note_down(format_args!("\r\x1b[K"));
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! IMPORT: an operator adds the people, rooms and messages of another chat.
+//!
+//! A *source* names a person or a room of that chat, and is the same in each run of the importer.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Reaction, Role, Upload, is_zero};
+use crate::domain::Index;
+use crate::domain::ids::Name;
+
+/// A request. As an entry of the log it has one item.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Import {
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) items: Vec<ImportItem>,
+    /// Asks for a [`Survey`] instead.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) survey: bool,
+    /// The last fact of the previous page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) after: Option<Fact>,
+}
+
+impl Import {
+    /// The most items of a request.
+    pub(crate) const ITEMS_MAX: usize = 1000;
+}
+
+/// One thing to add.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ImportItem {
+    Person(ImportedPerson),
+    Room(ImportedRoom),
+    /// Reserves a file for a later post of this account.
+    File(Name, Upload),
+    Post(ImportedPost),
+}
+
+/// An account without a login.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ImportedPerson {
+    pub(crate) source: String,
+    pub(crate) name: Name,
+    /// The account exists, and the operator says that it is this person's. It does not change.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) exists: bool,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) display_name: String,
+    pub(crate) role: Role,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) disabled: bool,
+}
+
+/// A room or a conversation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ImportedRoom {
+    pub(crate) source: String,
+    pub(crate) name: String,
+    pub(crate) readers: Readers,
+    /// The sources of its members.
+    pub(crate) members: Vec<String>,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) topic: String,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) archived: bool,
+}
+
+/// Who may read an imported room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Readers {
+    Public,
+    Private,
+    Group,
+    /// The two users in its name.
+    Partners,
+}
+
+/// Where a post stands in its room: its time in milliseconds since 1970, its rank among the posts of that time, and its part.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct PostKey(pub(crate) u64, pub(crate) u32, pub(crate) u32);
+
+/// A message.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ImportedPost {
+    /// The source of its room.
+    pub(crate) room: String,
+    pub(crate) key: PostKey,
+    /// The post before it in the room of this export.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) after: Option<PostKey>,
+    /// The name of an account.
+    pub(crate) by: String,
+    pub(crate) text: String,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) action: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) root: Option<PostKey>,
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(crate) edited_ms: u64,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) reactions: Vec<Reaction>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) files: Vec<Index>,
+}
+
+/// The posts that a room has got: the first and the last key of each run without a gap.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Runs(Vec<(PostKey, PostKey)>);
+
+impl Runs {
+    pub(crate) fn contain(&self, key: PostKey) -> bool {
+        self.0.iter().any(|(first, last)| (*first..=*last).contains(&key))
+    }
+
+    /// Adds the new `key`, which follows `after`. Returns false if that is missing.
+    pub(crate) fn add(&mut self, key: PostKey, after: Option<PostKey>) -> bool {
+        let Some(after) = after else {
+            self.0.push((key, key));
+            return true;
+        };
+        let run = self.0.iter_mut().find(|(first, last)| (*first..=*last).contains(&after));
+        run.filter(|_| after < key).map(|(_, last)| *last = key).is_some()
+    }
+}
+
+/// A page of what an importer must know before it chooses names.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Survey {
+    /// In order. The page after the last one is empty.
+    pub(crate) facts: Vec<Fact>,
+    /// The longest file, in bytes. `None` if the server stores no files.
+    pub(crate) file_bytes_max: Option<u64>,
+}
+
+/// A name that is taken, or the result of an earlier import.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Fact {
+    /// The name of an account, and whether that is a person's who can be invited: it is enabled, and has no password.
+    Account(String, bool),
+    /// The name of a room, and whether that is public and has no messages, so that a public room may take it.
+    Room(String, bool),
+    /// A source, and the name of its account unless that was removed.
+    ImportedPerson(String, Option<String>),
+    /// A source, the name of its room, and the posts of that.
+    ImportedRoom(String, String, Runs),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exports_may_overlap_and_come_in_any_order_but_leave_no_gap() {
+        let (key, mut runs) = (|ms| PostKey(ms, 0, 0), Runs::default());
+        let mut import = |times: &[u64]| {
+            let (mut after, mut added) = (None, Vec::new());
+            for ms in times {
+                if !runs.contain(key(*ms)) {
+                    assert!(runs.add(key(*ms), after));
+                    added.push(*ms);
+                }
+                after = Some(key(*ms));
+            }
+            added
+        };
+        assert_eq!(import(&[5, 6]), [5, 6]);
+        assert_eq!(import(&[1, 2]), [1, 2]);
+        assert_eq!(import(&[1, 2, 3, 5, 6, 7]), [3, 7]);
+        assert_eq!(import(&[1, 2, 3, 5, 6, 7]), [0; 0]);
+        assert!(!runs.add(key(9), Some(key(8))));
+    }
+}

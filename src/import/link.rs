@@ -1,0 +1,225 @@
+//! The operator's connection to the cluster. A request that fails is repeated at the next server, because no item is added twice.
+
+#![expect(clippy::disallowed_methods, reason = "it waits for real servers")]
+
+use std::fs::File;
+use std::io::{self, ErrorKind, Seek};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::records::ImportError;
+use crate::client::AskError;
+use crate::client::status_query::{connected, is_safe, refused, wait_for};
+use crate::config::is_loopback;
+use crate::domain::content::import::{Import, ImportItem, Survey};
+use crate::domain::content::{FilePath, Status, Upload};
+use crate::domain::ids::Name;
+use crate::domain::{ClusterName, Index, Message, MessageType, TeamType};
+use crate::network::tls::ClientTls;
+use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection, transfer};
+use crate::threads::Threads;
+
+/// A request is sent once its items have this many bytes. With the largest item it stays below the limit of a frame.
+const BATCH_BYTES: usize = 256 * 1024;
+/// How long a server may be silent. One that finds no majority says so sooner.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a file may take to reach a majority.
+const STORE_TIMEOUT: Duration = Duration::from_secs(130);
+/// How long one request is repeated.
+const PATIENCE: Duration = Duration::from_secs(120);
+/// The pause before the next server is tried.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// See the module.
+pub(crate) struct Link {
+    /// The first one is in use.
+    addresses: Vec<String>,
+    tls: Option<ClientTls>,
+    /// The cluster that the operator has named, or else that of the first server.
+    cluster: Option<ClusterName>,
+    threads: Threads,
+    manager: ConnectionManager,
+    conn: Option<Arc<TCPConnection>>,
+    /// Whether any server has answered.
+    has_answered: bool,
+    /// The items that are not sent yet, and their size in bytes.
+    batch: (Vec<ImportItem>, usize),
+}
+
+impl Link {
+    /// To the servers at `addresses`, and the others that these know.
+    pub(crate) fn new(
+        addresses: Vec<String>,
+        tls: Option<ClientTls>,
+        cluster: Option<ClusterName>,
+    ) -> Self {
+        let (threads, mut settings) = (Threads::new("import"), ConnectionSettings::new("import"));
+        settings.tls.dials.clone_from(&tls);
+        let manager = ConnectionManager::new(settings, threads.clone());
+        Self {
+            addresses,
+            tls,
+            cluster,
+            threads,
+            manager,
+            conn: None,
+            has_answered: false,
+            batch: (Vec::new(), 0),
+        }
+    }
+
+    /// The servers that are known; first the one that has answered last.
+    pub(crate) fn addresses(&self) -> &[String] {
+        &self.addresses
+    }
+
+    /// All pages of a survey, as one.
+    pub(super) fn survey(&mut self) -> Result<Survey, ImportError> {
+        let mut all = Survey::default();
+        loop {
+            let answer = self.ask(&Import {
+                survey: true,
+                after: all.facts.last().cloned(),
+                items: Vec::new(),
+            })?;
+            let page: Survey = answer.content.parse().map_err(unexpected)?;
+            if page.facts.is_empty() {
+                return Ok(Survey { facts: all.facts, ..page });
+            }
+            all.facts.extend(page.facts);
+        }
+    }
+
+    /// Adds `item`, now or with later ones.
+    pub(super) fn push(&mut self, item: ImportItem) -> Result<(), ImportError> {
+        self.batch.1 += serde_json::to_vec(&item).map_err(unexpected)?.len();
+        self.batch.0.push(item);
+        let is_full = self.batch.1 >= BATCH_BYTES || self.batch.0.len() >= Import::ITEMS_MAX;
+        if is_full { self.flush() } else { Ok(()) }
+    }
+
+    /// Returns when all items are committed.
+    pub(super) fn flush(&mut self) -> Result<(), ImportError> {
+        let (items, _) = std::mem::take(&mut self.batch);
+        self.ask(&Import { items, ..Import::default() }).map(drop)
+    }
+
+    /// Stores `bytes` on a majority, as a file of the account `by`. Returns its number.
+    pub(super) fn upload(
+        &mut self,
+        by: &Name,
+        upload: Upload,
+        mut bytes: &File,
+    ) -> Result<Index, ImportError> {
+        let (size, (mut items, _)) = (upload.size, std::mem::take(&mut self.batch));
+        // The answer is about the last item.
+        items.push(ImportItem::File(by.clone(), upload));
+        let answer = self.ask(&Import { items, ..Import::default() })?;
+        let FilePath { file, path } = answer.content.parse().map_err(unexpected)?;
+        self.at_any_server(|link| {
+            // This checks the server.
+            link.connection()?;
+            let address = &link.addresses[0];
+            connected(address, link.tls.as_ref(), |conn| {
+                bytes.rewind()?;
+                transfer::put(conn, address, &path, &mut bytes, size)?;
+                Ok(transfer::answer(conn, STORE_TIMEOUT).map(|_| file)?)
+            })
+        })
+    }
+
+    fn ask(&mut self, import: &Import) -> Result<Message, ImportError> {
+        let request = Message::team(TeamType::Import, "").with_id("import").with_content(import);
+        let wanted = if import.survey { request.message_type } else { MessageType::Ack };
+        self.at_any_server(|link| exchange(&*link.connection()?, &request, wanted))
+    }
+
+    /// Repeats `talk` with the servers in turn, until it succeeds or is refused for good.
+    fn at_any_server<T>(
+        &mut self,
+        mut talk: impl FnMut(&mut Self) -> Result<T, AskError>,
+    ) -> Result<T, ImportError> {
+        let (mut since, mut tries) = (None, 0);
+        loop {
+            let error = match talk(self) {
+                Ok(answer) => return Ok(answer),
+                Err(error) => error,
+            };
+            self.disconnect();
+            tries += 1;
+            let may_pass = match &error {
+                // A server closes a connection that has been idle.
+                AskError::Refused(it) => it.retryable || it.code == "HELLO_TIMEOUT",
+                AskError::Io(it) if it.kind() == ErrorKind::PermissionDenied => false,
+                AskError::Io(_) => self.has_answered || tries < self.addresses.len(),
+            };
+            if !may_pass || since.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
+                let is_old = matches!(&error, AskError::Refused(it) if it.code == "UNKNOWN_TYPE");
+                let hint = if is_old { "; an import needs version 0.3 on all servers" } else { "" };
+                return Err(ImportError(format!("{}: {error}{hint}", self.addresses[0])));
+            }
+            self.addresses.rotate_left(1);
+            self.threads.wait(PAUSE);
+        }
+    }
+
+    /// The connection to the first server, which is opened if there is none.
+    fn connection(&mut self) -> Result<Arc<TCPConnection>, AskError> {
+        if let Some(conn) = &self.conn {
+            return Ok(conn.clone());
+        }
+        let conn = self.conn.insert(self.manager.connect_to_address(&self.addresses[0])?).clone();
+        conn.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        if !is_safe(&conn) {
+            return Err(refused(
+                "NOT_ALLOWED",
+                "an import to another machine needs the cluster's key: give --key-file",
+            ));
+        }
+        let question = Message::new(MessageType::Status, "").with_id("status");
+        let answer = exchange(&conn, &question, MessageType::Status)?;
+        let status: Status = answer.content.parse().map_err(io::Error::other)?;
+        let wanted = self.cluster.get_or_insert_with(|| status.cluster.clone());
+        if *wanted != status.cluster {
+            let reason =
+                format!("this server is in the cluster {}, not in {wanted}", status.cluster);
+            return Err(refused("WRONG_CLUSTER", &reason));
+        }
+        self.has_answered = true;
+        for address in status.servers.iter().map(|server| server.address.to_string()) {
+            if (self.tls.is_some() || is_loopback(&address)) && !self.addresses.contains(&address) {
+                self.addresses.push(address);
+            }
+        }
+        // The server takes long requests only after a short one.
+        exchange(&conn, &Message::team(TeamType::Import, "").with_id("begin"), MessageType::Ack)?;
+        Ok(conn)
+    }
+
+    fn disconnect(&mut self) {
+        if let Some(conn) = self.conn.take() {
+            conn.close();
+            self.manager.forget(conn.id());
+        }
+    }
+}
+
+impl Drop for Link {
+    fn drop(&mut self) {
+        self.disconnect();
+        self.threads.stop();
+    }
+}
+
+fn exchange(
+    conn: &TCPConnection,
+    request: &Message,
+    wanted: MessageType,
+) -> Result<Message, AskError> {
+    conn.send(request);
+    wait_for(conn, wanted)
+}
+
+fn unexpected(error: impl std::fmt::Display) -> ImportError {
+    ImportError(format!("a server has sent an unexpected answer: {error}"))
+}

@@ -1,0 +1,211 @@
+//! Turns the posts of an export into messages within the limits of a server, and sends them in batches.
+
+use std::io::{self, Read};
+
+use super::link::Link;
+use super::plan::{Plan, TIME_MAX_MS};
+use super::records::{self, Attachment, Export, ImportError, Post};
+use super::spool::Sorted;
+use super::{Progress, Stage, spool_fault};
+use crate::domain::Index;
+use crate::domain::content::import::{ImportItem, ImportedPost, PostKey};
+use crate::domain::content::{Reaction, Upload, emoji_of};
+use crate::domain::ids::Name;
+use crate::server::chat_state::files::{NAME_BYTES_MAX, OF_MESSAGE_MAX};
+use crate::server::chat_state::revisions::{EMOJI_MAX, REACTIONS_MAX};
+
+/// The longest text of one message, in bytes. Its sender can still edit it.
+const TEXT_BYTES_MAX: usize = 60 * 1024;
+
+/// Sends the posts of an export.
+pub(super) struct Sender<'a> {
+    pub(super) plan: &'a mut Plan,
+    pub(super) sorted: &'a Sorted,
+    pub(super) export: &'a mut dyn Export,
+    /// `None` in a dry run.
+    pub(super) link: Option<&'a mut Link>,
+    /// `None` if the servers store no files.
+    pub(super) file_bytes_max: Option<u64>,
+}
+
+impl Sender<'_> {
+    pub(super) fn send_all(&mut self, progress: Progress) -> Result<(), ImportError> {
+        for item in std::mem::take(&mut self.plan.items) {
+            self.push(item)?;
+        }
+        // For each room: its last message that the servers have, or will get.
+        let mut last = vec![None; self.plan.rooms.len()];
+        for (read, done) in self.sorted.posts().zip(1..) {
+            let (key, post) = read.map_err(spool_fault)?;
+            let number = self.plan.numbers[&post.room];
+            self.send(&post, key, (number, &mut last[number]))?;
+            progress(Stage::Sending, done, self.sorted.len() as u64);
+        }
+        self.link.as_mut().map_or(Ok(()), |link| link.flush())
+    }
+
+    fn push(&mut self, item: ImportItem) -> Result<(), ImportError> {
+        self.link.as_mut().map_or(Ok(()), |link| link.push(item))
+    }
+
+    /// Sends the parts of `post` that its room lacks. That has this `number`, and this `last` message.
+    fn send(
+        &mut self,
+        post: &Post,
+        first: PostKey,
+        (number, last): (usize, &mut Option<PostKey>),
+    ) -> Result<(), ImportError> {
+        let by = self.plan.people.get(&post.sender).and_then(|it| it.name.clone());
+        let text = without_controls(&post.text);
+        let (texts, groups) = (parts_of(&text), post.attachments.chunks(OF_MESSAGE_MAX));
+        // The files follow the text.
+        let first_with_files = texts.len().saturating_sub(1);
+        let count = texts.len().max(first_with_files + groups.len());
+        if count == 0 {
+            self.plan.report.left_out.add("messages without a text or a file", &post.id);
+        }
+        for part in 0..count {
+            let key = PostKey(first.0, first.1, part as u32);
+            let attachments =
+                part.checked_sub(first_with_files).and_then(|at| groups.clone().nth(at));
+            let (attachments, report) = (attachments.unwrap_or_default(), &mut self.plan.report);
+            if self.plan.rooms[number].runs.contain(key) {
+                report.known.messages += 1;
+                report.known.files += attachments.len() as u64;
+                *last = Some(key);
+                continue;
+            }
+            let Some(by) = &by else {
+                report
+                    .left_out
+                    .add("messages of accounts that were removed after an earlier import", "");
+                break;
+            };
+            report.added.messages += 1;
+            if part == 1 {
+                report
+                    .changed
+                    .add("messages that are split, for their length or their many files", &post.id);
+            }
+            let names = || attachments.iter().map(name_of).collect::<Vec<_>>().join(", ");
+            let files = attachments.iter().filter_map(|it| self.upload(it, by).transpose());
+            let message = ImportedPost {
+                files: files.collect::<Result<_, _>>()?,
+                room: self.plan.rooms[number].source.clone(),
+                key,
+                after: last.replace(key),
+                by: by.to_string(),
+                text: texts.get(part).map_or_else(names, ToString::to_string),
+                action: post.is_action,
+                root: self.root_of(post, key),
+                edited_ms: post.edited_ms.filter(|ms| *ms <= TIME_MAX_MS).unwrap_or(0),
+                reactions: if part == 0 { self.reactions_of(post) } else { Vec::new() },
+            };
+            self.push(ImportItem::Post(message))?;
+        }
+        Ok(())
+    }
+
+    /// The root of the thread of `post`, whose part has this `key`.
+    fn root_of(&mut self, post: &Post, key: PostKey) -> Option<PostKey> {
+        let id = post.thread.as_ref().filter(|id| **id != post.id)?;
+        let root = self.sorted.key_of(&post.room, id).filter(|root| *root < key);
+        if root.is_none() {
+            let what = "replies whose root is missing or later, as ordinary messages";
+            self.plan.report.changed.add(what, &post.id);
+        }
+        root
+    }
+
+    fn reactions_of(&mut self, post: &Post) -> Vec<Reaction> {
+        let (mut all, mut count) = (Vec::<Reaction>::new(), 0);
+        let Plan { people, report, .. } = &mut *self.plan;
+        for records::Reaction { emoji, by } in &post.reactions {
+            let Some(emoji) = emoji_of(emoji) else {
+                report.left_out.add("reactions with an emoji that Unicode does not have", emoji);
+                continue;
+            };
+            let Some(by) = people.get(by).and_then(|it| it.name.as_deref()) else {
+                report.left_out.add("reactions of people without an account", by);
+                continue;
+            };
+            match all.iter().position(|known| known.emoji == emoji) {
+                Some(at) if all[at].by.iter().any(|known| known == by) => continue,
+                Some(at) if count < REACTIONS_MAX => all[at].by.push(by.into()),
+                None if count < REACTIONS_MAX && all.len() < EMOJI_MAX => {
+                    all.push(Reaction { emoji: emoji.into(), by: vec![by.into()] });
+                }
+                _ => report.left_out.add("reactions above the limit of a message", &post.id),
+            }
+            count += 1;
+        }
+        all
+    }
+
+    /// Stores `attachment` as a file of the account `by`, and returns its number. `None` if it is left out, and in a dry run.
+    fn upload(&mut self, attachment: &Attachment, by: &Name) -> Result<Option<Index>, ImportError> {
+        let (report, name, size) = (&mut self.plan.report, name_of(attachment), attachment.size);
+        if self.file_bytes_max.is_none_or(|most| size > most) {
+            report.left_out.add("files above the servers' limit (--file-bytes-max)", &name);
+            return Ok(None);
+        }
+        // A copy, so that a damaged file is told from a failed server, and can be sent again.
+        let mut copy = tempfile::tempfile().map_err(spool_fault)?;
+        let copied =
+            self.export.open(attachment).map(|it| io::copy(&mut it.take(size + 1), &mut copy));
+        match copied {
+            Ok(Ok(length)) if length == size => report.added.files += 1,
+            Ok(Err(error)) if error.kind() == io::ErrorKind::StorageFull => {
+                return Err(spool_fault(error));
+            }
+            _ => {
+                report.left_out.add("files that are damaged in the export", &name);
+                return Ok(None);
+            }
+        }
+        let upload = Upload { name, size, ..Upload::default() };
+        self.link.as_mut().map(|link| link.upload(by, upload, &copy)).transpose()
+    }
+}
+
+/// The name of `attachment` within the limit. A long one keeps its end, which has its type.
+fn name_of(attachment: &Attachment) -> String {
+    let name: String = attachment.name.chars().filter(|c| !c.is_control()).collect();
+    let end = &name[name.ceil_char_boundary(name.len().saturating_sub(NAME_BYTES_MAX))..];
+    if end.trim().is_empty() { "file".into() } else { end.into() }
+}
+
+fn without_controls(text: &str) -> String {
+    text.replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), "")
+}
+
+/// `text` in parts of at most [`TEXT_BYTES_MAX`], which end after a line or else after a word. None if it is blank.
+fn parts_of(mut text: &str) -> Vec<&str> {
+    let mut parts = Vec::new();
+    while text.len() > TEXT_BYTES_MAX {
+        let most = &text[..text.floor_char_boundary(TEXT_BYTES_MAX)];
+        let after = |c| most.rfind(c).filter(|at| *at > TEXT_BYTES_MAX / 2).map(|at| at + 1);
+        let part;
+        (part, text) = text.split_at(after('\n').or_else(|| after(' ')).unwrap_or(most.len()));
+        parts.push(part);
+    }
+    parts.push(text);
+    parts.retain(|part| !part.trim().is_empty());
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_text_loses_nothing() {
+        for unit in ["a line\n", "word ", "語"] {
+            let text = unit.repeat(150_000 / unit.len());
+            let parts = parts_of(&text);
+            assert!(parts.len() == 3 && parts.concat() == text);
+            assert!(parts.iter().all(|it| it.len() <= TEXT_BYTES_MAX && it.ends_with(unit)));
+        }
+        assert_eq!(parts_of(" \n"), [""; 0]);
+    }
+}

@@ -1,0 +1,84 @@
+//! What an import has added, renamed and left out.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// How many examples of one kind are shown.
+const EXAMPLES_MAX: usize = 3;
+/// The most characters of an example.
+const EXAMPLE_CHARS_MAX: usize = 60;
+
+/// The result of an import. Its text is for the operator, and has words of the export.
+#[derive(Debug, Default)]
+pub(crate) struct Report {
+    pub(super) is_dry: bool,
+    pub(super) added: Counts,
+    /// What an earlier run has added.
+    pub(super) known: Counts,
+    /// Each name that belongs to somebody else or to another room, with the one in its place.
+    pub(super) taken: Vec<String>,
+    pub(super) changed: Remarks,
+    pub(super) left_out: Remarks,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Counts {
+    pub(super) people: u64,
+    pub(super) rooms: u64,
+    pub(super) conversations: u64,
+    pub(super) messages: u64,
+    pub(super) files: u64,
+}
+
+/// For each kind of thing: its number, and the first examples.
+#[derive(Debug, Default)]
+pub(super) struct Remarks(BTreeMap<&'static str, (u64, Vec<String>)>);
+
+impl Remarks {
+    /// Counts one of `what`. `example` may be empty.
+    pub(super) fn add(&mut self, what: &'static str, example: &str) {
+        let (count, examples) = self.0.entry(what).or_default();
+        *count += 1;
+        if examples.len() < EXAMPLES_MAX && !example.is_empty() {
+            let line = example.chars().map(|c| if c == '\n' { ' ' } else { c });
+            let example = line.take(EXAMPLE_CHARS_MAX).collect();
+            examples.extend(Some(example).filter(|it| !examples.contains(it)));
+        }
+    }
+
+    fn write(&self, f: &mut fmt::Formatter, title: &str) -> fmt::Result {
+        if !self.0.is_empty() {
+            writeln!(f, "\n{title}:")?;
+        }
+        self.0.iter().try_for_each(|(what, (count, examples))| match &examples[..] {
+            [] => writeln!(f, "{count:>8}  {what}"),
+            _ => writeln!(f, "{count:>8}  {what}, such as {}", examples.join(", ")),
+        })
+    }
+}
+
+impl fmt::Display for Counts {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        let Self { people, rooms, conversations, messages, files } = self;
+        write!(
+            f,
+            "people {people}, rooms {rooms}, conversations {conversations}, messages {messages}, files {files}"
+        )
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        let title = if self.is_dry { "Would import" } else { "Imported" };
+        writeln!(f, "{title}: {}", self.added)?;
+        if self.known != Counts::default() {
+            writeln!(f, "Imported before: {}", self.known)?;
+        }
+        if !self.taken.is_empty() {
+            writeln!(f, "\nNames that are taken:")?;
+            self.taken.iter().try_for_each(|line| writeln!(f, "  {line}"))?;
+        }
+        self.changed.write(f, "Changed")?;
+        self.left_out.write(f, "Left out")
+    }
+}

@@ -1,0 +1,243 @@
+//! Applies IMPORT, and remembers what was imported, so that nothing is added twice.
+//!
+//! ```text
+//!   source of a person ─▶ account, and the index at which that was made: a later owner of the name is somebody else
+//!   source of a room   ─▶ name, and the runs of posts that it has got
+//! ```
+//!
+//! An imported message has its original time, and its entry has the log time. `--retain` goes by the entry. So this is the only place where
+//! a higher index can have a much earlier time: see [`Imports::last_before`], and the floors of a [room](super::messages).
+//!
+//! An imported message reaches no inbox, and is never unread.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::details::Details;
+use super::rooms::Noted;
+use super::store::{MessageStore, Needs, Read};
+use super::{Access, Account, Applied, Refusal, ReplicatedStorage};
+use crate::domain::content::Topic;
+use crate::domain::content::import::{
+    Fact, Import, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, PostKey, Readers, Runs,
+};
+use crate::domain::ids::{Name, partners};
+use crate::domain::{ChatText, Content, Index, Message, MessageType, TeamType, TextKind};
+
+/// One of [`Imports::earliest`] covers this many indexes.
+const SPAN: Index = 4096;
+
+/// What was imported.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Imports {
+    /// By source: the name of the account, and its [`since`](Account::since).
+    people: BTreeMap<String, (String, Index)>,
+    /// By source.
+    rooms: BTreeMap<String, KnownRoom>,
+    /// For each [`SPAN`] with imported messages: the index of the last one, and the earliest time in milliseconds since 1970.
+    earliest: Vec<(Index, u64)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct KnownRoom {
+    name: String,
+    /// The index of the entry that has made it.
+    since: Index,
+    runs: Runs,
+}
+
+impl Imports {
+    pub(super) fn is_empty(&self) -> bool {
+        self.people.is_empty() && self.rooms.is_empty()
+    }
+
+    /// No imported message after this index has a time before `ms`.
+    fn last_before(&self, ms: u64) -> Index {
+        self.earliest.iter().rfind(|(_, earliest)| *earliest < ms).map_or(0, |(last, _)| *last)
+    }
+
+    fn note_time(&mut self, seq: Index, ms: u64) {
+        let same = self.earliest.pop_if(|(last, _)| *last / SPAN == seq / SPAN);
+        self.earliest.push((seq, same.map_or(ms, |(_, earliest)| earliest.min(ms))));
+    }
+}
+
+/// The item of `entry`, if that is an IMPORT.
+pub(crate) fn item_of(entry: &Message) -> Option<ImportItem> {
+    let content = (entry.team_type() == Some(TeamType::Import)).then_some(&entry.content)?;
+    content.parse::<Import>().ok()?.items.pop()
+}
+
+/// The id of the message with this `key` in the room `source`.
+fn id_of(source: &str, PostKey(ms, rank, part): PostKey) -> String {
+    format!("{source}-{ms}.{rank}.{part}")
+}
+
+impl ReplicatedStorage {
+    /// Makes sure that the root is in memory, if `entry` imports a reply.
+    pub(super) fn prepare_import(&self, entry: &Message) -> Read<()> {
+        let Some(ImportItem::Post(post)) = item_of(entry) else { return Ok(()) };
+        let Some((room_id, root)) = self.root_of(&post)? else { return Ok(()) };
+        self.messages.prepare(Some(room_id), Needs::Entry(root))
+    }
+
+    /// The room and the index of the message to which `post` replies.
+    fn root_of(&self, post: &ImportedPost) -> Read<Option<(&str, Index)>> {
+        let Some((key, room)) = post.root.zip(self.imports.rooms.get(&post.room)) else {
+            return Ok(None);
+        };
+        let found = self.messages.find_at_time(&room.name, key.0, &id_of(&post.room, key))?;
+        Ok(found.map(|index| (&*room.name, index)))
+    }
+
+    /// Applies an operator's IMPORT at `seq`.
+    pub(super) fn import(&mut self, entry: &Message, seq: Index) -> Applied {
+        let (noted, news) = match item_of(entry) {
+            None => return Applied::Nothing,
+            Some(ImportItem::Person(it)) => (self.import_person(it, seq), Applied::Managed),
+            Some(ImportItem::Room(it)) => (self.import_room(it, seq), Applied::Managed),
+            Some(ImportItem::File(user, upload)) => {
+                self.reserve_imported(entry, seq, (&user, upload));
+                return Applied::Noted;
+            }
+            Some(ImportItem::Post(it)) => (self.import_post(it, seq), Applied::Stored),
+        };
+        noted.map_or_else(
+            Applied::Refused,
+            |is_news| if is_news { news } else { Applied::Duplicate },
+        )
+    }
+
+    fn import_person(&mut self, person: ImportedPerson, seq: Index) -> Noted {
+        let ImportedPerson { source, name, exists, display_name, role, disabled } = person;
+        if let Some((known, _)) = self.imports.people.get(&source) {
+            return if **known == *name { Ok(false) } else { Err(Refusal::NameInUse) };
+        }
+        let since = match self.accounts.get(&*name) {
+            Some(account) if exists => account.since,
+            None if !exists && !self.is_erasing(&name) => {
+                let mut account = Account::new(seq, role);
+                (account.is_disabled, account.display_name) = (disabled, display_name);
+                self.add_account(&name, account);
+                seq
+            }
+            _ => return Err(Refusal::NameInUse),
+        };
+        self.imports.people.insert(source, (name.into(), since));
+        Ok(true)
+    }
+
+    /// The name of the account of the person `source`, unless that was removed.
+    fn imported_name(&self, source: &str) -> Option<&String> {
+        let (name, since) = self.imports.people.get(source)?;
+        self.accounts.get(name).filter(|account| account.since == *since).map(|_| name)
+    }
+
+    fn import_room(&mut self, room: ImportedRoom, seq: Index) -> Noted {
+        let ImportedRoom { source, name, readers, members, topic, archived } = room;
+        if let Some(known) = self.imports.rooms.get(&source) {
+            return if known.name == name { Ok(false) } else { Err(Refusal::NameInUse) };
+        }
+        let members: BTreeSet<String> =
+            members.iter().filter_map(|it| self.imported_name(it)).cloned().collect();
+        if readers == Readers::Partners {
+            let users = partners(&name).map(<[&str; 2]>::from).ok_or(Refusal::NotAllowed)?;
+            if !users.iter().all(|user| members.contains(*user)) {
+                return Err(Refusal::NoAccount);
+            }
+        } else {
+            if !Name::is_valid(&name) || !self.is_unused(&name) {
+                return Err(Refusal::NameInUse);
+            }
+            self.notes.rooms.remove(&name);
+            let access = Access::imported(readers, &members, archived);
+            self.access.extend(access.map(|access| (name.clone(), access)));
+            let topic = Topic { text: topic, by: "import".into(), at_ms: self.log_time_ms };
+            self.change_rules(&name, |rules| {
+                rules.topic = Some(topic).filter(|topic| !topic.text.is_empty());
+            });
+            members
+                .iter()
+                .filter(|_| !archived)
+                .for_each(|it| _ = self.add_to_list(it, &name, seq));
+        }
+        self.imports.rooms.insert(source, KnownRoom { name, since: seq, runs: Runs::default() });
+        Ok(true)
+    }
+
+    fn import_post(&mut self, post: ImportedPost, seq: Index) -> Noted {
+        let room = self.imports.rooms.get(&post.room).ok_or(Refusal::NotFound)?;
+        if room.runs.contain(post.key) {
+            return Ok(false);
+        }
+        let is_same = |user| self.is_still_owned(user, room.since);
+        if partners(&room.name).is_some_and(|(one, other)| !is_same(one) || !is_same(other))
+            || !self.accounts.contains_key(&post.by)
+        {
+            return Err(Refusal::NoAccount);
+        }
+        let (mut runs, ms) = (room.runs.clone(), post.key.0.min(self.log_time_ms));
+        if !runs.add(post.key, post.after) {
+            return Err(Refusal::NotFound);
+        }
+        // Only the block of the root is pinned.
+        let root = self.messages.cache().patiently(|| self.root_of(&post)).unwrap_or_default();
+        let said = Message {
+            content: Content::Text(content_of(&post, root.map(|(_, index)| index))),
+            session: Some(post.room.clone()),
+            seq: Some(seq),
+            ..Message::new(MessageType::Chat, &*post.by)
+        };
+        let said = said.with_id(id_of(&post.room, post.key)).in_room(&room.name);
+        let details = Details {
+            files: self.attach(&said, seq)?,
+            thread: self.join_thread(&said, seq, ms).map(|it| it.root),
+            edited_ms: Some(post.edited_ms).filter(|ms| *ms > 0),
+            reactions: post.reactions,
+            imported: true,
+            ..Details::default()
+        };
+        self.messages.store_imported(seq, &said, (ms, self.log_time_ms), &details);
+        if let Some(room) = self.imports.rooms.get_mut(&post.room) {
+            room.runs = runs;
+        }
+        self.imports.note_time(seq, ms);
+        Ok(true)
+    }
+
+    /// No imported message after this index has a time before `ms`, in milliseconds since 1970.
+    pub(crate) fn last_imported_before(&self, ms: u64) -> Index {
+        self.imports.last_before(ms)
+    }
+
+    /// The names that are taken, and what was imported.
+    pub(crate) fn import_facts(&self) -> impl Iterator<Item = Fact> {
+        let accounts = self.accounts.iter().map(|(name, account)| {
+            Fact::Account(name.clone(), !account.is_disabled && account.verifier.is_none())
+        });
+        let erased = self.erasures.iter().map(|it| Fact::Account(it.user.clone(), false));
+        let rooms = self.rooms().chain(self.access.keys()).filter(|it| partners(it).is_none());
+        let people = self.imports.people.keys();
+        let imported = self.imports.rooms.iter();
+        accounts
+            .chain(erased)
+            .chain(rooms.map(|name| Fact::Room(name.clone(), false)))
+            .chain(
+                people.map(|it| Fact::ImportedPerson(it.clone(), self.imported_name(it).cloned())),
+            )
+            .chain(imported.map(|(source, room)| {
+                Fact::ImportedRoom(source.clone(), room.name.clone(), room.runs.clone())
+            }))
+    }
+}
+
+/// The content of the CHAT that `post` becomes, with the tags that a client would have sent.
+fn content_of(post: &ImportedPost, root: Option<Index>) -> String {
+    let files = post.files.iter().map(Index::to_string).collect::<Vec<_>>().join(",");
+    let reply = root.map(|index| format!("+draft/reply={index}"));
+    let files = (!files.is_empty()).then(|| format!("+roundtable/files={files}"));
+    let tags = &reply.into_iter().chain(files).collect::<Vec<_>>().join(";");
+    let kind = if post.action { TextKind::Action } else { TextKind::Words };
+    ChatText { tags, kind, text: &post.text }.to_string()
+}

@@ -1,0 +1,172 @@
+//! IMPORT: an operator adds people, rooms and messages of another chat.
+//!
+//! ```text
+//!   importer ── IMPORT 7: 1,000 items ──▶ n2 ── entries 7.0, 7.1, … and last 7 ──▶ log
+//!            ◀─ ERROR 7 for each that is refused, then ACK 7 ─┘
+//! ```
+//!
+//! A message is named by the index of its entry, so each item is an entry. Any of them may be repeated at any server: the
+//! [state](crate::server::chat_state::imports) knows what it has. Clients that are connected are not sent the messages.
+
+use std::collections::BTreeSet;
+use std::ops::Bound::Unbounded;
+
+use super::upload::check_upload;
+use super::{Answer, Applied, Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, account};
+use crate::domain::content::Profile;
+use crate::domain::content::import::{Fact, Import, ImportItem, Readers, Survey};
+use crate::domain::ids::partners;
+use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::ticket::IMPORTER;
+use crate::domain::{Message, RequestError, TeamType};
+use crate::server::chat_state::Refusal;
+use crate::server::chat_state::imports::item_of;
+use crate::server::chat_state::store::{MessageStore, Rooms};
+use crate::server::core::{Request, not_ready};
+
+/// The most facts of a page.
+const PAGE_FACTS: usize = 2000;
+/// The longest source, in bytes.
+const SOURCE_BYTES_MAX: usize = 32;
+
+pub(super) const HANDLER: Handler = Handler { request, tell, answer, ..PLAIN };
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, msg, step, .. } = request;
+    check_id(msg)?;
+    if !request.session.is_empty() {
+        let reason = "only an operator imports, with roundtable import".into();
+        return Err(RequestError::NotAllowed { message_id: msg.message_id.clone(), reason }.into());
+    }
+    let session = &core.author_of(request)?;
+    core.keep_operator(conn, session, step);
+    let Import { items, survey, after } = parse(msg)?;
+    if survey {
+        engine.must_be_current(&conn.to_string(), msg)?;
+        request.reply(core, &engine.survey(core, after));
+        return Ok(());
+    }
+    let Some(last) = items.len().checked_sub(1) else {
+        request.send(&core.ack(msg));
+        return Ok(());
+    };
+    engine.may_forward(session, &msg.message_id)?;
+    engine.check_items(core, msg, &items)?;
+    for (at, item) in items.into_iter().enumerate() {
+        let id = &msg.message_id;
+        let id = if at == last { id.clone() } else { format!("{id}.{at}") };
+        let one = Import { items: vec![item], ..Import::default() };
+        let entry = Message::team(TeamType::Import, "").with_id(id).with_content(&one);
+        engine.forward(conn, session, entry, step);
+    }
+    Ok(())
+}
+
+fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    if done.applied == Applied::Stored {
+        let after = engine.storage.applied() - 1;
+        let rooms = engine.storage.history().rooms(Rooms::Changed { after });
+        rooms.filter(|it| partners(it).is_none()).for_each(|it| _ = core.create_room(it));
+    }
+    (account::HANDLER.tell)(engine, core, done);
+}
+
+fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
+    let Answer { conn, entry, applied } = answer;
+    let (id, is_last) =
+        entry.message_id.split_once('.').map_or((&*entry.message_id, true), |it| (it.0, false));
+    if let Some(refusal) = applied.refusal() {
+        let reason = match refusal {
+            Refusal::NameInUse => "a name was taken during the import",
+            Refusal::NoAccount => "an account was removed during the import",
+            _ => "a room, an earlier message or a file is missing",
+        };
+        let (message_id, reason) = (id.into(), reason.into());
+        core.refuse(*conn, &RequestError::ChangeRefused { message_id, reason, later: false }, step);
+    } else if is_last {
+        let reserved = matches!(item_of(entry), Some(ImportItem::File(..)))
+            .then(|| engine.storage.reserved_by(entry));
+        let path =
+            reserved.flatten().map(|it| engine.file_path(core, IMPORTER, it.shared.file, ""));
+        let ack = path.iter().fold(core.ack(entry), Message::with_content);
+        step.cm.send_to_conn(*conn, &ack.to_frame());
+    }
+}
+
+impl LogEngine {
+    /// The page of facts `after` another one.
+    fn survey(&self, core: &Core, after: Option<Fact>) -> Survey {
+        let entered = core.presence.rooms_in((Unbounded, Unbounded)).chain(&core.config.rooms);
+        let empty = entered.filter(|name| self.storage.is_unused(name));
+        let facts = self.storage.import_facts().chain(empty.map(|it| Fact::Room(it.clone(), true)));
+        let later: BTreeSet<Fact> = facts.filter(|fact| Some(fact) > after.as_ref()).collect();
+        let files = &core.limits.files;
+        Survey {
+            facts: later.into_iter().take(PAGE_FACTS).collect(),
+            file_bytes_max: files.free_bytes.map(|_| files.bytes_max),
+        }
+    }
+
+    /// Refuses `items` unless all are valid, and within the limits of this server.
+    fn check_items(&self, core: &Core, msg: &Message, items: &[ImportItem]) -> Handled {
+        if items.len() > Import::ITEMS_MAX
+            || msg.message_id.contains('.')
+            || !items.iter().all(is_valid)
+        {
+            return Err(invalid(msg, "there are too many items, or one of them is invalid").into());
+        }
+        // An entry that needs a lost block would stop all later ones.
+        if self.count_missing_blocks() > 0 {
+            return Err(not_ready(&msg.message_id, "this server lacks old messages"));
+        }
+        let (limits, mut accounts, mut lists) = (&core.config.limits, 0, 0);
+        for item in items {
+            match item {
+                ImportItem::Person(person) => {
+                    accounts += usize::from(self.storage.account(&person.name).is_none());
+                }
+                ImportItem::Room(room) => {
+                    let has_list =
+                        room.archived || matches!(room.readers, Readers::Private | Readers::Group);
+                    lists += usize::from(has_list && self.storage.is_unused(&room.name));
+                }
+                ImportItem::File(_, upload) => check_upload(core, msg, upload)?,
+                ImportItem::Post(_) => {}
+            }
+        }
+        let has_space = |most: usize| {
+            self.storage.has_space_for_access_list("", most.saturating_sub(lists - 1))
+        };
+        let reason = if accounts > 0
+            && self.storage.count_accounts() + accounts > limits.accounts_max
+        {
+            format!("there would be more than {} accounts (--accounts-max)", limits.accounts_max)
+        } else if lists > 0 && !has_space(limits.rooms_max) {
+            format!(
+                "there would be more than {} private rooms and groups (--rooms-max)",
+                limits.rooms_max
+            )
+        } else if self.storage.memory_bytes() >= limits.history_memory_max {
+            "the stored messages need all their memory (--history-memory-max)".into()
+        } else {
+            return Ok(());
+        };
+        Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason }.into())
+    }
+}
+
+fn is_valid(item: &ImportItem) -> bool {
+    let is_source = |text: &str| {
+        (1..=SOURCE_BYTES_MAX).contains(&text.len())
+            && text.bytes().all(|it| it.is_ascii_hexdigit())
+    };
+    match item {
+        ImportItem::Person(it) => {
+            is_source(&it.source) && it.display_name.len() <= Profile::TEXT_BYTES_MAX
+        }
+        ImportItem::Room(it) => is_source(&it.source),
+        ImportItem::File(..) => true,
+        // It would begin tags, or a topic.
+        ImportItem::Post(it) => !it.text.contains('\u{1}'),
+    }
+}

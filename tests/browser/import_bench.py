@@ -1,0 +1,117 @@
+#!/usr/bin/env python3
+"""Imports generated exports of Slack into three servers with TLS: a small one, one of ten times its size, and that again while the
+leader is killed. After each import, the count of each room at each server must be that of the export. Linux only.
+
+One message in five is a reply, one in ten has reactions, and one in ten mentions somebody.
+"""
+
+import argparse
+import contextlib
+import json
+import os
+import random
+import re
+import subprocess
+import sys
+import tempfile
+import time
+import zipfile
+from collections import Counter
+from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
+
+import servers
+
+PEOPLE, ROOMS, PER_DAY, FIRST_DAY = 200, 50, 1000, 17_000
+SECONDS_MAX, MIB_MAX, RATIO_MAX = 300, 200, 15
+
+
+def generate(path: Path, count: int) -> Counter[str]:
+    """Returns the number of messages of each room."""
+    rng, counts = random.Random(1), Counter[str]()
+    words = ["".join(rng.choices("etaoinshrdlucmfw", k=rng.randint(2, 9))) for _ in range(5000)]
+    people, rooms = [f"U{it:08}" for it in range(PEOPLE)], [f"room-{it}" for it in range(ROOMS)]
+    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as export:
+        export.writestr("users.json", json.dumps([{"id": it, "name": it.lower()} for it in people]))
+        export.writestr("channels.json", json.dumps([{"id": f"C{at}", "name": it, "members": people} for at, it in enumerate(rooms)]))
+        for day in range(FIRST_DAY, FIRST_DAY + count // PER_DAY):
+            of_day = Counter(rng.choices(rooms, [1 / rank for rank in range(1, ROOMS + 1)], k=PER_DAY))
+            counts += of_day
+            for room, number in of_day.items():
+                messages, roots = [], list[str]()
+                for second in sorted(rng.sample(range(86_400), number)):
+                    text = " ".join(rng.choices(words, k=rng.randint(3, 25))) + (f" <@{rng.choice(people)}>" if rng.random() < 0.1 else "")
+                    stamp = f"{day * 86_400 + second}.000100"
+                    message: dict[str, object] = {"type": "message", "ts": stamp, "user": rng.choice(people), "text": text}
+                    if roots and rng.random() < 0.2:
+                        message["thread_ts"] = rng.choice(roots[-5:])
+                    else:
+                        roots.append(stamp)
+                    if rng.random() < 0.1:
+                        message["reactions"] = [{"name": "tada", "users": rng.sample(people, 2), "count": 2}]
+                    messages.append(message)
+                export.writestr(f"{room}/{time.strftime('%Y-%m-%d', time.gmtime(day * 86_400))}.json", json.dumps(messages))
+    return counts
+
+
+def processor_seconds(server: servers.Server) -> float:
+    fields = Path(f"/proc/{server.process.pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def status_of(cluster: servers.Cluster, server: servers.Server) -> dict:
+    return json.loads(cluster.run("status", "--format", "json", "--connect", server.address, *cluster.key).stdout)
+
+
+def measure(export: Path, counts: Counter[str], kills: bool) -> tuple[float, float]:
+    """Returns the seconds, and the importer's peak memory in MiB."""
+    with tempfile.TemporaryDirectory() as folder, contextlib.closing(servers.Cluster(Path(folder), ["127.0.0.1"] * 3, has_key=True)) as cluster:
+        leader = cluster.named(status_of(cluster.wait(), cluster.servers[0])["leader"])
+        command = [servers.PROGRAM, "import", "slack", export, "--connect", leader.address, *cluster.key]
+        begin, used, told = time.monotonic(), 0.0, ""
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=servers.ENV) as importer:
+            for line in importer.stdout or ():
+                told += line
+                if kills and not used and (done := re.match(r"message .*: (\d+) %", line)) and int(done[1]) >= 40:
+                    used = processor_seconds(leader)
+                    leader.kill()
+            _, code, usage = os.wait4(importer.pid, 0)
+        seconds, mib = time.monotonic() - begin, usage.ru_maxrss / 1024
+        assert code == 0 and f"messages {counts.total()}," in told and kills == bool(used), told
+        used += sum(processor_seconds(it) for it in cluster.servers if it.process.poll() is None)
+        if kills:
+            leader.start()
+        for server in cluster.wait().servers:
+
+            def has_all(server: servers.Server = server) -> bool:
+                return {room["room_id"]: room["messages"] for room in status_of(cluster, server)["rooms"]} == counts
+
+            servers.until(f"each room of {server.name} has the count of the export", has_all)
+        print(
+            f"{counts.total():>9,} messages{', leader killed' if kills else ''}: {seconds:.1f} s; importer {mib:.0f} MiB; "
+            f"processor seconds: importer {usage.ru_utime + usage.ru_stime:.1f}, servers {used:.1f}; all counts are equal",
+            flush=True,
+        )
+        return seconds, mib
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program")
+    parser.add_argument("--messages", type=int, default=1_000_000, help="the size of the large export")
+    args = parser.parse_args()
+    servers.PROGRAM = args.program
+    with tempfile.TemporaryDirectory() as folder:
+        paths = [Path(folder) / "small.zip", Path(folder) / "large.zip"]
+        # In another process, because a child's peak memory begins at that of its parent.
+        with ProcessPoolExecutor(1) as pool:
+            small, large = zip(paths, pool.map(generate, paths, [args.messages // 10, args.messages]), strict=True)
+        results = [measure(*small, kills=False), measure(*large, kills=False), measure(*large, kills=True)]
+    ratio = results[1][0] / results[0][0]
+    print(f"ten times the messages take {ratio:.1f} times as long")
+    if ratio > RATIO_MAX or any(seconds >= SECONDS_MAX or mib >= MIB_MAX for seconds, mib in results):
+        sys.exit(f"wanted: less than {SECONDS_MAX} s and {MIB_MAX} MiB, and at most {RATIO_MAX} times as long")
+
+
+if __name__ == "__main__":
+    main()

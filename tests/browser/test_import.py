@@ -1,0 +1,132 @@
+"""`roundtable import` into real servers, and what the imported people then see."""
+
+import csv
+import json
+import tempfile
+import unittest
+import zipfile
+from pathlib import Path
+
+from browser import PASSWORD, Case
+from servers import Client, Cluster, until
+from sharing import Team
+
+# 13 September 2020, in seconds since 1970.
+THEN = 1_600_000_000
+
+
+def packed(path, entries):
+    with zipfile.ZipFile(path, "w") as archive:
+        for name, content in entries.items():
+            archive.writestr(name, content if isinstance(content, bytes | str) else json.dumps(content))
+    return path
+
+
+def slack(folder, more=()):
+    def said(second, user, text, **fields):
+        return {"type": "message", "ts": f"{THEN + second}.000100", "user": user, "text": text, **fields}
+
+    people = {"U1": "anna.berg", "U2": "bob", "U3": "cleo"}
+    general = [
+        said(0, "U2", "*Lunch* at noon, <@U1>?", reactions=[{"name": "tada", "users": ["U1"]}, {"name": "our-logo", "users": ["U3"]}]),
+        said(1, "U1", "yes", thread_ts=f"{THEN}.000100"),
+        said(2, "U3", "see you"),
+        *(said(100 + at, "U3", text) for at, text in enumerate(more)),
+    ]
+    entries = {
+        "users.json": [{"id": key, "name": name, "profile": {"email": f"{name}@example.org"}} for key, name in people.items()],
+        "channels.json": [{"id": "C1", "name": "general", "members": list(people), "topic": {"value": "all of us"}}],
+        "groups.json": [{"id": "G1", "name": "plans", "members": ["U1", "U2"]}],
+        "dms.json": [{"id": "D1", "members": ["U1", "U2"]}],
+        "mpims.json": [{"id": "G2", "name": "mpdm-all-1", "members": list(people)}],
+        "general/2020-09-13.json": general,
+        "plans/2020-09-13.json": [said(3, "U2", "the secret plan")],
+        "D1/2020-09-13.json": [said(4, "U2", "between us")],
+        "mpdm-all-1/2020-09-13.json": [said(5, "U3", "the three of us")],
+    }
+    return packed(folder / "slack.zip", entries)
+
+
+def history(client, room):
+    return client.ask("HISTORY", room_id=room, content={"since": 0})["content"]["messages"]
+
+
+class Command(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_a_namesake_gets_nothing_and_a_second_run_adds_only_what_is_new(self):
+        cluster = Cluster(self.folder, ["127.0.0.1"], "--registration", "open")
+        self.addCleanup(cluster.close)
+        [server] = cluster.wait().servers
+        cluster.add_user("bob", PASSWORD)
+        counts = "people 3, rooms 2, conversations 2, messages 6, files 0"
+        self.assertIn(f"Would import: {counts}", cluster.operate("import", "slack", slack(self.folder), "--dry-run").stdout)
+        report = cluster.operate("import", "slack", slack(self.folder)).stdout
+        for words in (f"Imported: {counts}", "bob is bob-2", "anna.berg is anna-berg", ":our-logo:", "wait for an invitation: 3"):
+            self.assertIn(words, report)
+
+        server.kill()
+        server.start()
+        long = "word " * 15_000
+        report = cluster.wait().operate("import", "slack", slack(self.folder, [long])).stdout
+        self.assertIn(f"Imported: people 0, rooms 0, conversations 0, messages 2, files 0\nImported before: {counts}", report)
+        bob = self.enterContext(Client(server, "bob", PASSWORD, rooms=["general"]))
+        first = history(bob, "general")[0]
+        self.assertEqual([first[it] for it in ("sender_id", "content", "timestamp")], ["bob-2", "**Lunch** at noon, @anna-berg?", THEN * 1000])
+        self.assertEqual(history(bob, "anna-berg+bob"), [])
+        self.assertRaisesRegex(AssertionError, "NOT_ALLOWED", bob.ask, "JOIN_ROOM", room_id="plans")
+
+        def found(query):
+            return bob.ask("HISTORY", content={"query": query})["content"].get("messages", [])
+
+        parts = until("the index has them", lambda: len(parts := found("word")) == 2 and found("lunch before:2020-09-14") and parts or None)
+        self.assertEqual("".join(it["content"] for it in reversed(parts)).strip(), long.strip())
+        self.assertEqual([found("lunch before:2020-09-13"), found("lunch after:2020-09-14"), found("secret")], [[], [], []])
+
+    def test_files_reach_a_cluster_that_lacks_a_server_but_only_with_the_key(self):
+        team = Team(self.folder, 3, "--file-bytes-max", "1KiB")
+        self.addCleanup(team.close)
+        team.wait().add_user("ann", PASSWORD)
+        files = [{"path": "notes.txt"}, {"path": "film.mp4"}]
+        post = {"team": "t", "channel": "lab", "user": "anna", "message": "", "create_at": THEN * 1000, "attachments": files}
+        lines = {
+            "version": 1,
+            "team": {"name": "t", "type": "O"},
+            "channel": {"team": "t", "name": "lab", "type": "P"},
+            "user": {"username": "anna", "teams": [{"name": "t", "channels": [{"name": "lab"}]}]},
+            "post": post,
+        }
+        text = "".join(json.dumps({"type": kind, kind: content}) + "\n" for kind, content in lines.items())
+        export = packed(self.folder / "export.zip", {"import.jsonl": text, "data/notes.txt": b"tea", "data/film.mp4": bytes(2000)})
+        command = ["import", "mattermost", export, "--same", "anna=ann", "--connect", ",".join(it.address for it in team.servers)]
+        self.assertIn("key", team.run(*command, check=False).stderr)
+        team.servers[0].kill()
+        self.assertIn("(--file-bytes-max), such as film.mp4", team.run(*command, *team.key).stdout)
+        self.assertIn("messages 0, files 0\n", team.run(*command, *team.key).stdout)
+        ann = self.enterContext(Client(team.servers[2], "ann", PASSWORD, rooms=["lab"]))
+        [message] = history(ann, "lab")
+        file = int(message["content"].split("=")[1].split("\x01")[0])
+        path = ann.ask("DOWNLOAD", content={"file": file})["content"]["path"]
+        self.assertEqual(team.http(team.servers[2], "GET", path).body, b"tea")
+
+
+class Page(Case):
+    def test_an_invited_person_finds_the_history_and_nothing_unread(self):
+        cluster, links = self.cluster(["127.0.0.1"]), self.folder() / "links.csv"
+        cluster.operate("import", "slack", slack(self.folder()), "--invitations", links)
+        anna = next(csv.DictReader(links.read_text().splitlines()))
+        self.assertEqual([anna["user"], anna["email"], links.stat().st_mode & 0o777], ["anna-berg", "anna.berg@example.org", 0o600])
+        page = self.browser(anna["link"])
+        page.type("#new-password", PASSWORD)
+        page.type("#new-again", PASSWORD)
+        page.click("#join")
+        for room, text in (("plans", "the secret plan"), ("general", "see you")):
+            self.assertNotIn("unread", page.until(f"{room} is listed", lambda room=room: page.label(room)))
+            page.click(f"#rooms a[href='#{room}']")
+            page.wait_for(".message .body", text)
+        self.assertEqual(page.messages(), ["Lunch at noon, @anna-berg?", "see you"])
+        for words in ("2020", "1 reply", "🎉"):
+            page.wait_for("#scroller", words)
+        self.assertEqual(page.js("return document.title"), "#general · Roundtable")
+        page.screenshot("import")
