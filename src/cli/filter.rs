@@ -17,7 +17,7 @@ use crossbeam_channel::{Receiver, Sender, at, bounded, never, select};
 
 use super::args::{ClientArgs, Format};
 use super::connect::join_restored_rooms;
-use super::lines::{Line, read_line};
+use super::lines::{Line, read_all, read_line};
 use super::output::json_line;
 use super::render::{counted, delivery_line, notice};
 use super::{Outcome, interrupted};
@@ -34,11 +34,27 @@ const JOIN_LIMIT: Duration = Duration::from_secs(30);
 
 /// Connects standard input and output to a room until the input ends or a signal arrives.
 pub fn run(client: Arc<ChatClient>, options: ClientArgs) -> Result<Outcome, StartError> {
+    run_with(client, options, Unit::Line)
+}
+
+/// How much of the input is one message.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Unit {
+    Line,
+    Whole,
+}
+
+/// [`run`], with a message for each `unit`.
+pub(crate) fn run_with(
+    client: Arc<ChatClient>,
+    options: ClientArgs,
+    unit: Unit,
+) -> Result<Outcome, StartError> {
     let threads = Threads::new("cli");
     let interrupted = interrupted()?;
     let input = BufReader::new(Utf8::new(io::stdin()));
     let output = BufWriter::new(io::stdout());
-    drive(client, options, input, output, io::stderr(), &threads, interrupted)
+    drive(client, options, (input, unit), output, io::stderr(), &threads, interrupted)
 }
 
 /// A report of the thread that reads the input.
@@ -54,7 +70,7 @@ enum Input {
 pub(crate) fn drive(
     client: Arc<ChatClient>,
     options: ClientArgs,
-    input: impl BufRead + Send + 'static,
+    (input, unit): (impl BufRead + Send + 'static, Unit),
     output: impl Write,
     notes: impl Write,
     threads: &Threads,
@@ -66,7 +82,7 @@ pub(crate) fn drive(
     let (report, inputs) = bounded(1);
     let (sender, room, bytes_max) =
         (Arc::clone(&client), options.room.clone(), options.frame_bytes_max);
-    let send = move || send_lines(&sender, &room, input, bytes_max, &report);
+    let send = move || send_input(&sender, &room, input, unit, bytes_max, &report);
     let failed = |error| StartError::Other(format!("cannot start a thread: {error}"));
     threads.spawn("sender", send).map_err(failed)?;
     let mut filter = Filter {
@@ -93,17 +109,22 @@ pub(crate) fn drive(
     }
 }
 
-/// Sends each line of `input` to `room`.
-fn send_lines(
+/// Sends each `unit` of `input` to `room`.
+fn send_input(
     client: &ChatClient,
     room: &str,
     mut input: impl BufRead,
+    unit: Unit,
     bytes_max: usize,
     report: &Sender<Input>,
 ) {
     let mut sent = 0;
     for number in 1_u64.. {
-        let line = read_line(&mut input, bytes_max);
+        let line = match unit {
+            Unit::Line => read_line(&mut input, bytes_max),
+            Unit::Whole if number == 1 => read_all(&mut input, bytes_max),
+            Unit::Whole => break,
+        };
         let skipped = match line {
             Ok(Line::Text(text)) => match client.send_message(&text, room) {
                 Ok(_) => {
@@ -122,7 +143,11 @@ fn send_lines(
                 break;
             }
         };
-        if report.send(Input::Skipped(format!("line {number} was not sent: {skipped}"))).is_err() {
+        let what = match unit {
+            Unit::Line => format!("line {number}"),
+            Unit::Whole => "the input".into(),
+        };
+        if report.send(Input::Skipped(format!("{what} was not sent: {skipped}"))).is_err() {
             return;
         }
     }

@@ -38,6 +38,21 @@ pub fn read_line(input: &mut impl BufRead, bytes_max: usize) -> io::Result<Line>
     Ok(text.map_or(Line::NotText, |text| Line::Text(text.trim_start_matches(BOM).into())))
 }
 
+/// Reads all lines as one text of at most `bytes_max` bytes, without the white space at its end. Blank input is no text.
+pub(crate) fn read_all(input: &mut impl BufRead, bytes_max: usize) -> io::Result<Line> {
+    let mut text = String::new();
+    loop {
+        match read_line(input, bytes_max)? {
+            Line::Text(line) if text.len() + line.len() > bytes_max => return Ok(Line::TooLong),
+            Line::Text(line) => text.extend([&line, "\n"]),
+            Line::End if !text.trim_end().is_empty() => {
+                return Ok(Line::Text(text.trim_end().into()));
+            }
+            other => return Ok(other),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

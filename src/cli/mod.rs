@@ -251,7 +251,9 @@ fn client(args: ClientArgs, more: &MoreClientArgs) -> Result<Outcome, StartError
     logging::init_quiet();
     let is_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
     let client = connect::client(&args, more, is_terminal)?;
-    if is_terminal {
+    if more.one_message {
+        filter::run_with(client.into(), args, filter::Unit::Whole)
+    } else if is_terminal {
         interactive::run(client.into(), &args)
     } else {
         filter::run(client.into(), args)

@@ -30,6 +30,7 @@ for acknowledgements.
 Examples:
   roundtable client --name alice --room lobby
   date | roundtable client --name clock --connect 127.0.0.1:7001,127.0.0.1:7002
+  df -h | roundtable client --name disks --one-message
   roundtable client --name log --format json --expect 100 --linger-ms 60000 </dev/null";
 
 pub(super) const STATUS_EXAMPLES: &str = "\

@@ -40,6 +40,9 @@ pub(crate) struct MoreClientArgs {
     /// Ask for your password and a new one, change it, and then chat. This ends your other logins
     #[arg(long, conflicts_with = "outbox")]
     pub(crate) change_password: bool,
+    /// Send all input as one message, when it ends
+    #[arg(long, help_heading = "With a pipe")]
+    pub(crate) one_message: bool,
     /// `--name` and `--room` with their capital letters, which a `Name` drops.
     #[arg(skip)]
     pub(crate) typed_name: String,

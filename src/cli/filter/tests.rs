@@ -28,13 +28,13 @@ fn client(server: &FakeServer) -> Arc<ChatClient> {
 /// Runs a filter. Returns its output, its notes, and the outcome.
 fn filter(server: &FakeServer, options: ClientArgs, input: &str) -> (String, String, Outcome) {
     let input = Cursor::new(input.as_bytes().to_vec());
-    filter_of(server, options, input)
+    filter_of(server, options, (input, Unit::Line))
 }
 
 fn filter_of(
     server: &FakeServer,
     options: ClientArgs,
-    input: impl BufRead + Send + 'static,
+    input: (impl BufRead + Send + 'static, Unit),
 ) -> (String, String, Outcome) {
     let (mut output, mut notes) = (Vec::new(), Vec::new());
     let threads = Threads::new("test");
@@ -66,6 +66,25 @@ fn each_line_is_a_message_and_each_delivery_a_line() {
     assert_eq!(outcome, Outcome::Done);
     assert_eq!(cluster.texts("lobby"), ["one", "/quit", "", "last"]);
     assert!(notes.contains("* you joined lobby"), "{notes}");
+}
+
+#[test]
+fn all_input_can_be_one_message() {
+    let cluster = FakeCluster::new();
+    let server = FakeServer::start(&cluster);
+    let send =
+        |input: &[u8]| filter_of(&server, options(), (Cursor::new(input.to_vec()), Unit::Whole));
+    assert_eq!(send("\u{feff}  one\r\n\r\ntwo\r\n".as_bytes()).2, Outcome::Done);
+    assert_eq!(send(b"\n").2, Outcome::Done);
+    let long = "a line\n".repeat(1000);
+    for (input, reason) in
+        [(long.as_bytes(), "it has more than 4096"), (b"a\n\xff", "it is not UTF-8")]
+    {
+        let (_, notes, outcome) = send(input);
+        assert!(notes.contains(&format!("the input was not sent: {reason}")), "{notes}");
+        assert_eq!(outcome, Outcome::Failed);
+    }
+    assert_eq!(cluster.texts("lobby"), ["  one\n\ntwo"]);
 }
 
 #[test]
@@ -137,7 +156,7 @@ fn lines_that_cannot_be_sent_are_named_and_the_others_go_on() {
     // A short line that is too long on the wire: each byte takes six.
     input.extend([1; 1000]);
     input.extend(b"\nlast\n");
-    let (output, notes, outcome) = filter_of(&server, options(), Cursor::new(input));
+    let (output, notes, outcome) = filter_of(&server, options(), (Cursor::new(input), Unit::Line));
     assert_eq!(output, "[lobby] alice: first\n[lobby] alice: last\n");
     assert_eq!(outcome, Outcome::Failed);
     assert!(notes.contains("line 2 was not sent: it has more than 4096 bytes"), "{notes}");
@@ -190,7 +209,7 @@ fn a_session_that_ends_ends_the_filter_although_the_input_goes_on() {
     cluster.refuse_once(MessageType::JoinRoom, "SESSION_MOVED", false);
     let (_keep, silence) = bounded(0);
     let input = BufReader::new(Silence(silence));
-    let (_, notes, outcome) = filter_of(&server, options(), input);
+    let (_, notes, outcome) = filter_of(&server, options(), (input, Unit::Line));
     assert_eq!(outcome, Outcome::Failed);
     assert!(notes.contains("SESSION_MOVED for a test"), "{notes}");
 }
@@ -209,8 +228,16 @@ fn a_closed_standard_output_ends_it_quietly() {
     let server = FakeServer::start(&FakeCluster::new());
     let (threads, input) = (Threads::new("test"), Cursor::new(b"one\n".to_vec()));
     let mut notes = Vec::new();
-    let outcome =
-        drive(client(&server), options(), input, Closed, &mut notes, &threads, never()).unwrap();
+    let outcome = drive(
+        client(&server),
+        options(),
+        (input, Unit::Line),
+        Closed,
+        &mut notes,
+        &threads,
+        never(),
+    )
+    .unwrap();
     assert_eq!(outcome, Outcome::Done);
     assert!(!String::from_utf8(notes).unwrap().contains("roundtable:"));
 }
@@ -234,8 +261,16 @@ fn a_signal_ends_it_and_names_what_is_outstanding() {
     let input = BufReader::new(Cursor::new(b"lost\n".to_vec()).chain(Silence(silence)));
     let mut notes = Vec::new();
     let client = client(&server);
-    let outcome =
-        drive(client, options(), input, io::sink(), &mut notes, &threads, interrupted).unwrap();
+    let outcome = drive(
+        client,
+        options(),
+        (input, Unit::Line),
+        io::sink(),
+        &mut notes,
+        &threads,
+        interrupted,
+    )
+    .unwrap();
     assert_eq!(outcome, Outcome::Failed);
     assert!(String::from_utf8(notes).unwrap().contains("\"lost\""));
 }
