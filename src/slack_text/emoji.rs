@@ -77,7 +77,6 @@ pub(crate) fn emoji_at(text: &str) -> Option<(&'static str, usize)> {
     {
         end += "::skin-tone-2".len();
     }
-    let after = text[end..].strip_prefix(':')?;
-    let is_apart = end > 1 && !after.starts_with(|c: char| c.is_ascii_alphanumeric());
-    Some((emoji(is_apart.then(|| &text[1..end])?)?, end + 1))
+    let is_closed = end > 1 && text[end..].starts_with(':');
+    Some((emoji(is_closed.then(|| &text[1..end])?)?, end + 1))
 }

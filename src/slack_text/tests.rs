@@ -28,7 +28,7 @@ fn markup_becomes_markdown() {
         ("<#C1> <#C2|dev> <#C1|>", "#ops #dev #ops"),
         ("<!here|@here> <!everyone> <!subteam^S1|@db>", "@here @channel @db"),
         ("<!date^1700000000^{date} at {time}|14 Nov>", "14 Nov"),
-        (":tada::+1::skin-tone-4: :ours: 10:100:20", "🎉👍🏽 :ours: 10:100:20"),
+        (":tada::+1::skin-tone-4: :ours: :x:4 10:100:20", "🎉👍🏽 :ours: ❌4 10:100:20"),
         ("`*a* &lt; :tada:` `<http://a.example|a.example>`", "`*a* < :tada:` `a.example`"),
         ("```make\n*all* &amp;&amp; <@U1>```", "```\nmake\n*all* && @anna\n```"),
         ("&gt;one\r\n&gt; *two*\nthree", "> one\n> **two**\nthree"),
