@@ -163,6 +163,10 @@ browser-test: build ## the chat page with Firefox, with certificates from pebble
 team-test: build ## a working day of three people in browsers, and the dialogs for accounts and admins, for some two minutes
 	LONG=1 $(BROWSER_TEST) -k WorkingDay -k Dialogs
 
+.PHONY: webhook-test
+webhook-test: build ## tools for Slack post to a webhook (Debian's prometheus-alertmanager, and pip install slack_sdk)
+	PYTHONPATH=tests/browser:$$PYTHONPATH python3 -B -m unittest discover --start-directory tests/webhooks --verbose
+
 .PHONY: push-test
 push-test: build ## Web Push to a mock service on loopback, also while the leader is killed (pip install http-ece)
 	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/push --verbose

@@ -64,7 +64,11 @@ pub mod open_files;
 #[cfg(feature = "replicated-log")]
 mod search;
 pub mod server;
-#[cfg(feature = "import")]
+#[cfg(any(feature = "import", feature = "web"))]
+#[cfg_attr(
+    not(feature = "import"),
+    allow(dead_code, unused_imports, reason = "what only the import uses")
+)]
 mod slack_text;
 pub mod storage;
 pub mod system_limits;

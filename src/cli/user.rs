@@ -4,6 +4,7 @@
 //! created in the chat, or with `--invite`, has an invitation instead of a password: a token that works once.
 
 pub(super) mod naming;
+mod webhook;
 
 use std::path::Path;
 
@@ -14,14 +15,15 @@ use super::connect::{Servers, failure, operator};
 use super::output::{json_line, note, show};
 use super::render::{columns, local};
 use super::{Outcome, page_link, text_of, warn};
-use crate::client::status_query::set_display_name;
-use crate::client::{AskError, ChatClient, ask_accounts, query_status};
+use crate::client::status_query::{list_accounts, set_display_name};
+use crate::client::{AskError, ChatClient, query_status};
 use crate::config::is_loopback;
 use crate::domain::Token;
 use crate::domain::content::{
     AccountContent, AccountStatus, Naming, NewLogin, NewToken, TokenStatus,
 };
 use crate::domain::ids::Name;
+use crate::domain::webhook::Listed;
 use crate::error::StartError;
 use crate::input::name::new_user;
 use crate::visible::{visible, visible_lines};
@@ -81,12 +83,14 @@ pub fn run(args: &UserArgs) -> Result<Outcome, StartError> {
 /// [`run`], with the further options.
 pub(super) fn run_with(args: &UserArgs, more: MoreUserArgs) -> Result<Outcome, StartError> {
     let (servers, mut what) = (Servers::find(&args.connect)?, args.what.clone());
-    let is_bot = more.add.bot;
+    let (is_bot, room) = (more.add.bot, more.add.webhook.clone());
     let naming = match &mut what {
         UserCommand::List => {
-            let accounts = accounts(&servers)?;
+            let Listed { accounts, webhooks, .. } = accounts(&servers)?;
             match args.format {
-                Format::Text => show!("{}", visible_lines(&table(&accounts))),
+                Format::Text => {
+                    show!("{}", visible_lines(&(table(&accounts) + &webhook::table(&webhooks))));
+                }
                 Format::Json => show!("{}", json_line(&accounts)),
             }
             return Ok(Outcome::Done);
@@ -94,6 +98,11 @@ pub(super) fn run_with(args: &UserArgs, more: MoreUserArgs) -> Result<Outcome, S
         UserCommand::Add { name, .. } => choose_names(name, more.add, &servers)?,
         _ => None,
     };
+    if let (UserCommand::Add { name, .. }, Some(room)) = (&what, room) {
+        webhook::add(name, room, &servers, operator(&args.connect), more.page_url)?;
+        name_account(naming, &servers);
+        return Ok(Outcome::Done);
+    }
     let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
     let mut asked = String::new();
     let mut execute = |what| {
@@ -111,11 +120,7 @@ pub(super) fn run_with(args: &UserArgs, more: MoreUserArgs) -> Result<Outcome, S
         what = UserCommand::Token { name, lasts_ms: None };
     }
     let Order { request, token } = execute(what)?;
-    if let Some(naming) = naming
-        && let Err(error) = servers.ask(|address, tls| set_display_name(address, &naming, tls))
-    {
-        warn(&format!("the account exists, but has no display name: {error}"));
-    }
+    name_account(naming, &servers);
     if let Some((token, about)) = &token {
         let page = || more.page_url.unwrap_or_else(|| page_at(&asked, &servers));
         if let Some(link) = link_of(&request, token, page).filter(|_| cfg!(feature = "web")) {
@@ -146,18 +151,26 @@ pub(super) fn invite(
     Ok(token.and_then(|(code, _)| link_of(&request, &code, || page)).unwrap_or_default())
 }
 
-/// All accounts.
-fn accounts(servers: &Servers) -> Result<Vec<AccountStatus>, AskError> {
-    let (mut all, mut after) = (Vec::new(), None);
+/// Gives a new account its display name, if it gets one.
+fn name_account(naming: Option<Naming>, servers: &Servers) {
+    if let Some(naming) = naming
+        && let Err(error) = servers.ask(|address, tls| set_display_name(address, &naming, tls))
+    {
+        warn(&format!("the account exists, but has no display name: {error}"));
+    }
+}
+
+/// All accounts and webhooks.
+fn accounts(servers: &Servers) -> Result<Listed, AskError> {
+    let mut all = Listed::default();
     loop {
-        let request = AccountContent::List { after };
-        let answer = servers.ask(|address, tls| ask_accounts(address, &request, tls))?;
-        let AccountContent::Listed { accounts, next } = answer else { return Ok(all) };
-        all.extend(accounts);
-        if next.is_none() {
+        let page = servers.ask(|address, tls| list_accounts(address, all.next.clone(), tls))?;
+        all.accounts.extend(page.accounts);
+        all.webhooks.extend(page.webhooks);
+        all.next = page.next;
+        if all.next.is_none() {
             return Ok(all);
         }
-        after = next;
     }
 }
 
@@ -173,7 +186,7 @@ fn choose_names(
         *name = chosen;
     }
     if is_full_name || is_chosen {
-        let accounts = accounts(servers)?;
+        let accounts = accounts(servers)?.accounts;
         let is_taken = |name: &str| accounts.iter().any(|account| account.name == name);
         if is_taken(name) {
             let other = naming::another(name, is_taken);

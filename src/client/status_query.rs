@@ -10,6 +10,8 @@ use crate::domain::content::{
     AccountContent, ErrorContent, MemberContent, MemberList, Naming, OUTDATED, Position, Status,
     StatusRequest, UNANSWERED,
 };
+use crate::domain::ids::Name;
+use crate::domain::webhook::{Listed, NewWebhook};
 use crate::domain::{ClusterName, Message, MessageType, TeamType};
 use crate::error::StartError;
 use crate::network::tcp_connection::ReceiveError;
@@ -72,6 +74,16 @@ pub fn ask_accounts(
     tls: Option<&ClientTls>,
 ) -> Result<AccountContent, AskError> {
     Operator::default().ask_accounts(address, request, tls)
+}
+
+/// Asks the server at `address` for the accounts `after` a name, with their webhooks.
+pub(crate) fn list_accounts(
+    address: &str,
+    after: Option<Name>,
+    tls: Option<&ClientTls>,
+) -> Result<Listed, AskError> {
+    let question = Message::new(MessageType::Account, "").with_id("account");
+    ask(address, &question.with_content(&AccountContent::List { after }), tls)
 }
 
 /// Asks the server at `address` to set the display name of an account, as an operator. Doing so twice does no harm.
@@ -141,6 +153,17 @@ impl Operator {
             AccountContent::List { .. } => ask(address, &question, tls),
             _ => self.change(address, question, tls),
         }
+    }
+
+    /// [`ask_accounts`](Self::ask_accounts) for a new webhook.
+    pub(crate) fn add_webhook(
+        &mut self,
+        address: &str,
+        webhook: &NewWebhook,
+        tls: Option<&ClientTls>,
+    ) -> Result<AccountContent, AskError> {
+        let question = Message::new(MessageType::Account, "").with_id("account");
+        self.change(address, question.with_content(webhook), tls)
     }
 
     /// [`ask`] for a change. It is tried again while other changes come first.

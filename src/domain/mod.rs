@@ -13,6 +13,7 @@ pub mod ids;
 pub mod key;
 pub mod sealed;
 pub mod vector_clock;
+pub(crate) mod webhook;
 
 pub mod chat;
 mod chat_text;

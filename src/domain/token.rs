@@ -41,6 +41,11 @@ impl Token {
         format!("{PREFIX}{}", hex::encode(self.0))
     }
 
+    /// The token of a [webhook](super::webhook) that has this secret and `salt`.
+    pub(crate) fn salted(&self, salt: &[u8; 16]) -> Self {
+        Self(digest("webhook", &[self.0, *salt].concat()))
+    }
+
     /// Its public id.
     pub fn id(&self) -> TokenId {
         TokenId(digest("token", &self.0))

@@ -29,7 +29,8 @@ use super::web::request::{Head, Method};
 use super::web::response::Response;
 use super::web::transfer::{self, Download, Files};
 use super::web::{Access, REQUEST_TIMEOUT};
-use crate::domain::TokenId;
+use crate::domain::ids::Name;
+use crate::domain::{Token, TokenId, webhook};
 use crate::network::{Batch, TCPConnection};
 
 mod bot;
@@ -37,6 +38,7 @@ mod call;
 mod error;
 mod events;
 mod files;
+mod hooks;
 mod inbox;
 mod messages;
 mod reading;
@@ -57,6 +59,9 @@ pub(crate) trait Server {
 
     /// The account that has `token`, as far as this server has applied the log.
     fn owner_of(&self, token: TokenId) -> Option<String>;
+
+    /// The token and the room of the webhook of the account `name` that has `secret`, as far as this server has applied the log.
+    fn webhook(&self, name: &str, secret: &Token) -> Option<(Token, Name)>;
 
     /// Prepares the server for a CLIENT_JOIN from this connection.
     fn open(&self);
@@ -104,7 +109,7 @@ fn json(status: u16, value: &impl Serialize) -> Response {
 
 /// Whether `path` is one of the API.
 pub(super) fn has(path: &str) -> bool {
-    path.starts_with("/api/")
+    path.starts_with("/api/") || path.starts_with(webhook::PREFIX)
 }
 
 /// Answers `head`. There is no `client` if the design has no accounts. Returns whether another request may follow.
@@ -141,6 +146,9 @@ pub(super) fn serve(
 #[expect(clippy::match_same_arms, reason = "the arms are grouped by path")]
 fn route(call: &mut Call) -> Result<Answer, ApiError> {
     let head = call.head;
+    if head.request.path.starts_with(webhook::PREFIX) {
+        return Ok(hooks::serve(call));
+    }
     let path = head.request.path.strip_prefix("/api/v1/").unwrap_or_default();
     let parts = path.strip_suffix('/').unwrap_or(path).split('/');
     let parts: Vec<String> = parts.map(decoded).collect::<Result<_, _>>()?;
@@ -195,6 +203,7 @@ pub(crate) fn play(data: &[u8]) {
         assert!(taken <= data.len());
     }
     let _ = (call::form_value(&text, "q"), call::room_of(&text, "bot"));
+    let _ = hooks::text_of(data);
     let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
     if let Ok(positions) = events::Positions::parse(&text) {
         assert_eq!(events::Positions::parse(&positions.to_string()).ok(), Some(positions));

@@ -53,7 +53,7 @@ pub(crate) struct MoreClientArgs {
 #[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = None::<&str>)]
 pub(crate) struct MoreUserArgs {
-    /// Address of the chat page in invitations, such as that of a proxy [default: the server's]
+    /// Address of the chat page in invitations and webhooks, such as that of a proxy [default: the server's]
     #[arg(long, value_name = "URL", value_parser = crate::cli::page_link::page_url, global = true)]
     pub(crate) page_url: Option<String>,
     #[arg(skip)]
@@ -71,6 +71,10 @@ pub(crate) struct MoreAddArgs {
     /// Print a token for a program, instead of asking for a password
     #[arg(long, conflicts_with = "invite")]
     pub(crate) bot: bool,
+    /// Print the address of an incoming webhook that posts into ROOM as NAME, in Slack's format. NAME may have others already
+    #[arg(long, value_name = "ROOM", value_parser = crate::input::name::room)]
+    #[arg(conflicts_with_all = ["invite", "bot", "role"])]
+    pub(crate) webhook: Option<Name>,
     /// NAME as it was typed.
     #[arg(skip)]
     pub(crate) typed: String,

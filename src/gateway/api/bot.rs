@@ -72,21 +72,24 @@ impl<'a> Client<'a> {
     pub(super) fn bot(&mut self, token: Token) -> Result<Bot<'a, '_>, ApiError> {
         self.conn.translate_into_lines(Arc::clone(&self.inbox) as _);
         let known = self.owner.take().filter(|(id, _)| *id == token.id()).map(|(_, name)| name);
-        let name = match known.or_else(|| self.server.owner_of(token.id())) {
-            Some(name) => name,
-            None => self.new_owner_of(&token)?,
+        let name = if let Some(name) = known.or_else(|| self.server.owner_of(token.id())) {
+            name
+        } else {
+            self.await_accounts(&token)?;
+            self.server.owner_of(token.id()).ok_or_else(ApiError::invalid_token)?
         };
         self.owner = Some((token.id(), name.clone()));
         Ok(Bot { client: self, token, name, is_seated: false, details: Details::new() })
     }
 
-    /// The account of a token that this server may not have applied yet. It refuses a login only after it has caught up.
-    fn new_owner_of(&mut self, token: &Token) -> Result<String, ApiError> {
+    /// Waits until this server knows all tokens, for one that it does not know. It refuses a login only after it has caught up.
+    pub(super) fn await_accounts(&mut self, token: &Token) -> Result<(), ApiError> {
+        self.conn.translate_into_lines(Arc::clone(&self.inbox) as _);
         let outcome = self.log_in(NOBODY, &json!({ "password": token.reveal() }));
         self.log_out();
         match outcome {
             Err(error) if error.code() != "INVALID_TOKEN" => Err(error),
-            _ => self.server.owner_of(token.id()).ok_or_else(ApiError::invalid_token),
+            _ => Ok(()),
         }
     }
 

@@ -39,6 +39,14 @@ impl ApiError {
         &self.0.code
     }
 
+    pub(super) fn reason(&self) -> &str {
+        &self.0.reason
+    }
+
+    pub(super) fn status(&self) -> u16 {
+        self.meaning().0
+    }
+
     /// The status and the remedy.
     fn meaning(&self) -> (u16, &'static str) {
         match self.code() {

@@ -82,6 +82,7 @@ const FILES: &[File] = &[
     file!("/chat/admin.js"),
     file!("/chat/admin_people.js"),
     file!("/chat/admin_rooms.js"),
+    file!("/chat/admin_webhooks.js"),
     file!("/chat/device.js"),
     file!("/chat/dialog.js"),
     file!("/chat/emoji.js"),

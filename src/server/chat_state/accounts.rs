@@ -24,7 +24,10 @@ use crate::domain::content::{
     AccessChange, AccountContent, AccountStatus, Device, NewLogin, NewToken, Registration, Role,
     TokenStatus,
 };
+use crate::domain::webhook::Webhook;
 use crate::domain::{Index, Message, TokenId};
+
+mod webhooks;
 
 /// The most tokens of an account. Those that have expired do not count.
 const TOKENS_MAX: usize = 100;
@@ -66,21 +69,25 @@ struct KnownToken {
     /// For a lasting login: what its client has called it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     device: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    webhook: Option<Webhook>,
 }
 
-/// An ACCOUNT entry. That of a lasting login names its device.
+/// An ACCOUNT entry. That of a lasting login names its device, and that of a webhook its room.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct AccountEntry {
     #[serde(flatten)]
     pub(crate) change: AccountContent,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) device: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) webhook: Option<Webhook>,
 }
 
 impl KnownToken {
     fn new(token: NewToken, invites: bool, now_ms: u64) -> Self {
         let end = |lasts_ms| now_ms.saturating_add(lasts_ms).min(NUMBER_MAX);
-        Self { expires_ms: token.lasts_ms.map(end), invites, device: String::new() }
+        Self { expires_ms: token.lasts_ms.map(end), invites, device: String::new(), webhook: None }
     }
 
     fn is_over(&self, now_ms: u64) -> bool {
@@ -291,7 +298,8 @@ impl ReplicatedStorage {
 
     /// Applies an ACCOUNT entry. One without a sender is an operator's.
     pub(super) fn manage(&mut self, entry: &Message) -> Applied {
-        let (Some(seq), Ok(AccountEntry { change, device })) = (entry.seq, entry.content.parse())
+        let (Some(seq), Ok(AccountEntry { change, device, webhook })) =
+            (entry.seq, entry.content.parse())
         else {
             return Applied::Nothing;
         };
@@ -307,7 +315,10 @@ impl ReplicatedStorage {
                     _ => self.note_access_changed(&room),
                 })
             }
-            change => self.change_account(change, device, seq),
+            change => match webhook {
+                Some(webhook) => self.add_webhook(change, webhook, seq),
+                None => self.change_account(change, device, seq),
+            },
         };
         changed.map_or_else(Applied::Refused, |()| Applied::Managed)
     }
@@ -361,11 +372,14 @@ impl ReplicatedStorage {
                 Ok(())
             }
             AccountContent::Revoke { name, token } => {
+                let rooms = self.rooms_of_webhooks(&name);
                 let tokens = &mut self.account_mut(&name)?.tokens;
                 let before = tokens.len();
                 let digits = token.unwrap_or_default();
                 tokens.retain(|id, _| !id.to_string().starts_with(&digits));
-                if tokens.len() < before { Ok(()) } else { Err(Refusal::NoToken) }
+                let is_revoked = tokens.len() < before;
+                self.leave_rooms_of_webhooks(&name, &rooms);
+                if is_revoked { Ok(()) } else { Err(Refusal::NoToken) }
             }
             AccountContent::Access { .. }
             | AccountContent::List { .. }

@@ -22,6 +22,7 @@ use std::time::{Duration, Instant};
 use super::LogEngine;
 use crate::domain::content::Release;
 use crate::domain::keyed_id::KeyedId;
+use crate::domain::webhook::OfWebhook;
 use crate::domain::{Index, Message, MessageType, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
@@ -284,7 +285,13 @@ impl LogEngine {
             (target_of(entry).is_some() || KeyedId::parse(&entry.message_id).is_some())
                 && self.must_have_teams(entry).is_ok()
         };
-        if !self.storage.has_teams() && (entry.team_type().is_some() || is_new_chat()) {
+        let is_webhook = || {
+            entry.message_type == MessageType::Account
+                && matches!(entry.content.parse(), Ok(OfWebhook { webhook: Some(_) }))
+        };
+        if !self.storage.has_teams()
+            && (entry.team_type().is_some() || is_new_chat() || is_webhook())
+        {
             self.convert(step);
         }
     }

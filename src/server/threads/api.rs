@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use super::Shell;
 use super::files::FileService;
-use crate::domain::TokenId;
+use crate::domain::ids::Name;
+use crate::domain::{Token, TokenId};
 use crate::gateway::api::{Facts, Server};
 use crate::gateway::web::transfer::Files;
 use crate::network::{Batch, TCPConnection};
@@ -58,6 +59,17 @@ impl Server for ApiLink<'_> {
             }
             after = name;
         }
+    }
+
+    fn webhook(&self, name: &str, secret: &Token) -> Option<(Token, Name)> {
+        let webhooks: Vec<_> = self.shell.step_in_turn(self.conn, |node, _| {
+            let account = node.log_engine()?.storage.account(name)?;
+            Some(account.webhooks().map(|(id, webhook)| (id, webhook.clone())).collect())
+        })?;
+        webhooks.into_iter().find_map(|(id, webhook)| {
+            let token = secret.salted(&webhook.salt);
+            (token.id() == id).then_some((token, webhook.room))
+        })
     }
 
     fn open(&self) {

@@ -1,7 +1,8 @@
-// The dialog for admins and moderators: the lists of people and rooms. The servers check each request.
+// The dialog for admins and moderators: the lists of people, rooms and webhooks. The servers check each request.
 
 import { invitationView, personView } from "./admin_people.js";
 import { roomView } from "./admin_rooms.js";
+import { webhooksView } from "./admin_webhooks.js";
 import { Sheet, button, hint } from "./dialog.js";
 import { element } from "./dom.js";
 import { isName } from "./text.js";
@@ -54,6 +55,12 @@ export class Administration {
     return accounts.map((account) => ({ ...account, display_name: names.get(account.name) }));
   }
 
+  /** @returns {Promise<string[]>} */
+  async roomNames() {
+    const lists = await Promise.all([this.all("rooms", "STATUS"), this.all("rooms", "ROOMS").catch(() => [])]);
+    return [...new Set(lists.flat().filter((room) => !room.group).map((room) => room.room_id))].filter(isName).sort();
+  }
+
   showPeople() {
     this.sheet.show("Administration", async () => {
       const people = await this.accounts();
@@ -70,8 +77,7 @@ export class Administration {
 
   showRooms() {
     this.sheet.show("Administration", async () => {
-      const lists = await Promise.all([this.all("rooms", "STATUS"), this.all("rooms", "ROOMS").catch(() => [])]);
-      const names = [...new Set(lists.flat().filter((room) => !room.group).map((room) => room.room_id))].filter(isName).sort();
+      const names = await this.roomNames();
       const row = (name, note = "") => ({ title: `#${name}`, note, open: () => this.showRoom(name) });
       // A room can get its settings before anybody enters it.
       const rows = (typed) => [...names.map((name) => row(name)), ...(isName(typed) && !names.includes(typed) ? [row(typed, "Not in this list")] : [])];
@@ -84,9 +90,14 @@ export class Administration {
     this.sheet.show(`#${name}`, () => roomView(this, name), () => this.showRooms());
   }
 
+  showWebhooks() {
+    this.sheet.show("Administration", async () => [this.#tabs("Webhooks"), ...(await webhooksView(this))]);
+  }
+
   #tabs(current) {
     const tab = (name, show) => Object.assign(button(name, show, ""), { name: name.toLowerCase(), ariaCurrent: name === current ? "page" : null });
-    return element("nav", { hidden: !this.isAdmin }, tab("People", () => this.showPeople()), tab("Rooms", () => this.showRooms()));
+    const tabs = [tab("People", () => this.showPeople()), tab("Rooms", () => this.showRooms()), tab("Webhooks", () => this.showWebhooks())];
+    return element("nav", { hidden: !this.isAdmin }, ...tabs);
   }
 }
 

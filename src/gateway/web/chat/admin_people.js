@@ -1,7 +1,7 @@
 // The views in which an admin invites a person, and changes an account. They do what `roundtable user` does: src/cli/user.rs.
 
 import { displayNameForm, displayNameIn } from "./account.js";
-import { choice, confirmed, form, hint, labelled } from "./dialog.js";
+import { choice, confirmed, copyForm, form, hint, labelled } from "./dialog.js";
 import { element } from "./dom.js";
 import { newToken } from "./errands.js";
 import { hex } from "./session_state.js";
@@ -56,12 +56,7 @@ async function invite(admin, change) {
 }
 
 function showLink(admin, name, link, ...more) {
-  const field = element("input", { name: "link", value: link, readOnly: true, autofocus: true, onfocus: () => field.select() });
-  const copy = form({ name: "copy", verb: "Copy", className: "primary" }, [labelled(`The link for @${name}`, field)], async () => {
-    field.select();
-    await navigator.clipboard.writeText(link).catch(() => Promise.reject(new Error("The browser refused. Copy the selected link yourself.")));
-    return "The link is copied.";
-  });
+  const copy = copyForm(`The link for @${name}`, link);
   const about = hint("With it, the person chooses a password. It works once, within 7 days, and is shown only now.");
   admin.sheet.show("Send this link", () => [copy, about, ...more], () => admin.showPeople());
 }

@@ -124,3 +124,13 @@ export function form({ name, verb, className = "plain" }, children, work) {
   };
   return made;
 }
+
+/** @type {(label: string, link: string) => HTMLFormElement} Shows a link that the user passes on. */
+export function copyForm(label, link) {
+  const field = element("input", { name: "link", value: link, readOnly: true, autofocus: true, onfocus: () => field.select() });
+  return form({ name: "copy", verb: "Copy", className: "primary" }, [labelled(label, field)], async () => {
+    field.select();
+    await navigator.clipboard.writeText(link).catch(() => Promise.reject(new Error("The browser refused. Copy the selected link yourself.")));
+    return "The link is copied.";
+  });
+}

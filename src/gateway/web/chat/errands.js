@@ -52,10 +52,22 @@ function changing(session, change) {
 // A new token and its id, as in src/domain/token.rs. Undefined on a page without TLS, for which the browser computes no hash.
 export async function newToken() {
   const digits = randomHex(16);
+  const id = await digest("token", digits);
+  return id && { text: `rt-${digits}`, id };
+}
+
+// The same for the two halves of a webhook, as in src/domain/webhook.rs.
+export async function newWebhook() {
+  const [digits, salt] = [randomHex(16), randomHex(16)];
+  const token = await digest("webhook", digits + salt);
+  return token && { secret: `rt-${digits}`, salt, id: await digest("token", token) };
+}
+
+// As in src/domain/secret.rs, from and to hexadecimal digits.
+async function digest(use, digits) {
   const bits = digits.match(/../g).map((byte) => Number.parseInt(byte, 16));
-  const hashed = new Uint8Array([...new TextEncoder().encode("roundtable session secret, token\0"), ...bits]);
-  const hash = await crypto.subtle?.digest("SHA-256", hashed);
-  return hash && { text: `rt-${digits}`, id: hex(new Uint8Array(hash, 0, 16)) };
+  const hash = await crypto.subtle?.digest("SHA-256", new Uint8Array([...new TextEncoder().encode(`roundtable session secret, ${use}\0`), ...bits]));
+  return hash && hex(new Uint8Array(hash, 0, 16));
 }
 
 // Proves `password`; if it is an invitation, `chosen` is the new one. Resolves to {name, token}: what the browser may store in place of

@@ -14,12 +14,14 @@
 use std::borrow::Cow;
 
 use super::{Answer, Applied, Committed, Handler, LogEngine, PLAIN};
-use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, Position};
+use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, Position, Role};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::timestamp::not_before;
+use crate::domain::webhook::{Listed, OfWebhook, Webhook, WebhookStatus};
 use crate::domain::{Content, Entry, Message, MessageType, RequestError, Secret, TeamType};
 use crate::network::ConnId;
+use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
 use crate::server::core::{Core, Handled, Request};
@@ -49,11 +51,16 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Ok(());
     }
     engine.check_change(core, msg, &asked)?;
+    let OfWebhook { webhook } = parse(msg)?;
+    if let Some(webhook) = &webhook {
+        engine.check_webhook(core, msg, &asked, webhook)?;
+    }
     // Others at the same address can use up the allowance. That must not stop an admin, or the closing of a room.
     if let AccountContent::Access { change: AccessChange::Invite(_), .. } = asked {
         core.may_write(session, &msg.message_id, step)?;
     }
-    let mut entry = Message::new(MessageType::Account, user).with_content(&asked);
+    let content = AccountEntry { change: asked, device: String::new(), webhook };
+    let mut entry = Message::new(MessageType::Account, user).with_content(&content);
     entry.position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
     engine.submit_change(core, Request { session, ..request }, session, entry)
 }
@@ -70,7 +77,12 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied == Applied::Managed {
         engine.managed_at = engine.storage.applied();
         engine.end_invalid_sessions(core, done.step);
-        if !matches!(done.entry.content.parse(), Ok(AccountContent::Token { .. })) {
+        // A webhook may be a new account.
+        let entry = done.entry.content.parse();
+        if !matches!(
+            entry,
+            Ok(AccountEntry { change: AccountContent::Token { .. }, webhook: None, .. })
+        ) {
             engine.listeners.ask_all_again(core, TeamType::People, done.step);
         }
     }
@@ -171,6 +183,37 @@ impl LogEngine {
         }
     }
 
+    /// Checks what the `change` that adds `webhook` also does: it may add an account, and it invites that to the room.
+    fn check_webhook(
+        &self,
+        core: &Core,
+        msg: &Message,
+        change: &AccountContent,
+        webhook: &Webhook,
+    ) -> Result<(), RequestError> {
+        self.must_have_teams(msg)?;
+        let AccountContent::Token { name, token } = change.clone() else {
+            return Err(invalid(msg, "only a token can be that of a webhook"));
+        };
+        match self.storage.account(&name) {
+            Some(account) if account.takes_webhooks() => {}
+            Some(_) => {
+                let reason = format!("the account {name} is in other use; choose another name");
+                return Err(invalid(msg, &reason));
+            }
+            None => {
+                let (name, login) = (name.clone(), NewLogin::Invitation(token));
+                self.check_change(
+                    core,
+                    msg,
+                    &AccountContent::Add { name, role: Role::Member, login },
+                )?;
+            }
+        }
+        let (room, change) = (webhook.room.clone(), AccessChange::Invite(name));
+        self.check_change(core, msg, &AccountContent::Access { room, change })
+    }
+
     fn list_accounts(&self, core: &mut Core, request: Request, after: &str) {
         let found = self.storage.accounts_after(after, ACCOUNTS_TOLD + 1);
         let (accounts, has_more) =
@@ -178,7 +221,15 @@ impl LogEngine {
         let last = accounts.last().filter(|_| has_more);
         let next = last.and_then(|account| account.name.parse::<Name>().ok());
         core.charge_told(request.conn, accounts.len(), request.step);
-        request.reply(core, &AccountContent::Listed { accounts, next });
+        let listed = self.storage.accounts_after(after, accounts.len());
+        let webhooks = listed.flat_map(|(name, account)| {
+            account.webhooks().map(|(id, it)| WebhookStatus {
+                name: name.clone(),
+                room: it.room.clone(),
+                id,
+            })
+        });
+        request.reply(core, &Listed { webhooks: webhooks.collect(), accounts, next });
     }
 }
 

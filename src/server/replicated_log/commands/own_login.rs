@@ -97,8 +97,11 @@ impl LogEngine {
             _ => return Err(refused().into()),
         };
         core.may_write(session, &msg.message_id, step)?;
-        let mut entry =
-            Message::new(MessageType::Account, "").with_content(&AccountEntry { change, device });
+        let mut entry = Message::new(MessageType::Account, "").with_content(&AccountEntry {
+            change,
+            device,
+            webhook: None,
+        });
         entry.position = Some(Position::Sequence(self.storage.applied()));
         self.submit_change(core, request, &operator_session(core, conn), entry)
     }

@@ -1,0 +1,46 @@
+//! `roundtable user add NAME --webhook ROOM`, and the list of webhooks.
+
+use super::{ID_DIGITS, page_at};
+use crate::cli::connect::{Servers, failure};
+use crate::cli::output::{note, show};
+use crate::cli::render::columns;
+use crate::client::Operator;
+use crate::domain::Token;
+use crate::domain::ids::Name;
+use crate::domain::webhook::{NewWebhook, PREFIX, Webhook, WebhookStatus};
+use crate::error::StartError;
+use crate::visible::visible_lines;
+
+/// Adds a webhook of the account `name`, and prints its address below `page`, or else at the server that was asked.
+pub(super) fn add(
+    name: &Name,
+    room: Name,
+    servers: &Servers,
+    mut operator: Operator,
+    page: Option<String>,
+) -> Result<(), StartError> {
+    let [mut secret, mut salt] = [[0; 16]; 2];
+    getrandom::fill(&mut secret)?;
+    getrandom::fill(&mut salt)?;
+    let secret = Token::new(secret);
+    let request = NewWebhook::new(name.clone(), &secret, Webhook { room: room.clone(), salt });
+    let page = servers.ask(|address, tls| {
+        operator.add_webhook(address, &request, tls)?;
+        Ok(page.clone().unwrap_or_else(|| page_at(address, servers)))
+    });
+    let page = page.map_err(|error| failure(&error, &operator, "user list"))?;
+    // Scripts read the address alone from the standard output.
+    note!("This address posts into {room} as {name}. Keep it secret; it is shown only now:");
+    show!("{}{PREFIX}{name}/{}\n", visible_lines(page.trim_end_matches('/')), secret.reveal());
+    Ok(())
+}
+
+/// The webhooks as a table below that of the accounts. Empty if there are none.
+pub(super) fn table(webhooks: &[WebhookStatus]) -> String {
+    let row = |WebhookStatus { name, room, id }: &WebhookStatus| {
+        [name.clone(), room.to_string(), format!("{id:.ID_DIGITS$}")]
+    };
+    let head = ["WEBHOOK", "ROOM", "TOKEN"].map(String::from);
+    let rows: Vec<_> = [head].into_iter().chain(webhooks.iter().map(row)).collect();
+    if webhooks.is_empty() { String::new() } else { format!("\n{}", columns(&rows)) }
+}

@@ -1,0 +1,117 @@
+//! Incoming [webhooks](crate::domain::webhook) in Slack's format.
+//!
+//! ```text
+//!   POST /hooks/NAME/SECRET    {"text":"*done*"}  or  payload=%7B%22text…    ──▶    200 ok
+//! ```
+//!
+//! Tools compare the answer with Slack's words, so an error is one such word, too. The header `Roundtable-Reason` explains it.
+
+use serde_json::Value;
+
+use super::call::{Call, form_value};
+use super::{Answer, ApiError};
+use crate::domain::Token;
+use crate::domain::webhook::PREFIX;
+use crate::gateway::web::response::Response;
+use crate::input::text::decode;
+use crate::slack_text;
+
+/// Answers a request whose path begins with [`PREFIX`].
+pub(super) fn serve(call: &mut Call) -> Answer {
+    let word = |status, word: &str| Response::new(status, "text/plain; charset=utf-8", word.into());
+    let Err(error) = post(call) else { return word(200, "ok").into() };
+    let response = match (error.code(), error.status()) {
+        ("INVALID_TOKEN", _) => word(404, "no_service"),
+        ("NO_TEXT", _) => word(400, "no_text"),
+        ("WRONG_METHOD", _) => word(405, "invalid_method").with_header("Allow", "POST"),
+        (_, 403 | 404) => word(403, "action_prohibited"),
+        (_, 413) => word(413, "msg_too_long"),
+        (_, 429) => word(429, "rate_limited").with_header("Retry-After", "1"),
+        (_, 500..) => word(503, "service_unavailable").with_header("Retry-After", "1"),
+        (_, status) => word(status, "invalid_payload"),
+    };
+    let reason = error.reason().replace(|c: char| !c.is_ascii_graphic(), " ");
+    response.with_header("Roundtable-Reason", &reason).into()
+}
+
+fn post(call: &mut Call) -> Result<(), ApiError> {
+    if call.head.method != "POST" {
+        return Err(ApiError::new("WRONG_METHOD", "a webhook takes only POST"));
+    }
+    let (path, key) = (&call.head.request.path, call.key()?);
+    let unknown = || ApiError::new("INVALID_TOKEN", "this webhook is unknown or revoked");
+    let parts =
+        path.strip_prefix(PREFIX).and_then(|rest| rest.trim_end_matches('/').split_once('/'));
+    let (name, secret) = parts.ok_or_else(unknown)?;
+    let secret = Token::parse(secret).ok_or_else(unknown)?;
+    let mut found = call.client.server.webhook(name, &secret);
+    if found.is_none() {
+        call.client.await_accounts(&secret)?;
+        found = call.client.server.webhook(name, &secret);
+    }
+    let (token, room) = found.ok_or_else(unknown)?;
+    let (mut bot, body) = call.bot_and_body(token)?;
+    let text = text_of(&body)?;
+    let key = key.map(|key| bot.keyed(key, &["message", &room, &text]));
+    bot.post(&room, &text, key).map(drop)
+}
+
+/// The message in `body`. Its media type is ignored: `curl -d` calls JSON a form.
+pub(super) fn text_of(body: &[u8]) -> Result<String, ApiError> {
+    let body = decode(body).map_err(|_| ApiError::invalid("the body is no text in UTF-8"))?;
+    // Scripts do not always encode their form.
+    let unencoded = parse(body.strip_prefix("payload=").unwrap_or(&body));
+    let payload = unencoded.or_else(|error| match form_value(&body, "payload")? {
+        Some(payload) => parse(&payload),
+        None => Err(error),
+    })?;
+    // With U+0001 a text could pose as an invitation, or name a file.
+    let text = slack_text::markdown(&payload, &()).replace(['\0', '\u{1}'], "");
+    if text.trim().is_empty() {
+        return Err(ApiError::new("NO_TEXT", "text, blocks and attachments show nothing"));
+    }
+    Ok(text)
+}
+
+/// The object in `json`. Its strings may have bare line breaks and tabs, as when a shell fills in a variable.
+fn parse(json: &str) -> Result<Value, ApiError> {
+    let (mut escaped, mut is_string, mut is_escaped) = (String::new(), false, false);
+    for character in json.chars() {
+        match character {
+            '\n' if is_string => escaped.push_str("\\n"),
+            '\t' if is_string => escaped.push_str("\\t"),
+            _ => escaped.push(character),
+        }
+        is_string ^= character == '"' && !is_escaped;
+        is_escaped = character == '\\' && !is_escaped;
+    }
+    match serde_json::from_str(&escaped) {
+        Ok(object @ Value::Object(_)) => Ok(object),
+        Ok(_) => Err(ApiError::invalid("the payload is no object")),
+        Err(error) => Err(ApiError::invalid(format!("the payload is no JSON: {error}"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::input::text::tests::as_saved;
+
+    #[test]
+    fn a_payload_is_json_or_a_form() {
+        let bodies = [
+            "{\n\t\"text\": \"*a* + b & \\\"100%\\\"\\n\\u0001c\", \"channel\": \"#other\"}\n",
+            "{\"text\": \"*a* + b & \\\"100%\\\"\nc\"}",
+            r#"payload={"text": "*a* + b & \"100%\"\nc"}"#,
+            "x=1&payload=%7B%22text%22%3A+%22*a*+%2B+b+%26+%5C%22100%25%5C%22%5Cnc%22%7D",
+        ];
+        for body in bodies.into_iter().flat_map(as_saved) {
+            assert_eq!(text_of(&body).unwrap(), "**a** + b & \"100%\"\nc");
+        }
+        for (body, code) in
+            [("", "INVALID_FIELD"), ("[]", "INVALID_FIELD"), ("{\"text\":null}", "NO_TEXT")]
+        {
+            assert_eq!(text_of(body.as_bytes()).unwrap_err().code(), code, "{body}");
+        }
+    }
+}
