@@ -178,10 +178,10 @@ fn route(call: &mut Call) -> Result<Answer, ApiError> {
         ("DELETE", ["rooms", room, "messages", id]) => return messages::delete(call, room, id),
         (_, ["rooms", _, "messages", _]) => "GET, HEAD, PATCH, DELETE",
 
-        ("GET", ["rooms", room, "messages", id, "thread"]) => {
+        ("GET", ["rooms", room, "threads", id]) => {
             return reading::thread(call, room, id);
         }
-        (_, ["rooms", _, "messages", _, "thread"]) => "GET, HEAD",
+        (_, ["rooms", _, "threads", _]) => "GET, HEAD",
 
         ("PUT" | "DELETE", ["rooms", room, "messages", id, "reactions", emoji]) => {
             return messages::react(call, room, id, emoji);

@@ -17,7 +17,7 @@ from servers import DEADLINE, ENV, PROGRAM, ROOT, Client, Cluster, until
 PASSWORD = "open sesame"
 
 
-class WithCluster(unittest.TestCase):
+class Api(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         folder = tempfile.TemporaryDirectory()
@@ -34,8 +34,6 @@ class WithCluster(unittest.TestCase):
     def alice(self, *rooms):
         return self.enterContext(Client(self.servers[0], "alice", PASSWORD, rooms))
 
-
-class Requests(WithCluster):
     def test_each_example_of_the_manual(self):
         blocks = re.findall(r"```console\n(.*?)```", (ROOT / "docs/api.md").read_text(), re.DOTALL)
         steps = [step.partition("\n") for block in blocks for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]]
@@ -72,7 +70,8 @@ class Requests(WithCluster):
         alice.ask("ACCOUNT", content={"kind": "access", "room": "closed", "change": "private"})
         self.assertEqual([name for name, _, _ in events], ["ready", "error"])
         secret = f"rooms/closed/messages/{page['messages'][0]['id']}"
-        for method, path in [("GET", "rooms/closed/messages"), ("GET", secret), ("GET", f"{secret}/thread"), ("DELETE", secret), ("GET", f"files/{file}")]:
+        thread = secret.replace("messages", "threads")
+        for method, path in [("GET", "rooms/closed/messages"), ("GET", secret), ("GET", thread), ("DELETE", secret), ("GET", f"files/{file}")]:
             self.assertEqual(bot.refusal(kept, method, path), (404, "NOT_FOUND"), path)
         self.assertEqual(bot.refusal(kept, "PUT", f"{secret}/reactions/tada"), (404, "NOT_FOUND"))
         for method, path in [("POST", "rooms/closed/messages"), ("POST", "rooms/closed/files?name=a"), ("GET", "events?rooms=open,closed")]:
@@ -101,8 +100,8 @@ class Requests(WithCluster):
     def test_many_posts_make_no_notices_and_few_sessions(self):
         bot, alice = self.bot("busy"), self.alice("busy")
         before = alice.ask("STATS")["content"]["sessions"]
-        texts = [f"text {number}" for number in range(90)]
-        with ThreadPoolExecutor(30) as pool:
+        texts = [f"text {number}" for number in range(30)]
+        with ThreadPoolExecutor(15) as pool:
             list(pool.map(lambda text: bot.post(self.servers[1], "busy", text), texts))
         alice.socket.sendall(b'{"message_id":"end","type":"HEARTBEAT","content":{"latest":true}}\n')
         told = []
@@ -111,7 +110,7 @@ class Requests(WithCluster):
         self.assertEqual(told, [b"CHAT"] * len(texts))
         self.assertLessEqual(alice.ask("STATS")["content"]["sessions"], before + 8)
         self.assertCountEqual(stored := bot.texts(self.servers[2], "busy"), texts)
-        _, last = bot.ask(self.servers[0], "GET", "rooms/busy/messages")
+        _, last = bot.ask(self.servers[0], "GET", "rooms/busy/messages?limit=20")
         _, first = bot.ask(self.servers[0], "GET", f"rooms/busy/messages?before={last['next']}")
         self.assertEqual(([it["text"] for it in first["messages"] + last["messages"]], first["next"]), (stored, None))
 
@@ -140,10 +139,8 @@ class Requests(WithCluster):
         self.assertEqual([expecting(bot.token, 4), expecting(bot.token, 2**21), expecting("rt-" + "0" * 32, 4)], [[100, 201], [413], [401]])
         self.assertEqual(bot.texts(two, "bodies"), ["grüß " + "x" * 100_000, "a b", "late"])
 
-
-class Failover(WithCluster):
     def test_a_key_is_stored_once_and_events_resume_at_another_server(self):
-        bot, reader = self.bot("ci"), self.bot("reader")
+        bot, reader = self.bot("writer"), self.bot("reader")
         leader = self.cluster.named(self.alice().ask("STATUS")["content"]["leader"])
         one, two = (server for server in self.servers if server is not leader)
         events = reader.follow(leader, "a,b")

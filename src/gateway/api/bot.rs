@@ -145,7 +145,11 @@ impl<'a> Client<'a> {
     /// Sends `msg`, and waits for its answer.
     pub(super) fn exchange(&mut self, msg: &Message) -> Result<Message, ApiError> {
         let mut mail = self.inbox.0.lock();
-        (mail.awaited, mail.answer, mail.details) = (msg.message_id.clone(), None, Details::new());
+        if mail.is_open {
+            // Otherwise it is the error that has ended the session.
+            mail.answer = None;
+        }
+        (mail.awaited, mail.details) = (msg.message_id.clone(), Details::new());
         drop(mail);
         let sent = self.send(msg);
         let deadline = Instant::now() + WAIT_MAX;

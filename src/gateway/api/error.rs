@@ -61,6 +61,8 @@ impl ApiError {
                 "Change only your own messages, and ask a moderator to invite this account to the room.",
             ),
             "UNKNOWN_PATH" => (404, "/api/v1/openapi.json lists the paths."),
+            "UNKNOWN_EMOJI" => (404, "Use one emoji, percent-encoded, or its name, such as tada."),
+            "UNKNOWN_EVENT" => (404, "Begin a new stream without Last-Event-ID."),
             "NOT_FOUND" | "UNKNOWN_USER" => {
                 (404, "Check the name and the id. A private room needs an invitation.")
             }

@@ -1,12 +1,10 @@
 //! Posts, edits and deletes messages, and reacts to them.
 
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::bot::{Bot, new_id};
 use super::call::{Call, number_of, room_of};
 use super::{Answer, ApiError, json};
-use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{Deletion, Edit, React, emoji_of};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{ChatText, Index, Message, MessageType, TeamType};
@@ -14,10 +12,9 @@ use crate::gateway::web::response::Response;
 use crate::input::text::decode;
 
 /// The body of a new message, or of an edit.
-#[derive(Debug, Deserialize)]
+#[derive(Debug)]
 pub(super) struct Draft {
     text: String,
-    #[serde(default)]
     thread: Option<Index>,
 }
 
@@ -26,19 +23,26 @@ impl Draft {
     pub(super) fn parse(body: &[u8], is_json: bool) -> Result<Self, ApiError> {
         let text = decode(body).map_err(|_| ApiError::invalid("the body is no text in UTF-8"))?;
         let draft = if is_json {
-            let object = serde_json::from_str::<Map<String, Value>>(&text);
-            let draft = object.and_then(|object| serde_json::from_value(object.into()));
-            draft.map_err(|error| ApiError::new("INVALID_JSON", format!("in the body: {error}")))?
+            Self::of_json(&text)?
         } else {
             Self { text: text.trim_end_matches('\n').into(), thread: None }
         };
         if draft.text.trim().is_empty() {
-            return Err(ApiError::invalid("the text is empty"));
+            Err(ApiError::invalid("the text is empty"))
+        } else {
+            Ok(draft)
         }
-        if draft.thread >= Some(NUMBER_MAX) {
-            return Err(ApiError::invalid("thread must be a whole number below 2^53"));
-        }
-        Ok(draft)
+    }
+
+    fn of_json(body: &str) -> Result<Self, ApiError> {
+        let body: Value = serde_json::from_str(body)
+            .map_err(|error| ApiError::new("INVALID_JSON", format!("in the body: {error}")))?;
+        let text =
+            body["text"].as_str().ok_or_else(|| ApiError::invalid("text must be a string"))?;
+        let thread = Some(&body["thread"]).filter(|it| !it.is_null());
+        // Some languages write 12 as 12.0.
+        let thread = thread.map(|it| number_of("thread", it.to_string().trim_end_matches(".0")));
+        Ok(Self { text: text.into(), thread: thread.transpose()? })
     }
 }
 
@@ -134,7 +138,7 @@ pub(super) fn react(
     let remove = call.head.method == "DELETE";
     let mut bot = call.bot()?;
     let known = emoji_of(emoji).or_else(|| emoji_of(&format!(":{emoji}:")));
-    let unknown = || ApiError::invalid("a reaction is one emoji, or its name, such as tada");
+    let unknown = || ApiError::new("UNKNOWN_EMOJI", "there is no such emoji");
     let react =
         React { index: number_of("id", id)?, emoji: known.ok_or_else(unknown)?.into(), remove };
     let request = Message::team(TeamType::React, "").in_room(room_of(room, &bot.name)?);
