@@ -65,7 +65,7 @@ Examples, with any server of the cluster for --connect:
   roundtable user add bob --invite                         prints an invitation for bob
   roundtable user add \"José Müller\" --invite               creates the user jose-muller
   roundtable user passwd bob --invite                      he has forgotten his password
-  roundtable user add alerts --webhook ops                 prints an address for tools that post to Slack
+  roundtable user add alerts --webhook ops                 prints an address for Slack tools
   roundtable user token bot --for 90d                      prints a token that logs in as bot
   roundtable user revoke bot                               ends all sessions that use a token";
 
