@@ -23,7 +23,9 @@ class Addresses(unittest.TestCase):
         for number in range(3):
             self.assertEqual(team.post(path, json.dumps({"text": f"*{number}*", "channel": "#lobby"}), number), (200, "ok"))
         self.assertEqual(team.post(path, "payload=%7B%22text%22%3A%22a+form%22%7D"), (200, "ok"))
-        self.assertEqual(anna.heard(), ["**0**", "**1**", "**2**", "a form"])
+        parts = '--b\r\nContent-Disposition: form-data; name="payload"\r\n\r\n{"text":"a part"}\r\n--b--\r\n'
+        self.assertEqual(team.post(path, parts, **{"Content-Type": "multipart/form-data; boundary=b"}), (200, "ok"))
+        self.assertEqual(anna.heard(), ["**0**", "**1**", "**2**", "a form", "a part"])
         self.assertEqual(len(anna.ask("HISTORY", room_id="lobby")["content"].get("messages", [])), 0)
 
         self.assertEqual(team.post(path, "{"), (400, "invalid_payload"))

@@ -43,9 +43,7 @@ impl<'a, 'b> Call<'a, 'b, '_> {
         &mut self,
         token: Token,
     ) -> Result<(Bot<'a, '_>, Vec<u8>), ApiError> {
-        let media_type = self.media_type();
         let bot = self.client.bot(token)?;
-        must_be_single(&media_type)?;
         let (most, mut bytes) = (bot.client.facts().frame_bytes_max as u64, Vec::new());
         let too_large = || {
             ApiError::new(

@@ -60,7 +60,7 @@ fn post(call: &mut Call) -> Result<(), ApiError> {
 pub(super) fn text_of(body: &[u8]) -> Result<String, ApiError> {
     let body = decode(body).map_err(|_| ApiError::invalid("the body is no text in UTF-8"))?;
     // Scripts do not always encode their form.
-    let unencoded = parse(body.strip_prefix("payload=").unwrap_or(&body));
+    let unencoded = parse(body.strip_prefix("payload=").or_else(|| part(&body)).unwrap_or(&body));
     let payload = unencoded.or_else(|error| match form_value(&body, "payload")? {
         Some(payload) => parse(&payload),
         None => Err(error),
@@ -71,6 +71,13 @@ pub(super) fn text_of(body: &[u8]) -> Result<String, ApiError> {
         return Err(ApiError::new("NO_TEXT", "text, blocks and attachments show nothing"));
     }
     Ok(text)
+}
+
+/// The payload in a `form` of several parts, as `curl -F` sends it. Its first line is the boundary.
+fn part(form: &str) -> Option<&str> {
+    let boundary = form.lines().next().filter(|line| line.starts_with("--"))?;
+    let mut parts = form.split(boundary).filter_map(|part| part.split_once("\n\n"));
+    parts.find(|(head, _)| head.contains(" name=\"payload\"")).map(|(_, payload)| payload)
 }
 
 /// The object in `json`. Its strings may have bare line breaks and tabs, as when a shell fills in a variable.

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::bot::{Bot, new_id};
-use super::call::{Call, number_of, room_of};
+use super::call::{Call, must_be_single, number_of, room_of};
 use super::{Answer, ApiError, json};
 use crate::domain::content::{Deletion, Edit, React, emoji_of};
 use crate::domain::keyed_id::KeyedId;
@@ -48,9 +48,10 @@ impl Draft {
 
 /// The bot of `call`, and its body.
 fn draft_of<'a, 'b>(call: &'b mut Call<'a, '_, '_>) -> Result<(Bot<'a, 'b>, Draft), ApiError> {
-    let is_json = call.media_type() == "application/json";
+    let media_type = call.media_type();
     let (bot, body) = call.bot_and_body(call.token()?)?;
-    Ok((bot, Draft::parse(&body, is_json)?))
+    must_be_single(&media_type)?;
+    Ok((bot, Draft::parse(&body, media_type == "application/json")?))
 }
 
 /// The content of a CHAT with `text`, perhaps in a thread or with a file.
