@@ -17,6 +17,9 @@ use crate::server::chat_state::revisions::{EMOJI_MAX, REACTIONS_MAX};
 /// The longest text of one message, in bytes. Its sender can still edit it.
 const TEXT_BYTES_MAX: usize = 60 * 1024;
 
+/// The most people and rooms of a request. For each of them, a server checks the rights of all its clients.
+const DIRECTORY_ITEMS: usize = 16;
+
 /// Sends the posts of an export.
 pub(super) struct Sender<'a> {
     pub(super) plan: &'a mut Plan,
@@ -30,8 +33,9 @@ pub(super) struct Sender<'a> {
 
 impl Sender<'_> {
     pub(super) fn send_all(&mut self, progress: Progress) -> Result<(), ImportError> {
-        for item in std::mem::take(&mut self.plan.items) {
-            self.push(item)?;
+        for few in std::mem::take(&mut self.plan.items).chunks(DIRECTORY_ITEMS) {
+            few.iter().try_for_each(|item| self.push(item.clone()))?;
+            self.flush()?;
         }
         // For each room: its last message that the servers have, or will get.
         let mut last = vec![None; self.plan.rooms.len()];
@@ -41,6 +45,10 @@ impl Sender<'_> {
             self.send(&post, key, (number, &mut last[number]))?;
             progress(Stage::Sending, done, self.sorted.len() as u64);
         }
+        self.flush()
+    }
+
+    fn flush(&mut self) -> Result<(), ImportError> {
         self.link.as_mut().map_or(Ok(()), |link| link.flush())
     }
 

@@ -133,7 +133,8 @@ impl TeamType {
                 Rules { forwarded, is_timely: true, effort: MANY_ROOMS, ..COMMAND }
             }
             T::Typing | T::Thread | T::Rooms | T::Inbox | T::People | T::Download => QUESTION,
-            T::Import => Rules { forwarded: Forwarded::ForAnybody, effort: ONE_ROOM, ..COMMAND },
+            // Nearly all are messages. The importer sends only a few people and rooms at once.
+            T::Import => Rules { forwarded: Forwarded::ForAnybody, ..COMMAND },
             T::Update => INTERNAL,
             T::FileSynced => Rules { forwarded: Forwarded::ForAnybody, ..INTERNAL },
         };

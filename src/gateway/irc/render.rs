@@ -14,7 +14,7 @@ use crate::domain::content::{
     Away, Entrant, ErrorContent, Kick, Leave, Mode, Position, ReadMarker, Rename, TopicChange,
     Users,
 };
-use crate::domain::ids::{Name, partner};
+use crate::domain::ids::{Name, partner, partners};
 use crate::domain::{ChatText, Message, MessageType, TextKind};
 
 /// Names for lines.
@@ -219,7 +219,8 @@ fn is_invitation(msg: &Message, text: &str) -> bool {
 
 /// The channel of the room of `msg`, or the user who receives this private message.
 fn channel(msg: &Message) -> String {
-    match partner(&msg.room_id, &msg.sender_id) {
+    // An imported conversation may have messages of a bot. Clients show those under their sender, whichever user they name.
+    match partner(&msg.room_id, &msg.sender_id).or_else(|| Some(partners(&msg.room_id)?.0)) {
         Some(partner) => partner.into(),
         None => format!("#{}", msg.room_id),
     }
