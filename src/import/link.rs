@@ -42,6 +42,8 @@ pub(crate) struct Link {
     conn: Option<Arc<TCPConnection>>,
     /// Whether any server has answered.
     has_answered: bool,
+    /// The number of requests. Each has its own id: a server may append an entry twice, and would take the copy for that of the next request.
+    requests: u64,
     /// The items that are not sent yet, and their size in bytes.
     batch: (Vec<ImportItem>, usize),
 }
@@ -64,6 +66,7 @@ impl Link {
             manager,
             conn: None,
             has_answered: false,
+            requests: 0,
             batch: (Vec::new(), 0),
         }
     }
@@ -129,7 +132,9 @@ impl Link {
     }
 
     fn ask(&mut self, import: &Import) -> Result<Message, ImportError> {
-        let request = Message::team(TeamType::Import, "").with_id("import").with_content(import);
+        self.requests += 1;
+        let request = Message::team(TeamType::Import, "").with_id(self.requests.to_string());
+        let request = request.with_content(import);
         let wanted = if import.survey { request.message_type } else { MessageType::Ack };
         self.at_any_server(|link| exchange(&*link.connection()?, &request, wanted))
     }

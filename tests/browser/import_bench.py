@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Imports generated exports of Slack into three servers with TLS: a small one, one of ten times its size, and that again while the
-leader is killed. After each import, the count of each room at each server must be that of the export. Linux only.
+leader is killed and returns. After each import, the count of each room at each server must be that of the export. Linux only.
 
 One message in five is a reply, one in ten has reactions, and one in ten mentions somebody.
 """
@@ -72,14 +72,17 @@ def measure(export: Path, counts: Counter[str], kills: bool) -> tuple[float, flo
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=servers.ENV) as importer:
             for line in importer.stdout or ():
                 told += line
-                if kills and not used and (done := re.match(r"message .*: (\d+) %", line)) and int(done[1]) >= 40:
+                percent = int(done[1]) if (done := re.match(r"message .*: (\d+) %", line)) else 0
+                if kills and not used and percent >= 40:
                     used = processor_seconds(leader)
                     leader.kill()
+                elif percent >= 60 and leader.process.poll() is not None:
+                    leader.start()
             _, code, usage = os.wait4(importer.pid, 0)
         seconds, mib = time.monotonic() - begin, usage.ru_maxrss / 1024
         assert code == 0 and f"messages {counts.total()}," in told and kills == bool(used), told
         used += sum(processor_seconds(it) for it in cluster.servers if it.process.poll() is None)
-        if kills:
+        if leader.process.poll() is not None:
             leader.start()
         for server in cluster.wait().servers:
 
@@ -106,8 +109,8 @@ def main() -> None:
         # In another process, because a child's peak memory begins at that of its parent.
         with ProcessPoolExecutor(1) as pool:
             small, large = zip(paths, pool.map(generate, paths, [args.messages // 10, args.messages]), strict=True)
-        results = [measure(*small, kills=False), measure(*large, kills=False), measure(*large, kills=True)]
-    ratio = results[1][0] / results[0][0]
+        results = [measure(*small, kills=False), measure(*large, kills=True), measure(*large, kills=False)]
+    ratio = results[2][0] / results[0][0]
     print(f"ten times the messages take {ratio:.1f} times as long")
     if ratio > RATIO_MAX or any(seconds >= SECONDS_MAX or mib >= MIB_MAX for seconds, mib in results):
         sys.exit(f"wanted: less than {SECONDS_MAX} s and {MIB_MAX} MiB, and at most {RATIO_MAX} times as long")
