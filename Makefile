@@ -235,6 +235,13 @@ bench: ## how fast servers are, and what the machine could do; WORKLOADS=writes 
 pages: ## measure the chat page in a browser: the time until the first messages, and scrolling through 10,000
 	cargo test --locked --package roundtable-lab --test processes a_long_room -- --ignored --nocapture
 
+.PHONY: bench-peers bench-team
+bench-peers: ## run Roundtable in turn with Debian's redis-server, nats-server, etcd-server and inspircd, for some eight minutes
+	@$(LABORATORY) -- bench peers $(WORKLOADS) $(OPTIONS)
+
+bench-team: ## measure the delay for people with accounts, WebSocket and TLS, and how many three servers carry
+	@$(LABORATORY) -- bench team $(OPTIONS)
+
 growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg
 	@$(LABORATORY) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
 

@@ -41,9 +41,10 @@
 //! of this machine. The rooms `bench-…` stay in the logs of such servers.
 //!
 //! `roundtable-lab bench growth` uses the same clients to measure how the cost per unit changes as one quantity grows: [`growth`].
-//! `roundtable-lab bench history` measures servers with millions of messages.
+//! `roundtable-lab bench history` measures servers with millions of messages, `bench peers` runs them in turn with other programs
+//! ([`peers`]), and `bench team` finds how many people they carry ([`team`]).
 //!
-//! Reading order: [`speech`] (frames), [`poller`], [`links`] (connections), [`gather`] (joining), [`load`] (messages), [`chat`], [`idle`],
+//! Reading order: [`speech`] (frames), [`dialect`] (other protocols), [`poller`], [`links`] (connections), [`gather`] (joining), [`load`] (messages), [`chat`], [`idle`],
 //! [`failover`], [`bare`], [`gauge`] (CPU and memory), [`figures`], [`growth`].
 
 use std::fmt;
@@ -58,6 +59,7 @@ use roundtable::server::Design;
 
 mod bare;
 mod chat;
+mod dialect;
 mod failover;
 pub mod figures;
 mod format;
@@ -68,10 +70,12 @@ pub(crate) mod history;
 mod idle;
 mod links;
 mod load;
+pub(crate) mod peers;
 mod poller;
 mod speech;
 mod target;
-mod watch;
+pub(crate) mod team;
+pub(crate) mod watch;
 
 use figures::Figures;
 use watch::{Halt, Watch};

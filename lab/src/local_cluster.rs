@@ -211,9 +211,19 @@ impl LocalCluster {
         stop: Receiver<()>,
         flags_of: impl Fn(Place) -> Vec<String>,
     ) -> Result<Self, StartError> {
+        Self::start_program(None, settings, stop, flags_of)
+    }
+
+    /// The same with another `program` than the present one, if there is one.
+    pub(crate) fn start_program(
+        program: Option<&Path>,
+        settings: &ClusterSettings,
+        stop: Receiver<()>,
+        flags_of: impl Fn(Place) -> Vec<String>,
+    ) -> Result<Self, StartError> {
         let mut failure = String::new();
         for _ in 0..STARTS_MAX {
-            let mut cluster = Self::prepare(settings, stop.clone(), &flags_of)
+            let mut cluster = Self::prepare(program, settings, stop.clone(), &flags_of)
                 .map_err(|error| StartError::Other(format!("cannot prepare a cluster: {error}")))?;
             let started = cluster.servers.iter_mut().try_for_each(ServerProcess::start);
             started
@@ -229,12 +239,13 @@ impl LocalCluster {
     }
 
     fn prepare(
+        program: Option<&Path>,
         settings: &ClusterSettings,
         stop: Receiver<()>,
         flags_of: impl Fn(Place) -> Vec<String>,
     ) -> io::Result<Self> {
         let folder = folder_with_room()?;
-        let program = std::env::current_exe()?;
+        let program = program.map_or_else(std::env::current_exe, |path| Ok(path.into()))?;
         let addresses: io::Result<Vec<_>> =
             (0..settings.servers).map(|_| process::free_address()).collect();
         let addresses = addresses

@@ -119,6 +119,12 @@ impl ClientTls {
         Ok(Self { config: config.into(), checks_host: false })
     }
 
+    /// The configuration, for the load generator, whose sockets do not block.
+    #[doc(hidden)]
+    pub fn config(&self) -> Arc<ClientConfig> {
+        Arc::clone(&self.config)
+    }
+
     /// Begins a connection to `host`, a name or an address.
     pub(super) fn dial(&self, host: &str) -> io::Result<TlsSession> {
         let name = if self.checks_host {

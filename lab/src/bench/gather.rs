@@ -7,7 +7,7 @@ use hdrhistogram::Histogram;
 
 use super::figures::new_histogram;
 use super::links::Links;
-use super::speech::{Heard, put_enter, put_joins};
+use super::speech::{Heard, put_joins};
 use super::watch::{Halt, PATIENCE, Watch};
 use roundtable::domain::Message;
 use roundtable::domain::content::{ErrorContent, Joined};
@@ -80,7 +80,7 @@ pub(super) fn gather(
         let opened = arrivals.opened_at.len();
         if opened < seats.len() && opened - arrivals.in_room < UNDERWAY_MAX {
             arrivals.opened_at.push(links.now());
-            open(links, &seats[opened])?;
+            links.join(&seats[opened]).map_err(|error| cannot_connect(&seats[opened], &error))?;
         } else {
             links.wait(PATIENCE, |place, now, heard| {
                 arrivals.note(place - first, now, heard);
@@ -101,13 +101,6 @@ pub(super) fn gather(
     }
     let seconds = (arrivals.last_at - began) as f64 / 1e9;
     Ok(Gathered { seconds, each: arrivals.each })
-}
-
-fn open(links: &mut Links, seat: &Seat) -> Result<(), Halt> {
-    let place = links.open(seat.address).map_err(|error| cannot_connect(seat, &error))?;
-    links.say(place, |out| put_joins(&seat.user, &seat.room, 0, out));
-    links.flush(place);
-    Ok(())
 }
 
 fn cannot_connect(seat: &Seat, error: &io::Error) -> Halt {
@@ -153,7 +146,8 @@ pub(super) fn enter(
     while inside < more.len() {
         while asked < more.len() && asked - inside < UNDERWAY_MAX {
             let (place, room) = more[asked];
-            links.say(place, |out| put_enter(room, 0, out));
+            let dialect = links.dialect();
+            links.say(place, |out| dialect.enter(room, out));
             links.flush(place);
             asked += 1;
         }

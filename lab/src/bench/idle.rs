@@ -15,7 +15,7 @@ use super::{BenchSettings, Workload};
 use roundtable::open_files;
 
 /// The members of a room.
-const MEMBERS: usize = 50;
+pub(super) const MEMBERS: usize = 50;
 /// How many clients join the bare loop.
 const BARE_MAX: usize = 2000;
 /// How long they stay connected, at most.
@@ -71,7 +71,7 @@ pub(super) fn idle(settings: &BenchSettings, watch: &mut Watch) -> Result<Figure
 }
 
 /// Keeps the connections open, and answers heartbeats. Fails if a server closes one.
-fn hold(links: &mut Links, lasts: Duration, watch: &mut Watch) -> Result<(), Halt> {
+pub(super) fn hold(links: &mut Links, lasts: Duration, watch: &mut Watch) -> Result<(), Halt> {
     watch.begin("clients are idle")?;
     let (began, lasts) = (links.now(), lasts.as_nanos() as u64);
     loop {

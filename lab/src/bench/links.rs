@@ -8,25 +8,31 @@
 #![expect(clippy::disallowed_methods, reason = "it measures")]
 
 use std::io::{self, ErrorKind, Read as _, Write as _};
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use roundtable::network::tls::ClientTls;
+
+use super::dialect::{Dialect, Unsent};
+use super::gather::Seat;
 use super::poller::{Poller, Ready};
-use super::speech::{Ear, Heard, PREFIX_BYTES, first_frame, put_heartbeat};
+use super::speech::{Ear, Heard};
+
+mod socket;
+
+use socket::Socket;
 
 /// The size of the read buffer.
 const READ_BYTES: usize = 256 * 1024;
-/// How long connecting may take.
-const CONNECT_LIMIT: Duration = Duration::from_secs(5);
 
 /// One connection.
 #[derive(Debug)]
 struct Link {
-    stream: TcpStream,
+    socket: Socket,
     /// The start of an incomplete frame.
     partial: Vec<u8>,
     /// Unsent bytes, from `written` on.
-    out: Vec<u8>,
+    out: Unsent,
     written: usize,
     /// Whether it waits until the socket is writable.
     waits: bool,
@@ -35,6 +41,8 @@ struct Link {
 /// Many connections, indexed in the order of opening.
 #[derive(Debug)]
 pub(super) struct Links {
+    dialect: Dialect,
+    tls: Option<ClientTls>,
     poller: Poller,
     /// `None` if closed.
     open: Vec<Option<Link>>,
@@ -48,7 +56,14 @@ pub(super) struct Links {
 impl Links {
     /// Starts without connections.
     pub(super) fn new() -> io::Result<Self> {
+        Self::speaking(Dialect::Json, None)
+    }
+
+    /// The same for connections of another protocol, or with TLS.
+    pub(super) fn speaking(dialect: Dialect, tls: Option<ClientTls>) -> io::Result<Self> {
         Ok(Self {
+            dialect,
+            tls,
             poller: Poller::new()?,
             open: Vec::new(),
             ready: Vec::new(),
@@ -61,14 +76,27 @@ impl Links {
 
     /// Connects to `address`. Blocks until it is connected.
     pub(super) fn open(&mut self, address: SocketAddr) -> io::Result<usize> {
-        let stream = TcpStream::connect_timeout(&address, CONNECT_LIMIT)?;
-        stream.set_nodelay(true)?;
-        stream.set_nonblocking(true)?;
+        let socket = Socket::connect(address, self.tls.as_ref())?;
         let place = self.open.len();
-        self.poller.add(&stream, place)?;
-        let (partial, out) = (Vec::new(), Vec::new());
-        self.open.push(Some(Link { stream, partial, out, written: 0, waits: false }));
+        self.poller.add(&socket.stream, place)?;
+        let (partial, out) = (Vec::new(), Unsent::default());
+        self.open.push(Some(Link { socket, partial, out, written: 0, waits: false }));
         Ok(place)
+    }
+
+    /// Connects to the server of `seat`, and asks to enter its room.
+    pub(super) fn join(&mut self, seat: &Seat) -> io::Result<()> {
+        let place = self.open(seat.address)?;
+        if let Some(link) = &mut self.open[place] {
+            self.dialect.join(seat, place, &mut link.out);
+            link.flush(&self.poller, place);
+        }
+        Ok(())
+    }
+
+    /// The protocol of the connections.
+    pub(super) fn dialect(&self) -> Dialect {
+        self.dialect
     }
 
     /// Closes the connection at `place`; no more events come from it.
@@ -96,7 +124,7 @@ impl Links {
     /// is closed.
     pub(super) fn say(&mut self, place: usize, put: impl FnOnce(&mut Vec<u8>)) {
         if let Some(link) = &mut self.open[place] {
-            put(&mut link.out);
+            put(&mut link.out.now);
         }
     }
 
@@ -109,7 +137,7 @@ impl Links {
 
     /// Whether `place` has unsent bytes.
     pub(super) fn is_blocked(&self, place: usize) -> bool {
-        self.open[place].as_ref().is_some_and(|link| !link.out.is_empty())
+        self.open[place].as_ref().is_some_and(|link| !link.out.now.is_empty())
     }
 
     /// Makes [`wait`](Self::wait) return at least once per `interval`.
@@ -147,30 +175,28 @@ impl Links {
             self.buffer.resize(kept + READ_BYTES, 0);
         }
         self.buffer[..kept].copy_from_slice(&link.partial);
-        let count = match link.stream.read(&mut self.buffer[kept..]) {
+        let count = match link.socket.read(&mut self.buffer[kept..]) {
             Ok(0) => return false,
             Ok(count) => count,
             Err(error)
                 if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) =>
             {
-                return true;
+                0
             }
             Err(_) => return false,
         };
         self.bytes_read += count as u64;
         let now = self.epoch.elapsed().as_nanos() as u64;
         let mut rest = &self.buffer[..kept + count];
-        let mut asked = false;
-        while let Some(body) = first_frame(rest) {
-            rest = &rest[PREFIX_BYTES + body.len()..];
-            let heard = self.ear.hear(body);
-            asked |= heard == Heard::Asked;
+        while let Some((length, heard)) =
+            self.dialect.hear(rest, place, &mut self.ear, &mut link.out)
+        {
+            rest = &rest[length..];
             hear(place, now, heard);
         }
         link.partial.clear();
         link.partial.extend_from_slice(rest);
-        if asked {
-            put_heartbeat(&mut link.out);
+        if !link.waits && (!link.out.now.is_empty() || link.socket.wants_write()) {
             link.flush(&self.poller, place);
         }
         true
@@ -179,8 +205,8 @@ impl Links {
 
 impl Link {
     fn flush(&mut self, poller: &Poller, place: usize) {
-        while self.written < self.out.len() {
-            match self.stream.write(&self.out[self.written..]) {
+        while self.written < self.out.now.len() {
+            match self.socket.write(&self.out.now[self.written..]) {
                 Ok(count) => self.written += count,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {
@@ -190,13 +216,14 @@ impl Link {
                 Err(_) => break,
             }
         }
-        self.out.clear();
+        self.out.now.clear();
         self.written = 0;
-        self.wait_for_room(poller, place, false);
+        let waits = self.socket.flush().is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
+        self.wait_for_room(poller, place, waits);
     }
 
     fn wait_for_room(&mut self, poller: &Poller, place: usize, waits: bool) {
-        if self.waits != waits && poller.watch_writable(&self.stream, place, waits).is_ok() {
+        if self.waits != waits && poller.watch_writable(&self.socket.stream, place, waits).is_ok() {
             self.waits = waits;
         }
     }
@@ -205,10 +232,10 @@ impl Link {
 #[cfg(test)]
 #[cfg(target_os = "linux")]
 mod tests {
-    use std::net::TcpListener;
+    use std::net::{TcpListener, TcpStream};
 
     use super::*;
-    use crate::bench::speech::Template;
+    use crate::bench::speech::{Template, put_heartbeat};
 
     const LONG: Duration = Duration::from_secs(20);
 

@@ -20,6 +20,7 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
+use super::dialect::Dialect;
 use super::gauge::{Gauge, Spent, thread_cpu};
 use super::links::Links;
 use super::speech::Template;
@@ -121,6 +122,18 @@ pub(super) struct Outcome {
     pub(super) said_bytes: usize,
 }
 
+impl Outcome {
+    /// Fails unless each message was delivered and acknowledged exactly once.
+    pub(super) fn checked(self) -> Result<Self, Halt> {
+        match (self.lost, self.twice, self.unanswered) {
+            (0, 0, 0) => Ok(self),
+            (lost, twice, unanswered) => Err(Halt::failed(format!(
+                "{lost} messages were lost, {twice} delivered twice, {unanswered} not acknowledged"
+            ))),
+        }
+    }
+}
+
 /// Runs `plan` with the clients of `links`, which are in their rooms already. They are ordered by group; the first members of each group
 /// are the senders.
 pub(super) fn run(
@@ -130,7 +143,7 @@ pub(super) fn run(
     gauge: &Gauge,
     watch: &mut Watch,
 ) -> Result<Outcome, Halt> {
-    let mut talk = Talk::new(room_names, plan, links.now());
+    let mut talk = Talk::new(room_names, plan, links.dialect(), links.now());
     if let Pace::Rate(rate) = plan.pace {
         links.tick((Duration::from_secs(1) / rate.max(1)).max(TICK_MIN))?;
     }
@@ -179,9 +192,10 @@ struct Talk {
 }
 
 impl Talk {
-    fn new(room_names: &[String], plan: Plan, begin: u64) -> Self {
-        let template =
-            |voice: usize| Template::new(&room_names[voice / plan.senders], voice, plan.text_bytes);
+    fn new(room_names: &[String], plan: Plan, dialect: Dialect, begin: u64) -> Self {
+        let template = |voice: usize| {
+            dialect.template(&room_names[voice / plan.senders], voice, plan.text_bytes)
+        };
         Self {
             book: Book::new(plan, begin),
             templates: (0..plan.rooms * plan.senders).map(template).collect(),
@@ -294,7 +308,11 @@ impl Talk {
         self.said[talker] += 1;
         self.said_in_all += 1;
         let place = self.place(talker);
-        links.say(place, |out| self.templates[voice].put(id, number, out));
+        let dialect = links.dialect();
+        links.say(place, |out| dialect.say(&self.templates[voice], id, number, out));
+        if !dialect.echoes() {
+            self.book.shown(place, None, voice, number);
+        }
     }
 
     /// Waits until all messages have arrived, or until no more arrive.

@@ -26,6 +26,9 @@ pub(super) const SENDERS_MAX: usize = 1 << (4 * SENDER_DIGITS);
 /// The first byte of each text; it occurs nowhere else.
 const MARK: u8 = b'~';
 
+/// A number in a template, before it is filled in.
+pub(super) const NO_NUMBER: &str = "00000000";
+
 /// The `message_id` of CLIENT_JOIN and of JOIN_ROOM.
 const HELLO: &[u8] = b"hello";
 const ENTER: &[u8] = b"enter";
@@ -42,12 +45,25 @@ pub(super) fn put_joins(user: &str, room: &str, history: u32, out: &mut Vec<u8>)
 
 /// Appends JOIN_ROOM for `room` with this `history` to `out`.
 pub(super) fn put_enter(room: &str, history: u32, out: &mut Vec<u8>) {
-    put(
-        &format!(
-            r#"{{"message_id":"enter","type":"JOIN_ROOM","room_id":"{room}","content":{{"history":{history}}}}}"#
-        ),
-        out,
-    );
+    put(&enter_body(room, history), out);
+}
+
+/// JOIN_ROOM for `room` with this `history`.
+pub(super) fn enter_body(room: &str, history: u32) -> String {
+    format!(
+        r#"{{"message_id":"enter","type":"JOIN_ROOM","room_id":"{room}","content":{{"history":{history}}}}}"#
+    )
+}
+
+/// The text of `sender` without its number: `text_bytes` long, but at least [`TEXT_BYTES_MIN`].
+pub(super) fn text(sender: usize, text_bytes: usize) -> String {
+    let padding = "x".repeat(text_bytes.saturating_sub(TEXT_BYTES_MIN));
+    format!("~{sender:04x}{NO_NUMBER}{padding}")
+}
+
+/// CHAT with `text` for `room`, without its id.
+pub(super) fn chat(room: &str, text: &str) -> String {
+    format!(r#"{{"message_id":"{NO_NUMBER}","type":"CHAT","room_id":"{room}","content":"{text}"}}"#)
 }
 
 /// Appends the answer to a server's heartbeat to `out`.
@@ -64,22 +80,22 @@ pub(super) fn put(body: &str, out: &mut Vec<u8>) {
 #[derive(Clone, Debug)]
 pub(super) struct Template {
     frame: Vec<u8>,
-    id_at: usize,
+    id_at: Option<usize>,
     number_at: usize,
 }
 
 impl Template {
     /// The template for `sender` in `room`, with texts of `text_bytes` (at least [`TEXT_BYTES_MIN`]).
     pub(super) fn new(room: &str, sender: usize, text_bytes: usize) -> Self {
-        let padding = "x".repeat(text_bytes.saturating_sub(TEXT_BYTES_MIN));
-        let number = "0".repeat(NUMBER_DIGITS);
-        let before = format!(
-            r#"{{"message_id":"{number}","type":"CHAT","room_id":"{room}","content":"~{sender:04x}"#
-        );
         let mut frame = Vec::new();
-        put(&format!(r#"{before}{number}{padding}"}}"#), &mut frame);
-        let id_at = PREFIX_BYTES + br#"{"message_id":""#.len();
-        Self { frame, id_at, number_at: PREFIX_BYTES + before.len() }
+        put(&chat(room, &text(sender, text_bytes)), &mut frame);
+        Self::of(frame, Some(PREFIX_BYTES + br#"{"message_id":""#.len()))
+    }
+
+    /// The template for a `frame` of any protocol, with a [`text`] after which no `~` follows, and perhaps an id at `id_at`.
+    pub(super) fn of(frame: Vec<u8>, id_at: Option<usize>) -> Self {
+        let mark = memchr::memrchr(MARK, &frame).unwrap_or_default();
+        Self { frame, id_at, number_at: mark + 1 + SENDER_DIGITS }
     }
 
     /// Appends message `number` to `out`. Its `id` counts all messages of the connection; it differs from `number` only if the connection
@@ -87,7 +103,9 @@ impl Template {
     pub(super) fn put(&self, id: u32, number: u32, out: &mut Vec<u8>) {
         let start = out.len();
         out.extend_from_slice(&self.frame);
-        for (at, value) in [(self.id_at, id), (self.number_at, number)] {
+        for (at, value) in
+            self.id_at.map(|at| (at, id)).into_iter().chain([(self.number_at, number)])
+        {
             out[start + at..][..NUMBER_DIGITS].copy_from_slice(&hex(value));
         }
     }
@@ -134,20 +152,23 @@ impl Ear {
     /// Scans `body`.
     #[inline]
     pub(super) fn hear<'a>(&mut self, body: &'a [u8]) -> Heard<'a> {
+        self.hear_text(body).unwrap_or_else(|| self.hear_other(body))
+    }
+
+    /// Scans the `body` of any protocol for the text of a delivery. `None` if it has no `~`.
+    #[inline]
+    pub(super) fn hear_text<'a>(&mut self, body: &[u8]) -> Option<Heard<'a>> {
         if body.get(self.mark) != Some(&MARK) {
-            match body.iter().position(|byte| *byte == MARK) {
-                Some(at) => self.mark = at,
-                None => return self.hear_other(body),
-            }
+            self.mark = memchr::memchr(MARK, body)?;
         }
         let text = &body[self.mark + 1..];
         let parts = text.split_at_checked(SENDER_DIGITS);
         let parts = parts.and_then(|(sender, rest)| Some((sender, rest.get(..NUMBER_DIGITS)?)));
         let read = parts.and_then(|(sender, number)| Some((unhex(sender)?, unhex(number)?)));
-        read.map_or(Heard::Other, |(sender, number)| Heard::Delivery {
+        Some(read.map_or(Heard::Other, |(sender, number)| Heard::Delivery {
             sender: sender as usize,
             number,
-        })
+        }))
     }
 
     fn hear_other<'a>(&mut self, body: &'a [u8]) -> Heard<'a> {
@@ -166,7 +187,7 @@ impl Ear {
 }
 
 /// The text after `key` in `body`, up to the next quotation mark. Tries the previous offset first.
-fn value<'a>(body: &'a [u8], key: &[u8], at: &mut usize) -> Option<&'a [u8]> {
+pub(super) fn value<'a>(body: &'a [u8], key: &[u8], at: &mut usize) -> Option<&'a [u8]> {
     if !body.get(*at..).is_some_and(|rest| rest.starts_with(key)) {
         *at = body.windows(key.len()).position(|window| window == key)?;
     }
@@ -186,7 +207,8 @@ fn hex(number: u32) -> [u8; NUMBER_DIGITS] {
     std::array::from_fn(|place| DIGITS[(number >> (28 - 4 * place)) as usize & 15])
 }
 
-fn unhex(digits: &[u8]) -> Option<u32> {
+/// The value of hexadecimal `digits`.
+pub(super) fn unhex(digits: &[u8]) -> Option<u32> {
     digits.iter().try_fold(0, |number, digit| {
         let value = match digit {
             b'0'..=b'9' => digit - b'0',

@@ -17,7 +17,7 @@ const TELL_EVERY: Duration = Duration::from_millis(100);
 
 /// Why a measurement ended early.
 #[derive(Debug)]
-pub(super) enum Halt {
+pub(crate) enum Halt {
     /// The user stopped it.
     Stopped,
     /// It failed.
@@ -44,7 +44,7 @@ impl From<io::Error> for Halt {
 }
 
 /// The observer of one workload, or of one axis of growth.
-pub(super) struct Watch<'a> {
+pub(crate) struct Watch<'a> {
     what: &'static str,
     about: String,
     step: String,
@@ -55,7 +55,7 @@ pub(super) struct Watch<'a> {
 
 impl<'a> Watch<'a> {
     /// Reports progress on `what` to `tell`. Disconnecting `stop` ends the measurement.
-    pub(super) fn new(
+    pub(crate) fn new(
         what: &'static str,
         stop: &'a Receiver<()>,
         tell: &'a mut dyn FnMut(&Progress),

@@ -5,11 +5,12 @@
 
 use std::net::SocketAddr;
 
-use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Parser};
+use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Parser, Subcommand as _};
 use roundtable::cli::args::CommandLine;
 
 use super::args::{Cli, VOTE_LISTEN};
 use super::history::{self, HistoryArgs};
+use super::peers::Comparison;
 
 /// A command and all its options.
 #[derive(Debug)]
@@ -19,12 +20,16 @@ pub(super) struct Line {
     pub(super) vote_listen: Option<SocketAddr>,
     /// `bench history`
     pub(super) history: Option<HistoryArgs>,
+    /// `bench peers` and `bench team`
+    pub(super) comparison: Option<Comparison>,
 }
 
 impl CommandFactory for Line {
     fn command() -> Command {
-        CommandLine::<Cli>::command()
-            .mut_subcommand("bench", |bench| bench.subcommand(history::command()))
+        CommandLine::<Cli>::command().mut_subcommand("bench", |bench| {
+            let more = Comparison::augment_subcommands(Command::new("more"));
+            bench.subcommand(history::command()).subcommands(more.get_subcommands().cloned())
+        })
     }
 
     fn command_for_update() -> Command {
@@ -35,9 +40,12 @@ impl CommandFactory for Line {
 impl FromArgMatches for Line {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let classroom = matches.subcommand_matches("classroom");
-        let history =
-            matches.subcommand_matches("bench").and_then(|it| it.subcommand_matches(history::NAME));
+        let bench = matches.subcommand_matches("bench");
+        let history = bench.and_then(|it| it.subcommand_matches(history::NAME));
+        let comparison =
+            bench.filter(|it| it.subcommand_name().is_some_and(Comparison::has_subcommand));
         Ok(Self {
+            comparison: comparison.map(Comparison::from_arg_matches).transpose()?,
             history: history.map(HistoryArgs::from_arg_matches).transpose()?,
             common: CommandLine::from_arg_matches(matches)?,
             vote_listen: classroom.and_then(|matches| matches.get_one(VOTE_LISTEN)).copied(),

@@ -20,6 +20,8 @@ mod history;
 
 mod line;
 
+mod peers;
+
 use std::ffi::OsString;
 use std::process::ExitCode;
 
@@ -28,16 +30,20 @@ use line::Line;
 
 /// Parses `words` (the program's name first), runs the command, and returns the exit code.
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
-    roundtable::cli::run(words, |Line { common, vote_listen, history }| match common.cli.command {
-        Subcommand::Demo(args) => demo::run(&args),
-        Subcommand::Classroom(args) => classroom::run_with_class(&args, vote_listen),
-        Subcommand::Torture(args) => torture::run(&args),
-        Subcommand::Compare(args) => compare::run(&args),
-        Subcommand::Bench(args) => {
-            history.map_or_else(|| bench::run(&args), |it| history::run(&it))
+    roundtable::cli::run(words, |Line { common, vote_listen, history, comparison }| {
+        match common.cli.command {
+            Subcommand::Demo(args) => demo::run(&args),
+            Subcommand::Classroom(args) => classroom::run_with_class(&args, vote_listen),
+            Subcommand::Torture(args) => torture::run(&args),
+            Subcommand::Compare(args) => compare::run(&args),
+            Subcommand::Bench(args) => match (history, comparison) {
+                (Some(args), _) => history::run(&args),
+                (_, Some(command)) => peers::run(command),
+                _ => bench::run(&args),
+            },
+            Subcommand::Sim(args) => crate::sim::command::run(&args),
+            Subcommand::Trace(args) => crate::trace::command::run(&args),
+            Subcommand::Chat(command) => roundtable::cli::dispatch_with(command, common.more),
         }
-        Subcommand::Sim(args) => crate::sim::command::run(&args),
-        Subcommand::Trace(args) => crate::trace::command::run(&args),
-        Subcommand::Chat(command) => roundtable::cli::dispatch_with(command, common.more),
     })
 }

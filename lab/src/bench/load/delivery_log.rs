@@ -20,7 +20,7 @@ struct Voice {
     /// The group whose members receive its messages.
     group: u32,
     talker: u32,
-    /// Which of the sender's rooms this is, from 0.
+    /// Which of the sender's rooms this is, from 0. The senders of a group begin in different rooms.
     turn: u32,
     /// The index of the next number that its room's first member expects.
     expected_at: u32,
@@ -68,14 +68,14 @@ impl Book {
     pub(super) fn new(plan: Plan, begin: u64) -> Self {
         let ring = (2 * unfinished_max(&plan) as usize).next_power_of_two();
         let (voices, talkers) = (plan.rooms * plan.senders, plan.groups * plan.senders);
-        let of_room = plan.members * plan.senders;
+        let (of_room, turns) = (plan.members * plan.senders, plan.turns() as usize);
         let voice = |voice: usize| {
             let (room, sender) = (voice / plan.senders, voice % plan.senders);
             let group = room % plan.groups;
             Voice {
                 group: group as u32,
                 talker: (group * plan.senders + sender) as u32,
-                turn: (room / plan.groups) as u32,
+                turn: ((room / plan.groups + turns - sender % turns) % turns) as u32,
                 expected_at: (room * of_room + sender) as u32,
             }
         };
@@ -111,7 +111,7 @@ impl Book {
     pub(super) fn voice_of(&self, talker: usize, id: u32) -> (usize, u32) {
         let turns = self.plan.turns();
         let (group, sender) = (talker / self.plan.senders, talker % self.plan.senders);
-        let room = (id % turns) as usize * self.plan.groups + group;
+        let room = (id as usize + sender) % turns as usize * self.plan.groups + group;
         (room * self.plan.senders + sender, id / turns)
     }
 
@@ -134,7 +134,7 @@ impl Book {
     #[inline]
     pub(super) fn hear(&mut self, place: usize, now: u64, heard: Heard) {
         match heard {
-            Heard::Delivery { sender, number } => self.shown(place, now, sender, number),
+            Heard::Delivery { sender, number } => self.shown(place, Some(now), sender, number),
             Heard::Ack(id) => self.answered(place, now, id),
             Heard::Refused(body) => {
                 self.failure = Some(format!("a server refuses: {}", reason(body)));
@@ -147,8 +147,9 @@ impl Book {
         self.heard_at = now;
     }
 
+    /// Records that the member at `place` has a message since `now`. Without a time it is the sender, in a protocol without an echo.
     #[inline]
-    fn shown(&mut self, place: usize, now: u64, voice: usize, number: u32) {
+    pub(super) fn shown(&mut self, place: usize, now: Option<u64>, voice: usize, number: u32) {
         let listener = self.listeners[place];
         let Some(Voice { talker, expected_at, .. }) =
             self.voices.get(voice).filter(|voice| voice.group == listener.group).copied()
@@ -165,7 +166,9 @@ impl Book {
         *expected = number + 1;
         if self.plan.finish == Finish::Shown {
             let slot = self.slot(voice, number);
-            self.count(now, slot);
+            if let Some(now) = now {
+                self.count(now, slot);
+            }
             self.showings[slot] += 1;
             if self.showings[slot] as usize == self.plan.members {
                 self.showings[slot] = 0;

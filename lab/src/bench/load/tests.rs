@@ -21,7 +21,7 @@ fn plan(pace: Pace, finish: Finish) -> Plan {
 
 fn talk(finish: Finish) -> Talk {
     let rooms = ["a".to_string(), "b".to_string()];
-    Talk::new(&rooms, plan(Pace::Window(4), finish), 0)
+    Talk::new(&rooms, plan(Pace::Window(4), finish), Dialect::Json, 0)
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn acknowledgements_count_where_they_are_measured() {
 #[test]
 fn with_a_rate_what_was_due_in_the_time_counts_however_late_it_comes() {
     let rooms = ["a".to_string(), "b".to_string()];
-    let mut talk = Talk::new(&rooms, plan(Pace::Rate(10), Finish::Shown), 0);
+    let mut talk = Talk::new(&rooms, plan(Pace::Rate(10), Finish::Shown), Dialect::Json, 0);
     let (from, until) = (talk.book.from, talk.book.until);
     for (number, said_at, shown_at) in
         [(0, from - 1, from), (1, from, from), (2, until - 1, until + 5000)]
@@ -96,12 +96,12 @@ fn a_group_with_several_rooms_talks_in_each_in_turn() {
     let rooms: Vec<String> = ["a", "b", "c", "d"].map(String::from).into();
     // Group 0 has the rooms 0 and 2, group 1 the rooms 1 and 3; the second sender of group 1 has the number 3.
     let plan = Plan { rooms: 4, ..plan(Pace::Window(3), Finish::Shown) };
-    let mut talk = Talk::new(&rooms, plan, 0);
+    let mut talk = Talk::new(&rooms, plan, Dialect::Json, 0);
     let voices: Vec<(usize, u32)> = (0..4).map(|id| talk.book.voice_of(3, id)).collect();
-    assert_eq!(voices, [(3, 0), (7, 0), (3, 1), (7, 1)]);
+    assert_eq!(voices, [(7, 0), (3, 0), (7, 1), (3, 1)]);
     assert_eq!(talk.place(3), 4);
     talk.said[3] = 3;
-    // Two messages in room 1, one in room 3, to three members each.
+    // Two messages in room 3, one in room 1, to three members each.
     assert_eq!(talk.book.missing(&talk.said), (9, 3));
     assert!(!talk.may_say(3, 3), "its window is full");
     for place in 3..6 {
@@ -122,7 +122,7 @@ fn a_group_with_several_rooms_talks_in_each_in_turn() {
 fn a_room_that_is_behind_is_waited_for_in_its_turn() {
     let rooms: Vec<String> = ["a", "b", "c", "d"].map(String::from).into();
     let plan = Plan { rooms: 4, ..plan(Pace::Window(4), Finish::Shown) };
-    let mut talk = Talk::new(&rooms, plan, 0);
+    let mut talk = Talk::new(&rooms, plan, Dialect::Json, 0);
     talk.said[0] = 4;
     // Both messages of room 2 are finished, and none of room 0, which gets the next message.
     for number in 0..2 {
@@ -138,7 +138,7 @@ fn a_room_that_is_behind_is_waited_for_in_its_turn() {
 fn nobody_says_more_than_is_to_be_said() {
     let rooms = ["a".to_string(), "b".to_string()];
     let plan = Plan { messages_max: Some(2), ..plan(Pace::Window(4), Finish::Shown) };
-    let mut talk = Talk::new(&rooms, plan, 0);
+    let mut talk = Talk::new(&rooms, plan, Dialect::Json, 0);
     assert!(talk.may_say(0, 4));
     talk.said_in_all = 2;
     assert!(!talk.may_say(0, 4) && talk.is_over());

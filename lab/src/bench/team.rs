@@ -1,0 +1,195 @@
+//! `roundtable-lab bench team`: how long a message takes for people with browsers, and how many of them a cluster carries.
+//!
+//! ```text
+//!   three servers of raft, with a key and without guests
+//!   each person     an account, and a WebSocket over TLS to one of the servers; follows 10 rooms, and has one of them open
+//!   each room       50 members, of which 20 write; so 1,000 people have 200 rooms
+//!   each message    TYPING to 49 members, CHAT to 50, and READ from the 5 that have the room open
+//! ```
+//!
+//! The people send in turn, at fixed times. The delay is from the planned time to each delivery. Each number of people gets new servers.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use roundtable::domain::content::{AccountContent, NewLogin, NewToken, Role};
+use roundtable::domain::ids::Name;
+use roundtable::domain::{Message, MessageType};
+use roundtable::network::tls::{Authority, ClientTls, Trust};
+use roundtable::server::replicated_log::login::password::{HashMemory, Random, verifier_of};
+
+use super::chat::OTHER_FILES;
+use super::dialect::Dialect;
+use super::dialect::web_socket::{ROOMS_OF_PERSON, token_of};
+use super::figures::Times;
+use super::format::{aligned, bytes, duration, grouped, or_dash};
+use super::gather::{Seat, enter, gather, reason, seats};
+use super::gauge::{Gauge, raise_open_files};
+use super::idle::hold;
+use super::links::Links;
+use super::load::{self, Finish, Outcome, Pace, Plan};
+use super::speech::{Heard, put};
+use super::watch::{Halt, PATIENCE, Watch};
+use crate::local_cluster::{ClusterSettings, LocalCluster, ServerProcess};
+
+/// The members of a room. The number of people is a multiple of it.
+pub(crate) const MEMBERS: usize = 50;
+/// How many of them write; they send the messages of all.
+const WRITERS: usize = 20;
+/// The most people: the load numbers each writer in each room with 16 bits.
+pub(crate) const PEOPLE_MAX: usize = super::SENDERS_MAX / (WRITERS * ROOMS_OF_PERSON) * MEMBERS;
+/// The goal for 99 % of the deliveries, in microseconds.
+const GOAL_US: f64 = 100_000.0;
+/// How many accounts an operator's connection creates at once.
+const ACCOUNTS_AT_ONCE: usize = 100;
+/// The time for the notices that joining has caused.
+const SETTLE: Duration = Duration::from_secs(2);
+
+/// What is measured.
+#[derive(Clone, Debug)]
+pub(crate) struct Settings {
+    /// The numbers of people, ascending. The first that misses the goal is the last.
+    pub(crate) people: Vec<usize>,
+    /// The time in which as many messages are sent as there are people.
+    pub(crate) every: Duration,
+    /// The measured time for each number.
+    pub(crate) lasts: Duration,
+    /// The number of servers. Those beyond the third do not vote.
+    pub(crate) servers: usize,
+    /// The program of Roundtable, if not the present one.
+    pub(crate) program: Option<PathBuf>,
+}
+
+/// Measures, and returns the table.
+pub(crate) fn run(settings: &Settings, watch: &mut Watch) -> Result<String, Halt> {
+    let header = [
+        "PEOPLE",
+        "ROOMS",
+        "MESSAGES/S",
+        "P50",
+        "P99",
+        "MAX",
+        "MEMORY",
+        "CPU",
+        "LOAD CPU",
+        "OTHERS",
+    ];
+    let (mut rows, mut carried) = (vec![header.map(String::from).to_vec()], 0);
+    for &people in &settings.people {
+        watch.about(&format!("{people} people"));
+        let outcome = measure(settings, people, watch)?;
+        let Times { p50_us, p99_us, max_us, .. } = Times::of(&outcome.times);
+        let rooms = people / MEMBERS * ROOMS_OF_PERSON;
+        let messages = outcome.count as f64 / MEMBERS as f64 / outcome.seconds;
+        let mut row = [people as f64, rooms as f64, messages].map(grouped).to_vec();
+        row.extend([p50_us, p99_us, max_us].map(duration));
+        row.push(or_dash(outcome.resident_kib.map(|kib| bytes(kib as f64 * 1024.0))));
+        let cores =
+            [outcome.spent.servers_cores, Some(outcome.own_cores), outcome.spent.others_cores];
+        row.extend(cores.map(|cores| or_dash(cores.map(|cores| format!("{cores:.2}")))));
+        rows.push(row);
+        if p99_us > GOAL_US {
+            break;
+        }
+        carried = people;
+    }
+    let verdict = match carried {
+        0 => "No number of people".into(),
+        most => format!("Up to {} people", grouped(most as f64)),
+    };
+    let goal = duration(GOAL_US);
+    Ok(format!(
+        "{}\n{verdict} got 99 % of their messages within {goal}. Memory and CPU (in cores) are of all servers.\n",
+        aligned(&rows, 0)
+    ))
+}
+
+fn measure(settings: &Settings, people: usize, watch: &mut Watch) -> Result<Outcome, Halt> {
+    raise_open_files(people as u64 + OTHER_FILES)?;
+    let cluster = start(settings, watch)?;
+    let key = cluster.key().ok_or_else(|| Halt::failed("the cluster has no key"))?;
+    let addresses: Vec<_> = cluster.servers().iter().map(ServerProcess::address).collect();
+    let groups = people / MEMBERS;
+    let rooms: Vec<String> = (0..groups * ROOMS_OF_PERSON).map(|it| format!("r{it}")).collect();
+    let seats = seats(&rooms[..groups], MEMBERS, &addresses);
+    watch.begin("accounts are created")?;
+    create_accounts(&seats, ClientTls::with_key(key)?, watch)?;
+    watch.begin("people log in")?;
+    let tls = ClientTls::new(Trust::Cluster(Authority::new(key)?.fingerprint()))?;
+    let mut links = Links::speaking(Dialect::WebSocket, Some(tls))?;
+    gather(&mut links, &seats, watch)?;
+    let members_of = |room: usize| (0..MEMBERS).map(move |it| room % groups * MEMBERS + it);
+    let more = rooms.iter().enumerate().skip(groups);
+    let more = more.flat_map(|(at, room)| members_of(at).map(|place| (place, room.as_str())));
+    enter(&mut links, &more.collect::<Vec<_>>(), watch)?;
+    hold(&mut links, SETTLE.min(settings.lasts), watch)?;
+    let plan = Plan {
+        rooms: rooms.len(),
+        groups,
+        members: MEMBERS,
+        senders: WRITERS,
+        pace: Pace::Rate((people as f64 / settings.every.as_secs_f64()).ceil() as u32),
+        finish: Finish::Shown,
+        acknowledged: true,
+        text_bytes: 100,
+        lasts: settings.lasts,
+        messages_max: None,
+    };
+    let pids = cluster.servers().iter().filter_map(ServerProcess::pid).collect();
+    watch.begin("people chat")?;
+    load::run(&mut links, &rooms, plan, &Gauge::start(pids, Vec::new())?, watch)?.checked()
+}
+
+fn start(settings: &Settings, watch: &mut Watch) -> Result<LocalCluster, Halt> {
+    watch.begin("servers start")?;
+    let flags = ["--log=warn", "--guests=no", "--bootstrap-expect=3"].map(String::from).into();
+    let common =
+        ClusterSettings { servers: settings.servers, design: "raft".into(), flags, has_key: true };
+    let program = settings.program.as_deref();
+    watch.unless_stopped(LocalCluster::start_program(program, &common, watch.stop(), |at| {
+        at.peers()
+    }))
+}
+
+/// Creates the accounts of `seats`, with their tokens, as an operator.
+fn create_accounts(seats: &[Seat], tls: ClientTls, watch: &mut Watch) -> Result<(), Halt> {
+    let verifier = verifier_of("not a secret", &Random::default(), &mut HashMemory::default());
+    let mut links = Links::speaking(Dialect::Json, Some(tls))?;
+    let names: Vec<Name> = seats.iter().filter_map(|seat| seat.user.parse().ok()).collect();
+    let login = NewLogin::Verifier(verifier);
+    let accounts = names.iter().cloned().map(|name| AccountContent::Add {
+        name,
+        role: Role::Member,
+        login: login.clone(),
+    });
+    let tokens = names.iter().cloned().map(|name| {
+        let token = NewToken { id: token_of(name.as_str()).id(), lasts_ms: None };
+        AccountContent::Token { name, token }
+    });
+    let (accounts, tokens): (Vec<_>, Vec<_>) = (accounts.collect(), tokens.collect());
+    let rounds = accounts.chunks(ACCOUNTS_AT_ONCE).chain(tokens.chunks(ACCOUNTS_AT_ONCE));
+    for (round, requests) in rounds.enumerate() {
+        let place = links.open(seats[0].address)?;
+        for (id, request) in requests.iter().enumerate() {
+            let request = Message::new(MessageType::Account, "").with_content(request);
+            links.say(place, |out| put(&request.with_id(format!("account-{id}")).serialize(), out));
+        }
+        links.flush(place);
+        let (mut answers, mut failure) = (0, None);
+        while answers < requests.len() {
+            links.wait(PATIENCE, |_, _, heard| match heard {
+                Heard::Refused(body) => failure = Some(reason(body)),
+                Heard::Gone => drop(failure.get_or_insert("the connection was closed".into())),
+                Heard::Asked => {}
+                _ => answers += 1,
+            })?;
+            if let Some(failure) = failure {
+                return Err(Halt::failed(format!("cannot create an account: {failure}")));
+            }
+            watch
+                .go_on((round * ACCOUNTS_AT_ONCE) as f64 / (2 * seats.len()) as f64, String::new)?;
+        }
+        links.close(place);
+    }
+    Ok(())
+}

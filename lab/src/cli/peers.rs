@@ -1,0 +1,123 @@
+//! `roundtable-lab bench peers` and `bench team`: [other programs](crate::bench::peers), and [a team's load](crate::bench::team).
+
+use std::io::IsTerminal as _;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::builder::PossibleValuesParser;
+use clap::{Args, Subcommand};
+
+use super::bench::Show;
+use crate::bench::watch::{Halt, Watch};
+use crate::bench::{peers, team};
+use roundtable::cli::{Outcome, complain, interrupted};
+use roundtable::error::StartError;
+use roundtable::input::duration;
+use roundtable::show;
+
+const PEERS_EXAMPLES: &str = "\
+Needs Debian's redis-server, nats-server, etcd-server and inspircd; it skips those that are missing.
+Use a release build and an idle machine. Exit code 1 if a message was lost, repeated or not
+acknowledged; a missed goal is only marked.
+
+Examples:
+  roundtable-lab bench peers                               everything, about eight minutes
+  roundtable-lab bench peers writes-64 room-10 --pairs 3";
+
+const TEAM_EXAMPLES: &str = "\
+Use a release build and an idle machine. Exit code 1 if a message was lost, repeated or not acknowledged.
+
+Examples:
+  roundtable-lab bench team                                1,000 people and more, about five minutes
+  roundtable-lab bench team --people 200 --every 5s";
+
+/// The commands.
+#[derive(Clone, Debug, Subcommand)]
+pub(super) enum Comparison {
+    /// Run Roundtable in turn with Redis, NATS, JetStream, etcd and InspIRCd, and print the ratios
+    #[command(after_help = PEERS_EXAMPLES)]
+    Peers(PeersArgs),
+    /// Measure the delay for people with accounts, WebSocket and TLS, and how many a cluster carries
+    #[command(after_help = TEAM_EXAMPLES)]
+    Team(TeamArgs),
+}
+
+/// The options of `roundtable-lab bench peers`.
+#[derive(Args, Clone, Debug)]
+pub(super) struct PeersArgs {
+    /// Loads to run [default: all]
+    #[arg(value_name = "LOAD", value_parser = PossibleValuesParser::new(peers::LOADS.map(|load| load.name)))]
+    loads: Vec<String>,
+    /// Number of runs of each program under each load
+    #[arg(long, value_name = "COUNT", default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..))]
+    pairs: u8,
+    /// Duration of each run
+    #[arg(long = "for", value_name = "TIME", default_value = "2s", value_parser = some_time)]
+    lasts: Duration,
+    /// Another build of roundtable to measure
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
+}
+
+/// The options of `roundtable-lab bench team`.
+#[derive(Args, Clone, Debug)]
+pub(super) struct TeamArgs {
+    /// Numbers of people, each a multiple of 50; the first that misses the goal ends the measurement
+    #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = people)]
+    #[arg(default_value = "1000,2000,4000,8000,12000,16000")]
+    people: Vec<usize>,
+    /// Mean time between two messages of a person
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = some_time)]
+    every: Duration,
+    /// Duration of each measurement
+    #[arg(long = "for", value_name = "TIME", default_value = "20s", value_parser = some_time)]
+    lasts: Duration,
+    /// Number of servers
+    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=9))]
+    nodes: u8,
+    /// Another build of roundtable to measure
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
+}
+
+fn some_time(text: &str) -> Result<Duration, String> {
+    let time = duration(text).map_err(|error| error.to_string())?;
+    if time.is_zero() { Err("it must be more than 0".into()) } else { Ok(time) }
+}
+
+fn people(text: &str) -> Result<usize, String> {
+    let count = text.parse().ok().filter(|count: &usize| count.is_multiple_of(team::MEMBERS));
+    let count = count.filter(|count| (1..=team::PEOPLE_MAX).contains(count));
+    count.ok_or_else(|| {
+        format!("expected a multiple of {}, up to {}", team::MEMBERS, team::PEOPLE_MAX)
+    })
+}
+
+/// Measures and prints. Fails if a guarantee was violated, or if the user stopped it.
+pub(super) fn run(command: Comparison) -> Result<Outcome, StartError> {
+    let stopping = interrupted()?;
+    let mut shown = Show::new(std::io::stderr().is_terminal(), true);
+    let tell = &mut |progress: &_| shown.tell(progress);
+    let table = match command {
+        Comparison::Peers(PeersArgs { loads, pairs, lasts, program }) => {
+            let settings = peers::Settings { only: loads, pairs: pairs.into(), lasts, program };
+            peers::run(&settings, &mut Watch::new("peers", &stopping, tell))
+        }
+        Comparison::Team(TeamArgs { people, every, lasts, nodes, program }) => {
+            let settings = team::Settings { people, every, lasts, servers: nodes.into(), program };
+            team::run(&settings, &mut Watch::new("team", &stopping, tell))
+        }
+    };
+    shown.clear();
+    match table {
+        Ok(table) => {
+            show!("\n{table}");
+            Ok(Outcome::Done)
+        }
+        Err(Halt::Failed(error)) => Err(error),
+        Err(Halt::Stopped) => {
+            complain(&"stopped; all servers have ended");
+            Ok(Outcome::Failed)
+        }
+    }
+}
