@@ -128,7 +128,9 @@ fn measure(settings: &Settings, people: usize, watch: &mut Watch) -> Result<Outc
         groups,
         members: MEMBERS,
         senders: WRITERS,
-        pace: Pace::Rate((people as f64 / settings.every.as_secs_f64()).ceil() as u32),
+        pace: Pace::Rate(
+            (people as u128 * 1_000_000_000).div_ceil(settings.every.as_nanos()) as u32
+        ),
         finish: Finish::Shown,
         acknowledged: true,
         text_bytes: 100,

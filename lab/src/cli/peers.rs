@@ -81,7 +81,7 @@ pub(super) struct TeamArgs {
 }
 
 fn some_time(text: &str) -> Result<Duration, String> {
-    let time = duration(text).map_err(|error| error.to_string())?;
+    let time = duration(text)?;
     if time.is_zero() { Err("it must be more than 0".into()) } else { Ok(time) }
 }
 

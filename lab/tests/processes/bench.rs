@@ -240,3 +240,24 @@ fn ctrl_c_leaves_nothing_behind() {
         assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0, "files are left");
     }
 }
+
+#[test]
+fn a_peer_that_is_missing_is_skipped_and_named() {
+    let mut command = program();
+    command.args(["bench", "peers", "room-100", "--pairs", "1", "--for", "300ms"]).env("PATH", "");
+    let output = command.output().unwrap();
+    let table = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let row: Vec<_> = table.lines().nth(2).unwrap().split_whitespace().collect();
+    assert!(matches!(row[..], ["room-100", "raft", rate] if rate.ends_with("/s")), "{table}");
+    assert!(table.contains("Redis is not installed, and was skipped"), "{table}");
+}
+
+#[test]
+fn a_team_logs_in_over_tls_and_gets_every_message() {
+    let output = bench(&["team", "--people", "50", "--every", "5s", "--for", "1s"]);
+    let table = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let row: Vec<_> = table.lines().nth(2).unwrap().split_whitespace().collect();
+    assert_eq!(row[..3], ["50", "10", "10"], "{table}");
+}
