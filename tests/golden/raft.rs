@@ -98,7 +98,8 @@ impl Play {
             server.applied = seq;
             _ = writeln!(self.output, "{id} takes over a snapshot up to {seq}");
         }
-        for entry in node.take_committed() {
+        let parts = std::iter::from_fn(|| Some(node.take_committed()).filter(|it| !it.is_empty()));
+        for entry in parts.flatten() {
             server.applied = entry.seq.unwrap_or(0);
             _ = writeln!(self.output, "{id} applies {}", entry_text(&entry));
         }

@@ -220,8 +220,8 @@ impl RaftNode {
                 self.send_append(node_id, to.next_index - 1, to, true, last, step);
             }
             Flow::Replicate => {
-                let first = to.next_index;
-                while to.next_index <= self.log.last() && to.has_room() {
+                let (first, end) = (to.next_index, self.log.last());
+                while to.next_index <= end && to.has_room() && (round || !to.gathers(end)) {
                     self.send_append(node_id, to.next_index - 1, to, true, last, step);
                 }
                 if to.next_index == first && (round || to.told != self.news()) {

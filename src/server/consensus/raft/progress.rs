@@ -8,7 +8,7 @@
 //! ```
 //!
 //! A new leader does not know up to where the logs agree, so it sends one request at a time. Once it knows, it sends
-//! without waiting for answers (pipelining, thesis 10.2.1), at most [`WINDOW_BYTES`] ahead.
+//! without waiting for answers (pipelining, thesis 10.2.1), at most [`WINDOW_BYTES`] ahead. Under load it gathers entries, so that one request has many.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -23,9 +23,15 @@ pub(super) const BATCH_BYTES: usize = 256 * 1024;
 /// in the log.
 pub(super) const WINDOW_BYTES: usize = 2 * 1024 * 1024;
 
-/// Bytes of applied entries that stay uncompressed: those in flight to followers that keep up. Older ones are
-/// [packed](crate::server::consensus::EntryLog::pack).
-pub(super) const UNPACKED_BYTES: usize = 2 * WINDOW_BYTES;
+/// While this many requests are unacknowledged, further entries wait, and then share one request. The server's disk would let them wait anyway.
+const REQUESTS_MAX: usize = 3;
+
+/// As many entries as this are worth a request of their own.
+const ENTRIES_ENOUGH: Index = 256;
+
+/// Bytes of applied entries that stay uncompressed, for followers that keep up. Older ones are
+/// [packed](crate::server::consensus::EntryLog::pack), while they are still in the processor's cache.
+pub(super) const UNPACKED_BYTES: usize = 64 * 1024;
 
 /// How the leader sends to a server.
 #[derive(Clone, Debug, PartialEq)]
@@ -118,6 +124,11 @@ impl Progress {
     /// Whether the window has room for another request.
     pub(super) fn has_room(&self) -> bool {
         self.in_flight.iter().map(|(_, bytes)| bytes).sum::<usize>() < WINDOW_BYTES
+    }
+
+    /// Whether the entries up to `last` should wait for more.
+    pub(super) fn gathers(&self, last: Index) -> bool {
+        self.in_flight.len() >= REQUESTS_MAX && last < self.next_index + ENTRIES_ENOUGH
     }
 
     /// Entries up to `last` were sent.
