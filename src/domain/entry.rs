@@ -1,11 +1,12 @@
 //! An entry of the replicated log, with its JSON.
 //!
 //! ```text
-//!   leader    message ─▶ JSON ─┬─▶ journal              follower   APPEND_ENTRIES ─▶ JSON ─┬─▶ journal
-//!                              └─▶ APPEND_ENTRIES                                          └─▶ message
+//!   leader    message ─┬─▶ journal              follower   APPEND_ENTRIES ─▶ JSON ─┬─▶ journal
+//!                      └─▶ APPEND_ENTRIES                                          └─▶ message
 //! ```
 //!
-//! So each server serialises or parses an entry once, and does not escape the same texts for each receiver.
+//! A follower keeps the JSON, with any field that it does not know, and does not serialise the entry again. The leader keeps none: writing
+//! it twice costs less than allocating it.
 
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
@@ -37,6 +38,11 @@ impl Entry {
         let make = || to_raw_value(&self.0.msg).expect("a message serialises");
         self.0.json.get_or_init(make)
     }
+
+    /// Its [`json`](Self::json), if that exists already.
+    pub(crate) fn known_json(&self) -> Option<&RawValue> {
+        self.0.json.get().map(Box::as_ref)
+    }
 }
 
 impl From<Message> for Entry {
@@ -61,7 +67,10 @@ impl PartialEq for Entry {
 
 impl Serialize for Entry {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.json().serialize(serializer)
+        match self.known_json() {
+            Some(json) => json.serialize(serializer),
+            None => Serialize::serialize(&self.0.msg, serializer),
+        }
     }
 }
 

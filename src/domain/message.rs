@@ -36,6 +36,9 @@ pub use team_type::TeamType;
 /// A message that was serialised once (JSON, without framing) and is shared by all its receivers.
 pub type Frame = Arc<[u8]>;
 
+/// The usual size of the fields besides the content, in bytes.
+pub(crate) const ENVELOPE_BYTES: usize = 256;
+
 /// The content of a message. An object stays raw JSON until it is parsed as a type, so a server can forward it without parsing and
 /// serialising it.
 #[derive(Clone, Default)]
@@ -251,12 +254,6 @@ impl Message {
         self
     }
 
-    /// Appends the output of [`serialize`](Self::serialize) to `out`.
-    pub fn serialize_to(&self, out: &mut Vec<u8>) {
-        // Only string keys and infallible serialisers, as in `Content::object`.
-        serde_json::to_writer(out, self).expect("a message serialises");
-    }
-
     /// The diagram's `serialize`: one line of JSON, no framing.
     pub fn serialize(&self) -> String {
         // Only string keys and infallible serialisers, as in `Content::object`.
@@ -265,7 +262,9 @@ impl Message {
 
     /// [`serialize`](Self::serialize), as a frame that many receivers can share.
     pub fn to_frame(&self) -> Frame {
-        serde_json::to_vec(self).expect("a message serialises").into()
+        let mut json = Vec::with_capacity(ENVELOPE_BYTES + self.content.text_or_json().len());
+        self.serialize_to(&mut json);
+        json.into()
     }
 
     /// The diagram's `deserialize`: parses `data`, or says what is wrong with it.

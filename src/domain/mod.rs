@@ -44,6 +44,7 @@ pub mod timestamp;
 
 pub mod room;
 
+mod json_object;
 pub mod stamped_chat;
 
 pub use chain_head::ChainHead;

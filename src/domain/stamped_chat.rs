@@ -8,11 +8,10 @@
 //!
 //! A text is escaped once, for the log; the bytes for members are copied from there. Both forms are valid JSON of a [`Message`].
 
-use serde::Serialize;
-
-use super::content::Position;
 use super::history::{MessageSummary, checksum};
 use super::ids::Incarnation;
+use super::json_object::JsonObject;
+pub use super::json_object::{push_json, push_text};
 use super::message::{Content, Frame, Message, MessageType};
 use super::vector_clock::VectorClock;
 
@@ -46,28 +45,6 @@ pub enum ChatBody<'a> {
     Text(&'a str),
     /// The content of a message from another server: normally a text as well.
     Any(&'a Content),
-}
-
-/// The fields after the content, in the log.
-#[derive(Serialize)]
-struct Stamp<'a> {
-    origin: &'a Incarnation,
-    vector_clock: &'a VectorClock,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    session: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    timestamp: Option<u64>,
-}
-
-/// The fields after the content, for members.
-#[derive(Serialize)]
-struct Seen<P> {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    seq: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    timestamp: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    position: Option<P>,
 }
 
 /// A stamped CHAT, serialised for the log.
@@ -115,7 +92,12 @@ impl<'a> StampedChat<'a> {
             key: session.map(|session| (session, message_id)),
             checksum: checksum(&json[content_at..]),
         };
-        push_fields(&Stamp { origin, vector_clock, session, timestamp }, json);
+        let mut stamp = JsonObject::continued(json);
+        stamp.text("origin", Some(origin.as_str()));
+        stamp.clock("vector_clock", vector_clock);
+        stamp.text("session", session);
+        stamp.value("timestamp", timestamp);
+        stamp.end();
         WrittenChat { outline, json, shown_bytes, timestamp: self.timestamp }
     }
 }
@@ -128,7 +110,10 @@ pub fn push_delivered(
     out: &mut Vec<u8>,
 ) {
     out.extend_from_slice(shown);
-    push_fields(&Seen { seq: None, timestamp, position: Some(position) }, out);
+    let mut seen = JsonObject::continued(out);
+    seen.value("timestamp", timestamp);
+    seen.clock("position", position);
+    seen.end();
 }
 
 /// Appends the first fields of a CHAT: its id, sender, room and content. Further fields and the closing brace must follow.
@@ -138,27 +123,16 @@ fn push_chat(
     content: ChatBody,
     out: &mut Vec<u8>,
 ) -> usize {
-    let mut before = b'{';
-    let mut push_name = |name: &str, out: &mut Vec<u8>| {
-        out.push(std::mem::replace(&mut before, b','));
-        out.extend_from_slice(name.as_bytes());
-    };
-    for (name, text) in [
-        ("\"message_id\":", message_id),
-        ("\"type\":", MessageType::Chat.as_str()),
-        ("\"sender_id\":", sender_id),
-        ("\"room_id\":", room_id),
-    ] {
-        if !text.is_empty() {
-            push_name(name, out);
-            push_text(text, out);
-        }
-    }
+    let mut chat = JsonObject::new(out);
+    let unless_empty = |text| Some(text).filter(|text: &&str| !text.is_empty());
+    chat.text("message_id", unless_empty(message_id));
+    chat.text("type", Some(MessageType::Chat.as_str()));
+    chat.text("sender_id", unless_empty(sender_id));
+    chat.text("room_id", unless_empty(room_id));
     if matches!(content, ChatBody::Any(Content::Empty)) {
         return out.len();
     }
-    push_name("\"content\":", out);
-    let content_at = out.len();
+    let content_at = chat.field("content").len();
     match content {
         ChatBody::Text(text) => push_text(text, out),
         ChatBody::Any(Content::Text(text)) => push_text(text, out),
@@ -179,32 +153,11 @@ pub fn shown_entry(entry: &Message, ms: Option<u64>) -> Frame {
 pub fn push_entry(entry: &Message, ms: Option<u64>, out: &mut Vec<u8>) {
     let names = [entry.message_id.as_str(), &entry.sender_id, &entry.room_id];
     push_chat(names, ChatBody::Any(&entry.content), out);
-    let position = entry.seq.map(Position::Sequence);
-    push_fields(&Seen { seq: entry.seq, timestamp: ms, position }, out);
-}
-
-/// Appends `text` as a JSON string. Most texts are long and need no escape; the compiler vectorises this check.
-pub fn push_text(text: &str, out: &mut Vec<u8>) {
-    let is_escaped = |byte| byte < b' ' || byte == b'"' || byte == b'\\';
-    if text.bytes().fold(false, |any, byte| any | is_escaped(byte)) {
-        return push_json(&text, out);
-    }
-    out.push(b'"');
-    out.extend_from_slice(text.as_bytes());
-    out.push(b'"');
-}
-
-/// Appends the JSON of `value`, which always serialises.
-pub fn push_json(value: &impl Serialize, out: &mut Vec<u8>) {
-    // Writing to a vector cannot fail.
-    serde_json::to_writer(out, value).expect("a part of a message serialises");
-}
-
-/// Appends the fields of `object` and the closing brace to an object that already has fields.
-fn push_fields(object: &impl Serialize, out: &mut Vec<u8>) {
-    let brace = out.len();
-    push_json(object, out);
-    out[brace] = b',';
+    let mut seen = JsonObject::continued(out);
+    seen.value("seq", entry.seq);
+    seen.value("timestamp", ms);
+    seen.value("position", entry.seq);
+    seen.end();
 }
 
 /// An entry as a page of history or a notice has it: like [`shown_entry`], without a position, since it does not change
@@ -225,7 +178,7 @@ pub(crate) fn deleted(of: &Message, at: Option<u64>) -> Frame {
     let mut msg = Message::new(MessageType::Delete, of.sender_id.as_str())
         .with_id(of.message_id.as_str())
         .in_room(of.room_id.as_str());
-    (msg.seq, msg.position) = (of.seq, at.map(Position::Sequence));
+    (msg.seq, msg.position) = (of.seq, at.map(super::content::Position::Sequence));
     msg.to_frame()
 }
 

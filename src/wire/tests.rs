@@ -409,6 +409,7 @@ fn the_transcript_is_made_of_messages() {
             "< " => {
                 counts.1 += 1;
                 assert_eq!(message.serialize(), text);
+                assert_eq!(*message.to_frame(), *text.as_bytes());
             }
             _ => panic!("{line}"),
         }

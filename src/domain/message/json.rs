@@ -1,47 +1,94 @@
 //! A [`Message`] as JSON. Empty fields are left out. It is not derived, because a [`TeamType`] stands in two fields.
 
+use std::convert::Infallible;
 use std::fmt;
 
 use serde::de::value::StrDeserializer;
 use serde::de::{Error, Visitor};
-use serde::ser::{Error as _, SerializeMap};
+use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use super::team_type::CARRIER;
 use super::{Arrival, Content, Incarnation, Message, MessageType, Position};
 use super::{TeamType, Term, VectorClock};
+use crate::domain::json_object::JsonObject;
+
+/// Takes the fields of a message. An absent one is left out.
+trait Sink {
+    type Error;
+    fn value(&mut self, name: &str, value: Option<impl Serialize>) -> Result<(), Self::Error>;
+    fn text(&mut self, name: &str, text: Option<&str>) -> Result<(), Self::Error>;
+}
+
+/// For a message inside another one.
+struct OfSerde<M>(M);
+
+impl<M: SerializeMap> Sink for OfSerde<M> {
+    type Error = M::Error;
+
+    fn value(&mut self, name: &str, value: Option<impl Serialize>) -> Result<(), M::Error> {
+        value.map_or(Ok(()), |value| self.0.serialize_entry(name, &value))
+    }
+
+    fn text(&mut self, name: &str, text: Option<&str>) -> Result<(), M::Error> {
+        self.value(name, text)
+    }
+}
+
+impl Sink for JsonObject<'_> {
+    type Error = Infallible;
+
+    fn value(&mut self, name: &str, value: Option<impl Serialize>) -> Result<(), Infallible> {
+        JsonObject::value(self, name, value);
+        Ok(())
+    }
+
+    fn text(&mut self, name: &str, text: Option<&str>) -> Result<(), Infallible> {
+        JsonObject::text(self, name, text);
+        Ok(())
+    }
+}
+
+impl Message {
+    /// Appends the output of [`serialize`](Self::serialize) to `out`.
+    pub fn serialize_to(&self, out: &mut Vec<u8>) {
+        let mut object = JsonObject::new(out);
+        let Ok(()) = self.put_fields(&mut object);
+        object.end();
+    }
+
+    fn put_fields<S: Sink>(&self, sink: &mut S) -> Result<(), S::Error> {
+        let unless_empty = |text| Some(text).filter(|text: &&str| !text.is_empty());
+        sink.text("message_id", unless_empty(&self.message_id))?;
+        sink.text("type", Some(self.type_name()))?;
+        sink.text("sender_id", unless_empty(&self.sender_id))?;
+        sink.text("room_id", unless_empty(&self.room_id))?;
+        match (self.team_parts(), &self.content) {
+            (Some((_, rest)), _) => {
+                // It is valid JSON without its first field, too.
+                let content = rest.strip_prefix(',').map(|it| format!("{{{it}"));
+                sink.value("content", content.and_then(|it| RawValue::from_string(it).ok()))?;
+            }
+            (None, Content::Text(text)) => sink.text("content", Some(text))?,
+            (None, content) => sink.value("content", Some(content).filter(|it| !it.is_empty()))?,
+        }
+        sink.value("origin", self.origin.as_ref())?;
+        sink.value("vector_clock", self.vector_clock.as_ref())?;
+        sink.text("session", self.session.as_deref())?;
+        sink.value("seq", self.seq)?;
+        sink.value("term", self.term.as_ref())?;
+        sink.value("timestamp", self.timestamp)?;
+        sink.value("position", self.position.as_ref())?;
+        sink.value("arrival", self.arrival.as_ref())
+    }
+}
 
 impl Serialize for Message {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        fn put<M: SerializeMap, T: Serialize>(
-            map: &mut M,
-            name: &str,
-            value: Option<&T>,
-        ) -> Result<(), M::Error> {
-            value.map_or(Ok(()), |value| map.serialize_entry(name, value))
-        }
-        let text = |text| Some(text).filter(|text: &&String| !text.is_empty());
-        let mut map = serializer.serialize_map(None)?;
-        put(&mut map, "message_id", text(&self.message_id))?;
-        map.serialize_entry("type", self.type_name())?;
-        put(&mut map, "sender_id", text(&self.sender_id))?;
-        put(&mut map, "room_id", text(&self.room_id))?;
-        if let Some((_, rest)) = self.team_parts() {
-            let content = rest.strip_prefix(',').map(|it| RawValue::from_string(format!("{{{it}")));
-            put(&mut map, "content", content.transpose().map_err(S::Error::custom)?.as_ref())?;
-        } else {
-            put(&mut map, "content", Some(&self.content).filter(|it| !it.is_empty()))?;
-        }
-        put(&mut map, "origin", self.origin.as_ref())?;
-        put(&mut map, "vector_clock", self.vector_clock.as_ref())?;
-        put(&mut map, "session", self.session.as_ref())?;
-        put(&mut map, "seq", self.seq.as_ref())?;
-        put(&mut map, "term", self.term.as_ref())?;
-        put(&mut map, "timestamp", self.timestamp.as_ref())?;
-        put(&mut map, "position", self.position.as_ref())?;
-        put(&mut map, "arrival", self.arrival.as_ref())?;
-        map.end()
+        let mut map = OfSerde(serializer.serialize_map(None)?);
+        self.put_fields(&mut map)?;
+        map.0.end()
     }
 }
 

@@ -347,7 +347,10 @@ impl RaftNode {
     /// Appends an entry to the journal that was just added to the log.
     fn wrote(&mut self, entry: &Entry, step: &Step) {
         self.write_due_marker(step);
-        let record = step.log.append_json(entry.json().get().as_bytes());
+        let record = match entry.known_json() {
+            Some(json) => step.log.append_json(json.get().as_bytes()),
+            None => step.log.append(entry),
+        };
         self.journal.records.wrote(self.log.last(), record);
         self.configurations.appended(entry);
     }

@@ -14,6 +14,7 @@ use std::collections::VecDeque;
 use super::LogEngine;
 use super::commands::handler_of;
 use super::forwarding::{ForwardReceiver, Outgoing};
+use crate::domain::message::ENVELOPE_BYTES;
 use crate::domain::message::rules::Forwarded;
 use crate::domain::timestamp::not_before;
 use crate::domain::{Entry, Index, Message, NodeId, RequestError};
@@ -67,8 +68,13 @@ impl Committed<'_> {
         core: &mut Core,
     ) -> Option<&mut Frames> {
         let Unsent { receivers, frames, .. } = &mut *self.unsent;
-        let receivers =
-            receivers.get_or_insert_with(|| engine.receivers(core, &self.entry.room_id));
+        let receivers = receivers.get_or_insert_with(|| {
+            let room_id = &self.entry.room_id;
+            let is_next = |it: &&Entry| it.room_id == *room_id && it.rules().in_history;
+            let count = 1 + engine.pipeline.unapplied.iter().take_while(is_next).count();
+            *frames = Frames::with_capacity(count, ENVELOPE_BYTES);
+            engine.receivers(core, room_id)
+        });
         (!receivers.is_empty()).then_some(frames)
     }
 
