@@ -44,6 +44,9 @@ pub mod timestamp;
 
 pub mod room;
 
+pub(crate) mod fast_map;
+#[cfg(feature = "replicated-log")]
+pub(crate) mod hash;
 mod json_object;
 pub mod stamped_chat;
 

@@ -19,7 +19,6 @@
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-use blake2::{Blake2b256, Digest};
 use serde::{Deserialize, Serialize};
 
 use crate::domain::checked::MESSAGE_BYTES_LIMIT;
@@ -45,7 +44,7 @@ pub struct BlockId(#[serde(with = "hex")] [u8; 16]);
 
 impl BlockId {
     fn of(bytes: &[u8]) -> Self {
-        let hash: [u8; 32] = Blake2b256::digest(bytes).into();
+        let hash = crate::domain::hash::hash_of(&[bytes]);
         Self(std::array::from_fn(|at| hash[at]))
     }
 }

@@ -15,12 +15,11 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use blake2::{Blake2b256, Digest};
-
 use super::files;
 use super::identity::FILES;
 use crate::domain::Index;
 use crate::domain::content::FileHash;
+use crate::domain::hash::Hash;
 
 mod copies;
 
@@ -157,11 +156,11 @@ fn hash_of(
     mut source: impl Read,
     mut take: impl FnMut(&[u8]) -> io::Result<()>,
 ) -> io::Result<FileHash> {
-    let (mut hash, mut chunk) = (Blake2b256::new(), vec![0; CHUNK_BYTES]);
+    let (mut hash, mut chunk) = (Hash::new(), vec![0; CHUNK_BYTES]);
     loop {
         let count = source.read(&mut chunk)?;
         if count == 0 {
-            return Ok(FileHash(hash.finalize().into()));
+            return Ok(FileHash(hash.finalize()));
         }
         hash.update(&chunk[..count]);
         take(&chunk[..count])?;

@@ -21,10 +21,10 @@
 //!
 //! Source: Schneier and Kelsey (1999), "Secure Audit Logs to Support Computer Forensics".
 
-use blake2::{Blake2b256, Digest};
 use serde::{Deserialize, Serialize};
 
 use crate::domain::content::TermStart;
+use crate::domain::hash::hash_of;
 use crate::domain::{ChainHead, Index, Message, MessageType};
 
 /// The end of the chain.
@@ -82,9 +82,8 @@ impl Chain {
             self.link = Some(Link { since: index, ..Link::default() });
         }
         if let Some(Link { hash, .. }) = &mut self.link {
-            let salted = Blake2b256::new().chain_update(*hash).chain_update(text).finalize();
-            let link = Blake2b256::new().chain_update(*hash).chain_update(salted);
-            *hash = link.chain_update(&self.fields).finalize().into();
+            let salted = hash_of(&[hash, text.as_bytes()]);
+            *hash = hash_of(&[hash, &salted, &self.fields]);
         }
         self.fields.extend_from_slice(text.as_bytes());
         self.fields.push(0);

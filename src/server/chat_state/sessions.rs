@@ -55,11 +55,6 @@
 //! A time in this list is never later than the session's last use. So exactly the sessions that are too old are found,
 //! at the same entry on every server.
 
-#[expect(
-    clippy::disallowed_types,
-    reason = "sorted where its order would show: in a snapshot"
-)]
-use std::collections::HashMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -68,6 +63,7 @@ use serde::{Deserialize, Serialize};
 
 use super::accounts::Login;
 use crate::domain::content::is_authenticated;
+use crate::domain::fast_map::FastMap;
 use crate::domain::{Index, TokenId};
 
 mod seen;
@@ -157,10 +153,9 @@ pub(super) struct SavedSession {
 
 /// All known sessions.
 #[derive(Clone, Debug, Default)]
-#[expect(clippy::disallowed_types, reason = "as above")]
 pub struct Sessions {
     /// Shared with a snapshot while it is written: the first change after that copies the session.
-    by_id: HashMap<Arc<str>, Arc<Session>>,
+    by_id: FastMap<Arc<str>, Arc<Session>>,
     /// Each session once, by the log time of its last use or an earlier one; see the module.
     by_age: BTreeSet<(u64, Arc<str>)>,
     /// The guest session that owns each name: the one whose `since` is not 0.

@@ -13,6 +13,7 @@ use std::time::Instant;
 
 use indexmap::IndexMap;
 
+use crate::domain::fast_map::FastHash;
 use crate::domain::{NodeId, RequestError, Room};
 use crate::network::ConnId;
 use crate::server::core::agenda::Agenda;
@@ -89,7 +90,7 @@ pub struct Core {
     /// The open connections.
     pub(crate) conns: BTreeMap<ConnId, Conn>,
     /// The clients that are connected here, by session.
-    pub(crate) clients: IndexMap<String, LocalClient>,
+    pub(crate) clients: IndexMap<String, LocalClient, FastHash>,
     /// The cluster that this server belongs to, and how it reaches the other servers.
     pub(crate) cluster: Cluster,
     /// What clients have used of their limits.
@@ -123,7 +124,7 @@ impl Core {
             time_sync: TimeSync::default(),
             failover: None,
             conns: BTreeMap::new(),
-            clients: IndexMap::new(),
+            clients: IndexMap::default(),
             cluster: Cluster::new(&config, now),
             limits: Limits::default(),
             agenda: Agenda::default(),

@@ -18,6 +18,7 @@ use indexmap::IndexMap;
 
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{self, Profile, SessionPresence, UserStatus};
+use crate::domain::fast_map::FastHash;
 use crate::domain::{Incarnation, Message, NodeId};
 use crate::server::core::status::first_page;
 use crate::server::core::watchers::Watchers;
@@ -105,7 +106,7 @@ pub struct Presence {
     /// Changes that the log of the design still has to get. `None` if servers announce them to each other instead.
     pub(crate) entries: Option<Vec<Message>>,
     /// A hash map, because a join looks up each member of the room.
-    sessions: IndexMap<String, SessionInfo>,
+    sessions: IndexMap<String, SessionInfo, FastHash>,
     /// The sessions of each user name. More than one for an account, or while a clash is being resolved.
     names: BTreeMap<String, Vec<String>>,
     /// The sessions that are away, so that a tick need not check all sessions.

@@ -17,6 +17,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
+use crate::domain::fast_map::{FastMap, FastSet};
 use crate::domain::{Message, MessageType, NodeId, Term};
 use crate::network::ConnId;
 use crate::server::planted;
@@ -42,7 +43,7 @@ pub struct ForwardQueue {
     /// its deepest call.
     queue: BTreeMap<u64, Box<Outgoing>>,
     /// For each session, the number of each waiting message by its id, and the total size of their texts.
-    sessions: BTreeMap<String, (BTreeMap<String, u64>, usize)>,
+    sessions: FastMap<String, (FastMap<String, u64>, usize)>,
     last_number: u64,
     target: Option<Target>,
     /// The number of the last message that was forwarded to the target.
@@ -54,7 +55,7 @@ pub struct ForwardQueue {
 impl ForwardQueue {
     /// Adds a message. If it is already in the queue, only updates its connection and returns false.
     pub fn push(&mut self, session: &str, outgoing: Outgoing) -> bool {
-        let (numbers, bytes) = self.sessions.entry(session.into()).or_default();
+        let (numbers, bytes) = entry_of(&mut self.sessions, session);
         let known = numbers.get(&outgoing.msg.message_id);
         if let Some(known) = known.and_then(|number| self.queue.get_mut(number)) {
             known.conn = outgoing.conn;
@@ -140,7 +141,7 @@ impl ForwardQueue {
                 (chat, if chat { 0 } else { **number })
             });
         }
-        let mut messages = Vec::new();
+        let mut messages = Vec::with_capacity(fresh.len());
         for (number, outgoing) in fresh {
             self.passed_on = self.passed_on.max(*number);
             self.count += 1;
@@ -152,13 +153,21 @@ impl ForwardQueue {
     }
 }
 
+/// The value of `session`. Its id is copied only if it is new.
+fn entry_of<'a, T: Default>(map: &'a mut FastMap<String, T>, session: &str) -> &'a mut T {
+    if !map.contains_key(session) {
+        map.insert(session.into(), T::default());
+    }
+    map.get_mut(session).expect("it is there, since above at the latest")
+}
+
 /// Takes forwarded messages on the leader.
 #[derive(Debug, Default)]
 pub struct ForwardReceiver {
     /// The next number from each server. None after a refusal, until that server restarts from 1.
     next: BTreeMap<NodeId, u64>,
     /// The ids of the messages that were appended in this term and are not committed yet, by session.
-    placed: BTreeMap<String, BTreeSet<String>>,
+    placed: FastMap<String, FastSet<String>>,
     term: Option<Term>,
 }
 
@@ -192,7 +201,7 @@ impl ForwardReceiver {
     /// Notes that the message was appended. Returns false if it was appended before.
     pub fn place(&mut self, msg: &Message) -> bool {
         let Some((session, message_id)) = msg.duplicate_key() else { return false };
-        self.placed.entry(session.into()).or_default().insert(message_id.into())
+        entry_of(&mut self.placed, session).insert(message_id.into())
     }
 
     /// The message was committed.

@@ -327,8 +327,7 @@ fn as_one_part(room: &Room) -> Part {
 
 /// A hash of the index, time, sender, text and details of each message of `room` after the index `after`.
 fn said_after(room: &Room, after: Index) -> impl PartialEq + use<> {
-    use blake2::Digest;
-    let mut hash = blake2::Blake2b256::new();
+    let mut hash = crate::domain::hash::Hash::new();
     room.visit_patiently(after, |row| {
         if let Some(msg) = row.to_message() {
             let said = (msg.seq, msg.timestamp, &msg.sender_id, msg.content.text_or_json());

@@ -8,14 +8,13 @@
 //! bytes, and a look-up compares two numbers. A client that skips numbers has more runs, at most 1,024. A look-up then
 //! checks each, which takes a microsecond. Other ids are also in a hash table.
 
-#![expect(clippy::disallowed_types, reason = "asked for one id at a time, never gone through")]
-
-use std::collections::{HashSet, VecDeque};
+use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
 use super::SESSION_IDS_MAX;
 use crate::domain::checked::NUMBER_MAX;
+use crate::domain::fast_map::FastSet;
 
 /// A message id, relative to its session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,7 +60,7 @@ pub(super) struct Seen {
     /// Oldest first.
     runs: VecDeque<Run>,
     /// The ids among them that are texts.
-    texts: HashSet<Arc<str>>,
+    texts: FastSet<Arc<str>>,
     /// The total number of ids.
     len: usize,
     /// Ids with a number below this may have been forgotten.
