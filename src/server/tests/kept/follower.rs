@@ -1,8 +1,9 @@
 //! Every request of a client works through a server that does not lead.
 
 use super::*;
-use crate::domain::content::Role;
+use crate::domain::content::{HistoryPage, HistoryRequest, Role};
 use crate::domain::message::rules::{Forwarded, Handling};
+use crate::server::planted::{Planted, plant};
 use crate::server::test_cluster::add_account;
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
@@ -77,4 +78,44 @@ fn every_type_of_request_is_answered_and_its_entry_reaches_the_leader() {
         let is_entry = kind.rules().forwarded != Forwarded::Never;
         assert_eq!(appended, Vec::from_iter(is_entry.then_some(kind)), "{design} {kind}");
     }
+}
+
+/// Carol's message is committed while the link from the leader to Alice's server is slow. Then Alice reads the room. Returns the number of
+/// messages that she gets, and whether she had to wait for the link.
+fn read_behind_a_slow_link(fault: Option<Planted>) -> (usize, bool) {
+    let (mut cluster, leader, alice) = client_of_follower("raft", MessageType::History);
+    let (follower, carol) = (alice.0.to_string(), cluster.member(&leader, "carol", "lobby"));
+    cluster.advance(300);
+    plant(fault);
+    println!(
+        "With the fault {fault:?}. The room has 1 message. Messages from {leader} to {follower} are delayed."
+    );
+    cluster.stall(&leader, &follower, true);
+    cluster.chat(&carol, "lobby", "second");
+    cluster.advance(20);
+    assert_eq!(got(&mut cluster, &carol).last().unwrap(), "ACK second");
+    println!("  carol writes another one at {leader}, and gets the ACK.");
+    let request = Message::new(MessageType::History, "alice").with_id("read").in_room("lobby");
+    cluster.say(&alice, request.with_content(&HistoryRequest::default()));
+    println!("  alice asks {follower} for the history.");
+    let answer = |cluster: &mut TestCluster| {
+        cluster.advance(20);
+        cluster.take(&alice).into_iter().find(|msg| msg.message_type == MessageType::History)
+    };
+    let at_once = answer(&mut cluster);
+    cluster.stall(&leader, &follower, false);
+    let has_waited = at_once.is_none();
+    let page: HistoryPage =
+        at_once.or_else(|| answer(&mut cluster)).unwrap().content.parse().unwrap();
+    let when = if has_waited { "after the delay" } else { "at once" };
+    println!("  alice gets {} of the 2 messages, {when}.", page.messages.len());
+    plant(None);
+    (page.messages.len(), has_waited)
+}
+
+/// Exercise 7 of the course.
+#[test]
+fn a_read_at_a_follower_waits_for_the_leader() {
+    assert_eq!(read_behind_a_slow_link(Some(Planted::ReadFromFollower)), (1, false));
+    assert_eq!(read_behind_a_slow_link(None), (2, true));
 }
