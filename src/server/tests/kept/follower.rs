@@ -84,7 +84,8 @@ fn every_type_of_request_is_answered_and_its_entry_reaches_the_leader() {
 /// messages that she gets, and whether she had to wait for the link.
 fn read_behind_a_slow_link(fault: Option<Planted>) -> (usize, bool) {
     let (mut cluster, leader, alice) = client_of_follower("raft", MessageType::History);
-    let (follower, carol) = (alice.0.to_string(), cluster.member(&leader, "carol", "lobby"));
+    let (follower, carol) = (alice.0.to_string(), cluster.client(&leader, "carol"));
+    cluster.join(&carol, "lobby", JoinRoom::default());
     cluster.advance(300);
     plant(fault);
     println!(
