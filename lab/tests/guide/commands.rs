@@ -87,7 +87,9 @@ fn check_cargo(line: &str) {
             place.is_dir() || place.with_extension("rs").is_file()
         };
         assert!(["examples", "lab/examples"].into_iter().any(is_there), "{line}");
-    } else if let Some((_, arguments)) = line.split_once(" -- ") {
+    } else if let Some((_, arguments)) = line.split_once(" -- ")
+        && words[1] == "run"
+    {
         check_roundtable(&format!("roundtable {arguments}"));
     }
 }
