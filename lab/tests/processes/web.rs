@@ -147,8 +147,10 @@ fn a_page_goes_on_after_a_reload_and_runs_nothing_that_others_wrote() {
         mallory.chat_acked(ROOM, &format!("m{n}"), payload);
         page.eval(&format!("location.hash = {}", json!(payload)));
     }
-    // One of them is the name of a room, and was opened.
-    assert_eq!(page.eval("document.getElementById('title').textContent"), "constructor");
+    // The last one is the name of a room.
+    wait_until("it is open", || {
+        (page.eval("document.getElementById('title').textContent") == "constructor").then_some(())
+    });
     page.eval(&format!("location.hash = '{ROOM}'"));
     wait_until("all are shown", || {
         // The older ones are drawn when the user scrolls up.
