@@ -93,7 +93,8 @@ fn two_weeks() -> Options {
 }
 
 #[test]
-fn two_weeks_stay_within_what_is_retained() {
+#[ignore = "takes long: make soak"]
+fn soak_two_weeks_stay_within_what_is_retained() {
     let report = run_seed(1, &two_weeks());
     assert_eq!(report.violation, None, "{}", report.months);
     for what in ["stop", "wrong clock", "full disk", "voter removed", "forgot", "snapshot"] {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::LazyLock;
 
 use super::diagram::Diagram;
 use super::merge::{Merged, merge};
@@ -309,12 +310,14 @@ fn options(design: Design) -> Options {
     Options { design, nodes: Some(3), faults, lasts, traced: true, ..Options::default() }
 }
 
-/// The merged trace of a cluster that lost servers and messages.
-fn simulated(design: Design) -> Merged {
-    let report = run_seed(6, &options(design));
-    assert_eq!(report.violation, None);
-    merged(&[("sim", text(&report.traced))]).unwrap()
-}
+/// For each design the merged trace of a cluster that lost servers and messages. It is made once, for all tests.
+static SIMULATED: LazyLock<[(Design, Merged); 3]> = LazyLock::new(|| {
+    Design::ALL.map(|design| {
+        let report = run_seed(6, &options(design));
+        assert_eq!(report.violation, None);
+        (design, merged(&[("sim", text(&report.traced))]).unwrap())
+    })
+});
 
 #[test]
 fn a_seed_gives_one_trace_and_tracing_changes_nothing() {
@@ -330,8 +333,7 @@ fn a_seed_gives_one_trace_and_tracing_changes_nothing() {
 
 #[test]
 fn what_arrives_was_sent_and_by_whom_the_line_says() {
-    for design in Design::ALL {
-        let merged = simulated(design);
+    for (design, merged) in &*SIMULATED {
         let received = merged.events.iter().filter(|event| event.kind == Kind::Receive);
         let named = received.filter(|event| event.frame.is_some()).count();
         assert_eq!(merged.pairs.len(), named, "{design}: every frame that arrived has its sending");
@@ -362,9 +364,8 @@ fn what_arrives_was_sent_and_by_whom_the_line_says() {
 
 #[test]
 fn an_acknowledged_message_can_be_followed_to_its_readers() {
-    for design in Design::ALL {
-        let merged = simulated(design);
-        let diagram = Diagram::new(&merged);
+    for (design, merged) in &*SIMULATED {
+        let diagram = Diagram::new(merged);
         let at_clients = |kind, label: &str| -> BTreeSet<usize> {
             let there = |dot: &&super::diagram::Dot| {
                 diagram.processes[dot.process].is_client && dot.kind == kind && dot.label == label

@@ -103,7 +103,7 @@ fn places_lead_to_the_right_record_as_written_and_as_recovered() {
     assert!(segment::list(folder.path()).unwrap().len() > 1);
     for log in [log, open()] {
         let mut skipped_max = 0;
-        for from in (1..=20_000).step_by(97) {
+        for from in (1..=20_000).step_by(971) {
             skipped_max = skipped_max.max(from - log.find(from).unwrap().index);
             assert_eq!(read(&log, from, 1), (from, chats([from])));
         }

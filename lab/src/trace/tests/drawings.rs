@@ -29,8 +29,8 @@ pub(super) fn check_shiviz(log: &str) -> usize {
 
 #[test]
 fn shiviz_reads_the_log() {
-    for design in Design::ALL {
-        let diagram = Diagram::new(&simulated(design));
+    for (_, merged) in &*SIMULATED {
+        let diagram = Diagram::new(merged);
         assert_eq!(check_shiviz(&shiviz(&diagram, &BTreeSet::new())), diagram.dots.len());
         let hidden = BTreeSet::from(["HEARTBEAT".to_string(), "timer".to_string()]);
         let shown = diagram.dots.iter().filter(|dot| !hidden.contains(&dot.label)).count();
@@ -71,8 +71,8 @@ fn a_page_is_one_file_and_texts_of_users_are_no_markup() {
 
 #[test]
 fn a_slide_is_bounded_and_has_a_row_for_each_event() {
-    for design in Design::ALL {
-        let diagram = Diagram::new(&simulated(design));
+    for (design, merged) in &*SIMULATED {
+        let diagram = Diagram::new(merged);
         let hidden = crate::trace::page::HIDDEN.map(str::to_string).into();
         let (picture, what) = svg(&diagram, &Slide { hidden, ..Slide::default() }).unwrap();
         let rows = picture.matches("class=\"time\"").count();
