@@ -173,7 +173,7 @@ push-test: build ## Web Push to a mock service on loopback, also while the leade
 
 .PHONY: api-test
 api-test: build ## look for answers of the HTTP API that contradict its description (pip install schemathesis)
-	PYTHONPATH=tests/browser python3 -B tests/api/described.py $(OPTIONS)
+	PYTHONPATH='$(CURDIR)/tests/api:tests/browser' PYTHONDONTWRITEBYTECODE=1 python3 tests/api/described.py $(OPTIONS)
 
 # The names of version 0.1.
 .PHONY: build-simulated build-others test-simulated
