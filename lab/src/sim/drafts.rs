@@ -37,7 +37,7 @@ pub(super) enum Change {
 /// The answer to a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Answer {
-    /// There is none yet, or the session ended before it.
+    /// There is none yet, the session ended before it, or it does not tell whether the change was made.
     Open,
     /// It was acknowledged at this time.
     Acked(Micros),

@@ -344,6 +344,13 @@ impl LogReplica {
         voters.keys().chain(learners.keys()).find(|id| *id != me && disks.release_of(id) < release)
     }
 
+    /// The refusal of what needs `release`, while there is a [member before it](Self::member_before). That may just never have been connected.
+    pub(in crate::server) fn why_not_all_run(&self, release: Release) -> Option<String> {
+        let (old, Release(major, minor)) = (self.member_before(release)?, release);
+        let remedy = format!("upgrade {old} first, or wait until this server has reached it");
+        Some(format!("this needs version {major}.{minor} on all servers; {remedy}"))
+    }
+
     /// The voters, according to the latest configuration.
     pub(in crate::server) fn voters(&self) -> Vec<NodeId> {
         self.node.configuration().voters.keys().cloned().collect()

@@ -269,9 +269,8 @@ impl LogEngine {
 
     /// Refuses `msg`, which needs the [features for teams](crate::server::chat_state::ReplicatedStorage::has_teams), while a member lacks them.
     pub(super) fn must_have_teams(&self, msg: &Message) -> Result<(), RequestError> {
-        let old = self.log.member_before(STORE_SINCE).filter(|_| !self.storage.has_teams());
-        let Some(old) = old else { return Ok(()) };
-        let reason = format!("this needs version 0.3 on all servers; upgrade {old} first");
+        let reason = (!self.storage.has_teams()).then(|| self.log.why_not_all_run(STORE_SINCE));
+        let Some(reason) = reason.flatten() else { return Ok(()) };
         Err(RequestError::ChangeRefused {
             message_id: msg.message_id.clone(),
             reason,

@@ -61,8 +61,7 @@ pub(crate) fn period_of(ms: u64, config: &NodeConfig) -> u64 {
 impl LogEngine {
     /// Why the cluster cannot use ERASE yet, if that is so.
     pub(crate) fn why_not_erase(&self) -> Option<String> {
-        let (old, Release(major, minor)) = (self.log.member_before(ERASE_SINCE)?, ERASE_SINCE);
-        Some(format!("this needs version {major}.{minor} on all servers; upgrade {old} first"))
+        self.log.why_not_all_run(ERASE_SINCE)
     }
 
     /// Leader: appends an ERASE in `room_id`, if all servers know that type. Returns its index.

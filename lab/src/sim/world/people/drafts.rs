@@ -200,6 +200,8 @@ impl World {
         };
         let answer = match (msg.message_type, msg.content.parse::<ErrorContent>()) {
             (MessageType::Ack, _) => Answer::Acked(now),
+            // A server of a new cluster may never have reached a member. An earlier copy of the request may have been applied.
+            (_, Ok(error)) if error.reason.starts_with("this needs version") => Answer::Open,
             (_, Ok(error)) if !error.retryable => Answer::Refused(error.reason),
             _ => return,
         };
@@ -208,7 +210,7 @@ impl World {
         let (change, known) = &mut draft.requested[number];
         *known = answer;
         let what = match (change, known) {
-            (_, Answer::Refused(_)) => "change refused",
+            (_, Answer::Refused(_) | Answer::Open) => "change refused",
             (Change::Edit, _) => "edit",
             (Change::React { .. }, _) => "reaction",
             (Change::Unreact { .. }, _) => "reaction removed",
