@@ -213,10 +213,13 @@ fn soak_seeds_that_once_broke_a_promise_hold() {
     let of_raft: &[(u64, usize, Option<Vec<usize>>, &str)] = &[
         (1276, 5, None, "an operator believed a leader of long ago, and let nobody in again"),
         (1276, 5, Some(vec![0, 1, 3]), "the same"),
+        (640, 5, None, "an edit was refused, since its server did not know a member's version yet"),
         (16, 1, Some(vec![0, 2]), "a client returned, and its earlier connection took its place"),
     ];
     for (seed, nodes, keep, _) in of_raft {
         let (design, nodes, keep) = (Design::Raft, Some(*nodes), keep.clone());
         run_seeds(*seed..seed + 1, &Options { design, nodes, keep, ..Options::default() });
     }
+    // A leader skipped entries by a snapshot, and dropped their repeats for good.
+    run_seeds(1028..1029, &sequencer());
 }

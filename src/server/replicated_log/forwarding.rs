@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use crate::domain::fast_map::{FastMap, FastSet};
-use crate::domain::{Message, MessageType, NodeId, Term};
+use crate::domain::{Entry, Message, MessageType, NodeId, Term};
 use crate::network::ConnId;
 use crate::server::planted;
 
@@ -202,6 +202,14 @@ impl ForwardReceiver {
     pub fn place(&mut self, msg: &Message) -> bool {
         let Some((session, message_id)) = msg.duplicate_key() else { return false };
         entry_of(&mut self.placed, session).insert(message_id.into())
+    }
+
+    /// Of the messages that were appended, only `entries` are still to be applied.
+    pub(crate) fn keep_only(&mut self, entries: impl Iterator<Item = Entry>) {
+        if !self.placed.is_empty() {
+            self.placed.clear();
+            entries.for_each(|entry| _ = self.place(&entry));
+        }
     }
 
     /// The message was committed.

@@ -73,14 +73,17 @@ impl super::Pipeline {
     pub(crate) fn note_connection(&mut self, entry: &Message, now: Instant) {
         self.recent.insert(entry, "", now);
     }
-
-    /// A snapshot has replaced the entries up to `index`.
-    pub(crate) fn skip_to(&mut self, index: Index) {
-        self.recent.unknown_until = index;
-    }
 }
 
 impl LogEngine {
+    /// A snapshot has replaced the entries up to `index`. A leader [can skip](crate::server::replicated_log::blocks) entries too. It never
+    /// applies those, so it must not drop their repeats as uncommitted copies.
+    pub(crate) fn skip_to(&mut self, index: Index) {
+        self.pipeline.recent.unknown_until = index;
+        let later = (index + 1..=self.log.last()).filter_map(|seq| self.log.log().read(seq));
+        self.pipeline.intake.keep_only(later);
+    }
+
     /// The arrival of `msg`, if it is a change that arrives now. Its time is set when it is forwarded.
     pub(super) fn arrival_of(&self, msg: &Message) -> Option<Box<Arrival>> {
         msg.rules()

@@ -149,7 +149,7 @@ impl LogEngine {
             self.recover_blocks(step);
         }
         self.managed_at = seq;
-        self.pipeline.skip_to(seq);
+        self.skip_to(seq);
         self.snapshots.recovered += u64::from(recovers);
         self.snapshots.installed += u64::from(!recovers);
         self.create_rooms(core);

@@ -1,7 +1,7 @@
 //! Old messages in the store: clients notice nothing of it, and a server gets from the others what it lacks.
 
 use super::*;
-use crate::domain::{Content, NodeId};
+use crate::domain::{Content, NodeId, TeamType};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::replicated_log::LogEngine;
 use crate::server::settings::NodeConfig;
@@ -218,6 +218,30 @@ fn a_server_whose_next_entry_needs_a_block_that_nobody_has_any_more_takes_a_snap
         replayed(&mut cluster, "n2", "bob"),
         ids((0..60).filter(|it| *it != 7).chain(100..200))
     );
+}
+
+#[test]
+fn a_leader_that_skips_entries_takes_their_repeats() {
+    let (mut cluster, alice) = with_history(&IDS);
+    let index = engine(&cluster, "n1").storage.applied();
+    let react = Message::team(TeamType::React, "alice").with_id("r").in_room("lobby");
+    let react = react.with_content(&serde_json::json!({"index": index, "emoji": "👍"}));
+    let block = blocks_with(&cluster, "n3", "text of m7")[0];
+    cluster.restart("n3");
+    cluster.slow_stores.insert("n3".into());
+    store(&cluster, "n3").lose(block);
+    cluster.advance(8000);
+    assert_eq!(engine(&cluster, "n3").log.leader(), Some("n3".into()));
+    delete(&mut cluster, &alice, "d", "m7");
+    cluster.say(&alice, react.clone());
+    say(&mut cluster, &alice, 100..200);
+    cluster.slow_stores.clear();
+    cluster.advance(3000);
+    let leader = engine(&cluster, "n3");
+    assert_eq!((leader.log.leader(), leader.snapshots.installed), (Some("n3".into()), 1));
+    cluster.say(&alice, react);
+    cluster.advance(1000);
+    assert!(cluster.take(&alice).iter().any(|msg| msg.message_id == "r"), "no answer");
 }
 
 #[test]
