@@ -1,0 +1,55 @@
+//! Frames as the grader reads them: it says exactly what is wrong with a bad one.
+
+use std::io::Read;
+
+use serde::Serialize;
+
+use super::{Outcome, Protocol};
+
+const FRAME_BYTES_MAX: usize = 1 << 20;
+
+/// A message, and its bytes with their length. The proxy forwards these, so that no field is lost.
+pub(super) struct Frame<M> {
+    pub(super) message: M,
+    pub(super) bytes: Vec<u8>,
+}
+
+pub(crate) fn encode(message: &impl Serialize) -> Vec<u8> {
+    let json = serde_json::to_vec(message).expect("messages have JSON");
+    [&(json.len() as u32).to_be_bytes()[..], &json].concat()
+}
+
+/// `None` at the end of the stream, even within a frame: its sender may have been killed.
+pub(super) fn read<M: Protocol>(mut stream: impl Read) -> Option<Outcome<Frame<M>>> {
+    let mut prefix = [0; 4];
+    stream.read_exact(&mut prefix).ok()?;
+    let length = u32::from_be_bytes(prefix) as usize;
+    if length > FRAME_BYTES_MAX {
+        return Some(Err(format!(
+            "it begins with {prefix:02x?}, which is no big-endian length of at most 1 MiB. \
+             Frames also get mixed up when two threads write to one socket."
+        )));
+    }
+    let mut bytes = prefix.to_vec();
+    bytes.resize(4 + length, 0);
+    stream.read_exact(&mut bytes[4..]).ok()?;
+    Some(match serde_json::from_slice(&bytes[4..]) {
+        Ok(message) => Ok(Frame { message, bytes }),
+        Err(error) => Err(format!("{error}, in {:.300}", String::from_utf8_lossy(&bytes[4..]))),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::message::Message;
+
+    #[test]
+    fn a_bad_frame_is_a_fault_and_half_a_frame_is_not() {
+        let whole = encode(&Message::ping()[0]);
+        assert_eq!(read::<Message>(&whole[..]).unwrap().unwrap().bytes, whole);
+        assert!((0..whole.len()).all(|end| read::<Message>(&whole[..end]).is_none()));
+        assert!(read::<Message>(&whole[4..]).unwrap().is_err());
+        assert!(read::<Message>(&encode(&7)[..]).unwrap().is_err());
+    }
+}

@@ -1,0 +1,110 @@
+//! Stage 6: causal multicast, and SYNC.
+
+use super::message::{Message, MessageType};
+use super::steps::{LOBBY, THREE, chat, client, mesh, peer, sees, start, texts};
+use super::{Run, Stage};
+use crate::harness::{Outcome, require};
+
+pub(super) const STAGE: Stage = Stage {
+    name: "causal-chat",
+    scenarios: &[
+        ("each message is delivered once, as soon as its causes are", hold_back),
+        ("peers get new messages at once, and missing ones by SYNC", multicast),
+        ("no answer overtakes its question on a slow link", slow_link),
+        ("all servers get all messages, after a partition and after a restart", repair),
+    ],
+};
+
+fn hold_back(run: &Run) -> Outcome {
+    start(run, &["n2"])?;
+    let (n1, dave) = (peer(run, "n1", "n2")?, client(run, "dave", "n2")?);
+    let question = chat("alice", "Lunch?", &[("alice", 1)]);
+    let answer = chat("bob", "Yes", &[("alice", 1), ("bob", 1)]);
+    let thanks = chat("alice", "Good", &[("alice", 2), ("bob", 1)]);
+    for message in [&thanks, &answer, &answer, &chat("carol", "Hello", &[("carol", 1)])] {
+        n1.send(message);
+    }
+    sees(
+        run,
+        &dave,
+        &["Hello"],
+        "A message is held back until its causes are delivered, and only then.",
+    )?;
+    n1.send(&question);
+    let rule = "Look at the hold-back queue again after every delivery.";
+    sees(run, &dave, &["Hello", "Lunch?", "Yes", "Good"], rule)?;
+    for message in [&question, &thanks, &chat("carol", "Yes", &[("carol", 2)])] {
+        n1.send(message);
+    }
+    sees(
+        run,
+        &dave,
+        &["Hello", "Lunch?", "Yes", "Good", "Yes"],
+        "The clock tells what is a duplicate.",
+    )
+}
+
+fn multicast(run: &Run) -> Outcome {
+    start(run, &["n2"])?;
+    let (n1, alice) = (peer(run, "n1", "n2")?, client(run, "alice", "n2")?);
+    let [one, two] =
+        [("One", 1), ("Two", 2)].map(|(text, count)| chat("alice", text, &[("alice", count)]));
+    alice.send(&one);
+    alice.send(&two);
+    sees(run, &n1, &["One", "Two"], "A message of your own client goes to all peers.")?;
+    run.wait("n2 sends no SYNC with the lobby's clock.", || {
+        n1.take(|m| {
+            m.message_type == MessageType::Sync
+                && m.room_id == LOBBY
+                && m.vector_clock == two.vector_clock
+        })
+    })?;
+    n1.send(&Message {
+        vector_clock: one.vector_clock,
+        ..Message::in_room(MessageType::Sync, "n1", LOBBY)
+    });
+    sees(run, &n1, &["One", "Two", "Two"], "A SYNC is answered with exactly what its clock lacks.")
+}
+
+fn slow_link(run: &Run) -> Outcome {
+    start(run, &THREE)?;
+    mesh(run, &THREE)?;
+    let (alice, bob, carol) =
+        (client(run, "alice", "n1")?, client(run, "bob", "n2")?, client(run, "carol", "n3")?);
+    run.links.delay("n1", "n3", 1000);
+    alice.send(&chat("alice", "Lunch?", &[("alice", 1)]));
+    sees(run, &bob, &["Lunch?"], "")?;
+    bob.send(&chat("bob", "Yes", &[("alice", 1), ("bob", 1)]));
+    sees(run, &carol, &["Lunch?", "Yes"], "The answer must wait for the question.")?;
+    run.during(1500, "A client gets a message twice.", || {
+        [&alice, &bob, &carol].iter().all(|c| texts(c).len() <= 2)
+    })
+}
+
+fn repair(run: &Run) -> Outcome {
+    start(run, &THREE)?;
+    mesh(run, &THREE)?;
+    let (alice, bob, carol) =
+        (client(run, "alice", "n1")?, client(run, "bob", "n2")?, client(run, "carol", "n3")?);
+    run.links.cut(&["n1", "n2"], &["n3"]);
+    alice.send(&chat("alice", "West", &[("alice", 1)]));
+    carol.send(&chat("carol", "East", &[("carol", 1)]));
+    sees(run, &bob, &["West"], "Each side of a partition continues.")?;
+    sees(run, &carol, &["East"], "Each side of a partition continues.")?;
+    run.kill("n1");
+    run.links.heal();
+    sees(run, &bob, &["West", "East"], "SYNC brings what was lost.")?;
+    sees(run, &carol, &["East", "West"], "SYNC also brings the messages of a dead server.")?;
+
+    bob.send(&chat("bob", "Both", &[("alice", 1), ("bob", 1), ("carol", 1)]));
+    start(run, &["n1"])?;
+    let dave = client(run, "dave", "n1")?;
+    run.eventually(|| {
+        let seen = texts(&dave);
+        let is_right = seen == ["West", "East", "Both"] || seen == ["East", "West", "Both"];
+        require(
+            is_right,
+            format!("dave has received {seen:?}. A restarted server gets the history by SYNC."),
+        )
+    })
+}

@@ -1,0 +1,152 @@
+//! Stage 5: Hirschberg-Sinclair. First the grader plays the neighbours; then whole rings elect.
+
+use std::time::Duration;
+use std::{iter, thread};
+
+use super::message::Direction::{self, Left, Right};
+use super::message::ElectionMessage::{self, Leader, Probe, Reply};
+use super::message::{Discovery, Election, Message, MessageType};
+use super::steps::{LOBBY, THREE, Udp, peer, start};
+use super::{Actor, Run, Stage};
+use crate::harness::{Outcome, require};
+
+pub(super) const STAGE: Stage = Stage {
+    name: "election",
+    scenarios: &[
+        ("a probe is swallowed, passed on or answered", relay),
+        ("a candidate advances with a reply from each side, and wins by its own probe", candidate),
+        ("the highest live id leads, as servers come and die", come_and_die),
+        ("a paused leader is replaced, and leads again when it resumes", paused),
+        ("each side of a partition elects, and one leader remains afterwards", partition),
+    ],
+};
+
+fn probe(id: &str, k: u32, d: u32, direction: Direction) -> ElectionMessage {
+    Probe { id: id.into(), k, d, direction }
+}
+
+fn reply(id: &str, k: u32, direction: Direction) -> ElectionMessage {
+    Reply { id: id.into(), k, direction }
+}
+
+fn tell(peer: &Actor, ring: &[&str], step: ElectionMessage) {
+    peer.send(&Message::with_body(MessageType::Election, &peer.name, &(ring, step)));
+}
+
+/// Whether the peer has received `step` on the ring of three. Each message counts once.
+fn has(peer: &Actor, step: &ElectionMessage) -> bool {
+    peer.take(|m| m.body().is_ok_and(|body: Election| body.0 == THREE && body.1 == *step)).is_some()
+}
+
+fn gets(run: &Run, peer: &Actor, step: ElectionMessage, rule: &str) -> Outcome {
+    run.until(&format!("{} does not get {step:?}. {rule}", peer.name), || has(peer, &step))
+}
+
+fn relay(run: &Run) -> Outcome {
+    start(run, &["n2"])?;
+    let (n1, n3) = (peer(run, "n1", "n2")?, peer(run, "n3", "n2")?);
+    gets(run, &n1, probe("n2", 0, 1, Left), "Every new ring starts an election.")?;
+    gets(run, &n3, probe("n2", 0, 1, Right), "A candidate probes in both directions.")?;
+
+    tell(&n3, &THREE, probe("n3", 0, 1, Left));
+    gets(run, &n3, reply("n3", 0, Right), "A probe turns round after 2^k hops.")?;
+    tell(&n3, &THREE, probe("n3", 1, 1, Left));
+    gets(run, &n1, probe("n3", 1, 2, Left), "A probe travels 2^k hops.")?;
+    tell(&n1, &THREE, reply("n3", 1, Right));
+    gets(run, &n3, reply("n3", 1, Right), "Another candidate's reply is passed on.")?;
+
+    tell(&n1, &THREE, probe("n1", 0, 1, Right));
+    run.during(700, "n2 answers n1. The probe of a lower id is swallowed.", || {
+        !has(&n1, &reply("n1", 0, Left))
+    })?;
+    tell(&n1, &["n1", "n2", "n3", "n4"], probe("n3", 1, 2, Right));
+    run.during(700, "n2 answers a probe that names another ring.", || {
+        n1.take(|m| matches!(m.body::<Election>(), Ok((_, Reply { .. })))).is_none()
+    })?;
+    tell(&n1, &THREE, Leader { id: "n3".into() });
+    gets(run, &n3, Leader { id: "n3".into() }, "The result is passed on to the right.")
+}
+
+fn candidate(run: &Run) -> Outcome {
+    start(run, &["n3"])?;
+    let (n1, n2) = (peer(run, "n1", "n3")?, peer(run, "n2", "n3")?);
+    gets(run, &n1, probe("n3", 0, 1, Right), "The ring wraps around.")?;
+    gets(run, &n1, probe("n3", 0, 1, Right), "A candidate repeats its probes each second.")?;
+    tell(&n1, &THREE, reply("n3", 0, Left));
+    tell(&n1, &THREE, reply("n3", 0, Left));
+    run.during(700, "n3 advances, although both replies came from one side.", || {
+        !has(&n1, &probe("n3", 1, 1, Right))
+    })?;
+    for k in 0..2 {
+        // Repeated, because a candidate may forget its replies when it repeats its probes.
+        run.until(&format!("n3 has both replies of phase {k}, and does not advance."), || {
+            tell(&n1, &THREE, reply("n3", k, Left));
+            tell(&n2, &THREE, reply("n3", k, Right));
+            has(&n1, &probe("n3", k + 1, 1, Right))
+        })?;
+    }
+    let won = Leader { id: "n3".into() };
+    require(!has(&n1, &won), "n3 says that it leads before its probe has returned.")?;
+    tell(&n2, &THREE, probe("n3", 2, 3, Right));
+    gets(run, &n1, won, "A candidate whose probe returns has won.")?;
+    led(run, &[&THREE])
+}
+
+/// Waits until the last server of each ring, and no other, answers a client with that ring.
+fn led(run: &Run, rings: &[&[&str]]) -> Outcome {
+    let claim = |id: &str, ring: String| format!("{id} leads {ring}");
+    let expected: Vec<_> =
+        rings.iter().map(|ring| claim(ring[ring.len() - 1], ring.join(" "))).collect();
+    run.eventually(|| {
+        // A new socket gets no late answer to an earlier request.
+        let udp = Udp::bind(run, None)?;
+        let request = Message::with_body(MessageType::Discovery, "alice", &Discovery::Client);
+        udp.broadcast(&Message { room_id: LOBBY.into(), ..request }, &rings.concat());
+        thread::sleep(Duration::from_millis(400));
+        let mut claims = Vec::new();
+        for (id, body) in iter::from_fn(|| udp.receive("alice")).take(100) {
+            if let Discovery::Rooms { servers, .. } = body {
+                claims.push(claim(&id, servers.into_keys().collect::<Vec<_>>().join(" ")));
+            }
+        }
+        claims.sort();
+        let rule = "Each change of the ring starts a new election, and only its winner answers.";
+        require(
+            claims == expected,
+            format!("A client is told {claims:?}, not {expected:?}. {rule}"),
+        )
+    })
+}
+
+fn come_and_die(run: &Run) -> Outcome {
+    start(run, &["n2"])?;
+    led(run, &[&["n2"]])?;
+    start(run, &["n4"])?;
+    led(run, &[&["n2", "n4"]])?;
+    run.links.delay("n1", "n5", 100);
+    start(run, &["n1", "n5", "n3"])?;
+    led(run, &[&["n1", "n2", "n3", "n4", "n5"]])?;
+    run.kill("n5");
+    run.kill("n2");
+    led(run, &[&["n1", "n3", "n4"]])
+}
+
+fn paused(run: &Run) -> Outcome {
+    start(run, &THREE)?;
+    led(run, &[&THREE])?;
+    // On Windows the server is only cut off, and so leads itself.
+    let rings: &[&[&str]] =
+        if cfg!(windows) { &[&["n1", "n2"], &["n3"]] } else { &[&["n1", "n2"]] };
+    run.pause("n3", || led(run, rings))?;
+    led(run, &[&THREE])
+}
+
+fn partition(run: &Run) -> Outcome {
+    let all = ["n1", "n2", "n3", "n4"];
+    start(run, &all)?;
+    led(run, &[&all])?;
+    run.links.cut(&["n1", "n3"], &["n2", "n4"]);
+    led(run, &[&["n1", "n3"], &["n2", "n4"]])?;
+    run.links.heal();
+    led(run, &[&all])
+}

@@ -1,0 +1,74 @@
+//! Stage 4: the failure detector.
+
+use std::time::{Duration, Instant};
+
+use super::message::{Heartbeat, MessageType, NodeType};
+use super::steps::{LOBBY, THREE, client, knock, mesh, peer, silent_peer, start};
+use super::{Actor, Run, Stage};
+use crate::harness::{Outcome, require};
+
+pub(super) const STAGE: Stage = Stage {
+    name: "heartbeats",
+    scenarios: &[
+        ("servers and clients get heartbeats, and stay while they send their own", living),
+        ("a silent server is given up after 3 s, and a silent client after 10 s", silent),
+        ("a server that was paused for too long connects again", paused),
+    ],
+};
+
+fn living(run: &Run) -> Outcome {
+    start(run, &["n2"])?;
+    let actors = [peer(run, "n1", "n2")?, peer(run, "n3", "n2")?, client(run, "alice", "n2")?];
+    let complaint = "n2 has closed a connection on which heartbeats arrive. Each heartbeat restarts its sender's timer.";
+    run.during(12_000, complaint, || actors.iter().all(|actor| !actor.is_closed()))?;
+    actors.iter().try_for_each(|actor| {
+        let beats = actor.all(|m| {
+            m.body::<Heartbeat>().ok().filter(|_| m.message_type == MessageType::Heartbeat)
+        });
+        let count = beats.iter().filter(|beat| beat.node_type == NodeType::Server).count();
+        require(
+            count >= 10,
+            format!(
+                "{} has got {count} heartbeats of a server in 12 s. Send two each second.",
+                actor.name
+            ),
+        )
+    })
+}
+
+fn silent(run: &Run) -> Outcome {
+    start(run, &["n2"])?;
+    run.trace.note("n1 and alice connect, and send no heartbeat");
+    let since = Instant::now();
+    let given_up = |actor: &Actor, timeout: Duration| {
+        let name = &actor.name;
+        let complaint = format!(
+            "n2 keeps the connection of the silent {name}. Call `shutdown` on the socket: that also wakes its reader."
+        );
+        run.until(&complaint, || actor.is_closed())?;
+        let waited = since.elapsed();
+        let complaint = format!("n2 gives up {name} after {waited:.1?}, not {timeout:?}.");
+        require((timeout * 4 / 5..timeout * 3).contains(&waited), complaint)
+    };
+    let (n1, alice) = (silent_peer(run, "n1", "n2")?, knock(run, "alice", "n2", LOBBY)?);
+    given_up(&n1, Duration::from_secs(3))?;
+    given_up(&alice, Duration::from_secs(10))
+}
+
+fn paused(run: &Run) -> Outcome {
+    start(run, &THREE)?;
+    mesh(run, &THREE)?;
+    let beats = || {
+        let arrows = run.trace.arrows().into_iter().filter(|a| a.from == "n3" && a.to == "n2");
+        arrows.filter(|arrow| arrow.message.message_type == MessageType::Heartbeat).count()
+    };
+    run.until("n3 sends n2 no heartbeat.", || beats() > 0)?;
+    let before = run.pause("n2", || {
+        run.until("n3 keeps its connection to the paused n2.", || {
+            run.links.count("n2", "n3") == 0
+        })?;
+        Ok(beats())
+    })?;
+    run.until("n3 sends no heartbeats to n2, which has resumed.", || beats() > before + 1)?;
+    mesh(run, &THREE)
+}

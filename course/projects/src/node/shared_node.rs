@@ -1,0 +1,134 @@
+//! Stage 2: rooms that all reader threads share.
+
+use super::message::MessageType::{JoinRoom, LeaveRoom};
+use super::message::{Message, NodeType};
+use super::steps::{
+    LOBBY, chat, client, confirmed, keep_alive, knock, request, sees, start, texts,
+};
+use super::{Run, Stage};
+use crate::harness::{Outcome, require};
+
+pub(super) const STAGE: Stage = Stage {
+    name: "shared-node",
+    scenarios: &[
+        ("the members of a room, and only they, get its messages", rooms),
+        ("a refused message gets an error, and changes nothing", refusals),
+        ("all clients of one server see one order, whenever they join", one_order),
+        ("an id is in use exactly as long as its connection", ids),
+        ("a client that does not read cannot stop the others", stalled_client),
+    ],
+};
+
+fn rooms(run: &Run) -> Outcome {
+    start(run, &["n1"])?;
+    let (alice, bob) = (client(run, "alice", "n1")?, client(run, "bob", "n1")?);
+    let first = chat("alice", "Café?", &[("alice", 1)]);
+    alice.send(&first);
+    sees(run, &bob, &["Café?"], "Every member gets a message.")?;
+    sees(run, &alice, &["Café?"], "The author gets its message too.")?;
+    require(bob.take(|m| *m == first).is_some(), "A CHAT must keep all its fields.")?;
+
+    request(run, &bob, LeaveRoom, LOBBY)?;
+    request(run, &bob, JoinRoom, "kitchen")?;
+    alice.send(&chat("alice", "Bob?", &[("alice", 2)]));
+    sees(run, &alice, &["Café?", "Bob?"], "")?;
+    bob.send(&Message { room_id: "kitchen".into(), ..chat("bob", "Tea", &[("bob", 1)]) });
+    sees(run, &bob, &["Tea"], "He has left the lobby for the kitchen.")?;
+    sees(run, &client(run, "carol", "n1")?, &["Café?", "Bob?"], "A new member gets the history.")
+}
+
+fn refusals(run: &Run) -> Outcome {
+    start(run, &["n1"])?;
+    let alice = client(run, "alice", "n1")?;
+    for (what, message) in [
+        (
+            "is for a room that she has not joined",
+            Message { room_id: "kitchen".into(), ..chat("alice", "a", &[("alice", 1)]) },
+        ),
+        ("has another sender_id", chat("bob", "b", &[("bob", 1)])),
+        ("skips a count", chat("alice", "c", &[("alice", 2)])),
+        ("has an unknown cause", chat("alice", "d", &[("alice", 1), ("bob", 1)])),
+        ("has 4,097 bytes", chat("alice", &"e".repeat(4097), &[("alice", 1)])),
+    ] {
+        alice.send(&message);
+        run.wait(&format!("alice gets no error for a CHAT that {what}."), || {
+            alice.take(Message::is_error)
+        })?;
+    }
+    alice.send(&chat("alice", "Sorry", &[("alice", 1)]));
+    sees(run, &alice, &["Sorry"], "A refused message is neither delivered nor counted.")
+}
+
+fn one_order(run: &Run) -> Outcome {
+    const WRITERS: [&str; 4] = ["alice", "bob", "carol", "dave"];
+    const ROUNDS: u64 = 60;
+    start(run, &["n1"])?;
+    let mut clients =
+        WRITERS.iter().map(|name| client(run, name, "n1")).collect::<Outcome<Vec<_>>>()?;
+    for round in 1..=ROUNDS {
+        for (name, writer) in WRITERS.iter().zip(&clients) {
+            writer.send(&chat(name, &format!("{name} {round}"), &[(name, round)]));
+        }
+        if round % 12 == 0 {
+            let late = knock(run, &format!("late{round}"), "n1", LOBBY)?;
+            keep_alive(&late, NodeType::Client);
+            clients.push(late);
+        }
+    }
+    let rule = "Change the room and queue what you send in one step, under the lock.";
+    let all = WRITERS.len() * ROUNDS as usize;
+    for client in &clients {
+        run.eventually(|| {
+            let count = texts(client).len();
+            require(count == all, format!("{} has {count} of {all} messages. {rule}", client.name))
+        })?;
+        if let Some((a, b)) = texts(&clients[0]).iter().zip(&texts(client)).find(|(a, b)| a != b) {
+            return Err(format!("Where alice sees {a:?}, {} sees {b:?}. {rule}", client.name));
+        }
+    }
+    Ok(())
+}
+
+fn ids(run: &Run) -> Outcome {
+    start(run, &["n1"])?;
+    let (alice, bob) = (client(run, "alice", "n1")?, client(run, "bob", "n1")?);
+    run.trace.note("a second connection claims to be bob");
+    let second = knock(run, "bob", "n1", LOBBY)?;
+    keep_alive(&second, NodeType::Client);
+    run.until("n1 does not close the second connection of bob.", || second.is_closed())?;
+    alice.send(&chat("alice", "One", &[("alice", 1)]));
+    sees(run, &bob, &["One"], "The end of a refused connection must not remove the first one.")?;
+
+    run.trace.note("bob dies, and connects again");
+    bob.close();
+    let mut bob = bob;
+    run.eventually(|| {
+        if bob.is_closed() {
+            bob = knock(run, "bob", "n1", "kitchen")?;
+        }
+        let complaint = "n1 does not let bob in again. A reader that dies with its client must first remove that client from the node.";
+        require(bob.all(|m| Some(m.message_type)).contains(&JoinRoom), complaint)
+    })?;
+    confirmed(run, &bob, JoinRoom, "kitchen")?;
+    alice.send(&chat("alice", "Two", &[("alice", 2)]));
+    sees(run, &alice, &["One", "Two"], "")?;
+    request(run, &bob, LeaveRoom, "kitchen")?;
+    sees(run, &bob, &[], "A client leaves its rooms when its connection ends.")
+}
+
+/// Sends 8 MB, which is more than the system buffers for one connection.
+fn stalled_client(run: &Run) -> Outcome {
+    start(run, &["n1"])?;
+    let (alice, bob) = (client(run, "alice", "n1")?, client(run, "bob", "n1")?);
+    run.trace.note("bob stops reading, and alice writes 2,000 messages of 4,000 bytes");
+    bob.set_reading(false);
+    for count in 1..=2000 {
+        let message = chat("alice", &"x".repeat(4000), &[("alice", count)]);
+        alice.send(&message);
+        if count % 20 == 0 {
+            let complaint = format!("alice's message {count} does not come back.");
+            run.wait(&complaint, || alice.take(|m| m.message_id == message.message_id))?;
+        }
+    }
+    Ok(())
+}
