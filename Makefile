@@ -29,6 +29,10 @@ LAB =
 FROM =
 JSON =
 REPLAY =
+# A project and one of its stages, and where `make handout` writes.
+PROJECT =
+STAGE =
+TO = student/handout
 
 # The commits of versions 0.1.0 and 0.2.0, and one between them that lacks a type of entry.
 FIRST_RELEASE = 07c76bc
@@ -93,6 +97,10 @@ grade: ## judge your solution of LAB; JSON=1 is for teachers, FROM= names anothe
 
 labs-check: ## check that each lab passes the real code, and fails the empty and the wrong solutions
 	@$(COURSE) check '$(LAB)'
+
+.PHONY: handout
+handout: ## write a repository for students to TO=student/handout: labs and projects, without solutions
+	@$(COURSE) handout '$(TO)'
 
 demo: ## show a failover while two clients chat; DESIGN=raft is another design
 	@cargo run --locked --package roundtable-lab -- demo --design '$(DESIGN)'

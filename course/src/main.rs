@@ -6,6 +6,7 @@
 
 mod check;
 mod grading;
+mod handout;
 mod lab;
 mod markers;
 mod report;
@@ -25,7 +26,8 @@ const USAGE: &str = "\
 usage: make labs
        make lab LAB=NAME
        make grade LAB=NAME [FROM=FOLDER] [JSON=1] [REPLAY=STAGE:RUN]
-       make labs-check [LAB=NAME]";
+       make labs-check [LAB=NAME]
+       make handout [TO=FOLDER]";
 
 /// The task, at the top of a student's copy.
 const TASK: &str = "TASK.md";
@@ -57,6 +59,10 @@ fn run(args: &[&str]) -> Result<bool> {
         ["grade", name, ref options @ ..] => return grade(root, find(name)?, options),
         ["check", ""] => return check::check(root, labs.iter()),
         ["check", name] => return check::check(root, [find(name)?].into_iter()),
+        ["handout", folder] => {
+            handout::write(root, &labs, folder.as_ref())?;
+            println!("The handout is in {folder}. Begin with its README.md.");
+        }
         _ => return Err(USAGE.into()),
     }
     Ok(true)
@@ -81,7 +87,7 @@ fn start(root: &Path, lab: &Lab) -> Result<String> {
 
 fn grade(root: &Path, lab: &Lab, options: &[&str]) -> Result<bool> {
     // The copy has the Makefile too, so a student may well be inside it.
-    let is_inside_copy = root.join(TASK).exists();
+    let is_inside_copy = root.join(TASK).exists() || handout::is_handout(root);
     let mut from = if is_inside_copy { root.into() } else { Path::new("student").join(&lab.name) };
     let (mut as_json, mut replay) = (false, None);
     for option in options {

@@ -9,7 +9,8 @@ use crate::lab::Solution;
 
 /// What a copy consists of. Whatever else lies in the workspace, such as data and keys, stays out.
 const SOURCES: &str = "Cargo.toml Cargo.lock Makefile README.md LICENSE clippy.toml rustfmt.toml \
-    rust-toolchain.toml benches course deploy docs examples lab scripts src testkit tests textbook";
+    rust-toolchain.toml benches course deploy docs examples lab projects scripts src testkit \
+    tests textbook";
 
 /// Makes `copy` equal to the workspace at `root`, but with the files of `solution`.
 ///
@@ -43,7 +44,7 @@ pub(crate) fn write_if_changed(file: &Path, bytes: &[u8]) -> Result<()> {
 }
 
 /// The paths of the source files below `root`, relative to it.
-fn sources(root: &Path) -> Result<BTreeSet<PathBuf>> {
+pub(crate) fn sources(root: &Path) -> Result<BTreeSet<PathBuf>> {
     let mut pending: Vec<PathBuf> = SOURCES.split_whitespace().map(PathBuf::from).collect();
     let mut files = BTreeSet::new();
     while let Some(path) = pending.pop() {
