@@ -69,8 +69,7 @@ fn a_terminal_and_irc_edit_react_and_reply_to_each_other_while_a_server_dies() {
     bob.send(&format!("@+draft/reply={question} PRIVMSG #lobby :yse"));
     let answer = tag(&bob.wait_for(" :yse"), "msgid").to_string();
     jose.shows(" #2 bob: yse\r\n      ↳ to #1 José Müller: lunch at noon?");
-    plain.wait_for(" NOTICE #lobby :[replying to jose-muller: lunch at noon?]");
-    assert!(plain.next().ends_with(" PRIVMSG #lobby :yse"));
+    assert!(plain.wait_for(" #lobby :").ends_with(" PRIVMSG #lobby :yse"));
     bob.send("EDIT #lobby * :yes");
     jose.shows("* bob edited #2: yes");
     let refused = bob.ask(&format!("EDIT #lobby {question} :mine")).concat();
@@ -257,16 +256,17 @@ fn a_full_name_becomes_a_user_name_and_a_display_name() {
 fn a_file_goes_from_terminal_to_terminal_past_a_dead_server_and_irc_gets_a_link() {
     let mut cluster = team(3, &["alice", "bob"]);
     let (folder, bytes) = (tempfile::tempdir().unwrap(), vec![7; 300_000]);
-    let path = folder.path().join("my \u{8ba1}.bin");
+    let path = folder.path().join("my \u{8ba1}.mov");
     std::fs::write(&path, &bytes).unwrap();
     let (mut alice, mut bob_at_irc) =
         (terminal(&cluster, "alice"), irc(&cluster, "bob", "echo-message"));
     alice.types(&format!("/upload '{}'\r", path.display()));
+    alice.shows("may contain the location");
     assert!(bob_at_irc.wait_for(" NOTICE #lobby :[file] http://").contains("/#lobby/"));
     let mut bob = Terminal::start(&cluster.connect_list(0), "bob", &[], PASSWORD, true);
-    bob.shows("my \u{8ba1}.bin, 293 KiB; /download #1 saves it");
+    bob.shows("my \u{8ba1}.mov, 293 KiB; /download #1 saves it");
     cluster.servers[0].kill();
     bob.types(&format!("/download #1 {}\r", folder.path().display()));
     bob.shows("* saved ");
-    assert!(std::fs::read(folder.path().join("2-my \u{8ba1}.bin")).unwrap() == bytes);
+    assert!(std::fs::read(folder.path().join("2-my \u{8ba1}.mov")).unwrap() == bytes);
 }

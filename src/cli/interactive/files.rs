@@ -21,6 +21,8 @@ const PATH_LIMIT: Duration = Duration::from_secs(15);
 const STORE_LIMIT: Duration = Duration::from_secs(130);
 /// How often each server is tried.
 const ROUNDS: usize = 3;
+/// The endings of pictures and videos. Only the chat page removes a location.
+const CAMERA_ENDINGS: &str = "avif dng gif heic heif jpeg jpg jxl mov mp4 png tif tiff webp";
 
 impl TerminalClient {
     /// `/upload PATH`: shares a file in this room.
@@ -33,6 +35,10 @@ impl TerminalClient {
         let mut file = File::open(&path).map_err(unreadable)?;
         let upload = Upload { name: name.clone(), size, ..Upload::default() };
         let reserved = self.path_for(Message::team(TeamType::Upload, "").with_content(&upload))?;
+        let ending = path.extension().unwrap_or_default();
+        if CAMERA_ENDINGS.split(' ').any(|it| ending.eq_ignore_ascii_case(it)) {
+            say!("* this file is sent as it is, and may contain the location where it was taken");
+        }
         say!("* uploading {}…", size_text(size));
         let stored = self.at_any_server(|conn, host| {
             file.rewind()?;

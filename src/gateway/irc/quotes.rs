@@ -1,4 +1,4 @@
-//! The beginnings of the last messages, so that a line can say what a reply or a reaction is about.
+//! The beginnings of the last messages, so that a line can say what a reaction is about.
 //!
 //! The gateway learns of an edit or a deletion only while one of its clients is in the room. So it forgets the messages of a room when a
 //! client joins, and a client is never quoted a text that it has not received.

@@ -70,7 +70,6 @@ impl Names {
         }
         if msg.message_type == MessageType::Chat {
             let mut lines = self.chat(msg, capabilities, true);
-            lines.splice(..0, self.context(msg, capabilities));
             lines.extend(self.link(msg, capabilities));
             return lines;
         }

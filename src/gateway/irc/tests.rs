@@ -76,11 +76,11 @@ fn tags_of_clients_are_passed_on_to_those_who_want_them() {
         "@msgid=7;+draft/react=:) :alice!alice@test TAGMSG #lobby",
     ];
     assert_eq!(play("echo-message message-tags", said), expected);
-    let expected = [
-        ":alice!alice@test NOTICE #lobby :[replying to alice: me too]",
-        ":alice!alice@test PRIVMSG #lobby :me too",
-    ];
-    assert_eq!(play("echo-message", said), expected);
+    assert_eq!(play("echo-message", said), [":alice!alice@test PRIVMSG #lobby :me too"]);
+    assert_eq!(
+        play("echo-message labeled-response batch", "@label=a;+draft/reply=7 NOTICE #lobby :hi\n"),
+        ["@label=a :alice!alice@test NOTICE #lobby :hi"]
+    );
 }
 
 #[test]

@@ -3,7 +3,7 @@
 //! ```text
 //!              with message-tags                                 without
 //!   reaction   @+draft/react=🎉;+draft/reply=12 :bob TAGMSG #a   * bob reacted 🎉 to alice: lunch?
-//!   reply      @+draft/reply=12 :bob PRIVMSG #a :me too          :bob NOTICE #a :[replying to alice: lunch?]   before the reply
+//!   reply      @+draft/reply=12 :bob PRIVMSG #a :me too          the same, without the tag
 //!   typing     @+typing=active :bob TAGMSG #a
 //!   edit       @+draft/reply=12 :alice NOTICE #a :[edited] tea?  the same, without the tag
 //! ```
@@ -120,15 +120,5 @@ impl Names {
             capabilities,
             false,
         ))
-    }
-
-    /// The line that says what `msg` answers, if it is a reply and the client gets no tags.
-    pub(super) fn context(&self, msg: &Message, capabilities: Capabilities) -> Option<Reply> {
-        let said = ChatText::parse(msg.content.text());
-        let index =
-            said.reply_to().filter(|_| !capabilities.has("message-tags") && msg.seq.is_some())?;
-        let (source, quote) = (self.source(&msg.sender_id), self.quotes.of(&msg.room_id, index));
-        let line = format!(":{source} NOTICE {} :[replying to {quote}]", channel(msg));
-        Some(tagged(line, msg, capabilities, false))
     }
 }
