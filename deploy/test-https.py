@@ -6,6 +6,8 @@ Needs Debian's certbot, pebble, nginx, caddy, libnss3-tools, openssl and curl.
 usage: deploy/test-https.py PROGRAM [unittest's arguments]
 """
 
+import contextlib
+import http.client
 import json
 import os
 import re
@@ -16,6 +18,7 @@ import sys
 import tempfile
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -160,7 +163,7 @@ def join(link, frames, name):
 class Proxies(Case):
     def setUp(self):
         super().setUp()
-        self.servers = self.start(3, "--web-host", SITE, "--trusted-proxy", "127.0.0.1", "--connections-per-address", "1")
+        self.servers = self.start(3, "--web-host", SITE, "--trusted-proxy", "127.0.0.1", "--connections-per-address", "1", "--file-bytes-max", "5MiB")
         self.port = free_port()
         self.chain, self.private_key = self.folder / "fullchain.pem", self.folder / "privkey.pem"
         run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=proxy", "-addext", f"subjectAltName=DNS:{SITE}",
@@ -208,6 +211,51 @@ class Proxies(Case):
         self.assertEqual([status("/team/") for _ in range(6)], [200] * 6)
         names = (f"after{number}" for number in range(1000))
         wait_until("a client enters again", lambda: enters(next(names)))
+
+    def bot(self, name):
+        return run(PROGRAM, "user", "add", name, "--bot", "--key-file", self.key, "--connect", f"127.0.0.1:{min(self.servers)}").stdout.strip()
+
+    def request(self, token, path, body=None, length=None):
+        """The status and the body of the answer. With a `length` beyond that of `body`, the client breaks off instead."""
+        with self.connect(self.port, SITE, self.chain) as link:
+            method, body = "POST" if body else "GET", body or b""
+            head = f"{method} /team/{path} HTTP/1.1\r\nHost: {SITE}\r\nAuthorization: Bearer {token}\r\nContent-Length: {length or len(body)}\r\n\r\n"
+            # Caddy itself stops reading a body once it has passed on the answer.
+            with contextlib.suppress(ConnectionError, ssl.SSLEOFError):
+                link.sendall(head.encode() + body)
+            if length:
+                return None
+            with http.client.HTTPResponse(link) as answer:
+                answer.begin()
+                return answer.status, answer.read()
+
+    def check_uploads(self):
+        """While one user breaks off 100 uploads, and sends 100 that are too large, each request of another one succeeds."""
+        wait_until("the proxy listens", lambda: listens(self.port))
+        careless, other, upload = self.bot("careless"), self.bot("other"), "api/v1/rooms/ci/files?name=a.bin"
+        self.assertEqual(self.request(other, upload, b"notes")[0], 201)
+        file = json.loads(self.request(other, "api/v1/rooms/ci/messages")[1])["messages"][0]["files"][0]["id"]
+
+        def break_off_and_send_too_much():
+            self.request(careless, upload, bytes(1 << 20), 5 << 20)
+            return self.request(careless, upload, bytes(20 << 20))[0]
+
+        with ThreadPoolExecutor(4) as pool:
+            uploads, is_over = [pool.submit(break_off_and_send_too_much) for _ in range(100)], False
+            while not is_over:
+                is_over = all(one.done() for one in uploads)
+                self.assertEqual(self.request(other, "")[0], 200)
+                self.assertEqual(self.request(other, f"api/v1/files/{file}"), (200, b"notes"))
+                self.assertEqual(self.request(other, "api/v1/rooms/ci/messages", b"hello")[0], 201)
+        self.assertEqual([one.result() for one in uploads], [413] * 100)
+
+    def test_uploads_behind_nginx(self):
+        self.start_nginx()
+        self.check_uploads()
+
+    def test_uploads_behind_caddy(self):
+        self.start_caddy()
+        self.check_uploads()
 
     def test_nginx(self):
         self.start_nginx()

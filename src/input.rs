@@ -6,6 +6,8 @@
 //! Must not know: the wire. What programs send each other is checked strictly, in [`domain`](crate::domain).
 
 pub(crate) mod address;
+#[cfg(feature = "web")]
+pub(crate) mod json;
 pub(crate) mod name;
 pub(crate) mod options;
 pub(crate) mod quantity;

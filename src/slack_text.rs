@@ -12,6 +12,7 @@
 mod emoji;
 mod mrkdwn;
 mod rich_text;
+mod webhook;
 
 use std::borrow::Cow;
 
@@ -19,30 +20,34 @@ use serde_json::Value;
 
 pub(crate) use self::emoji::{emoji, emoji_at};
 pub(crate) use self::mrkdwn::link;
-use self::mrkdwn::{quoted, styled};
+use self::mrkdwn::{Markup, quoted, styled};
+pub(crate) use self::webhook::of_webhook;
 
 /// Our names for the ids in a text. Without one, the text shows the label that Slack has put beside the id, or else the id.
 pub(crate) trait Names {
-    fn user(&self, id: &str) -> Option<&str>;
-    fn room(&self, id: &str) -> Option<&str>;
-}
-
-/// Knows no id: a webhook has no list of Slack's users.
-impl Names for () {
-    fn user(&self, _: &str) -> Option<&str> {
+    fn user(&self, _id: &str) -> Option<&str> {
         None
     }
 
-    fn room(&self, _: &str) -> Option<&str> {
+    fn room(&self, _id: &str) -> Option<&str> {
         None
     }
+
+    /// What is written for `text`, in which Slack sees no mention. An import keeps it, since that notifies nobody.
+    fn plain(&self, text: &str) -> String {
+        text.into()
+    }
 }
+
+/// Knows no id.
+impl Names for () {}
 
 /// The `text`, `blocks` and `attachments` of `message` as one text. It is empty if they show nothing.
 pub(crate) fn markdown(message: &Value, names: &dyn Names) -> String {
     let mut body = blocks(&message["blocks"], names);
     if body.is_empty() {
-        body = mrkdwn::convert(&string(&message["text"]), message["mrkdwn"] != false, names);
+        let markup = if message["mrkdwn"] == false { Markup::References } else { Markup::All };
+        body = mrkdwn::convert(&string(&message["text"]), markup, names);
     }
     let attachments = join(list(&message["attachments"]).map(|one| attachment(one, names)), "\n\n");
     join([body, attachments], "\n")
@@ -50,7 +55,7 @@ pub(crate) fn markdown(message: &Value, names: &dyn Names) -> String {
 
 /// A text in Slack's markup, such as the topic of a channel.
 pub(crate) fn from_mrkdwn(text: &str, names: &dyn Names) -> String {
-    mrkdwn::convert(text, true, names)
+    mrkdwn::convert(text, Markup::All, names)
 }
 
 /// Tools put numbers where Slack expects texts.
@@ -85,7 +90,17 @@ fn join(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
 /// A text object, or a bare string in mrkdwn.
 fn text(object: &Value, names: &dyn Names) -> String {
     let text = if object.is_object() { &object["text"] } else { object };
-    mrkdwn::convert(&string(text), !matches!(kind(object), "plain_text" | "raw_text"), names)
+    let markup = match kind(object) {
+        "plain_text" | "raw_text" => Markup::Plain,
+        _ if object["verbatim"] == true => Markup::Verbatim,
+        _ => Markup::All,
+    };
+    mrkdwn::convert(&string(text), markup, names)
+}
+
+/// The same for a title or a label, which mentions nobody.
+fn label(object: &Value, names: &dyn Names) -> String {
+    names.plain(&text(object, names))
 }
 
 fn blocks(blocks: &Value, names: &dyn Names) -> String {
@@ -94,7 +109,7 @@ fn blocks(blocks: &Value, names: &dyn Names) -> String {
 
 /// A block, or an element of one.
 fn block(block: &Value, names: &dyn Names) -> String {
-    let text_of = |field: &str| text(&block[field], names);
+    let label_of = |field: &str| label(&block[field], names);
     let row = |parts: &Value, separator| {
         join(list(parts).map(|part| self::block(part, names)), separator)
     };
@@ -102,34 +117,38 @@ fn block(block: &Value, names: &dyn Names) -> String {
         "rich_text" => rich_text::convert(block, names),
         "markdown" => string(&block["text"]).into(),
         "mrkdwn" | "plain_text" | "raw_text" => text(block, names),
-        "header" => styled(&text_of("text"), "**"),
+        "header" => styled(&label_of("text"), "**"),
         "divider" => "———".into(),
         "context" | "actions" => row(&block["elements"], " · "),
         "table" => join(list(&block["rows"]).map(|cells| row(cells, " | ")), "\n"),
         "image" => {
             let label = if block["title"].is_null() { "alt_text" } else { "title" };
-            link(&text_of(label), &string(&block["image_url"]))
+            link(&label_of(label), &string(&block["image_url"]))
         }
         "video" => {
             let address = if block["title_url"].is_null() { "video_url" } else { "title_url" };
-            join([link(&text_of("title"), &string(&block[address])), text_of("description")], "\n")
+            join(
+                [link(&label_of("title"), &string(&block[address])), label_of("description")],
+                "\n",
+            )
         }
-        "button" if block["url"].is_string() => link(&text_of("text"), &string(&block["url"])),
+        "button" if block["url"].is_string() => link(&label_of("text"), &string(&block["url"])),
         "button" => String::new(),
         // A section, and whatever resembles one.
         _ => {
             let fields = list(&block["fields"]).map(|field| text(field, names));
             let accessory = block.get("accessory").map(|one| self::block(one, names));
-            join([text_of("text")].into_iter().chain(fields).chain(accessory), "\n")
+            join([text(&block["text"], names)].into_iter().chain(fields).chain(accessory), "\n")
         }
     }
 }
 
 fn attachment(attachment: &Value, names: &dyn Names) -> String {
     let text_of = |field: &str| text(&attachment[field], names);
-    let linked = |label, address: &str| link(&text_of(label), &string(&attachment[address]));
+    let label_of = |field: &str| label(&attachment[field], names);
+    let linked = |label, address: &str| link(&label_of(label), &string(&attachment[address]));
     let field = |field: &Value| {
-        let (title, value) = (text(&field["title"], names), text(&field["value"], names));
+        let (title, value) = (label(&field["title"], names), text(&field["value"], names));
         let separator = if value.contains('\n') { "\n" } else { ": " };
         join([styled(title.trim_end_matches(':'), "**"), value], separator)
     };
@@ -144,9 +163,9 @@ fn attachment(attachment: &Value, names: &dyn Names) -> String {
     ];
     let (pretext, mut body) = (text_of("pretext"), join(parts, "\n"));
     if body.is_empty() && pretext.is_empty() {
-        body = text_of("fallback");
+        body = label_of("fallback");
     }
-    let mut body = join([body, text_of("footer")], "\n");
+    let mut body = join([body, label_of("footer")], "\n");
     // The colour of the bar is often all that tells an alarm from its end.
     let colour = match attachment["color"].as_str() {
         Some("good") => "🟢",

@@ -74,8 +74,11 @@ pub(crate) trait Server {
 
     fn files(&self) -> &dyn Files;
 
-    /// A file without a name, and how many bytes its disk has room for.
-    fn spool(&self) -> io::Result<(File, u64)>;
+    /// A file without a name.
+    fn spool(&self) -> io::Result<File>;
+
+    /// How many bytes of files the disk has room for.
+    fn free_bytes(&self) -> u64;
 }
 
 /// What never changes about a server.
@@ -116,29 +119,28 @@ pub(super) fn has(path: &str) -> bool {
 pub(super) fn serve(
     conn: &TCPConnection,
     head: &Head,
+    body: &mut Body,
     access: Access,
     client: Option<&mut Client>,
 ) -> io::Result<bool> {
     conn.end_turn();
-    let mut body = Body::of(conn, head);
     let answer = match client {
         _ if access == Access::Certificate => {
             Err(ApiError::new("TLS_NEEDED", "this server accepts only encrypted connections"))
         }
         None => Err(ApiError::new("UNSUPPORTED", "the design of this cluster has no accounts")),
-        Some(client) => route(&mut Call { head, body: &mut body, client }),
+        Some(client) => route(&mut Call { head, body, client }),
     };
+    // The next request of a proxy may be that of another address.
+    let goes_on = head.goes_on_after_body && body.is_over() && !head.is_proxied;
     let response = match answer {
         Ok(Answer::Whole(response)) => response,
         Ok(Answer::File(download)) => {
-            let goes_on = head.request.keeps_alive && !head.is_proxied;
-            return transfer::send(conn, head, download).map(|()| goes_on);
+            return transfer::send(conn, head, download, goes_on).map(|()| goes_on);
         }
         Ok(Answer::Streamed) => return Ok(false),
         Err(error) => error.to_response(),
     };
-    // The next request of a proxy may be that of another address.
-    let goes_on = head.goes_on_after_body && body.is_over() && !head.is_proxied;
     let bytes = response.to_bytes(head.request.method == Method::Head, goes_on);
     conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| goes_on)
 }

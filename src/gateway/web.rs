@@ -47,6 +47,7 @@ pub(super) mod response;
 mod stream;
 pub(crate) mod transfer;
 
+use body::Body;
 use hosts::Hosts;
 use proxies::{Mistake, Warnings};
 use request::{Fault, Head, Method};
@@ -56,9 +57,6 @@ use response::{NO_UPGRADE, Response};
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The least time between two answers, over all connections.
 const TURN: Duration = Duration::from_micros(500);
-
-/// The kernel's buffer for answers. By default it grows to megabytes for a client that does not read.
-const UNSENT_BYTES: usize = 32 * 1024;
 
 /// The maximum age of the cached status. So even many requests cannot keep the node busy.
 const STATUS_AGE_MAX: Duration = Duration::from_millis(200);
@@ -187,12 +185,17 @@ impl WebGateway {
             let Some(head) = receive(conn)? else { return Ok(Served::Closed) };
             // This is short: only the few readers that may compute get here.
             std::thread::sleep(self.take_turn(Instant::now()));
-            if let Ok(head) = &head
-                && let Some(goes_on) = self.serve_programs(conn, head, access, client.as_mut())
+            let mut body = head.as_ref().ok().map(|head| Body::of(conn, head));
+            if let (Ok(head), Some(body)) = (&head, &mut body)
+                && let Some(goes_on) =
+                    self.serve_programs(conn, (head, body), access, client.as_mut())
             {
                 if goes_on? {
                     continue;
                 }
+                // The account's session is not needed for the wait.
+                drop(client);
+                body.discard();
                 return Ok(Served::Closed);
             }
             let request = head.as_ref().ok().map(|head| &head.request);
@@ -211,7 +214,7 @@ impl WebGateway {
             if let (Ok(head), true) = (&head, response.is_upgrade()) {
                 self.find_client(conn, head);
             } else {
-                let _ = socket2::SockRef::from(conn.socket()).set_send_buffer_size(UNSENT_BYTES);
+                limit_unsent(conn);
             }
             conn.write_raw(&response.to_bytes(is_head, goes_on), REQUEST_TIMEOUT)?;
             if response.is_upgrade() && is_trace {
@@ -224,6 +227,7 @@ impl WebGateway {
                 return Ok(if irc_protocol.is_some() { Served::Irc } else { Served::Messages });
             }
             if !goes_on {
+                body.iter_mut().for_each(Body::discard);
                 return Ok(Served::Closed);
             }
         }
@@ -233,14 +237,14 @@ impl WebGateway {
     fn serve_programs(
         &self,
         conn: &TCPConnection,
-        head: &Head,
+        (head, body): (&Head, &mut Body),
         access: Access,
         client: Option<&mut api::Client>,
     ) -> Option<io::Result<bool>> {
         let path = &head.request.path;
         if api::has(path) && access != Access::Irc {
             self.find_client(conn, head);
-            return Some(api::serve(conn, head, access, client));
+            return Some(api::serve(conn, head, body, access, client));
         }
         if head.wants_web_socket && conn.is_translated() {
             // A proxy has reused a connection of the API. It tries again on a new one.
@@ -248,7 +252,7 @@ impl WebGateway {
         }
         let client =
             client.filter(|_| access == Access::Everything && path.starts_with("/files/"))?;
-        Some(transfer::serve(conn, head, client.server.files()))
+        Some(transfer::serve(conn, head, body, client.server.files()))
     }
 
     /// How long a request has to wait. Anybody can send thousands at once, and side by side they would leave no processor time for
@@ -368,6 +372,14 @@ impl WebGateway {
         *self.status.lock() = Some((Instant::now(), Arc::clone(&status)));
         status
     }
+}
+
+/// Limits the bytes that wait in the kernel, which by default grow to megabytes for a client that does not read. A small `SO_SNDBUF` would
+/// also limit the bytes in flight, for as long as the socket lives, and so slow down a later download.
+#[cfg_attr(not(target_os = "linux"), expect(unused_variables, reason = "an option of Linux"))]
+fn limit_unsent(conn: &TCPConnection) {
+    #[cfg(target_os = "linux")]
+    let _ = socket2::SockRef::from(conn.socket()).set_tcp_notsent_lowat(32 * 1024);
 }
 
 /// Receives the next request, or its fault. `None` if the client closed the connection or was silent for too long.

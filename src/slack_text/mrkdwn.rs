@@ -5,20 +5,35 @@ use super::emoji::emoji_at;
 
 const FENCE: &str = "```";
 
-/// `text` as Markdown. Without `has_marks`, `*` and `~` stay as they are.
-pub(super) fn convert(text: &str, has_marks: bool, names: &dyn Names) -> String {
+/// What has a meaning in a text. Each includes those before it.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+pub(super) enum Markup {
+    Plain,
+    /// Links and mentions in `<…>`.
+    References,
+    /// `*` and `~`.
+    Verbatim,
+    /// A bare `@name` is a mention.
+    All,
+}
+
+/// `text` as Markdown.
+pub(super) fn convert(text: &str, markup: Markup, names: &dyn Names) -> String {
     let mut writer = Writer { names, out: String::new(), open: [None; 2], is_all_quoted: false };
     let (mut at, mut before) = (writer.line_start(text), None);
     while let Some(character) = text[at..].chars().next() {
         let rest = &text[at..];
         let taken = match character {
             '`' => writer.code(rest),
-            '<' => writer.reference(rest),
+            '<' if markup >= Markup::References => writer.reference(rest),
+            '@' if markup < Markup::All => Some(writer.push(&names.plain("@"), 1)),
             '&' => entity(rest).map(|(character, bytes)| writer.push(character, bytes)),
             ':' if !before.is_some_and(|c: char| c.is_ascii_alphanumeric()) => {
                 emoji_at(rest).map(|(emoji, bytes)| writer.push(emoji, bytes))
             }
-            '*' | '~' if has_marks => writer.mark(character, before, rest[1..].chars().next()),
+            '*' | '~' if markup >= Markup::Verbatim => {
+                writer.mark(character, before, rest[1..].chars().next())
+            }
             '\r' if rest.starts_with("\r\n") => Some(1),
             '\n' => Some(writer.push("\n", 1) + writer.line_start(&rest[1..])),
             _ => None,
@@ -113,7 +128,7 @@ impl Writer<'_> {
             out.push_str(&shown);
             rest = &rest[at + bytes..];
         }
-        out + &unescaped(rest)
+        self.names.plain(&(out + &unescaped(rest)))
     }
 
     fn reference(&mut self, rest: &str) -> Option<usize> {
@@ -174,9 +189,12 @@ impl<'a> Reference<'a> {
             Some(("!", special)) => match special.split_once('^') {
                 Some(("subteam", id)) => named('@', None, id),
                 _ if label.is_empty() => format!("<{}>", self.target),
-                _ => label,
+                _ => names.plain(&label),
             },
-            _ => link(&convert(self.label, true, names), &unescaped(self.target)),
+            _ => link(
+                &convert(self.label, Markup::Verbatim, names),
+                &names.plain(&unescaped(self.target)),
+            ),
         }
     }
 }

@@ -130,7 +130,7 @@ fn shown(run: &Value, names: &dyn Names) -> String {
         }
         return format!("{ticks}{space}{text}{space}{ticks}");
     }
-    run["url"].as_str().map_or(text.clone(), |address| link(&text, address))
+    run["url"].as_str().map_or(text.clone(), |address| link(&text, &names.plain(address)))
 }
 
 /// A run as it shows in code.
@@ -139,7 +139,7 @@ fn typed(run: &Value, names: &dyn Names) -> String {
         Reference { target: &format!("{sign}{}", string(&run[field])), label: "" }.shown(names)
     };
     match kind(run) {
-        "text" => string(&run["text"]).into(),
+        "text" => names.plain(&string(&run["text"])),
         "user" => reference("@", "user_id"),
         "channel" => reference("#", "channel_id"),
         "usergroup" => reference("!subteam^", "usergroup_id"),
@@ -156,7 +156,7 @@ fn typed(run: &Value, names: &dyn Names) -> String {
         other => {
             let fields = ["text", "fallback", "label", "value", "url"].into_iter();
             let found = fields.map(|field| string(&run[field])).find(|text| !text.is_empty());
-            found.map_or_else(|| format!("[{other}]"), String::from)
+            found.map_or_else(|| format!("[{other}]"), |text| names.plain(&text))
         }
     }
 }

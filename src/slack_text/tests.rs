@@ -1,6 +1,7 @@
 use serde_json::json;
 
 use super::*;
+use crate::domain::mentions::mentions;
 
 struct Team;
 
@@ -127,6 +128,57 @@ fn values_of_other_types_are_empty() {
     for message in [json!(null), json!([1]), json!({"text": {}, "blocks": 1, "attachments": [2]})] {
         assert_eq!(markdown(&message, &()), "");
     }
+}
+
+/// Payloads with `words` in each kind of plain text.
+fn with_plain_text(words: &str) -> [Value; 4] {
+    let plain = json!({"type": "plain_text", "text": words});
+    let run = json!({"type": "text", "text": words});
+    [
+        json!({"blocks": [{"type": "header", "text": plain}, {"type": "section", "text": plain}]}),
+        json!({"blocks": [{"type": "rich_text", "elements": [{"elements": [run, run]}]}]}),
+        json!({"blocks": [{"type": "image", "alt_text": words}]}),
+        json!({"attachments": [{"title": words, "author_name": words, "footer": words}]}),
+    ]
+}
+
+#[test]
+fn plain_text_of_a_webhook_mentions_nobody() {
+    let pieces: Vec<_> =
+        "@|@|channel|bob|<!here>|<@bob>|`|```| |\n|-|.|\0|://".split('|').collect();
+    let mut rng = fastrand::Rng::with_seed(1);
+    for _ in 0..2000 {
+        let words: String =
+            (0..rng.usize(..9)).map(|_| pieces[rng.usize(..pieces.len())]).collect();
+        for payload in with_plain_text(&words) {
+            assert_eq!(mentions(&of_webhook(&payload)), [""; 0], "{payload}");
+        }
+    }
+}
+
+#[test]
+fn a_webhook_keeps_its_own_mentions_and_addresses() {
+    let table = [
+        ("plain_text", false, "@channel <!here> a@b.example", "＠channel <!here> a@b.example"),
+        ("mrkdwn", true, "@channel <!here> <@bob>", "＠channel @here @bob"),
+        (
+            "mrkdwn",
+            true,
+            "`x @Override` <https://a.example/@b>",
+            "`x @Override` https://a.example/@b",
+        ),
+        (
+            "mrkdwn",
+            false,
+            "@bob <https://a.example/@b|@here>",
+            "@bob [＠here](https://a.example/@b)",
+        ),
+    ];
+    for (kind, verbatim, text, ours) in table {
+        let text = json!({"type": kind, "verbatim": verbatim, "text": text});
+        assert_eq!(of_webhook(&json!({"blocks": [{"type": "section", "text": text}]})), ours);
+    }
+    assert_eq!(of_webhook(&json!({"text": "@here <@bob>", "mrkdwn": false})), "＠here @bob");
 }
 
 proptest::proptest! {

@@ -38,12 +38,12 @@ impl<'a, 'b> Call<'a, 'b, '_> {
         self.client.bot(token)
     }
 
-    /// The bot that has `token`, and the body. That is read only if the token is valid.
+    /// The bot that has `token`, and the body. That is read only if the token is valid. The bot has its seat, so few bodies are parsed at once.
     pub(super) fn bot_and_body(
         &mut self,
         token: Token,
     ) -> Result<(Bot<'a, '_>, Vec<u8>), ApiError> {
-        let bot = self.client.bot(token)?;
+        let mut bot = self.client.bot(token)?;
         let (most, mut bytes) = (bot.client.facts().frame_bytes_max as u64, Vec::new());
         let too_large = || {
             ApiError::new(
@@ -55,7 +55,7 @@ impl<'a, 'b> Call<'a, 'b, '_> {
             return Err(too_large());
         }
         let count = self.body.take(most + 1).read_to_end(&mut bytes).map_err(unread)?;
-        if count as u64 > most { Err(too_large()) } else { Ok((bot, bytes)) }
+        if count as u64 > most { Err(too_large()) } else { bot.sit_down().map(|_| (bot, bytes)) }
     }
 
     /// The media type of the body, in lower case and without parameters.

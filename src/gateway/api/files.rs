@@ -23,12 +23,15 @@ fn refused((status, reason): Refused) -> ApiError {
     ApiError::new(code, reason)
 }
 
+fn full() -> ApiError {
+    ApiError::new("STORAGE_FULL", "the server's disk has no room for the file")
+}
+
 /// Stores `body` on the disk to learn its size, which the server needs first. Stops beyond `most` bytes.
 fn spool(bot: &Bot, body: &mut dyn Read, most: u64) -> Result<(File, u64), ApiError> {
-    let full = || ApiError::new("STORAGE_FULL", "the server's disk has no room for the file");
-    let (mut file, free_bytes) = bot.client.server.spool().map_err(|_| full())?;
+    let mut file = bot.client.server.spool().map_err(|_| full())?;
     // The server makes a copy.
-    let room = free_bytes / 2;
+    let room = bot.client.server.free_bytes() / 2;
     let copied = io::copy(&mut body.take(most.min(room).saturating_add(1)), &mut file);
     let size = copied.map_err(|error| match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => full(),
@@ -56,6 +59,9 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     if size > most {
         let reason = format!("a file has at most {} (--file-bytes-max)", size_text(most));
         return Err(ApiError::new("TOO_LARGE", reason));
+    }
+    if size > bot.client.server.free_bytes() {
+        return Err(full());
     }
     let text = caption.filter(|text| !text.trim().is_empty()).unwrap_or_else(|| name.clone());
     let about = ["file", &room, &name, &size.to_string(), &content(&text, thread, None)];

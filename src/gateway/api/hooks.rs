@@ -13,6 +13,7 @@ use super::{Answer, ApiError};
 use crate::domain::Token;
 use crate::domain::webhook::PREFIX;
 use crate::gateway::web::response::Response;
+use crate::input::json::{self, BODY_VALUES_MAX};
 use crate::input::text::decode;
 use crate::slack_text;
 
@@ -65,8 +66,7 @@ pub(super) fn text_of(body: &[u8]) -> Result<String, ApiError> {
         Some(payload) => parse(&payload),
         None => Err(error),
     })?;
-    // With U+0001 a text could pose as an invitation, or name a file.
-    let text = slack_text::markdown(&payload, &()).replace(['\0', '\u{1}'], "");
+    let text = slack_text::of_webhook(&payload);
     if text.trim().is_empty() {
         return Err(ApiError::new("NO_TEXT", "text, blocks and attachments show nothing"));
     }
@@ -92,10 +92,12 @@ fn parse(json: &str) -> Result<Value, ApiError> {
         is_string ^= character == '"' && !is_escaped;
         is_escaped = character == '\\' && !is_escaped;
     }
-    match serde_json::from_str(&escaped) {
+    match json::parse(escaped.as_bytes(), BODY_VALUES_MAX) {
         Ok(object @ Value::Object(_)) => Ok(object),
         Ok(_) => Err(ApiError::invalid("the payload is no object")),
-        Err(error) => Err(ApiError::invalid(format!("the payload is no JSON: {error}"))),
+        Err(error) => {
+            Err(ApiError::invalid(format!("the payload cannot be read as JSON: {error}")))
+        }
     }
 }
 
@@ -103,6 +105,11 @@ fn parse(json: &str) -> Result<Value, ApiError> {
 mod tests {
     use super::*;
     use crate::input::text::tests::as_saved;
+
+    #[test]
+    fn half_an_emoji_is_replaced() {
+        assert_eq!(text_of(br#"{"text": "cut \ud83d"}"#).unwrap(), "cut \u{fffd}");
+    }
 
     #[test]
     fn a_payload_is_json_or_a_form() {

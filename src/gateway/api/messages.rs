@@ -9,6 +9,7 @@ use crate::domain::content::{Deletion, Edit, React, emoji_of};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{ChatText, Index, Message, MessageType, TeamType};
 use crate::gateway::web::response::Response;
+use crate::input::json::{BODY_VALUES_MAX, parse};
 use crate::input::text::decode;
 
 /// The body of a new message, or of an edit.
@@ -35,7 +36,7 @@ impl Draft {
     }
 
     fn of_json(body: &str) -> Result<Self, ApiError> {
-        let body: Value = serde_json::from_str(body)
+        let body: Value = parse(body.as_bytes(), BODY_VALUES_MAX)
             .map_err(|error| ApiError::new("INVALID_JSON", format!("in the body: {error}")))?;
         let text =
             body["text"].as_str().ok_or_else(|| ApiError::invalid("text must be a string"))?;

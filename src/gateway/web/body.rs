@@ -1,6 +1,7 @@
 //! Reads the body of a request: one of a known length, or in chunks (RFC 9112, 7.1).
 
 use std::io::{self, ErrorKind, Read};
+use std::time::{Duration, Instant};
 
 use super::REQUEST_TIMEOUT;
 use super::request::{Head, Length};
@@ -11,6 +12,9 @@ use crate::network::transfer::STALL_MAX;
 const BETWEEN_BYTES_MAX: usize = 4096;
 /// The most headers after the last chunk.
 const TRAILERS_MAX: usize = 16;
+/// For how long the rest of a refused body is read, and the longest silence in that time.
+const DISCARD_MAX: Duration = Duration::from_secs(30);
+const DISCARD_SILENCE_MAX: Duration = Duration::from_secs(5);
 
 /// The body of the request that was received last.
 pub(in crate::gateway) struct Body<'a> {
@@ -21,6 +25,7 @@ pub(in crate::gateway) struct Body<'a> {
     has_begun: bool,
     /// Whether the client waits for `100 Continue`.
     is_awaited: bool,
+    silence_max: Duration,
 }
 
 impl<'a> Body<'a> {
@@ -31,6 +36,7 @@ impl<'a> Body<'a> {
             has_more_chunks: head.length == Length::Chunked,
             has_begun: false,
             is_awaited: head.expects_continue,
+            silence_max: STALL_MAX,
         }
     }
 
@@ -38,13 +44,26 @@ impl<'a> Body<'a> {
     pub(in crate::gateway) fn is_over(&self) -> bool {
         self.left == 0 && !self.has_more_chunks
     }
+
+    /// Reads and drops the rest, after the answer was sent (RFC 9112, 9.6). Closing with unread bytes would reset the connection. A client
+    /// that is still sending would then lose the answer, and a proxy would count this server as failed.
+    pub(super) fn discard(&mut self) {
+        if self.is_over() {
+            return;
+        }
+        (self.is_awaited, self.silence_max) = (false, DISCARD_SILENCE_MAX);
+        // If this fails, the read fails, too.
+        let _ = self.conn.set_read_timeout(Some(self.silence_max));
+        let (deadline, mut space) = (Instant::now() + DISCARD_MAX, vec![0; 16 * 1024]);
+        while Instant::now() < deadline && self.read(&mut space).is_ok_and(|count| count > 0) {}
+    }
 }
 
 impl Read for Body<'_> {
     fn read(&mut self, space: &mut [u8]) -> io::Result<usize> {
         let is_first = !std::mem::replace(&mut self.has_begun, true);
         if is_first && !self.is_over() {
-            self.conn.set_read_timeout(Some(STALL_MAX))?;
+            self.conn.set_read_timeout(Some(self.silence_max))?;
             if self.is_awaited {
                 self.conn.write_raw(b"HTTP/1.1 100 Continue\r\n\r\n", REQUEST_TIMEOUT)?;
             }

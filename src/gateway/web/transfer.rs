@@ -37,7 +37,12 @@ pub(crate) trait Files {
 }
 
 /// Answers `head`. Returns whether another request may follow.
-pub(super) fn serve(conn: &TCPConnection, head: &Head, files: &dyn Files) -> io::Result<bool> {
+pub(super) fn serve(
+    conn: &TCPConnection,
+    head: &Head,
+    body: &mut Body,
+    files: &dyn Files,
+) -> io::Result<bool> {
     let (request, mut goes_on) = (&head.request, head.request.keeps_alive);
     conn.end_turn();
     let answer = match (&*head.method, head.length) {
@@ -46,11 +51,11 @@ pub(super) fn serve(conn: &TCPConnection, head: &Head, files: &dyn Files) -> io:
             .with_header("Access-Control-Allow-Headers", "Content-Type, Range, If-Range")),
         ("PUT", Length::Bytes(size)) => {
             goes_on = false;
-            files.upload(&request.path, size, &mut Body::of(conn, head)).map(|()| Response::empty())
+            files.upload(&request.path, size, body).map(|()| Response::empty())
         }
         ("PUT", _) => Err((411, "An upload needs a Content-Length.".into())),
         ("GET" | "HEAD", _) => match files.download(&request.path) {
-            Ok(download) => return send(conn, head, download).map(|()| goes_on),
+            Ok(download) => return send(conn, head, download, goes_on).map(|()| goes_on),
             Err(refused) => Err(refused),
         },
         _ => Err((400, "A file takes GET, HEAD and PUT.".into())),
@@ -60,11 +65,12 @@ pub(super) fn serve(conn: &TCPConnection, head: &Head, files: &dyn Files) -> io:
     conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| goes_on)
 }
 
-/// Sends `download`, or the part that `head` asks for.
+/// Sends `download`, or the part that `head` asks for. `goes_on` says that another request may follow.
 pub(in crate::gateway) fn send(
     conn: &TCPConnection,
     head: &Head,
     download: Download,
+    goes_on: bool,
 ) -> io::Result<()> {
     let Download { mut file, hash, name } = download;
     let (size, tag, mut first) = (file.metadata()?.len(), format!("\"{hash}\""), [0; 12]);
@@ -92,10 +98,7 @@ pub(in crate::gateway) fn send(
         response = response.with_header("Content-Range", &format!("bytes {part}/{size}"));
     }
     let length = range.end - range.start;
-    conn.write_raw(
-        &response.for_any_page().head(Some(length), head.request.keeps_alive),
-        REQUEST_TIMEOUT,
-    )?;
+    conn.write_raw(&response.for_any_page().head(Some(length), goes_on), REQUEST_TIMEOUT)?;
     if head.request.method == Method::Head {
         return Ok(());
     }

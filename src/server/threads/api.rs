@@ -94,7 +94,11 @@ impl Server for ApiLink<'_> {
         &self.files
     }
 
-    fn spool(&self) -> io::Result<(File, u64)> {
-        Ok((self.files.folder.spool()?, self.files.folder.free_bytes()))
+    fn spool(&self) -> io::Result<File> {
+        self.files.folder.spool()
+    }
+
+    fn free_bytes(&self) -> u64 {
+        self.files.folder.free_bytes()
     }
 }
