@@ -7,6 +7,7 @@
 //! Promise: a second run, or one after an interruption, adds nothing twice. The importer keeps nothing between runs: the
 //! [servers](crate::server::chat_state::imports) know what they have.
 
+mod access;
 mod archive;
 mod json;
 mod link;
@@ -23,6 +24,7 @@ pub(crate) mod test_readers;
 
 use std::collections::BTreeSet;
 
+use access::Access;
 pub(crate) use link::Link;
 use plan::Planner;
 use posts::Sender;
@@ -41,6 +43,8 @@ pub(crate) struct Options {
     pub(crate) same: Vec<(String, Name)>,
     /// Whether nothing is changed.
     pub(crate) is_dry: bool,
+    /// Whether new messages may reach people whom the export keeps out: see [`access`].
+    pub(crate) allows_more_readers: bool,
 }
 
 /// What an import is doing.
@@ -70,10 +74,14 @@ pub(crate) fn run(
     progress: Progress,
 ) -> Result<Imported, ImportError> {
     let survey = link.survey()?;
+    let access = Access::of(&survey);
     let mut planner = Planner::new(survey.facts, options, progress)?;
     export.read(&mut planner)?;
     let (mut plan, spool) = planner.finish()?;
     let sorted = &spool.sort().map_err(spool_fault)?;
+    if !options.allows_more_readers {
+        access.check(&plan, sorted)?;
+    }
     plan.report.is_dry = options.is_dry;
     (0..sorted.repeated).for_each(|_| plan.report.left_out.add("copies of other messages", ""));
     let (real, file_bytes_max) = ((!options.is_dry).then_some(&mut *link), survey.file_bytes_max);

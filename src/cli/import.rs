@@ -39,6 +39,9 @@ pub struct ImportArgs {
     /// Report what would be imported, and change nothing
     #[arg(long)]
     dry_run: bool,
+    /// In a repeated import, add messages even if more people can read them here than in the export
+    #[arg(long)]
+    allow_more_readers: bool,
     /// This person of the export owns that existing account, which gets the person's private messages
     #[arg(long, value_name = "PERSON[=ACCOUNT],…", value_delimiter = ',', value_parser = same)]
     same: Vec<(String, Name)>,
@@ -126,7 +129,12 @@ fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
     let mut link =
         Link::new(servers.addresses.clone(), servers.tls.clone(), named_cluster(&args.connect));
     let source = format!("{format} {}", args.source);
-    let options = Options { source, same: args.same.clone(), is_dry: args.dry_run };
+    let options = Options {
+        source,
+        same: args.same.clone(),
+        is_dry: args.dry_run,
+        allows_more_readers: args.allow_more_readers,
+    };
     let mut meter = Meter { is_terminal: stderr().is_terminal(), shown: None };
     let imported = import::run(&mut *export, &mut link, &options, &mut |stage, done, total| {
         meter.show(stage, done, total);

@@ -1,17 +1,19 @@
 //! Reads the JSON of an export one value at a time, so that a file may be larger than the memory.
 
-use std::borrow::Cow;
 use std::io::{self, BufRead, BufReader, Read};
 
 use serde_json::Value;
 
 use super::records::ImportError;
+use crate::input::json::{parse, repaired};
 use crate::input::text::Utf8;
 
 /// The most bytes of an element of an array: a message, a person, or a channel with its members.
 const ELEMENT_BYTES_MAX: usize = 8 << 20;
 /// The most bytes of a line: a message with all of its replies.
 const LINE_BYTES_MAX: u64 = 64 << 20;
+/// The most values of a message, a person or a channel. They take at most 130 MiB.
+pub(super) const VALUES_MAX: usize = 200_000;
 
 const BOM: &[u8] = "\u{feff}".as_bytes();
 const REMEDY: &str = "repair the export, or make it again";
@@ -43,7 +45,7 @@ pub(super) fn elements(
             return Err(damaged(format!("it ends within element {number}")));
         }
         if !piece.trim_ascii().is_empty() {
-            let element = serde_json::from_str(&repaired(&piece));
+            let element = parse(&piece, VALUES_MAX);
             each(element.map_err(|error| damaged(format!("element {number}: {error}")))?)?;
         }
     }
@@ -129,25 +131,6 @@ pub(super) fn lines(
         })?;
     }
     Ok(())
-}
-
-/// `json` with U+FFFD for what is no character. A preview that was cut in the middle of an emoji has half a surrogate pair.
-fn repaired(json: &[u8]) -> Cow<'_, str> {
-    let mut json = str::from_utf8(json).map_or_else(|_| String::from_utf8_lossy(json), Cow::from);
-    let unit = |json: &str, at: usize| {
-        u16::from_str_radix(json.get(at..at + 6)?.strip_prefix("\\u")?, 16).ok()
-    };
-    let mut at = 0;
-    while let Some(found) = json.get(at..).and_then(|rest| rest.find('\\')) {
-        at += found;
-        match (unit(&json, at), unit(&json, at + 6)) {
-            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => at += 6,
-            (Some(0xd800..0xe000), _) => json.to_mut().replace_range(at..at + 6, "\\ufffd"),
-            _ => {}
-        }
-        at += 2;
-    }
-    json
 }
 
 /// The text of `value`. Anything else is empty.

@@ -82,6 +82,7 @@ impl Link {
         loop {
             let answer = self.ask(&Import {
                 survey: true,
+                access: true,
                 after: all.facts.last().cloned(),
                 items: Vec::new(),
             })?;

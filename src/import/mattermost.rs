@@ -16,8 +16,9 @@ use serde_json::value::RawValue;
 
 use self::directory::{Directory, conversation, former};
 use super::archive::{Archive, Listing};
-use super::json::{self, Fault, list, text};
+use super::json::{self, Fault, VALUES_MAX, list, text};
 use super::records::{Attachment, Export, ImportError, Post, Reaction, Sink};
+use crate::input::json::{check, count, parse};
 use crate::slack_text;
 
 /// How the name of the file of lines ends, the most likely first.
@@ -69,7 +70,7 @@ impl Export for Mattermost {
             if is_post(&kind) {
                 Ok(())
             } else {
-                directory.add(&kind, Value::deserialize(body)?, sink)
+                directory.add(&kind, parse(body.get().as_bytes(), VALUES_MAX)?, sink)
             }
         })?;
         if is_empty {
@@ -95,6 +96,8 @@ fn is_post(kind: &str) -> bool {
 
 /// The type of a line, and the field of that name.
 fn parts(line: &str) -> Result<(String, &RawValue), Fault> {
+    // These levels are in memory together: the line, its message, and the list of replies.
+    check(count(line.as_bytes(), 3), VALUES_MAX)?;
     let fields: Fields = serde_json::from_str(line)?;
     let kind = fields.get("type").and_then(|kind| String::deserialize(*kind).ok());
     let kind =
@@ -108,6 +111,7 @@ fn thread(body: &RawValue, files: Listing, sink: &mut dyn Sink) -> Result<(), Fa
     let mut fields = Fields::deserialize(body)?;
     let replies =
         fields.remove("replies").map(Option::<Vec<&RawValue>>::deserialize).transpose()?;
+    check(fields.values().map(|it| count(it.get().as_bytes(), usize::MAX)).sum(), VALUES_MAX)?;
     let parsed = fields.into_iter().map(|(name, value)| Ok((name, Value::deserialize(value)?)));
     let root: Value = parsed.collect::<Result<_, serde_json::Error>>()?;
     let team = text(&root["team"]);
@@ -122,7 +126,7 @@ fn thread(body: &RawValue, files: Listing, sink: &mut dyn Sink) -> Result<(), Fa
     };
     let root = add(&root, None)?;
     for reply in replies.flatten().unwrap_or_default() {
-        add(&Value::deserialize(reply)?, root.clone())?;
+        add(&parse(reply.get().as_bytes(), VALUES_MAX)?, root.clone())?;
     }
     Ok(())
 }

@@ -46,7 +46,9 @@ pub(super) struct PlannedPerson {
     pub(super) name: Option<Name>,
     /// The address for the invitation, which may be empty; `None` if the person gets none.
     pub(super) email: Option<String>,
-    is_guest: bool,
+    pub(super) kind: PersonKind,
+    /// Whether the account comes from an earlier import, and not from `--same`.
+    pub(super) is_known: bool,
 }
 
 #[derive(Debug)]
@@ -55,6 +57,8 @@ pub(super) struct PlannedRoom {
     pub(super) name: String,
     /// The posts that it has got from earlier imports.
     pub(super) runs: Runs,
+    /// The accounts of its members, if an earlier import has made it, and it is a private room or a group in this export.
+    pub(super) only_for: Option<BTreeSet<String>>,
 }
 
 /// Makes a [`Plan`].
@@ -101,6 +105,7 @@ impl<'a> Planner<'a> {
                     room_names.taken.insert(name.clone());
                     known_rooms.insert(source, (name, runs));
                 }
+                Fact::Disabled(_) | Fact::Private(_) | Fact::Invited(..) => {}
             }
         }
         if let Some((_, name)) = options.same.iter().find(|(_, name)| !accounts.contains(&**name)) {
@@ -207,9 +212,11 @@ impl<'a> Planner<'a> {
             let Some(person) = self.plan.people.get(id) else { continue };
             if members.len() >= MEMBERS_MAX {
                 self.plan.report.left_out.add("members of a room after the first 25,000", name);
-            } else if members.insert(self.source_of("person", id)) && is_closed && person.is_guest {
-                let what =
-                    "places of guests in private rooms, which count once they have the role member";
+            } else if members.insert(self.source_of("person", id))
+                && is_closed
+                && person.kind == PersonKind::Guest
+            {
+                let what = "memberships of guests in private rooms, which count once they have the role member";
                 self.plan.report.changed.add(what, name);
             }
         }
@@ -232,25 +239,33 @@ impl Sink for Planner<'_> {
         };
         let same = self.unmatched.iter().position(is_meant).map(|at| self.unmatched.remove(at).1);
         let (exists, is_guest) = (same.is_some(), person.kind == PersonKind::Guest);
+        let is_known = known.is_some() && !exists;
         let name = if let Some(known) = known {
             self.plan.report.known.people += 1;
             known.and_then(|name| name.parse().ok())
         } else {
             let name = same.unwrap_or_else(|| self.new_user_name(&person));
             self.plan.report.added.people += 1;
+            if is_guest && !exists {
+                let what =
+                    "guests, as disabled accounts (once enabled, they read all public rooms)";
+                self.plan.report.changed.add(what, &name);
+            }
             self.plan.items.push(ImportItem::Person(ImportedPerson {
                 source,
                 name: name.clone(),
                 exists,
                 display_name: one_line(&person.display_name, Profile::TEXT_BYTES_MAX),
                 role: if is_guest { Role::Guest } else { Role::Member },
-                disabled: person.kind == PersonKind::Former,
+                disabled: is_guest || person.kind == PersonKind::Former,
             }));
             Some(name)
         };
         let is_invited = !exists && (is_guest || person.kind == PersonKind::Member);
         let email = is_invited.then_some(person.email);
-        self.plan.people.insert(person.id, PlannedPerson { name, email, is_guest });
+        self.plan
+            .people
+            .insert(person.id, PlannedPerson { name, email, kind: person.kind, is_known });
     }
 
     fn room(&mut self, room: Room) {
@@ -276,6 +291,9 @@ impl Sink for Planner<'_> {
         let counts = if known.is_some() { &mut report.known } else { &mut report.added };
         let is_conversation = room.kind == RoomKind::Conversation;
         *(if is_conversation { &mut counts.conversations } else { &mut counts.rooms }) += 1;
+        let accounts = room.members.iter().filter_map(|id| self.user_name(id)).map(String::from);
+        let is_closed = matches!(readers, Readers::Private | Readers::Group);
+        let only_for = (known.is_some() && is_closed).then(|| accounts.collect());
         let (name, runs) = known.unwrap_or_else(|| {
             let name = partners.unwrap_or_else(|| match readers {
                 Readers::Group => self
@@ -298,7 +316,7 @@ impl Sink for Planner<'_> {
             self.plan.items.push(ImportItem::Room(room));
             (name, Runs::default())
         });
-        self.plan.rooms.push(PlannedRoom { source, name, runs });
+        self.plan.rooms.push(PlannedRoom { source, name, runs, only_for });
     }
 
     fn post(&mut self, post: Post) -> Result<(), ImportError> {

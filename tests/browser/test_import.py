@@ -8,7 +8,7 @@ import zipfile
 from pathlib import Path
 
 from browser import PASSWORD, Case
-from servers import Client, Cluster, until
+from servers import ROOT, Client, Cluster, until
 from sharing import Team
 
 # 13 September 2020, in seconds since 1970.
@@ -65,6 +65,7 @@ class Command(unittest.TestCase):
         report = cluster.operate("import", "slack", slack(self.folder)).stdout
         for words in (f"Imported: {counts}", "bob is bob-2", "anna.berg is anna-berg", ":our-logo:", "wait for an invitation: 3"):
             self.assertIn(words, report)
+        self.assertIn(report, (ROOT / "docs/import.md").read_text())
 
         server.kill()
         server.start()
@@ -83,6 +84,47 @@ class Command(unittest.TestCase):
         parts = until("the index has them", lambda: len(parts := found("word")) == 2 and found("lunch before:2020-09-14") and parts or None)
         self.assertEqual("".join(it["content"] for it in reversed(parts)).strip(), long.strip())
         self.assertEqual([found("lunch before:2020-09-13"), found("lunch after:2020-09-14"), found("secret")], [[], [], []])
+
+    def test_nobody_reads_more_than_in_the_export_also_after_a_second_run(self):
+        cluster = Cluster(self.folder, ["127.0.0.1"], "--guests", "no")
+        self.addCleanup(cluster.close)
+        [server] = cluster.wait().servers
+        for name, role in (("root", "admin"), ("bob", "member")):
+            cluster.add_user(name, PASSWORD, "--role", role)
+        users = [{"id": name, "name": name} for name in ("anna", "bob", "cleo")] + [{"id": "U4", "name": "customer", "is_restricted": True}]
+        channels = [{"id": name, "name": name, "members": ["anna", "bob"], "is_private": name == "board"} for name in ("hiring", "board")]
+
+        def run(count, *flags):
+            day = [{"ts": f"{THEN + at}.0", "user": "anna", "text": f"text {at}"} for at in range(count)]
+            entries = {"users.json": users, "channels.json": channels, "hiring/day.json": day, "board/day.json": day}
+            return cluster.run("import", "slack", packed(self.folder / "slack.zip", entries), "--connect", server.address, *flags, check=False)
+
+        links = self.folder / "links.csv"
+        self.assertRegex(run(1, "--same", "bob", "--invitations", links).stdout, "guests, as disabled accounts.*customer")
+        self.assertNotIn("customer", links.read_text())
+        self.assertRegex(cluster.operate("user", "list").stdout, "customer.*disabled")
+
+        for channel in channels:
+            channel.update(is_private=True, members=["anna"])
+        users[2]["deleted"] = True
+        cluster.operate("user", "enable", "customer")
+        self.assertEqual(run(1).returncode, 0, "nothing is new")
+        for refused in (run(2, "--dry-run"), run(2)):
+            self.assertEqual(refused.returncode, 1)
+            for words in ("#hiring is private", "#board has members .*: bob", "cleo is deactivated", "customer is a guest"):
+                self.assertRegex(refused.stderr, words)
+        with Client(server, "root", PASSWORD, rooms=["hiring", "board"]) as root:
+            self.assertEqual([len(history(root, room)) for room in ("hiring", "board")], [1, 1])
+            for room, change in (("hiring", "private"), ("board", {"exclude": "bob"})):
+                root.ask("ACCOUNT", content={"kind": "access", "room": room, "change": change})
+        for name in ("cleo", "customer"):
+            cluster.operate("user", "disable", name)
+        self.assertIn("messages 2, files 0\nImported before", run(2).stdout)
+        with Client(server, "bob", PASSWORD) as bob:
+            for room in ("hiring", "board"):
+                self.assertRaisesRegex(AssertionError, "NOT_ALLOWED", bob.ask, "JOIN_ROOM", room_id=room)
+        cluster.operate("user", "enable", "customer")
+        self.assertEqual([run(3).returncode, run(3, "--allow-more-readers").returncode], [1, 0])
 
     def test_files_reach_a_cluster_that_lacks_a_server_but_only_with_the_key(self):
         team = Team(self.folder, 3, "--file-bytes-max", "1KiB")

@@ -17,6 +17,9 @@ pub(crate) struct Import {
     /// Asks for a [`Survey`] instead.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) survey: bool,
+    /// Asks for the facts about access, too. An importer of version 0.3 cannot read them.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) access: bool,
     /// The last fact of the previous page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) after: Option<Fact>,
@@ -134,9 +137,12 @@ pub(crate) struct Survey {
     pub(crate) facts: Vec<Fact>,
     /// The longest file, in bytes. `None` if the server stores no files.
     pub(crate) file_bytes_max: Option<u64>,
+    /// Whether the facts about access are included. A server of version 0.3 has none.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) access: bool,
 }
 
-/// A name that is taken, or the result of an earlier import.
+/// A name that is taken, the result of an earlier import, or who has access to that.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Fact {
@@ -148,6 +154,12 @@ pub(crate) enum Fact {
     ImportedPerson(String, Option<String>),
     /// A source, the name of its room, and the posts of that.
     ImportedRoom(String, String, Runs),
+    /// The name of an account that is disabled.
+    Disabled(String),
+    /// The name of an imported room that is private.
+    Private(String),
+    /// The name of such a room, and an account that is invited to it. Admins, who read it anyway, are left out.
+    Invited(String, String),
 }
 
 #[cfg(test)]

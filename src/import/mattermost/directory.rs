@@ -63,13 +63,15 @@ impl Directory {
 
     fn add_user(&mut self, user: &Value, is_bot: bool, sink: &mut dyn Sink) {
         let id = text(&user["username"]).to_lowercase();
+        let teams = list(&user["teams"]);
         let kind = match text(&user["roles"]) {
             _ if is_bot => PersonKind::Bot,
             _ if is_set(&user["delete_at"]) => PersonKind::Former,
             roles if roles.contains("system_guest") => PersonKind::Guest,
+            // Such a person does not make the channels of a closed team private, and must not read them.
+            _ if teams.is_empty() && !self.closed.is_empty() => PersonKind::Guest,
             _ => PersonKind::Member,
         };
-        let teams = list(&user["teams"]);
         for team in teams {
             for channel in list(&team["channels"]) {
                 let room = format!("{}/{}", text(&team["name"]), text(&channel["name"]));

@@ -158,7 +158,9 @@ fn assert_refused(outcome: Result<Records, ImportError>, words: &str) {
 #[test]
 fn a_damaged_export_of_slack_is_refused_with_the_entry() {
     let huge = format!("[\"{}\"]", "a".repeat(9 << 20));
+    let dense = format!("[[{}0]]", "{\"a\":0},".repeat(100_000));
     let days = [
+        (&*dense, "element 1: it has more than 200000 values"),
         ("", "it is no list"),
         ("{\"a\": []}", "it is no list"),
         ("[{}, {\"ts\": ", "it ends within element 2"),
@@ -243,6 +245,27 @@ fn an_export_of_mattermost_is_read_whole() {
     let kinds: Vec<_> = records.people.values().map(|person| person.kind).collect();
     assert_eq!(kinds, [PersonKind::Member, PersonKind::Guest, PersonKind::Former]);
     assert_eq!(records.left_out.len(), 4, "{:?}", records.left_out);
+}
+
+#[test]
+fn a_line_of_mattermost_with_too_many_values_is_refused() {
+    let dense = format!("[{}0]", "0,".repeat(200_000));
+    let lines = [
+        r#"{"type":"user","user":{"props":[…]}}"#,
+        r#"{"type":"post","post":{"props":[…]}}"#,
+        r#"{"type":"post","post":{"replies":…}}"#,
+        r#"{"type":"post","post":{"replies":[{"props":…}]}}"#,
+    ];
+    for line in lines.map(|line| line.replace('…', &dense)) {
+        assert_refused(of_file(mattermost::open, line.as_bytes()), "more than 200000 values");
+    }
+}
+
+#[test]
+fn a_person_outside_of_a_closed_team_and_all_others_is_a_guest() {
+    let lines = br#"{"type":"team","team":{"name":"a","type":"I"}}
+        {"type":"user","user":{"username":"left"}}"#;
+    assert_eq!(of_file(mattermost::open, lines).unwrap().people["left"].kind, PersonKind::Guest);
 }
 
 #[test]

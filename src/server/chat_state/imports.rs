@@ -18,10 +18,10 @@ use super::details::Details;
 use super::rooms::Noted;
 use super::store::{MessageStore, Needs, Read};
 use super::{Access, Account, Applied, Refusal, ReplicatedStorage};
-use crate::domain::content::Topic;
 use crate::domain::content::import::{
     Fact, Import, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, PostKey, Readers, Runs,
 };
+use crate::domain::content::{Role, Topic};
 use crate::domain::ids::{Name, partners};
 use crate::domain::{ChatText, Content, Index, Message, MessageType, TeamType, TextKind};
 
@@ -209,6 +209,23 @@ impl ReplicatedStorage {
     /// No imported message after this index has a time before `ms`, in milliseconds since 1970.
     pub(crate) fn last_imported_before(&self, ms: u64) -> Index {
         self.imports.last_before(ms)
+    }
+
+    /// Who would read the messages that another import adds.
+    pub(crate) fn access_facts(&self) -> impl Iterator<Item = Fact> {
+        let rooms = self.imports.rooms.values().map(|room| &room.name);
+        let private = rooms.filter(|room| self.access_of(room).private).flat_map(move |room| {
+            let reads_anyway = move |user: &String| {
+                self.group_members(room).is_none()
+                    && self.accounts.get(user).is_some_and(|it| it.role == Role::Admin)
+            };
+            let invited = self.invited(room).into_iter().filter(move |it| !reads_anyway(it));
+            invited
+                .map(|user| Fact::Invited(room.clone(), user))
+                .chain([Fact::Private(room.clone())])
+        });
+        let disabled = self.accounts.iter().filter(|(_, account)| account.is_disabled);
+        private.chain(disabled.map(|(name, _)| Fact::Disabled(name.clone())))
     }
 
     /// The names that are taken, and what was imported.

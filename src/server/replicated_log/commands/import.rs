@@ -40,10 +40,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     let session = &core.author_of(request)?;
     core.keep_operator(conn, session, step);
-    let Import { items, survey, after } = parse(msg)?;
+    let Import { items, survey, access, after } = parse(msg)?;
     if survey {
         engine.must_be_current(&conn.to_string(), msg)?;
-        request.reply(core, &engine.survey(core, after));
+        request.reply(core, &engine.survey(core, access, after));
         return Ok(());
     }
     let Some(last) = items.len().checked_sub(1) else {
@@ -94,16 +94,18 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
 }
 
 impl LogEngine {
-    /// The page of facts `after` another one.
-    fn survey(&self, core: &Core, after: Option<Fact>) -> Survey {
+    /// The page of facts `after` another one, with or without those about `access`.
+    fn survey(&self, core: &Core, access: bool, after: Option<Fact>) -> Survey {
         let entered = core.presence.rooms_in((Unbounded, Unbounded)).chain(&core.config.rooms);
         let empty = entered.filter(|name| self.storage.is_unused(name));
         let facts = self.storage.import_facts().chain(empty.map(|it| Fact::Room(it.clone(), true)));
+        let facts = facts.chain(access.then(|| self.storage.access_facts()).into_iter().flatten());
         let later: BTreeSet<Fact> = facts.filter(|fact| Some(fact) > after.as_ref()).collect();
         let files = &core.limits.files;
         Survey {
             facts: later.into_iter().take(PAGE_FACTS).collect(),
             file_bytes_max: files.free_bytes.map(|_| files.bytes_max),
+            access,
         }
     }
 

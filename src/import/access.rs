@@ -1,0 +1,97 @@
+//! Finds those who would read more after a repeated import than they may read in the export.
+//!
+//! An import changes no room and no account that exists: the team may have changed them here on purpose. But meanwhile a channel may have
+//! become private, or somebody may have left it. The import then adds nothing until the operator has decided.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::plan::{Plan, PlannedRoom};
+use super::records::{ImportError, PersonKind};
+use super::spool::Sorted;
+use super::spool_fault;
+use crate::domain::content::import::{Fact, Survey};
+
+/// Who reads what in the cluster.
+#[derive(Debug, Default)]
+pub(super) struct Access {
+    /// Whether the server has told it.
+    is_known: bool,
+    disabled: BTreeSet<String>,
+    /// The invited accounts of each private room.
+    private: BTreeMap<String, Vec<String>>,
+}
+
+impl Access {
+    pub(super) fn of(survey: &Survey) -> Self {
+        let mut access = Self { is_known: survey.access, ..Self::default() };
+        for fact in survey.facts.iter().cloned() {
+            match fact {
+                Fact::Disabled(name) => _ = access.disabled.insert(name),
+                Fact::Private(room) => _ = access.private.entry(room).or_default(),
+                Fact::Invited(room, name) => access.private.entry(room).or_default().push(name),
+                _ => {}
+            }
+        }
+        access
+    }
+
+    /// Fails if new messages among `sorted` would reach somebody whom the export keeps out.
+    pub(super) fn check(&self, plan: &Plan, sorted: &Sorted) -> Result<(), ImportError> {
+        let (mut lines, mut former) = (Vec::new(), BTreeSet::new());
+        for person in plan.people.values().filter(|person| person.is_known) {
+            let Some(name) = person.name.as_deref() else { continue };
+            let what = match person.kind {
+                PersonKind::Guest => "a guest",
+                PersonKind::Former => "deactivated or missing",
+                PersonKind::Member | PersonKind::Bot => continue,
+            };
+            former.extend((person.kind == PersonKind::Former).then_some(name));
+            if !self.disabled.contains(name) {
+                lines.push(format!("{name} is {what} in the export, and enabled here"));
+            }
+        }
+        let mut of_rooms: Vec<_> = plan.rooms.iter().map(|it| self.excess(it, &former)).collect();
+        if lines.is_empty() && of_rooms.iter().all(Option::is_none) {
+            return Ok(());
+        }
+        let mut has_news = false;
+        for read in sorted.posts() {
+            let (key, post) = read.map_err(spool_fault)?;
+            let number = plan.numbers[&post.room];
+            if !plan.rooms[number].runs.contain(key) {
+                has_news = true;
+                lines.extend(of_rooms[number].take());
+            }
+        }
+        if has_news && !lines.is_empty() { Err(self.refusal(&lines)) } else { Ok(()) }
+    }
+
+    /// Says who reads `room` here but not in the export, apart from the `former` people, whose accounts must be disabled.
+    fn excess(&self, room: &PlannedRoom, former: &BTreeSet<&str>) -> Option<String> {
+        let (name, members) = (&room.name, room.only_for.as_ref()?);
+        let Some(invited) = self.private.get(name) else {
+            return Some(format!("#{name} is private in the export, and public here"));
+        };
+        let invited = invited.iter().map(String::as_str);
+        let others: Vec<_> =
+            invited.filter(|it| !members.contains(*it) && !former.contains(it)).collect();
+        (!others.is_empty()).then(|| {
+            format!("#{name} has members here that it lacks in the export: {}", others.join(", "))
+        })
+    }
+
+    fn refusal(&self, lines: &[String]) -> ImportError {
+        let problem = if self.is_known {
+            format!(
+                "new messages would reach people who may not read them in the export:\n  {}\n\
+                 Change these under Administration in the chat page",
+                lines.join("\n  ")
+            )
+        } else {
+            "a server of version 0.3 cannot tell who would read the new messages. Upgrade the servers".into()
+        };
+        ImportError(format!(
+            "nothing was imported, because {problem}, or add --allow-more-readers to import anyway"
+        ))
+    }
+}
