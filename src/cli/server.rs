@@ -58,6 +58,7 @@ pub(super) fn run(config: Settings, more: &MoreSettings) -> Result<(), StartErro
         let PreparedServer { mut node, outside, mut folder } =
             PreparedServer::new(&config, more, room, label.clone())?;
         node.core.limits.is_registration_open = more.registration_open;
+        node.core.limits.push_contact.clone_from(&more.push_contact);
         node.core.limits.files.bytes_max = more.file_bytes_max.unwrap_or(100 << 20);
         node.core.limits.files.quota =
             more.file_quota.unwrap_or(5 << 30).min(crate::domain::checked::NUMBER_MAX);

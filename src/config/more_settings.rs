@@ -35,4 +35,39 @@ pub struct MoreSettings {
     /// Maximum size of all files of an account; all guests share one quota [default: 5GiB]
     #[arg(long, value_name = "BYTES", value_parser = size)]
     pub file_quota: Option<u64>,
+    /// E-mail or https address at which push services can reach the operator [default: the chat page's]
+    #[arg(long, value_name = "ADDRESS", value_parser = contact)]
+    pub push_contact: Option<String>,
+}
+
+/// `text` as the URI that RFC 8292 asks for.
+fn contact(text: &str) -> Result<String, String> {
+    let text = crate::input::trim(text);
+    let mail = text.strip_prefix("mailto:").unwrap_or(text).trim_start();
+    let is_word =
+        |it: &str| (1..=255).contains(&it.len()) && it.bytes().all(|c| c.is_ascii_graphic());
+    let is_part = |it: &str| is_word(it) && !it.contains([':', '<', '@']);
+    if text.strip_prefix("https://").is_some_and(is_word) {
+        Ok(text.into())
+    } else if mail.split_once('@').is_some_and(|(name, host)| is_part(name) && is_part(host)) {
+        Ok(format!("mailto:{mail}"))
+    } else {
+        Err("is no address such as ops@example.org or https://example.org".into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::contact;
+
+    #[test]
+    fn a_contact_is_an_address_for_mail_or_https() {
+        for text in [" ops@example.org", "mailto:ops@example.org", "mailto: ops@example.org"] {
+            assert_eq!(contact(text).unwrap(), "mailto:ops@example.org");
+        }
+        assert_eq!(contact("https://example.org/@ops").unwrap(), "https://example.org/@ops");
+        for text in ["", "ops", "ops@", "https://", "http://a@example.org", "<ops@example.org>"] {
+            assert!(contact(text).is_err(), "{text}");
+        }
+    }
 }

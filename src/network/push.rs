@@ -1,5 +1,6 @@
 //! Sends one notification to a push service: encrypted for the browser (RFC 8291), signed (RFC 8292), and posted (RFC 8030).
 
+use std::io::Read;
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -20,6 +21,9 @@ mod addresses;
 pub(crate) const LASTS_MS: u64 = 24 * 60 * 60 * 1000;
 /// The longest time of an attempt.
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// How much of a refusal is read, in bytes, and how many characters of it are logged.
+const REFUSAL_BYTES_MAX: u64 = 8192;
+const REASON_CHARS_MAX: usize = 200;
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
 /// What became of an attempt.
@@ -57,12 +61,19 @@ fn public_part(key: &SigningKey) -> String {
 pub(crate) struct PushClient {
     agent: Agent,
     secret: [u8; 32],
+    /// Where a service can reach the operator. Without it, the address of the page is given.
+    contact: Option<String>,
 }
 
 impl PushClient {
     /// One that signs with `secret`. It reaches only public addresses, or for tests only `loopback`.
-    pub(crate) fn new(secret: [u8; 32], loopback: bool) -> Self {
+    pub(crate) fn new(secret: [u8; 32], contact: Option<String>, loopback: bool) -> Self {
         let roots = rustls_native_certs::load_native_certs().certs;
+        if roots.is_empty() {
+            log::warn!(
+                "cannot push: this system trusts no certificate authority; install ca-certificates"
+            );
+        }
         let roots = roots.iter().map(|der| Certificate::from_der(der).to_owned());
         let tls = TlsConfig::builder()
             .unversioned_rustls_crypto_provider(super::tls::provider())
@@ -79,7 +90,11 @@ impl PushClient {
         let rule: fn(IpAddr) -> bool =
             if loopback { |ip| ip.is_loopback() } else { addresses::is_public };
         let resolver = addresses::Allowed(rule);
-        Self { agent: Agent::with_parts(config.build(), DefaultConnector::new(), resolver), secret }
+        Self {
+            agent: Agent::with_parts(config.build(), DefaultConnector::new(), resolver),
+            secret,
+            contact,
+        }
     }
 
     /// Sends `notification`, and waits for the answer. `now_ms` is the time since 1970.
@@ -104,9 +119,11 @@ impl PushClient {
             .header("Topic", BASE64URL_NOPAD.encode(&topic.finalize()[..24]))
             .header("Urgency", if notification.is_urgent { "high" } else { "normal" });
         match request.send(&body[..]) {
-            Ok(answer) => {
+            Ok(answer) if answer.status().is_success() => Outcome::Taken,
+            Ok(mut answer) => {
+                let words = words_of(answer.body_mut().as_reader(), &to.endpoint);
                 let wait = answer.headers().get("Retry-After").and_then(|it| it.to_str().ok());
-                outcome_of(answer.status().as_u16(), wait.unwrap_or_default(), now_ms)
+                outcome_of(answer.status().as_u16(), &words, wait.unwrap_or_default(), now_ms)
             }
             Err(ureq::Error::Http(_)) => Outcome::Gone,
             Err(ureq::Error::BadUri(reason)) => Outcome::Refused(reason),
@@ -120,8 +137,9 @@ impl PushClient {
         let host = to.service().strip_suffix(":443").unwrap_or(to.service());
         let expires = (now_ms / HOUR_MS + 12) * HOUR_MS / 1000;
         let mut claims = json!({ "aud": format!("https://{host}"), "exp": expires });
-        if !to.origin.is_empty() {
-            claims["sub"] = to.origin.as_str().into();
+        let contact = self.contact.as_deref().unwrap_or(&to.origin);
+        if !contact.is_empty() {
+            claims["sub"] = contact.into();
         }
         let parts = [json!({ "typ": "JWT", "alg": "ES256" }), claims];
         let signed = parts.map(|it| BASE64URL_NOPAD.encode(it.to_string().as_bytes())).join(".");
@@ -143,14 +161,25 @@ fn encrypted(to: &Subscription, notification: &Notification) -> Option<Vec<u8>> 
     Some(body)
 }
 
-/// What an answer with this `status` means. `retry_after` is a number of seconds, a date, or empty.
-fn outcome_of(status: u16, retry_after: &str, now_ms: u64) -> Outcome {
-    let reason = format!("it answers with the status {status}");
+/// The beginning of the `body` of a refusal, as one line for the log. The secret end of `endpoint` is left out.
+fn words_of(body: impl Read, endpoint: &str) -> String {
+    let mut bytes = Vec::new();
+    // The status counts without it.
+    let _ = body.take(REFUSAL_BYTES_MAX).read_to_end(&mut bytes);
+    let secret = endpoint.rsplit(['/', '=']).find(|it| !it.is_empty()).unwrap_or(endpoint);
+    let text = String::from_utf8_lossy(&bytes).replace(secret, "…").replace(char::is_control, " ");
+    text.trim().chars().take(REASON_CHARS_MAX).collect()
+}
+
+/// What a refusal with this `status` and these `words` means. `retry_after` is a number of seconds, a date, or empty.
+fn outcome_of(status: u16, words: &str, retry_after: &str, now_ms: u64) -> Outcome {
+    let colon = if words.is_empty() { "" } else { ": " };
+    let reason = format!("it answers with the status {status}{colon}{words}");
     match status {
-        200..300 => Outcome::Taken,
         404 | 410 => Outcome::Gone,
         413 => Outcome::TooLarge,
-        408 | 429 | 500.. => {
+        // Microsoft's service throttles with 406.
+        406 | 408 | 429 | 500.. => {
             let date = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(retry_after).ok();
             let until_ms = date.and_then(|date| u64::try_from(date.as_millisecond()).ok());
             let seconds = retry_after.parse::<u64>().unwrap_or(0);
@@ -170,9 +199,20 @@ mod tests {
         let date = "Thu, 01 Jan 1970 00:02:00 GMT";
         for (text, seconds) in [("7", 7), (date, 100), ("", 0), ("-1", 0), ("99999999999", 86_400)]
         {
-            let Outcome::Later(_, pause) = outcome_of(429, text, 20_000) else { panic!("{text}") };
+            let Outcome::Later(_, pause) = outcome_of(429, "", text, 20_000) else {
+                panic!("{text}")
+            };
             assert_eq!(pause, Duration::from_secs(seconds), "{text}");
         }
-        assert!(matches!(outcome_of(307, "", 0), Outcome::Refused(_)));
+        assert!(matches!(outcome_of(307, "", "", 0), Outcome::Refused(_)));
+        assert!(matches!(outcome_of(406, "", "1", 0), Outcome::Later(..)));
+    }
+
+    #[test]
+    fn a_refusal_has_the_reason_of_the_service_but_not_the_endpoint() {
+        let words = words_of(&b"BadJwtToken\nfor /a1b2\n"[..], "https://push.example/a1b2");
+        let reason = "it answers with the status 403: BadJwtToken for /…";
+        assert_eq!(outcome_of(403, &words, "", 0), Outcome::Refused(reason.into()));
+        assert_eq!(words_of(std::io::repeat(b'x'), "/a").len(), REASON_CHARS_MAX);
     }
 }

@@ -39,12 +39,12 @@ def write_certificate(file):
 
 
 class Device:
-    """Its service answers with `answers`, and then with 201. Each is a status with headers, or an event to wait for before a 201."""
+    """Its service answers with `answers`, and then with 201. Each is a status with headers and perhaps a body, or an event to wait for before a 201."""
 
     def __init__(self, service, answers):
         self.service, self.answers, self.received = service, list(answers), []
         self.key, self.auth, self.path = ec.generate_private_key(ec.SECP256R1()), os.urandom(16), "/" + os.urandom(8).hex()
-        self.server_key = None
+        self.server_key, self.contact = None, ORIGIN
 
     def subscribe(self, client):
         self.server_key = client.ask("PUSH", content={"kind": "key"})["content"]["key"]
@@ -67,7 +67,7 @@ class Device:
         signer = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), decoded(key))
         signer.verify(utils.encode_dss_signature(*numbers), f"{head}.{claims}".encode(), ec.ECDSA(hashes.SHA256()))
         claims = json.loads(decoded(claims))
-        assert (claims["aud"], claims["sub"], json.loads(decoded(head))["alg"]) == (self.service.url, ORIGIN, "ES256")
+        assert (claims["aud"], claims["sub"], json.loads(decoded(head))["alg"]) == (self.service.url, self.contact, "ES256")
         assert 0 < claims["exp"] - time.time() <= 24 * 3600
         assert len(body) <= 4096
         plain = http_ece.decrypt(body, private_key=self.key, auth_secret=self.auth, version=headers["Content-Encoding"])
@@ -84,10 +84,12 @@ class Handler(BaseHTTPRequestHandler):
         if isinstance(answer, threading.Event):
             answer.wait()
             answer = (201, {})
-        self.send_response(answer[0])
-        for name, value in {**answer[1], "Content-Length": "0"}.items():
+        status, headers, body = (*answer, b"")[:3]
+        self.send_response(status)
+        for name, value in {**headers, "Content-Length": len(body)}.items():
             self.send_header(name, value)
         self.end_headers()
+        self.wfile.write(body)
 
     def log_message(self, *_):
         pass

@@ -21,13 +21,13 @@ DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class Push(unittest.TestCase):
-    def start(self, count):
+    def start(self, count, *flags):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
         self.certificate = self.folder / "push.pem"
         write_certificate(self.certificate)
         self.enterContext(mock.patch.dict(ENV, SSL_CERT_FILE=str(self.certificate), ROUNDTABLE_PUSH_TO_LOOPBACK="1"))
         traces = (["--log", "trace", "--trace", self.folder / f"trace{number}.log"] for number in range(count))
-        cluster = Cluster(self.folder, ["127.0.0.1"] * count, flags_of=lambda _: next(traces))
+        cluster = Cluster(self.folder, ["127.0.0.1"] * count, *flags, flags_of=lambda _: next(traces))
         self.cluster = self.enterContext(contextlib.closing(cluster)).wait()
         for name in ("alice", "bob"):
             self.cluster.add_user(name, PASSWORD)
@@ -81,6 +81,18 @@ class Push(unittest.TestCase):
         until("it is repeated", lambda: len(phone.received) > 2)
         self.assertEqual(phone.texts()[:3], ["@bob 你好", "@bob again", "@bob again"])
         self.assertEqual(len({push.headers["Topic"] for push in phone.pushes()}), 1)
+
+    def test_a_service_gets_the_contact_and_its_refusals_are_understood(self):
+        self.start(1, "--push-contact", "ops@example.org")
+        service = self.service()
+        throttled, refused = service.device((406, {"Retry-After": "1"})), service.device((403, {}, b'{"reason":"BadJwtToken"}'))
+        throttled.contact = "mailto:ops@example.org"
+        with self.client("bob") as bob, self.client("alice") as alice:
+            for device in (throttled, refused):
+                device.subscribe(bob)
+            alice.say("hello", "alice+bob")
+        until("it is repeated", lambda: throttled.texts() == ["hello"] * 2)
+        until("the reason is logged", lambda: '403: {"reason":"BadJwtToken"}' in (self.folder / "n1.log").read_text())
 
     def check_that_nothing_is_disclosed(self, device):
         journal = b"".join(file.read_bytes() for file in self.folder.glob("n1/log/*.jsonl"))

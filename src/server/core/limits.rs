@@ -48,6 +48,8 @@ pub(crate) struct Limits {
     pub(super) servers_refused: u64,
     /// Whether the first password for a free name creates its account (`--registration open`).
     pub(crate) is_registration_open: bool,
+    /// Where push services can reach the operator (`--push-contact`).
+    pub(crate) push_contact: Option<String>,
     pub(crate) files: files::FileLimits,
 }
 
