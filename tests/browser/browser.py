@@ -193,6 +193,10 @@ class Browser:
         self.type("#field", text + ENTER)
         self.wait_for("[data-state=safe] .body", text)
 
+    def attach(self, file, form="#composer"):
+        found = self.call("/element", {"using": "css selector", "value": f"{form} [type=file]"})
+        self.call(f"/element/{next(iter(found.values()))}/value", {"text": str(file)})
+
     def messages(self):
         return self.texts(".message .body")
 

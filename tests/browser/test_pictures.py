@@ -14,7 +14,9 @@ MAKE = """
     pixels.data.forEach((_, at) => { pixels.data[at] = at % 4 == 3 ? 255 : (at % 4) * 40 + at / 32000 + Math.random() * 40 });
     pen.putImageData(pixels, 0, 0);
     const place = [...new TextEncoder().encode('GPS 52.5N')];
-    const exif = [69, 120, 105, 102, 0, 0, 73, 73, 42, 0, 8, 0, 0, 0, 1, 0, 0x12, 1, 3, 0, 1, 0, 0, 0, 6, 0, 0, 0, 0, 0, 0, 0, ...place];
+    const [turned, toGps] = [[0x12, 1, 3, 0, 1, 0, 0, 0, 6, 0, 0, 0], [0x25, 0x88, 4, 0, 1, 0, 0, 0, 38, 0, 0, 0]];
+    const gps = [1, 0, 0x1c, 0, 7, 0, place.length, 0, 0, 0, 56, 0, 0, 0, 0, 0, 0, 0, ...place];
+    const exif = [69, 120, 105, 102, 0, 0, 73, 73, 42, 0, 8, 0, 0, 0, 2, 0, ...turned, ...toGps, 0, 0, 0, 0, ...gps];
     return new Promise((resolve) => canvas.toBlob(resolve, type)).then((blob) => {
         const parts = type == 'image/jpeg' ? [blob.slice(0, 2), Uint8Array.of(255, 225, 0, exif.length + 2, ...exif), blob.slice(2), 'GPS'] : [blob];
         window.file = new File(parts, name);
@@ -74,8 +76,7 @@ class Pictures(TeamCase):
         name = "<b>计划.svg"
         (servers.folder / name).write_text("<svg/>")
         for _ in range(2):
-            found = anna.call("/element", {"using": "css selector", "value": "#composer [type=file]"})
-            anna.call(f"/element/{next(iter(found.values()))}/value", {"text": str(servers.folder / name)})
+            anna.attach(servers.folder / name)
         anna.until("both are stored", lambda: len(anna.texts(".uploads li")) == 2 and not anna.texts(".uploads progress"))
         anna.picture("uploads")
         anna.click(".uploads button")

@@ -12,8 +12,10 @@ export const withoutCommand = (text) => withoutTags(text).replace(/^\u0001(?:NOT
 export const reply = (root, text) => `\u0001TAGS +draft/reply=${root}${text.startsWith("\u0001TAGS ") ? `;${text.slice(6)}` : `\u0001${text}`}`;
 // The text of a message with `files` that has no caption. Older clients show only that.
 export const namesOf = (files) => files.map(({ name }) => name).join(", ");
-// A message with `files`, each {number, name}.
-export const withFiles = (files, text) => `\u0001TAGS +roundtable/files=${files.map(({ number }) => number)}\u0001${text.trim() ? text : namesOf(files)}`;
+// A message with `files`, each {name}. It lacks their numbers.
+export const withFiles = (files, text) => `\u0001TAGS +roundtable/files=\u0001${text.trim() ? text : namesOf(files)}`;
+// Such a message with the numbers of its `files`, each {number}.
+export const numbered = (text, files) => text.replace("files=", `files=${files.map(({ number }) => number)}`);
 // The root of a reply that this page has written.
 export const rootOf = (text) => Number(/^\u0001TAGS \+draft\/reply=(\d+)/.exec(text)?.[1]) || undefined;
 // The words of a text, as its sender typed them.

@@ -34,17 +34,12 @@ function userNames(before) {
 export class Composer {
   // While a message is edited: takes its new text.
   #save = null;
-  // Whether the message is sent as soon as its files are stored.
-  #waits = false;
 
-  // `hooks`: say(text) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
+  // `hooks`: say(text, uploads) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
   constructor(form, hooks) {
     const field = form.querySelector("textarea");
     Object.assign(this, { form, field, hooks, room: "", user: "" });
-    this.uploads = new Uploads(form, (isStored) => {
-      this.#waits &&= isStored;
-      if (this.#waits) this.#send();
-    });
+    this.uploads = new Uploads(form);
     form.onsubmit = (event) => {
       event.preventDefault();
       this.#send();
@@ -93,7 +88,6 @@ export class Composer {
 
   #show(text, save) {
     this.#save = save;
-    this.#waits = false;
     this.field.value = text;
     this.form.querySelector(".editing").hidden = !save;
     this.#resize();
@@ -106,12 +100,11 @@ export class Composer {
     this.field.focus();
     const save = this.#save;
     const files = save ? [] : this.uploads.present;
-    this.#waits = files.some(({ number }) => !number);
-    if (this.#waits || (text.trim() === "" && files.length === 0)) return;
+    if (text.trim() === "" && files.length === 0) return;
     if (save) {
       this.#showDraft();
       save(text);
-    } else if (this.hooks.say(files.length > 0 ? withFiles(files, text) : text)) this.#clear(room);
+    } else if (this.hooks.say(files.length > 0 ? withFiles(files.map(({ note }) => note), text) : text, files)) this.#clear(room);
     this.#changed();
   }
 

@@ -98,7 +98,7 @@ export class Entrance {
     keepForUser(name, { usedAt: Date.now() });
   }
 
-  // Sends what closed tabs have left. Resolves to the messages that were refused.
+  // Sends what closed tabs have left. Resolves to the messages that were refused, or wait for their files.
   async deliverLeft() {
     const { name, password } = this.#user;
     const slots = password ? await leftSlots(name) : [];

@@ -103,7 +103,7 @@ export function logOut(name, token) {
   return run(session, changing(session, { kind: "forget" }));
 }
 
-// Sends the messages in `slot` under the session that wrote them. Resolves to those that were refused.
+// Sends the messages in `slot` under the session that wrote them. Resolves to those that were refused, or wait for their files.
 export async function deliver(slot, password) {
   const session = newSession(slot.life, password);
   const { unsent } = session;

@@ -20,6 +20,7 @@ import * as go from "./navigation.js";
 import { say, warn } from "./notice.js";
 import { onNotificationClick } from "./offline.js";
 import { Outage } from "./outage.js";
+import { followUnsent, haltUploads } from "./pending_files.js";
 import { people } from "./people.js";
 import { endPush, keepPush } from "./push.js";
 import { Reach } from "./reach.js";
@@ -75,6 +76,7 @@ function stop(goesOn) {
   people.forget();
   if (!goesOn) for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
   composer.close();
+  haltUploads();
   search.reset();
   threadPanel.close();
   go.timeline.clear();
@@ -113,10 +115,10 @@ async function settleIn() {
   for (const part of [chat.roster, people, inbox]) part.refresher.now();
   keepUp();
   keepPush();
-  for (const { room, text, at, failure } of await entrance.deliverLeft()) {
+  for (const { room, text, at, failure, files } of await entrance.deliverLeft()) {
     if (chat.session?.unsent !== unsent) return;
     chat.roster.open(chat.roster.enter(room), true);
-    changeUnsent(() => unsent.add(room, text, at, failure));
+    changeUnsent(() => unsent.add(room, text, at, failure, files));
   }
 }
 
@@ -266,6 +268,9 @@ document.onvisibilitychange = () => {
   changed();
 };
 setInterval(keepUp, UPKEEP_MS);
-onChange(() => chat.present && !$("chat").hidden && refresh(inbox.count));
+onChange(() => {
+  followUnsent();
+  if (chat.present && !$("chat").hidden) refresh(inbox.count);
+});
 
 entrance.open();

@@ -96,15 +96,24 @@ export class MessageView {
     const isThere = message.text !== null;
     const files = isThere && details.files;
     if (files) this.files ??= filesView(files);
-    this.body.hidden = Boolean(files) && wordsOf(message.text) === namesOf(files);
+    const named = files || message.files;
+    this.body.hidden = Boolean(named) && wordsOf(message.text) === namesOf(named);
     const parts = [
       files && this.files,
+      message.files && this.#uploads(state),
       isThere && details.edited_ms && element("small", { className: "edited", title: fullTime(details.edited_ms) }, "(edited)"),
       state && this.#state(state),
       isThere && details.reactions?.length > 0 && this.#reactions(details.reactions),
       details.replies > 0 && !this.room.isThread && this.#replies(details, unread),
     ];
     place(node, [this.head, this.body, ...parts.filter(Boolean), ...node.querySelectorAll(".tools")]);
+  }
+
+  #uploads(state) {
+    const { hooks, message } = this;
+    const lines = message.files.map((note) => hooks.uploadOf(note).node);
+    const cancel = element("button", { type: "button", onclick: () => hooks.drop(message.id) }, "Cancel");
+    return element("ul", { className: "uploads" }, ...lines, state === "failed" ? "" : element("li", { className: "cancel" }, cancel));
   }
 
   #state(state) {

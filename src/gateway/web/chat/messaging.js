@@ -4,6 +4,7 @@ import { actionOf, reply, rootOf, wordsOf } from "./commands.js";
 import { withEmoji } from "./emoji.js";
 import { copyLink } from "./jump.js";
 import { warn } from "./notice.js";
+import { sendWithFiles, uploadAgain, uploadOf } from "./pending_files.js";
 import { people } from "./people.js";
 import { act, ask, changed, chat } from "./state.js";
 
@@ -20,15 +21,30 @@ export function changeUnsent(change) {
   changed();
 }
 
-/** @param {string} room @param {string} text @param {number} [root] of its thread @returns {boolean} whether it was accepted */
-export function send(room, text, root) {
+/**
+ * @param {string} room @param {string} text @param {number} [root] of its thread @param {import("./uploads.js").Upload[]} [uploads]
+ * @returns {boolean} whether it was accepted
+ */
+export function send(room, text, root, uploads = []) {
   const { session } = chat;
   if (session.unsent.isFull) {
     warn("Too many messages wait for a server. Wait a moment.");
     return false;
   }
-  withEmoji(text).then((words) => session === chat.session && act(session.say(room, root ? reply(root, words) : words, Date.now())));
+  withEmoji(text).then((words) => {
+    if (session !== chat.session) return;
+    const whole = root ? reply(root, words) : words;
+    if (uploads.length > 0) sendWithFiles(room, whole, uploads);
+    else act(session.say(room, whole, Date.now()));
+  });
   return true;
+}
+
+/** @param {string} id of a refused message */
+function retry(id) {
+  const message = chat.session.unsent.get(id);
+  if (message?.files) uploadAgain(message);
+  else act(chat.session.retry(id, Date.now()));
 }
 
 // A line about the topic is in the user's name, but a server wrote it.
@@ -93,7 +109,8 @@ export function messageHooks(composer, openThread) {
     unsent: unsentIn,
     stateOf,
     promise: () => (chat.session.design === "ring" ? "Safe: on the disks of two servers" : "Safe: on the disks of most servers"),
-    retry: (id) => changeUnsent(() => act(chat.session.retry(id, Date.now()))),
+    retry: (id) => changeUnsent(() => retry(id)),
+    uploadOf,
     drop: (id) => changeUnsent(() => chat.session.unsent.take(id)),
     offers: (message) => ({
       react: people.isTeam,

@@ -105,6 +105,10 @@ export function openAnother() {
 }
 
 export function leaveRoom() {
+  const { id, listing, isPrivate } = chat.present;
+  // A conversation is only hidden.
+  const losesFiles = !(listing && isPrivate) && chat.session.unsent.in(id).some(({ files }) => files);
+  if (losesFiles && !confirm("A message with a file is not sent yet. Leave the room, and discard it?")) return;
   chat.roster.leave(chat.present);
   openAnother();
 }
@@ -177,7 +181,7 @@ function grant(wish, user) {
 }
 
 // Returns whether the line was accepted.
-function obey(line) {
+function obey(line, uploads) {
   const { text, to, type, content, wish, user, wrong } = parse(line);
   if (wrong) warn(wrong);
   if (wish) grant(wish, user);
@@ -185,5 +189,5 @@ function obey(line) {
   if (to) talkTo(to);
   if (!text) return !wrong;
   toEnd();
-  return send(chat.present.id, text);
+  return send(chat.present.id, text, undefined, uploads);
 }

@@ -5,6 +5,8 @@ const UNSENT_SPAN_MAX = 1000;
 // How many shown messages of a room are remembered, so that none is shown twice.
 const SHOWN_MAX = 10_000;
 const SERVERS_MAX = 64;
+// A message that waits for its files is saved with this failure. Otherwise the page of version 0.3 would send it without them.
+const UPLOADING = "its files are not uploaded yet";
 
 export const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 export const randomHex = (bytes) => hex(crypto.getRandomValues(new Uint8Array(bytes)));
@@ -24,6 +26,7 @@ const numberOf = ({ id }) => Number(id.split("-")[1]);
 //
 // A message: {id, room, text, at, bytes, sent: on this connection, doubtful: it went out on an earlier one,
 // failure: why it was refused}. A change, such as an edit, has `change` and `asker` in place of a text; its `room` is the one that it waits for.
+// A message with `files` is not sent: pending_files.js replaces it when they are uploaded.
 export class Unsent {
   #chats = new Map();
 
@@ -31,16 +34,17 @@ export class Unsent {
     this.prefix = prefix;
     this.last = last;
     for (const chat of [...chats, ...changes].sort((a, b) => numberOf(a) - numberOf(b))) this.#chats.set(chat.id, { doubtful: true, ...chat, sent: false });
+    for (const chat of this.all) if (chat.failure === UPLOADING) chat.failure = undefined;
   }
 
   save() {
-    const kept = ({ sent, doubtful, asker, ...chat }) => ({ ...chat, doubtful: sent || doubtful });
+    const kept = ({ sent, doubtful, asker, ...chat }) => ({ ...chat, doubtful: sent || doubtful, failure: chat.failure ?? (chat.files && UPLOADING) });
     // The page of an earlier version would send a change among `chats` as a message.
     return { prefix: this.prefix, last: this.last, chats: this.all.map(kept), changes: this.changes.map(kept) };
   }
 
-  add(room, text, at, failure) {
-    this.#append({ room, text, at, failure }, text);
+  add(room, text, at, failure, files) {
+    this.#append({ room, text, at, failure, files }, text);
   }
 
   addChange(room, change, asker) {
@@ -75,7 +79,7 @@ export class Unsent {
   }
 
   get #waiting() {
-    return [...this.#chats.values()].filter((chat) => !chat.failure);
+    return [...this.#chats.values()].filter((chat) => !chat.failure && !chat.files);
   }
 
   get isWaiting() {

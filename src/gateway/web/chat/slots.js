@@ -2,6 +2,7 @@
 // tab locks. When the tab or the browser closes, the lock ends and the slot stays: the next tab goes on with that session, so that the
 // servers recognise a message that they already have.
 
+import { forgetFile } from "./file_store.js";
 import { ALL, keepForTab, keysWith, load, ofTab, remove, store } from "./memory.js";
 import { randomHex } from "./session_state.js";
 
@@ -102,5 +103,8 @@ export const hasSlots = (name) => keysOf(name).length > 0;
 export const hasUnsent = (name) => keysOf(name).some((key) => load(key).chats?.length > 0);
 
 export function forgetSlots(name) {
-  for (const key of keysOf(name)) remove(key);
+  for (const key of keysOf(name)) {
+    for (const file of load(key).chats?.flatMap(({ files }) => files ?? []) ?? []) forgetFile(file.key);
+    remove(key);
+  }
 }

@@ -56,7 +56,7 @@ export class ThreadPanel {
 
   constructor() {
     this.composer = new Composer($("thread-composer"), {
-      say: (line) => this.#say(line),
+      say: (line, uploads) => this.#say(line, uploads),
       types: () => tellTyping(this.thread.id, this.thread.root),
       editLast: () => editLast(this.composer, this.thread),
     });
@@ -133,13 +133,13 @@ export class ThreadPanel {
     chat.roster.refresher.soon();
   }
 
-  #say(line) {
+  #say(line, uploads) {
     const { text, to, wrong } = parse(line);
     if (to || !text) {
       warn(wrong ?? "A thread takes text and /me. Use this command in the room.");
       return false;
     }
     this.timeline.toEnd();
-    return send(this.thread.id, text, this.thread.root);
+    return send(this.thread.id, text, this.thread.root, uploads);
   }
 }

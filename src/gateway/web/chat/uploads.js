@@ -1,9 +1,12 @@
 // The files of a message that is being written. Each is uploaded as soon as it is pasted, dropped or chosen.
+// Once the message is sent, pending_files.js takes them over.
 
 import { element } from "./dom.js";
+import { keptFile } from "./file_store.js";
 import { urlOf } from "./file_view.js";
 import { warn } from "./notice.js";
 import { prepared } from "./pictures.js";
+import { randomHex } from "./session_state.js";
 import { ask, chat } from "./state.js";
 import { isolated } from "./text.js";
 
@@ -20,6 +23,9 @@ function shortName(name) {
   return characters.join("");
 }
 
+/** Frees the quota of a file. If this fails, the file expires after a day. @param {number} file */
+const release = (file) => void ask("CANCEL_UPLOAD", { file }).catch(() => {});
+
 /** @param {string} path @param {Blob} blob @param {AbortSignal} signal @param {(part: number) => void} report @returns {Promise<XMLHttpRequest>} */
 function put(path, blob, signal, report) {
   const [request, url] = [new XMLHttpRequest(), urlOf(path)];
@@ -34,53 +40,83 @@ function put(path, blob, signal, report) {
   }).finally(() => clearInterval(watch));
 }
 
-/** One file on its way, and its line in the list. */
-class Upload {
+/** @typedef {{key: string, name: string, reserved: number[]}} FileNote What is saved of an upload. `reserved` counts for the quota. */
+
+/** One file on its way, and its line in a list. */
+export class Upload {
   /** Its number, once a majority has it. @type {number | undefined} */
   number;
-  /** @type {number[]} */
-  #reserved = [];
+  /** Why it has failed. @type {string | undefined} */
+  failure;
+  /** Is called when one of these changes, or the note. */
+  onChange = () => {};
   #stop = new AbortController();
 
-  /** @param {File} file @param {() => void} cancel */
-  constructor(file, cancel) {
-    this.name = shortName(file.name);
-    this.bar = element("progress", { aria: { label: `Upload of ${this.name}` } });
-    const button = element("button", { type: "button", title: "Remove", aria: { label: `Remove ${this.name}` }, onclick: cancel }, "×");
-    this.node = element("li", {}, element("bdi", {}, this.name), this.bar, button);
+  /** @param {FileNote} note @param {Blob} [file] without it, the bytes are those that the browser has kept */
+  constructor(note, file) {
+    this.note = note;
+    this.file = file;
+    this.bar = element("progress", { aria: { label: `Upload of ${note.name}` } });
+    this.caution = element("small", { hidden: true, role: "status" }, "may contain its location");
+    this.node = element("li", {}, element("bdi", {}, note.name), this.caution);
+    this.start();
   }
 
-  get isCancelled() {
-    return this.#stop.signal.aborted;
-  }
-
-  /** Rejects with {reason}. @param {File} file */
-  async run(file) {
-    const { blob, preview: small, width, height } = await prepared(file).catch(() => Promise.reject({ reason: "it cannot be read" }));
-    const preview = small ? await this.#store(small, { name: "preview" }, () => {}) : undefined;
-    this.number = await this.#store(blob, { name: this.name, width, height, preview }, (value) => Object.assign(this.bar, { value }));
+  /** Uploads the file from its beginning, under a new number: an earlier one may have expired. */
+  async start() {
+    this.cancel();
+    this.#stop = new AbortController();
+    const { signal } = this.#stop;
+    Object.assign(this, { number: undefined, failure: undefined });
+    this.caution.after(this.bar);
+    const outcome = await this.#run(signal).then(
+      (number) => ({ number }),
+      ({ reason }) => ({ failure: reason ?? "it cannot be read" }),
+    );
+    if (signal.aborted) return;
+    Object.assign(this, outcome);
     this.bar.remove();
+    this.onChange();
+  }
+
+  halt() {
+    this.#stop.abort();
   }
 
   cancel() {
-    this.#stop.abort();
-    // What is left expires after a day.
-    for (const file of this.#reserved.splice(0)) ask("CANCEL_UPLOAD", { file }).catch(() => {});
+    this.halt();
+    this.note.reserved.splice(0).forEach(release);
   }
 
-  /** @param {Blob} blob @param {object} facts @param {(part: number) => void} report @returns {Promise<number>} */
-  async #store(blob, facts, report) {
+  /** @param {AbortSignal} signal @returns {Promise<number>} */
+  async #run(signal) {
+    const file = this.file ?? (await keptFile(this.note.key));
+    if (!file) return Promise.reject({ reason: "this browser could not keep it, so attach it again" });
+    const { blob, preview: small, width, height, mayHaveLocation } = await prepared(file);
+    this.caution.hidden = !mayHaveLocation;
+    const preview = small ? await this.#store(small, { name: "preview" }, signal, () => {}) : undefined;
+    return this.#store(blob, { name: this.note.name, width, height, preview }, signal, (value) => Object.assign(this.bar, { value }));
+  }
+
+  /** @param {Blob} blob @param {object} facts @param {AbortSignal} signal @param {(part: number) => void} report @returns {Promise<number>} */
+  async #store(blob, facts, signal, report) {
+    signal.throwIfAborted();
     const { file, path } = await ask("UPLOAD", { ...facts, size: blob.size });
-    this.#reserved.push(file);
+    if (signal.aborted) release(file);
+    signal.throwIfAborted();
+    this.note.reserved.push(file);
+    this.onChange();
     let reason = "no server answers";
-    for (let left = ATTEMPTS; left > 0 && !this.isCancelled && chat.session; left--) {
-      const { status, responseText } = chat.session.address ? await put(path, blob, this.#stop.signal, report) : { status: 0 };
+    for (let left = ATTEMPTS; left > 0 && !signal.aborted; await new Promise((resolve) => setTimeout(resolve, RETRY_MS))) {
+      // Like a text, a file waits for as long as there is no server.
+      if (!chat.session?.isOnline) continue;
+      const { status, responseText } = await put(path, blob, signal, report);
       if (status === 204) return file;
       if (status) reason = status === 413 ? "the proxy in front of the servers allows no file of this size" : responseText.slice(0, 200).replace(/\.\s*$/, "");
       if (![0, 502, 503, 504].includes(status)) break;
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      left -= 1;
     }
-    return Promise.reject({ reason });
+    return Promise.reject({ reason: reason || "the server refuses it" });
   }
 }
 
@@ -89,10 +125,10 @@ export class Uploads {
   #byRoom = new Map();
   #room = "";
 
-  /** @param {HTMLFormElement} form @param {(isStored: boolean) => void} ended is called when a file of the open room is stored, or has failed */
-  constructor(form, ended) {
+  /** @param {HTMLFormElement} form */
+  constructor(form) {
     const chooser = form.querySelector("[type=file]");
-    Object.assign(this, { ended, list: form.querySelector(".uploads") });
+    this.list = form.querySelector(".uploads");
     form.querySelector(".attach").onclick = () => chooser.click();
     chooser.onchange = () => {
       this.#add([...chooser.files]);
@@ -121,6 +157,10 @@ export class Uploads {
 
   /** A message has taken the files of `room`. @param {string} room */
   clear(room) {
+    for (const upload of this.#byRoom.get(room) ?? []) {
+      upload.node.querySelector("button").remove();
+      upload.onChange = () => {};
+    }
     this.#set(room, []);
   }
 
@@ -145,17 +185,16 @@ export class Uploads {
       const remove = () => {
         upload.cancel();
         this.#set(room, this.#byRoom.get(room)?.filter((other) => other !== upload) ?? []);
-        if (room === this.#room) this.ended(false);
       };
-      const upload = new Upload(file, remove);
+      const name = shortName(file.name);
+      const upload = new Upload({ key: randomHex(16), name, reserved: [] }, file);
+      upload.node.append(element("button", { type: "button", title: "Remove", aria: { label: `Remove ${name}` }, onclick: remove }, "×"));
+      upload.onChange = () => {
+        if (!upload.failure) return;
+        warn(`${isolated(name)} was not uploaded: ${upload.failure}.`);
+        remove();
+      };
       this.#set(room, [...this.present, upload]);
-      upload.run(file).then(
-        () => room === this.#room && this.ended(true),
-        ({ reason }) => {
-          if (!upload.isCancelled) warn(`${isolated(upload.name)} was not uploaded: ${reason}.`);
-          remove();
-        },
-      );
     }
   }
 
