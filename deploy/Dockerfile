@@ -24,6 +24,9 @@ RUN cargo build --release --locked --bin roundtable
 
 # ---- runs it
 FROM ${BASE_IMAGE}
+# The server checks the certificates of push services against these. Another base image may have them already.
+RUN test -s /etc/ssl/certs/ca-certificates.crt \
+    || { apt-get update && apt-get install --yes --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*; }
 # Numbers, since Kubernetes cannot know that a name is not root's.
 RUN groupadd --gid 10001 roundtable \
     && useradd --uid 10001 --gid 10001 --no-log-init --no-create-home --home-dir /nonexistent \

@@ -115,6 +115,9 @@ spec:
             # 64 MiB. Of the memory limit below, the history may take half, and passwords that are being checked 152 MiB.
             - name: ROUNDTABLE_BUFFER_BYTES_MAX
               value: "67108864"
+            # An eighth of the volume below, so that one account cannot fill it. Raise both together.
+            - name: ROUNDTABLE_FILE_QUOTA
+              value: 256MiB
           # A long log may take its time.
           startupProbe:
             exec: { command: [roundtable, status, --check, alive, --connect, "127.0.0.1:7001"] }

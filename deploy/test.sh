@@ -84,7 +84,7 @@ make_base() {
     timeout 120 docker pull --quiet "$base" >/dev/null 2>&1 && return
     say "no registry is in reach: debootstrap makes $base"
     command -v debootstrap >/dev/null || fail "debootstrap is missing: apt-get install debootstrap"
-    quietly debootstrap --variant=minbase bookworm "$temp/base"
+    quietly debootstrap --variant=minbase --include=ca-certificates bookworm "$temp/base"
     # What the slim image leaves out, too.
     rm -rf "$temp"/base/var/cache/apt/* "$temp"/base/var/lib/apt/lists/* \
         "$temp"/base/usr/share/{doc,man,info,locale}
@@ -114,6 +114,8 @@ make_images() {
     make_base
     make_compiler
     quietly docker build --file deploy/Dockerfile --build-arg "RUST_IMAGE=$project-compiler" --tag "$project" .
+    docker run --rm --network none --entrypoint test "$project" -s /etc/ssl/certs/ca-certificates.crt ||
+        fail "the image trusts no certificate authority, so it cannot push"
     docker image inspect --format 'user {{.Config.User}}, stop signal {{.Config.StopSignal}}, {{.Size}} bytes' \
         "$project" | show
 }
