@@ -175,6 +175,10 @@ team-test: build ## a working day of three people in browsers, and the dialogs f
 webhook-test: build ## tools for Slack post to a webhook (Debian's prometheus-alertmanager, and pip install slack_sdk)
 	PYTHONPATH=tests/browser:$$PYTHONPATH python3 -B -m unittest discover --start-directory tests/webhooks --verbose
 
+.PHONY: webhook-memory-test
+webhook-memory-test: build ## post 64 of the costliest webhook bodies at once to a server with 512 MiB, for some minutes (Linux)
+	LONG=1 PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/api --verbose -k 512_mib
+
 .PHONY: push-test
 push-test: build ## Web Push to a mock service on loopback, also while the leader is killed (pip install http-ece)
 	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/push --verbose

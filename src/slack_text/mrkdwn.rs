@@ -245,11 +245,11 @@ pub(super) fn fenced(code: &str) -> String {
 
 /// `text` with `mark` around each line that does not have it yet.
 pub(super) fn styled(text: &str, mark: &str) -> String {
-    let line = |line: &str| match line.trim() {
-        line if line.is_empty() || line.contains(mark) => line.into(),
-        line => format!("{mark}{line}{mark}"),
-    };
-    text.lines().map(line).collect::<Vec<_>>().join("\n")
+    let lines = text.lines().map(str::trim).flat_map(|line| {
+        let mark = if line.is_empty() || line.contains(mark) { "" } else { mark };
+        ["\n", mark, line, mark]
+    });
+    lines.skip(1).collect()
 }
 
 /// `text` as a quote. A block of code counts as one line: a mark inside it would be code.

@@ -27,7 +27,7 @@ const NOBODY: &str = "api";
 pub(crate) struct Client<'a> {
     pub(super) conn: &'a TCPConnection,
     pub(crate) server: &'a dyn Server,
-    seats: &'a Seats,
+    pub(super) seats: &'a Seats,
     pub(super) inbox: Arc<Inbox>,
     facts: Option<Facts>,
     /// The token of the last request, and its account.

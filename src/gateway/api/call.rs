@@ -38,7 +38,7 @@ impl<'a, 'b> Call<'a, 'b, '_> {
         self.client.bot(token)
     }
 
-    /// The bot that has `token`, and the body. That is read only if the token is valid. The bot has its seat, so few bodies are parsed at once.
+    /// The bot that has `token`, and the body. That is read only if the token is valid. The bot has its seat.
     pub(super) fn bot_and_body(
         &mut self,
         token: Token,
@@ -55,6 +55,7 @@ impl<'a, 'b> Call<'a, 'b, '_> {
             return Err(too_large());
         }
         let count = self.body.take(most + 1).read_to_end(&mut bytes).map_err(unread)?;
+        bytes.shrink_to_fit();
         if count as u64 > most { Err(too_large()) } else { bot.sit_down().map(|_| (bot, bytes)) }
     }
 

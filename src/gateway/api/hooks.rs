@@ -52,7 +52,13 @@ fn post(call: &mut Call) -> Result<(), ApiError> {
     }
     let (token, room) = found.ok_or_else(unknown)?;
     let (mut bot, body) = call.bot_and_body(token)?;
-    let text = text_of(&body)?;
+    let most = bot.client.facts().frame_bytes_max;
+    let text = bot.client.seats.parse(body, text_of)?;
+    // Markdown can be several times as long as its source, and posting makes copies.
+    if text.len() > most {
+        let reason = format!("as Markdown, a text has at most {most} bytes (--frame-bytes-max)");
+        return Err(ApiError::new("TOO_LARGE", reason));
+    }
     let key = key.map(|key| bot.keyed(key, &["message", &room, &text]));
     bot.post(&room, &text, key).map(drop)
 }

@@ -52,7 +52,9 @@ fn draft_of<'a, 'b>(call: &'b mut Call<'a, '_, '_>) -> Result<(Bot<'a, 'b>, Draf
     let media_type = call.media_type();
     let (bot, body) = call.bot_and_body(call.token()?)?;
     must_be_single(&media_type)?;
-    Ok((bot, Draft::parse(&body, media_type == "application/json")?))
+    let is_json = media_type == "application/json";
+    let draft = bot.client.seats.parse(body, |body| Draft::parse(body, is_json))?;
+    Ok((bot, draft))
 }
 
 /// The content of a CHAT with `text`, perhaps in a thread or with a file.

@@ -6,13 +6,15 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, FairMutex, Mutex};
 
 use crate::domain::TokenId;
 use crate::network::ConnId;
 
 /// The seats of a token. With five servers, an account still has sessions left for its events.
 const SEATS: u8 = 8;
+/// A body up to this size waits for no other one. Parsed, it takes at most 1 MiB.
+const SMALL_BODY_BYTES: usize = 8 * 1024;
 
 /// A token, and a number below [`SEATS`].
 pub(super) type Seat = (TokenId, u8);
@@ -22,6 +24,8 @@ pub(super) type Seat = (TokenId, u8);
 pub(crate) struct Seats {
     state: Mutex<State>,
     changed: Condvar,
+    /// Held while a large body is parsed. No other lock is taken meanwhile.
+    parser: FairMutex<()>,
 }
 
 #[derive(Debug, Default)]
@@ -58,6 +62,12 @@ impl Seats {
         state.kept.extend(seat.map(|seat| (seat, (conn, true))));
         self.changed.notify_all();
         seat
+    }
+
+    /// Runs `parse`, which must not block, for one large body at a time. That takes many times the body's size, and there may be many tokens.
+    pub(super) fn parse<T>(&self, body: Vec<u8>, parse: impl FnOnce(&[u8]) -> T) -> T {
+        let _turn = (body.len() > SMALL_BODY_BYTES).then(|| self.parser.lock());
+        parse(&body)
     }
 
     /// The request at `seat` is over.
