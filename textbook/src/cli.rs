@@ -62,7 +62,7 @@ fn run(command: Command) -> Result<()> {
 }
 
 /// Each line of the log names its thread, so that you can watch the threads take turns.
-fn start_log() {
+pub fn start_log() {
     env_logger::Builder::from_env(env_logger::Env::default().default_filter_or("info"))
         .format(|out, record| {
             let thread = thread::current();

@@ -1,0 +1,29 @@
+//! A chat on Raft, written to be read. `docs/learn/textbook-raft.md` is the guided tour.
+//!
+//! Read the modules in this order. The first four have no socket, file, clock or thread.
+//!
+//! 1. [`message`]: what servers and clients say.
+//! 2. [`consensus`]: Raft, which makes the logs of all servers agree.
+//! 3. [`message_storage`]: the chat that the committed entries add up to.
+//! 4. [`node`]: both together, and the answers to clients.
+//! 5. [`disk`] and [`network`]: the log file, and frames.
+//! 6. [`server`]: the threads, with [`failover`] and [`time_sync`] beside them.
+//! 7. [`client`]: the other end.
+
+mod cli;
+mod client;
+mod consensus;
+mod disk;
+mod failover;
+mod message;
+mod message_storage;
+mod network;
+mod node;
+mod server;
+#[cfg(test)]
+mod simulation;
+mod time_sync;
+
+fn main() -> std::process::ExitCode {
+    cli::main()
+}
