@@ -98,7 +98,35 @@ grade: ## judge your solution of LAB; JSON=1 is for teachers, FROM= names anothe
 labs-check: ## check that each lab passes the real code, and fails the empty and the wrong solutions
 	@$(COURSE) check '$(LAB)'
 
-.PHONY: handout
+.PHONY: textbook-raft1 textbook-raft2 textbook-raft3 textbook-raft-client textbook-raft-sim
+textbook-raft1: ## run the first server of the small Raft: for three terminals
+textbook-raft2: ## the second
+textbook-raft3: ## the third
+textbook-raft1 textbook-raft2 textbook-raft3:
+	@exec cargo run --quiet --locked --package textbook-raft -- server $(@:textbook-raft%=n%) $(OPTIONS)
+
+textbook-raft-client: ## chat through these servers as NAME
+	@exec cargo run --quiet --locked --package textbook-raft -- client '$(or $(NAME),guest)' $(OPTIONS)
+
+textbook-raft-sim: ## simulate the small Raft with 1,000 seeds, and let porcupine-rs judge the histories
+	cargo test --locked --package textbook-raft --features linearizability \
+	  --config profile.dev.package.textbook-raft.opt-level=2 simulation -- --nocapture
+
+.PHONY: project projects-check handout handout-check course-cross-check
+project: ## grade PROGRAM as a solution of PROJECT=node or raft; STAGE= is one stage, JSON=1 is for teachers
+	@cargo run --quiet --locked --package project-grader -- '$(PROJECT)' $(STAGE) $(if $(filter-out 0,$(JSON)),--json) \
+	  --program $(if $(filter file,$(origin PROGRAM)),,$(PROGRAM))
+
+projects-check: ## check that each stage of the projects passes the real code ROUNDS=1 times, and names typical mistakes
+	@$(COURSE) check-projects '$(or $(ROUNDS),1)'
+
+handout-check: ## check that a new handout builds, and that its graders work
+	@exec scripts/check-handout.sh
+
+course-cross-check: ## cargo check of the textbooks and the course (rustup target add x86_64-pc-windows-msvc aarch64-apple-darwin)
+	cargo check --locked --all-targets --package 'textbook*' --package course --package project-grader \
+	  --target x86_64-pc-windows-msvc --target aarch64-apple-darwin
+
 handout: ## write a repository for students to TO=student/handout: labs and projects, without solutions
 	@$(COURSE) handout '$(TO)'
 

@@ -13,12 +13,13 @@ use crate::{Result, tree};
 /// Files and folders that keep their paths.
 const COPIED: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml \
     course/Cargo.toml course/src course/grader course/projects/Cargo.toml course/projects/src \
-    textbook/src/domain textbook/src/error.rs";
+    textbook/src/domain textbook/src/error.rs textbook/raft/src/message.rs";
 
 /// Files and folders that get another path.
 const MOVED: &[(&str, &str)] = &[
     ("course/handout", ""),
     ("course/projects/src/node/message.rs", "projects/node/src/message.rs"),
+    ("textbook/raft/src/message.rs", "projects/raft/src/message.rs"),
 ];
 
 /// The modules that the labs need from these folders of the textbook. None has a thread or a lock.

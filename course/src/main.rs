@@ -9,6 +9,7 @@ mod grading;
 mod handout;
 mod lab;
 mod markers;
+mod projects;
 mod report;
 mod tree;
 
@@ -27,7 +28,8 @@ usage: make labs
        make lab LAB=NAME
        make grade LAB=NAME [FROM=FOLDER] [JSON=1] [REPLAY=STAGE:RUN]
        make labs-check [LAB=NAME]
-       make handout [TO=FOLDER]";
+       make handout [TO=FOLDER]
+       make projects-check [ROUNDS=NUMBER]";
 
 /// The task, at the top of a student's copy.
 const TASK: &str = "TASK.md";
@@ -57,8 +59,9 @@ fn run(args: &[&str]) -> Result<bool> {
         ["list"] => labs.iter().for_each(|lab| println!("{:<18}{}", lab.name, lab.title)),
         ["start", name] => println!("{}", start(root, find(name)?)?),
         ["grade", name, ref options @ ..] => return grade(root, find(name)?, options),
-        ["check", ""] => return check::check(root, labs.iter()),
+        ["check"] | ["check", ""] => return check::check(root, labs.iter()),
         ["check", name] => return check::check(root, [find(name)?].into_iter()),
+        ["check-projects", rounds] => return projects::check(root, rounds.parse().or(Err(USAGE))?),
         ["handout", folder] => {
             handout::write(root, &labs, folder.as_ref())?;
             println!("The handout is in {folder}. Begin with its README.md.");

@@ -7,6 +7,7 @@
 
 mod harness;
 mod node;
+mod raft;
 
 use std::env;
 use std::path::PathBuf;
@@ -26,6 +27,7 @@ fn main() -> ExitCode {
     let args: Vec<_> = env::args_os().skip(1).map(|arg| arg.display().to_string()).collect();
     let result = Options::parse(&args).and_then(|options| match options.project {
         "node" => grade(node::STAGES, &options),
+        "raft" => grade(raft::STAGES, &options),
         _ => Err(USAGE.into()),
     });
     match result {

@@ -14,6 +14,9 @@ const PING_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) fn diagnose<M: Protocol>(run: &Run<M>) -> Option<String> {
     let mut servers = run.servers.borrow_mut();
     if let Some((id, panic)) = servers.iter().find_map(|(id, server)| Some((id, server.panic()?))) {
+        if panic.contains("not yet implemented") {
+            return Some(format!("{id} has reached a todo!(): {panic}"));
+        }
         return Some(format!(
             "A thread of {id} has panicked: {panic}\nIf that is a reader that dies with its \
              client: a failed read or write is the normal end of a connection."
@@ -26,7 +29,7 @@ pub(super) fn diagnose<M: Protocol>(run: &Run<M>) -> Option<String> {
 
     let actors = run.actors.borrow();
     if let Some(stalled) = actors.iter().find(|actor| !actor.is_reading()) {
-        stalled.set_reading(true);
+        actors.iter().for_each(|actor| actor.set_reading(true));
         if answers(id) {
             return Some(format!(
                 "{id} answered nobody until {} read again. Look for a lock held across a blocking \

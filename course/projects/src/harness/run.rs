@@ -67,8 +67,9 @@ impl<M: Protocol> Run<M> {
     }
 
     pub(crate) fn kill(&self, id: &str) {
-        self.trace.note(format!("{id} is killed"));
-        self.servers.borrow_mut().remove(id);
+        if self.servers.borrow_mut().remove(id).is_some() {
+            self.trace.note(format!("{id} is killed"));
+        }
     }
 
     /// Suspends a server while `meanwhile` runs. Windows has no signal for that, so it gets a cut.
@@ -100,6 +101,13 @@ impl<M: Protocol> Run<M> {
             || TcpStream::connect_timeout(&self.ports.of(server), Duration::from_secs(1)).ok();
         let socket = self.wait(&format!("{server} accepts no connection."), connect)?;
         Ok(self.adopt(name, server, socket))
+    }
+
+    /// An open connection of `name`, or else a new one.
+    pub(crate) fn connection(&self, name: &str, server: &str) -> Outcome<Arc<Actor<M>>> {
+        let is_it = |it: &&Arc<Actor<M>>| it.name == name && it.server == server && !it.is_closed();
+        let open = self.actors.borrow().iter().find(is_it).cloned();
+        open.map_or_else(|| self.connect(name, server), Ok)
     }
 
     /// Listens in the role of the server `id`. The listener does not block.

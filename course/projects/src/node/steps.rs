@@ -167,7 +167,7 @@ impl Udp<'_> {
         // Windows reports an error here for each earlier datagram to an unused port.
         let length = (0..=DISCOVERY_PORTS).find_map(|_| self.socket.recv(&mut buffer).ok())?;
         let report = |error| {
-            self.run.trace.report(format!("A datagram is one message, without a length: {error}"))
+            self.run.trace.report(format!("A datagram is one message, without a length: {error}"));
         };
         let message: Message = serde_json::from_slice(&buffer[..length]).map_err(report).ok()?;
         self.run.trace.arrow(&message.sender_id, name, &message);

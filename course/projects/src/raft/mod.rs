@@ -1,0 +1,76 @@
+//! The second project: a chat on Raft. Each stage is one file.
+
+mod clients;
+mod election;
+#[path = "../../../../textbook/raft/src/message.rs"]
+mod message;
+mod persistence;
+mod puppets;
+mod replication;
+mod steps;
+
+use message::{Body, Entry, Message};
+
+use crate::harness::{self, Outcome, Protocol};
+
+type Run = harness::Run<Message>;
+type Stage = harness::Stage<Message>;
+type Actor = std::sync::Arc<harness::Actor<Message>>;
+
+pub(crate) const STAGES: &[Stage] =
+    &[election::STAGE, replication::STAGE, persistence::STAGE, clients::STAGE];
+
+impl Protocol for Message {
+    fn sender(&self) -> &str {
+        &self.from
+    }
+
+    /// `3@2` is the index 3 with the term 2, and `'Hi'@2` an entry of that term.
+    fn label(&self) -> Outcome<String> {
+        let entry = |entry: &Entry| match &entry.post {
+            Some(post) => format!("'{:.12}'@{}", post.text, entry.term),
+            None => format!("no-op@{}", entry.term),
+        };
+        let name = |leader: &Option<String>| leader.clone().unwrap_or("nobody".into());
+        Ok(match &self.body {
+            Body::RequestVote { term, last_log_index, last_log_term } => {
+                format!("REQUEST_VOTE term {term}, last {last_log_index}@{last_log_term}")
+            }
+            Body::Vote { term, granted } => format!("VOTE term {term}, granted {granted}"),
+            Body::AppendEntries(it) => format!(
+                "APPEND_ENTRIES term {}, prev {}@{}, {}, commit {}",
+                it.term,
+                it.prev_log_index,
+                it.prev_log_term,
+                list(&it.entries, entry),
+                it.leader_commit
+            ),
+            Body::Appended { term, success, index } => {
+                format!("APPENDED term {term}, success {success}, index {index}")
+            }
+            Body::Post { seq, text } => format!("POST #{seq} '{text:.12}'"),
+            Body::Posted { seq, position } => format!("POSTED #{seq} at {position}"),
+            Body::NotLeader { leader } => format!("NOT_LEADER, {} leads", name(leader)),
+            Body::Read { after } => format!("READ after {after}"),
+            Body::Messages { posts } => {
+                format!("MESSAGES {}", list(posts, |post| format!("'{:.12}'", post.text)))
+            }
+            Body::GetStatus => "GET_STATUS".into(),
+            Body::Status { term, leader } => format!("STATUS term {term}, {} leads", name(leader)),
+            Body::Error { reason } => format!("ERROR {reason:.60}"),
+        })
+    }
+
+    fn is_routine(&self) -> bool {
+        !matches!(self.body, Body::Post { .. } | Body::Posted { .. } | Body::Vote { .. })
+    }
+
+    fn ping() -> Vec<Message> {
+        vec![Message { from: "ping".into(), body: Body::GetStatus }]
+    }
+}
+
+fn list<T>(items: &[T], show: impl Fn(&T) -> String) -> String {
+    let first: Vec<_> = items.iter().take(4).map(show).collect();
+    format!("[{}{}]", first.join(" "), if items.len() > 4 { " ..." } else { "" })
+}

@@ -1,0 +1,176 @@
+//! The steps that the grader takes as a client of a Raft cluster.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use super::message::{Body, Message, Post};
+use super::{Actor, Run};
+use crate::harness::{Outcome, require};
+
+pub(super) const THREE: [&str; 3] = ["n1", "n2", "n3"];
+pub(super) const FIVE: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
+/// How long a writer waits for one server.
+const POST_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Starts some servers of a cluster, each with the data that it had.
+pub(super) fn start(run: &Run, ids: &[&str], cluster: &[&str]) -> Outcome {
+    let addresses = addresses(run, cluster)?;
+    ids.iter().try_for_each(|id| start_with(run, id, addresses.clone()))
+}
+
+pub(super) fn addresses(run: &Run, ids: &[&str]) -> Outcome<String> {
+    let each = ids.iter().map(|id| Ok(format!("{id}={}", run.proxy(id)?)));
+    Ok(each.collect::<Outcome<Vec<_>>>()?.join(","))
+}
+
+pub(super) fn start_with(run: &Run, id: &str, addresses: String) -> Outcome {
+    run.start(
+        id,
+        &[("--cluster", addresses), ("--data", run.folder.join(id).display().to_string())],
+    )
+}
+
+pub(super) fn restart(run: &Run, ids: &[&str], cluster: &[&str]) -> Outcome {
+    ids.iter().for_each(|id| run.kill(id));
+    start(run, ids, cluster)
+}
+
+pub(super) fn without<'a>(ids: &[&'a str], gone: &str) -> Vec<&'a str> {
+    ids.iter().copied().filter(|id| *id != gone).collect()
+}
+
+/// Sends one message on a new connection.
+pub(super) fn send(run: &Run, name: &str, server: &str, body: Body) -> Outcome<Actor> {
+    run.connect(name, server).inspect(|actor| actor.send(&Message { from: name.into(), body }))
+}
+
+pub(super) fn call(run: &Run, server: &str, body: Body) -> Outcome<Body> {
+    let client = send(run, "viewer", server, body)?;
+    let answer =
+        run.wait(&format!("{server} does not answer the viewer."), || client.take(|_| true))?;
+    client.close();
+    Ok(answer.body)
+}
+
+/// A server's term and leader.
+pub(super) fn status(run: &Run, server: &str) -> Outcome<(u64, Option<String>)> {
+    match call(run, server, Body::GetStatus)? {
+        Body::Status { term, leader } => Ok((term, leader)),
+        _ => Err(format!("{server} does not answer GET_STATUS with STATUS.")),
+    }
+}
+
+/// Waits until these servers agree on a term, and on one of them as its leader.
+pub(super) fn leader<'a>(run: &Run, ids: &[&'a str]) -> Outcome<&'a str> {
+    let leader = run.eventually(|| {
+        let views = ids.iter().map(|id| status(run, id)).collect::<Outcome<Vec<_>>>()?;
+        let is_agreed = |id: &&&str| {
+            views.iter().all(|view| view.0 == views[0].0 && view.1.as_deref() == Some(id))
+        };
+        let complaint = format!(
+            "{ids:?} do not agree on one of them as leader. Their terms and leaders are {views:?}."
+        );
+        ids.iter().find(is_agreed).ok_or(complaint)
+    })?;
+    let mut leaders = BTreeMap::new();
+    for arrow in run.trace.arrows() {
+        if let Body::AppendEntries(request) = arrow.message.body {
+            let first = leaders.entry(request.term).or_insert(arrow.from.clone());
+            require(
+                *first == arrow.from,
+                format!("{first} and {} both lead term {}.", arrow.from, request.term),
+            )?;
+        }
+    }
+    Ok(leader)
+}
+
+/// The whole chat, as one server has it.
+fn chat(run: &Run, server: &str) -> Outcome<Vec<Post>> {
+    let mut chat = Vec::new();
+    while chat.len() < 1000 {
+        match call(run, server, Body::Read { after: chat.len() })? {
+            Body::Messages { posts } if posts.is_empty() => return Ok(chat),
+            Body::Messages { posts } => chat.extend(posts),
+            _ => return Err(format!("{server} does not answer READ with MESSAGES.")),
+        }
+    }
+    Err(format!("The chat of {server} has no end. Does READ skip the first `after` messages?"))
+}
+
+pub(super) fn texts(run: &Run, server: &str) -> Outcome<Vec<String>> {
+    Ok(chat(run, server)?.into_iter().map(|post| post.text).collect())
+}
+
+/// Waits for as many texts as expected, and compares them. `rule` is said if they differ.
+pub(super) fn shows(run: &Run, server: &str, expected: &[&str], rule: &str) -> Outcome {
+    run.eventually(|| {
+        let texts = texts(run, server)?;
+        let complaint = format!("{server} shows {texts:?}, not {expected:?}. {rule}");
+        require(texts.len() >= expected.len(), &complaint)?;
+        Ok(require(texts == expected, complaint))
+    })?
+}
+
+/// A client that repeats each message until it is confirmed.
+#[derive(Default)]
+pub(super) struct Writer {
+    name: &'static str,
+    /// The text and the position of each confirmed message. The first has the number 1.
+    pub(super) confirmed: Vec<(String, usize)>,
+    attempt: Option<(Actor, Instant)>,
+    failures: usize,
+}
+
+impl Writer {
+    pub(super) fn new(name: &'static str) -> Writer {
+        Writer { name, ..Writer::default() }
+    }
+
+    pub(super) fn post(&mut self, run: &Run, servers: &[&str], text: &str) -> Outcome<usize> {
+        run.eventually(|| self.poll(run, servers, text))
+    }
+
+    /// Takes the next step without waiting. It is an error until the message is confirmed.
+    pub(super) fn poll(&mut self, run: &Run, servers: &[&str], text: &str) -> Outcome<usize> {
+        let seq = self.confirmed.len() as u64 + 1;
+        let waiting = Err(format!("None of {servers:?} confirms {}'s POST #{seq}.", self.name));
+        if let Some((actor, since)) = &self.attempt {
+            let answer = actor.take(|_| true).map(|message| message.body);
+            if answer.is_none() && !actor.is_closed() && since.elapsed() < POST_TIMEOUT {
+                return waiting;
+            }
+            actor.close();
+            self.attempt = None;
+            if let Some(Body::Posted { seq: answered, position }) = answer
+                && answered == seq
+            {
+                self.confirmed.push((text.into(), position));
+                return Ok(position);
+            }
+            self.failures += 1;
+        }
+        let (server, post) =
+            (servers[self.failures % servers.len()], Body::Post { seq, text: text.into() });
+        self.attempt = Some((send(run, self.name, server, post)?, Instant::now()));
+        waiting
+    }
+}
+
+/// Waits until the servers show one chat, with each confirmed message at its position.
+pub(super) fn agree(run: &Run, ids: &[&str], writers: &[Writer]) -> Outcome<Vec<Post>> {
+    run.eventually(|| {
+        let chats = ids.iter().map(|id| chat(run, id)).collect::<Outcome<Vec<_>>>()?;
+        for (id, chat) in ids.iter().zip(&chats) {
+            for Writer { name, confirmed, .. } in writers {
+                for (seq, (text, position)) in (1..).zip(confirmed) {
+                    let found = chat.get(position.wrapping_sub(1)).map(|post| (&*post.client, post.seq, &post.text));
+                    let complaint = format!("{name}'s #{seq} was confirmed at position {position}, where {id} has {found:?}.");
+                    require(found == Some((name, seq, text)), complaint)?;
+                }
+            }
+            require(*chat == chats[0], format!("{} and {id} show different chats.", ids[0]))?;
+        }
+        Ok(chats[0].clone())
+    })
+}
