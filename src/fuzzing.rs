@@ -206,7 +206,7 @@ pub fn export(data: &[u8]) {
 pub fn slack(data: &[u8]) {
     let text = String::from_utf8_lossy(data);
     assert!(crate::slack_text::from_mrkdwn(&text, &()).len() <= 8 * text.len());
-    let message = crate::input::json::parse(data, usize::MAX).unwrap_or_default();
+    let message = input::json::parse(data, usize::MAX).unwrap_or_default();
     crate::slack_text::markdown(&message, &());
 }
 
