@@ -91,7 +91,7 @@ fn restore_files(args: &RestoreArgs, key: Option<&Key>, last: u64) -> Result<(),
     if args.skip.is_empty() {
         let needed = read(&args.to, key, &Wanted::default())?.1.into_state().needed_files();
         let remedy = "all else is restored; copy it from another backup, or delete its message";
-        if let Err(lost) = source.require(&needed, |id| sound.contains(&id), remedy) {
+        if let Err(lost) = source.require(&needed, |id| Ok(sound.contains(&id)), remedy) {
             warn(&lost.to_string());
         }
     }
@@ -119,7 +119,7 @@ pub(super) fn run_export(args: &ExportArgs, more: &MoreExportArgs) -> Result<Out
         let to = Uploads::at(std::path::absolute(to).unwrap_or_else(|_| to.clone()));
         let sound = source.copy_to(&to, |id| own.contains_key(id))?;
         let remedy = "all else is exported; export from another server, or from a backup";
-        source.require(&own, |id| sound.contains(&id), remedy)?;
+        source.require(&own, |id| Ok(sound.contains(&id)), remedy)?;
     }
     Ok(Outcome::Done)
 }

@@ -7,7 +7,7 @@
 //!   about      one row: the [`Origin`], and since when words of deleted messages are in the file
 //! ```
 //!
-//! It is derived from the stored messages. So the answer to every fault is to [`remove`] it, and to build it again. Damage is
+//! It is derived from the stored messages. So the answer to damage is to [`remove`] it, and to build it again. Damage is
 //! noticed when it is read: a check at each start would take as long as the file is.
 //!
 //! **Erasure.** A deleted row is not found any more, but its words stay in the file. SQLite's options for secure deletion leave some of
@@ -73,11 +73,25 @@ pub(crate) enum IndexError {
 }
 
 impl IndexError {
-    /// Whether the file is damaged.
-    pub(crate) fn is_damage(&self) -> bool {
-        use ErrorCode::{DatabaseCorrupt, NotADatabase, SystemIoFailure};
-        let Self::Sql(error) = self else { return false };
-        matches!(error.sqlite_error_code(), Some(DatabaseCorrupt | NotADatabase | SystemIoFailure))
+    /// Whether the system has failed, which says nothing about the index. A full disk does not count: the index gives way to the log.
+    pub(crate) fn is_of_system(&self) -> bool {
+        use ErrorCode as E;
+        match self {
+            Self::Sql(error) => error.sqlite_error().is_some_and(|it| match it.code {
+                E::SystemIoFailure => {
+                    it.extended_code.get() != rusqlite::ffi::SQLITE_IOERR_SHORT_READ
+                }
+                E::CannotOpen
+                | E::PermissionDenied
+                | E::OutOfMemory
+                | E::DatabaseBusy
+                | E::DatabaseLocked
+                | E::FileLockingProtocolFailed => true,
+                _ => false,
+            }),
+            Self::Io(error) => error.kind() != io::ErrorKind::StorageFull,
+            Self::Unfit(_) => false,
+        }
     }
 }
 
@@ -251,12 +265,13 @@ impl Writer {
         must_have_space(&folder, 3 * fs::metadata(folder.join(FILE))?.len())?;
         db.execute("INSERT INTO words (words) VALUES ('optimize')", [])?;
         let copy = folder.join(COPY);
-        files::options().write(true).create_new(true).open(&copy)?;
+        let copied = files::options().write(true).create_new(true).open(&copy)?;
         db.execute("VACUUM INTO CAST(? AS TEXT)", [copy.as_os_str().as_bytes()])?;
-        drop(db);
+        copied.sync_all()?;
+        drop((db, copied));
         // A crash from here on leaves no index, and never the copy with the write-ahead log of the old file.
         for ending in ["", "-wal", "-shm"] {
-            absent_is_fine(fs::remove_file(folder.join(format!("{FILE}{ending}"))))?;
+            files::if_present(fs::remove_file(folder.join(format!("{FILE}{ending}"))))?;
         }
         fs::rename(&copy, folder.join(FILE))?;
         let mut erased = Self::open(&folder, &about.disk_id)?;
@@ -321,8 +336,8 @@ fn commit(change: Transaction, about: &About) -> Result<(), IndexError> {
 
 /// Makes sure that `folder` has an index that only its owner can read, and no link. Returns whether the index is new, and so empty.
 fn prepare_folder(folder: &Path) -> Result<bool, IndexError> {
-    let is_folder = fs::symlink_metadata(folder).is_ok_and(|found| found.is_dir());
-    if !is_folder || !folder.join(FILE).exists() {
+    let is_folder = files::find(folder)?.is_some_and(|found| found.is_dir());
+    if !is_folder || !folder.join(FILE).try_exists()? {
         remove(folder)?;
         files::create_folder(folder)?;
         must_have_space(folder, 0)?;
@@ -330,12 +345,17 @@ fn prepare_folder(folder: &Path) -> Result<bool, IndexError> {
         files::options().write(true).create_new(true).open(folder.join(FILE))?;
         return Ok(true);
     }
-    absent_is_fine(fs::remove_file(folder.join(COPY)))?;
+    files::if_present(fs::remove_file(folder.join(COPY)))?;
     files::close_to_others(folder);
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        if !entry.metadata().is_ok_and(|found| found.is_file() && found.nlink() == 1) {
+        // The last reader of the former connection removes the files beside the index.
+        let Some(found) = files::if_present(entry.metadata())? else { continue };
+        if !found.is_file() {
             return Err(IndexError::Unfit("its folder has a link, or something that is no file"));
+        }
+        if found.nlink() > 1 {
+            return Err(files::has_other_names().into());
         }
         files::close_to_others(&entry.path());
     }
@@ -354,13 +374,20 @@ fn must_have_space(folder: &Path, bytes: u64) -> Result<(), IndexError> {
 
 /// Removes the index in `folder`, or whatever has that name. Follows no link.
 pub(crate) fn remove(folder: &Path) -> io::Result<()> {
-    let is_folder = fs::symlink_metadata(folder).is_ok_and(|found| found.is_dir());
-    absent_is_fine(if is_folder { fs::remove_dir_all(folder) } else { fs::remove_file(folder) })
+    let is_folder = files::find(folder)?.is_some_and(|found| found.is_dir());
+    files::if_present(if is_folder { fs::remove_dir_all(folder) } else { fs::remove_file(folder) })
+        .map(drop)
 }
 
-fn absent_is_fine(removed: io::Result<()>) -> io::Result<()> {
-    removed
-        .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+/// Fails if the system does not let this process read and change the index in `folder`.
+pub(crate) fn check_usable(folder: &Path) -> io::Result<()> {
+    for ending in ["", "-wal", "-shm"] {
+        let path = folder.join(format!("{FILE}{ending}"));
+        if files::find(&path)?.is_some_and(|found| found.is_file()) {
+            files::if_present(files::check_usable(&path))?;
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]

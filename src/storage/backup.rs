@@ -103,12 +103,15 @@ pub fn back_up<R: Reader>(
     let [kept, new, old] = ["log", "log.new", "log.old"].map(|name| to.join(name));
     let prepare = || {
         // A crash came between the two renames below.
-        if !kept.exists() && old.exists() {
+        if !kept.try_exists()? && old.try_exists()? {
             fs::rename(&old, &kept)?;
         }
-        [&new, &old].into_iter().filter(|it| it.exists()).try_for_each(fs::remove_dir_all)?;
+        for left in [&new, &old] {
+            files::if_present(fs::remove_dir_all(left))?;
+        }
         segment::create_folder(&kept)?;
         segment::create_folder(&new)?;
+        files::inherit(&files::options().read(true).open(&new)?, &kept)?;
         cut_unfinished_line(&kept)
     };
     prepare().map_err(|error| unusable(&kept, "prepare", error))?;
@@ -125,6 +128,9 @@ pub fn back_up<R: Reader>(
             .map_err(|error| verify::<R>(from, key).err().unwrap_or(error))?;
         // Names and lengths of files prove nothing: anybody can make empty ones.
         let earlier = verify_log::<()>(&kept, (&identity, &seal), &mut unused, "");
+        if let Err(unreadable @ StartError::Data { source: Some(_), .. }) = earlier {
+            return Err(unreadable);
+        }
         if earlier.is_ok_and(|(earlier, ())| earlier.reach > verified.reach)
             || has_more(&kept, &new).map_err(|error| unusable(&kept, "read", error))?
         {
@@ -154,7 +160,7 @@ pub fn back_up<R: Reader>(
     {
         let remedy = "all else was copied; back up again when the server has fetched it, or delete its message";
         files.prune(&source, &needed)?;
-        source.require(&needed, |id| sound.contains(&id), remedy)?;
+        source.require(&needed, |id| Ok(sound.contains(&id)), remedy)?;
     }
     #[cfg(not(feature = "replicated-log"))]
     drop(needed);
@@ -266,7 +272,7 @@ fn copy_all(log: &Path, forgets: bool, kept: &Path, new: &Path) -> io::Result<Op
 fn copy_file(from: &Path, kept: &Path, to: &Path) -> io::Result<()> {
     // Only the name of any other file counts, so nothing has checked its contents.
     if from.extension().is_none_or(|kind| kind != "jsonl" && kind != "snapshot") {
-        return files::create_anew(to).map(drop);
+        return files::create_successor(to, kept).map(drop);
     }
     let mut from = files::read(from)?;
     let bytes = from.metadata()?.len();
@@ -274,7 +280,7 @@ fn copy_file(from: &Path, kept: &Path, to: &Path) -> io::Result<()> {
     if is_whole(to) || is_whole(kept) && fs::hard_link(kept, to).is_ok() {
         return Ok(());
     }
-    let mut to = files::create_anew(to)?;
+    let mut to = files::create_successor(to, kept)?;
     io::copy(&mut from, &mut to)?;
     to.sync_data()
 }

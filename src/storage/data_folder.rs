@@ -23,7 +23,7 @@ use std::path::{Path, PathBuf};
 
 use super::identity::Identity;
 use super::key_change::{BEGIN_ANEW, finish, named, reseal};
-use super::recovery::unusable;
+use super::recovery::{exists, unusable};
 use super::seal::Seal;
 use super::{FileLog, LogOptions, OnDamage, Reader, files, first_format, segment, snapshot};
 use crate::domain::checked::NUMBER_MAX;
@@ -62,15 +62,17 @@ impl DataFolder {
         segment::create_folder(path).map_err(|error| not_writable(path, error))?;
         close_to_others(path);
         let locks = lock(path)?;
+        #[cfg(feature = "replicated-log")]
+        super::history::Database::check_name(&path.join(super::identity::HISTORY))?;
         // Before `node.json` is written, which would give the log other checksums.
-        if !path.join("log").exists() && path.join("log.old").exists() {
+        if !exists(&path.join("log"))? && exists(&path.join("log.old"))? {
             let problem = "a backup into this folder was interrupted; rename log.old to log".into();
             return Err(StartError::Data { path: path.into(), problem, source: None });
         }
         let new = Identity::new(node_id, cluster, design, rng);
         let known = Identity::read(path)?;
         // Decided once: somebody may make or remove the log at any moment.
-        let is_trusted = known.is_none() || !path.join("log").exists();
+        let is_trusted = known.is_none() || !exists(&path.join("log"))?;
         let found = match known {
             Some(known) if !is_trusted => known,
             // Without its log it is another disk. Nothing else may come from a file that anybody could have written.
@@ -198,10 +200,10 @@ impl DataFolder {
         take: impl Fn(&mut T, Message),
     ) -> Result<(FileLog, T), StartError> {
         let path = self.log_path();
-        if self.starts() > 1 && self.has_no_log(options) {
+        if self.starts() > 1 && self.has_no_log(options)? {
             log::warn!("the log in {} is gone, so this server counts as wiped", path.display());
             // Snapshots that are left get new checksums below.
-            self.new_disk_id(!path.exists(), rng)?;
+            self.new_disk_id(!exists(&path)?, rng)?;
         }
         let mut options = LogOptions { seal: self.log_seal(), ..options.clone() };
         let mut made = make(self);
@@ -259,12 +261,13 @@ impl DataFolder {
     }
 
     /// Whether there is no segment at all. The first segment is created before the first record is acknowledged.
-    fn has_no_log(&self, options: &LogOptions) -> bool {
+    fn has_no_log(&self, options: &LogOptions) -> Result<bool, StartError> {
         let path = self.log_path();
-        !path.exists()
-            || segment::list(&path).is_ok_and(|numbers| numbers.is_empty())
-                && (!options.forgets
-                    || segment::list_firsts(&path).is_ok_and(|numbers| numbers.is_empty()))
+        let lacks = |kind| {
+            let numbers = segment::list_kind(&path, kind);
+            numbers.map(|it| it.is_empty()).map_err(|error| unusable(&path, "list", error))
+        };
+        Ok(!exists(&path)? || lacks("jsonl")? && (!options.forgets || lacks("first")?))
     }
 
     /// Durably chooses a new [`disk_id`](Self::disk_id), so that a server with a repaired log counts as wiped, or one that
@@ -284,7 +287,7 @@ impl DataFolder {
 
     /// Gives the log other checksums, so that no part of it counts that is put back later. Call it while the log is closed.
     pub fn renew_log_id(&mut self, rng: &mut fastrand::Rng) -> Result<(), StartError> {
-        if self.seal.has_key() && self.log_path().exists() {
+        if self.seal.has_key() && exists(&self.log_path())? {
             let (before, mut next) = (self.log_seal(), self.identity.clone());
             let log = self.log_path();
             let checked = snapshot::set_damaged_aside(&log, &before);
@@ -312,12 +315,11 @@ fn close_to_others(path: &Path) {
 /// Some file systems cannot lock folders.
 pub(super) fn lock(path: &Path) -> Result<[File; 2], StartError> {
     check_log(path)?;
-    let file = files::options()
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .open(path.join("lock"))
-        .map_err(|error| not_writable(path, error))?;
+    let file = files::create(
+        files::options().write(true).create(true).truncate(false),
+        &path.join("lock"),
+    )
+    .map_err(|error| not_writable(path, error))?;
     let folder = File::open(path).map_err(|error| not_writable(path, error))?;
     let is_free = !matches!(folder.try_lock(), Err(TryLockError::WouldBlock));
     let (problem, source) = match file.try_lock() {

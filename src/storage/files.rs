@@ -3,10 +3,13 @@
 //! Another program may have changed the folder. Reading a pipe in place of a segment would never end, and writing
 //! through a link would change a file outside. The same holds for a file with a second name (a hard link): it may be
 //! read, replaced or removed, but its contents are never changed.
+//!
+//! Root may run a command on the folder of a server that has its own user. So what root creates there belongs to the folder's owner, and a
+//! file that replaces another one gets its owner and mode.
 
-use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
+use std::fs::{self, DirBuilder, File, Metadata, OpenOptions, Permissions};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::Path;
 
 use rustix::fs::OFlags;
@@ -32,6 +35,26 @@ pub(crate) fn read(path: &Path) -> io::Result<File> {
     regular(options().read(true).open(path)?)
 }
 
+/// `None` if the file of `result` does not exist. Any other error says nothing about that.
+pub(crate) fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        result => result.map(Some),
+    }
+}
+
+/// What has the name `path`, if anything. Follows no link.
+pub(crate) fn find(path: &Path) -> io::Result<Option<Metadata>> {
+    if_present(fs::symlink_metadata(path))
+}
+
+/// Fails unless the system lets this process change the file at `path`, and read all of it. SQLite reports a failed read as a damaged
+/// database, and this tells the two apart. It releases the locks that SQLite holds on the file against other processes.
+#[cfg(feature = "replicated-log")]
+pub(crate) fn check_usable(path: &Path) -> io::Result<()> {
+    io::copy(&mut own(options().read(true).write(true).open(path)?)?, &mut io::sink()).map(drop)
+}
+
 /// Returns `file` if it is a regular file.
 pub(super) fn regular(file: File) -> io::Result<File> {
     if file.metadata()?.is_file() {
@@ -46,7 +69,7 @@ pub(super) fn own(file: File) -> io::Result<File> {
     if file.metadata()?.nlink() > 1 { Err(has_other_names()) } else { Ok(file) }
 }
 
-fn has_other_names() -> io::Error {
+pub(crate) fn has_other_names() -> io::Error {
     let problem = "it has other names (hard links), perhaps outside of this folder; put a copy of it in its place";
     io::Error::new(ErrorKind::InvalidData, problem)
 }
@@ -58,16 +81,52 @@ pub(super) fn change(path: &Path) -> io::Result<File> {
 
 /// Creates the file at `path`, and replaces any file of that name.
 pub(super) fn create_anew(path: &Path) -> io::Result<File> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
-    options().write(true).create_new(true).open(path)
+    if_present(fs::remove_file(path))?;
+    create(options().write(true).create_new(true), path)
+}
+
+/// Opens the file at `path` with `options` that may create it.
+pub(super) fn create(options: &OpenOptions, path: &Path) -> io::Result<File> {
+    let file = options.open(path)?;
+    give_to_owner_of_folder(&file, path).map(|()| file)
 }
 
 /// Creates a folder that only its owner can access.
 pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
-    DirBuilder::new().mode(FOLDER_MODE).create(path)
+    let is_in_data_folder = find(&path.with_file_name("node.json"))?.is_some();
+    DirBuilder::new().mode(FOLDER_MODE).create(path)?;
+    if is_in_data_folder {
+        give_to_owner_of_folder(&options().read(true).open(path)?, path)?;
+    }
+    Ok(())
+}
+
+/// If root has just created `new` at `path`, gives it to the owner of the folder that it is in.
+pub(super) fn give_to_owner_of_folder(new: &File, path: &Path) -> io::Result<()> {
+    if rustix::process::geteuid().is_root() {
+        let (own, folder) = (new.metadata()?, fs::metadata(path.with_file_name("."))?);
+        if folder.uid() != own.uid() && (own.is_dir() || own.len() == 0 && own.nlink() == 1) {
+            // Some file systems have no owners.
+            let _ = fchown(new, Some(folder.uid()), Some(folder.gid()));
+        }
+    }
+    Ok(())
+}
+
+/// Gives `new` the owner and the mode of `former`, which it is going to replace, as far as the system allows that.
+pub(super) fn inherit(new: &File, former: &Path) -> io::Result<()> {
+    let kind = new.metadata()?.file_type();
+    if let Some(former) = find(former)?.filter(|former| former.file_type() == kind) {
+        let _ = new.set_permissions(Permissions::from_mode(former.mode() & 0o777));
+        let _ = fchown(new, Some(former.uid()), Some(former.gid()));
+    }
+    Ok(())
+}
+
+/// Creates the file at `path` that is going to replace `former`.
+pub(super) fn create_successor(path: &Path, former: &Path) -> io::Result<File> {
+    let file = create_anew(path)?;
+    inherit(&file, former).map(|()| file)
 }
 
 /// Removes the access rights of other users from the regular file or folder at `path`, if it exists. If that is not

@@ -19,13 +19,13 @@
 //! Price: the whole log is in memory, and on the disk twice.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::Path;
-use std::{fs, io};
 
 use super::backup::read_log;
 use super::data_folder::not_writable;
 use super::identity::{FORMAT, Identity};
-use super::{NamedBlocks, Reader, Seal, Stored, segment};
+use super::{NamedBlocks, Reader, Seal, Stored, files, segment};
 use crate::domain::ids::Name;
 use crate::error::StartError;
 
@@ -54,13 +54,11 @@ pub(super) fn convert_folder<R: Reader>(
         source: None,
     })?;
     let failed = |error| not_writable(path, error);
-    if new.exists() {
-        fs::remove_dir_all(&new).map_err(failed)?;
-    }
+    files::if_present(fs::remove_dir_all(&new)).map_err(failed)?;
     let written = stored.write_log(&new, &identity.log_seal(seal));
-    let exchanged = written.and_then(|()| exchange(&log, &new).map_err(failed));
+    let exchanged = written.and_then(|()| segment::exchange(&log, &new).map_err(failed));
     // After the exchange this is the old log. It must not stay: deleted texts have to leave the disk.
-    let removed = if new.exists() { fs::remove_dir_all(&new) } else { Ok(()) };
+    let removed = files::if_present(fs::remove_dir_all(&new));
     exchanged?;
     removed.map_err(failed)?;
     identity.format = Some(FORMAT);
@@ -95,23 +93,4 @@ fn tell_renamed(stored: &Stored) {
     for (what, old) in names.filter(|(_, old)| !Name::is_valid(old)).collect::<BTreeSet<_>>() {
         log::info!("the {what} {old:?} is called {} from now on", Name::with_checksum(old));
     }
-}
-
-/// Durably exchanges two folders that have the same parent.
-fn exchange(log: &Path, new: &Path) -> io::Result<()> {
-    #[cfg(any(target_os = "linux", target_os = "macos"))]
-    let is_done = {
-        use rustix::fs::{CWD, RenameFlags, renameat_with};
-        renameat_with(CWD, log, CWD, new, RenameFlags::EXCHANGE).is_ok()
-    };
-    #[cfg(not(any(target_os = "linux", target_os = "macos")))]
-    let is_done = false;
-    if !is_done {
-        // Some file systems cannot do it in one step. A start that finds only `log.old` says how to go on.
-        let old = log.with_extension("old");
-        fs::rename(log, &old)?;
-        fs::rename(new, log).inspect_err(|_| _ = fs::rename(&old, log))?;
-        fs::rename(&old, new)?;
-    }
-    segment::sync_folder(log.parent().unwrap_or(log))
 }

@@ -137,7 +137,7 @@ pub enum Job {
 pub enum Done {
     /// The blocks that are durable now, or why none of them may be.
     Written(Result<Vec<Block>, String>),
-    /// The blocks that were read, in the order of the request; `None` for one that is missing or damaged.
+    /// The blocks that were read, in the order of the request; `None` for one that is missing, damaged or [unreadable](BlockStore::has_failed).
     Read(Vec<(BlockId, Option<Block>)>),
     /// The blocks that are missing.
     Checked(Vec<BlockId>),
@@ -155,6 +155,11 @@ pub trait BlockStore: Debug {
 
     /// The same blocks for callers that may wait.
     fn source(&self) -> Arc<dyn BlockSource>;
+
+    /// Whether a job has met an error of the system since the start. A block that was reported as missing may then be there, and sound.
+    fn has_failed(&self) -> bool {
+        false
+    }
 }
 
 /// Reads blocks, and waits for the disk. Not for use under the node's lock.

@@ -15,6 +15,7 @@ use std::path::Path;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::data_folder::not_writable;
+use super::recovery::exists;
 use super::seal::Seal;
 use super::{files, segment};
 use crate::domain::checked::from_json;
@@ -137,7 +138,7 @@ impl Identity {
         match read {
             Ok(_) => {}
             // `node.json` is written before the log, so it was removed later. The owner of this log is unknown.
-            Err(error) if error.kind() == ErrorKind::NotFound && folder.join("log").exists() => {
+            Err(error) if error.kind() == ErrorKind::NotFound && exists(&folder.join("log"))? => {
                 return fault(
                     "is missing beside a log; restore it from a copy, \
                      or choose another --data to start empty",
@@ -178,7 +179,7 @@ impl Identity {
     /// in place. That is safe: it is shorter than a sector, which a disk writes as a whole, and needs no more space.
     pub(super) fn write(&self, folder: &Path, seal: &Seal) -> Result<(), StartError> {
         let mut identity = self.clone();
-        if !self.has_first_format() && folder.join(HISTORY).exists() {
+        if !self.has_first_format() && exists(&folder.join(HISTORY))? {
             identity.format = Some(FORMAT_WITH_HISTORY);
         }
         identity.sealed_by = identity.signature(seal);
@@ -194,7 +195,7 @@ impl Identity {
             file.sync_all()
         };
         let replace = || {
-            write(files::create_anew(&new)?)?;
+            write(files::create_successor(&new, &path)?)?;
             fs::rename(&new, &path)?;
             segment::sync_folder(folder)
         };

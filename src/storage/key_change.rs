@@ -132,7 +132,7 @@ fn renew(
     new: Option<&Seal>,
 ) -> Result<Hashes, StartError> {
     let mut hashes = BTreeMap::new();
-    if !folder.exists() {
+    if !recovery::exists(folder)? {
         return Ok(hashes);
     }
     let listed = |error| unusable(folder, "list", error);
@@ -152,7 +152,7 @@ fn renew(
         record::seal_lines(&mut lines, new, (number, 0));
         let anew = path.with_extension("sealed");
         let replace = || {
-            let file = files::create_anew(&anew)?;
+            let file = files::create_successor(&anew, &path)?;
             segment::write_all(&SystemDisk, &file, &lines)?;
             file.sync_all()?;
             fs::rename(&anew, &path)

@@ -288,7 +288,7 @@ fn set_aside(folder: &Path, damage: &Damage, first: u64) -> io::Result<Vec<PathB
     if let Some(good_bytes) = damage.good_bytes {
         let path = folder.join(segment::file_name(damage.number));
         let anew = path.with_extension("repaired");
-        let mut file = files::create_anew(&anew)?;
+        let mut file = files::create_successor(&anew, &path)?;
         io::copy(&mut files::read(&path)?.take(good_bytes), &mut file)?;
         file.sync_all()?;
         aside.insert(0, segment::link_aside(&path)?);
@@ -305,6 +305,11 @@ fn cut(path: &Path, bytes: u64) -> io::Result<()> {
     let file = files::change(path)?;
     file.set_len(bytes)?;
     file.sync_all()
+}
+
+/// Whether there is something at `path`. Unlike [`Path::exists`], it does not take an error of the system for a no.
+pub(super) fn exists(path: &Path) -> Result<bool, StartError> {
+    path.try_exists().map_err(|error| unusable(path, "look for", error))
 }
 
 /// The error for a log that cannot be used, because `tried` failed at `path`.

@@ -158,11 +158,30 @@ pub fn link_aside(path: &Path) -> io::Result<PathBuf> {
     }
 }
 
+/// Durably exchanges two files or folders that have the same parent.
+pub(super) fn exchange(path: &Path, new: &Path) -> io::Result<()> {
+    #[cfg(any(target_os = "linux", target_os = "macos"))]
+    let is_done = {
+        use rustix::fs::{CWD, RenameFlags, renameat_with};
+        renameat_with(CWD, path, CWD, new, RenameFlags::EXCHANGE).is_ok()
+    };
+    #[cfg(not(any(target_os = "linux", target_os = "macos")))]
+    let is_done = false;
+    if !is_done {
+        // Some file systems cannot do it in one step. A start that finds only `log.old` says how to go on.
+        let old = path.with_extension("old");
+        fs::rename(path, &old)?;
+        fs::rename(new, path).inspect_err(|_| _ = fs::rename(&old, path))?;
+        fs::rename(&old, new)?;
+    }
+    sync_folder(path.parent().unwrap_or(path))
+}
+
 /// The calls that can fail on a real disk. Tests replace them.
 pub(super) trait Disk: Debug + Send + Sync {
     /// Creates the file at `path`, which must not exist.
     fn create(&self, path: &Path) -> io::Result<File> {
-        files::options().append(true).create_new(true).open(path)
+        files::create(files::options().append(true).create_new(true), path)
     }
 
     /// Writes the beginning of `bytes` and returns its length, like [`Write::write`].
@@ -253,7 +272,7 @@ impl Tail {
         options: &LogOptions,
     ) -> io::Result<Self> {
         let path = folder.join(file_name(number));
-        let file = files::own(files::options().append(true).create(true).open(&path)?)?;
+        let file = files::own(files::create(files::options().append(true).create(true), &path)?)?;
         file.sync_data()?;
         sync_folder(folder)?;
         let good_bytes = file.metadata()?.len();

@@ -29,7 +29,7 @@ use std::sync::Arc;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
-use super::recovery::unusable;
+use super::recovery::{exists, unusable};
 use super::seal::{SNAPSHOT_SEAL_BYTES, Seal};
 use super::segment::{self, Disk};
 use super::{PackedBytes, files};
@@ -98,7 +98,7 @@ pub struct Snapshot {
 /// aside with a warning; then messages may be lost, unless the log reaches back to the older one. A snapshot that cannot
 /// be read is an error, not damage.
 pub fn load(folder: &Path, seal: &Seal) -> Result<Option<Snapshot>, StartError> {
-    if !folder.exists() {
+    if !exists(folder)? {
         return Ok(None);
     }
     let seqs =
@@ -276,6 +276,7 @@ impl Saving {
         let path = temporary(folder, seq);
         remove_if_there(disk, &path)?;
         let file = disk.create(&path)?;
+        files::inherit(&file, &folder.join(file_name(seq)))?;
         let mut lines = header(seq, &contents);
         lines.extend_from_slice(&contents.head);
         lines.push(b'\n');

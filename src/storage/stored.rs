@@ -33,7 +33,8 @@ impl Stored {
         let refuse = |problem: &str| {
             Err(StartError::Data { path: path.into(), problem: problem.into(), source: None })
         };
-        if files::looks_empty(path).is_ok_and(|is_empty| !is_empty) {
+        let is_empty = files::if_present(files::looks_empty(path));
+        if is_empty.map_err(|error| not_writable(path, error))? == Some(false) {
             return refuse("is not empty; move it away, or choose another folder");
         }
         let rng = &mut fastrand::Rng::new();

@@ -67,6 +67,7 @@ impl Uploads {
             Err(error) => return Err(error),
         }
         let mut part = tempfile::Builder::new().prefix(PART).tempfile_in(&self.0)?;
+        files::give_to_owner_of_folder(part.as_file(), part.path())?;
         let (mut written, mut synced) = (0, 0);
         let hash = hash_of(source.take(size), |chunk| {
             part.write_all(chunk)?;
@@ -83,6 +84,7 @@ impl Uploads {
         if expected.is_some_and(|expected| expected != hash) {
             return Err(io::Error::new(ErrorKind::InvalidData, "the file has other bytes"));
         }
+        files::inherit(part.as_file(), &self.path_of((number, hash)))?;
         part.as_file().sync_all()?;
         part.persist(self.path_of((number, hash)))?;
         File::open(&self.0)?.sync_all()?;
@@ -100,9 +102,10 @@ impl Uploads {
         files::read(&self.path_of(id))
     }
 
-    /// Whether the file `id` is here, and has the bytes that its name says. Reads all of it.
-    pub(crate) fn is_sound(&self, id: FileId) -> bool {
-        self.open(id).and_then(|file| hash_of(file, |_| Ok(()))).is_ok_and(|hash| hash == id.1)
+    /// Whether the file `id` is here, and has the bytes that its name says. Reads all of it. After an error that is not known.
+    pub(crate) fn is_sound(&self, id: FileId) -> io::Result<bool> {
+        let Some(file) = files::if_present(self.open(id))? else { return Ok(false) };
+        Ok(hash_of(file, |_| Ok(()))? == id.1)
     }
 
     /// The files that are here.
@@ -121,7 +124,7 @@ impl Uploads {
     /// Notes that the file `id` is no longer wanted. Returns when that was first noted, also if it was before a restart.
     pub(crate) fn mark_gone(&self, id: FileId) -> io::Result<SystemTime> {
         let mark = self.mark_of(id);
-        fs::symlink_metadata(&mark).or_else(|_| files::create_anew(&mark)?.metadata())?.modified()
+        files::find(&mark)?.map_or_else(|| files::create_anew(&mark)?.metadata(), Ok)?.modified()
     }
 
     fn mark_of(&self, (number, hash): FileId) -> PathBuf {

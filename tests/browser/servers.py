@@ -44,11 +44,11 @@ class Server:
         self.address, self.listen = (f"[{it}]:{self.port}" if ":" in it else f"{it}:{self.port}" for it in (host, self.ip))
         self.folder, self.flags, self.process = folder, [], None
 
-    def start(self):
+    def start(self, env=ENV):
         own = ["--id", self.name, "--listen", self.listen, "--advertise", self.address, "--data", self.folder / self.name]
         with open(self.folder / f"{self.name}.log", "ab") as log:
             command = [PROGRAM, "server", "--no-discovery", *own, *self.flags]
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENV)
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=env)
 
     def kill(self):
         self.process.kill()

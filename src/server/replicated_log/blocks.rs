@@ -81,6 +81,8 @@ enum Purpose {
     Cache,
     /// To see that they are sound.
     Check,
+    /// They count as missing, perhaps only because the system has failed to read them.
+    Again,
     /// Another server has asked for them.
     Peer(NodeId, fetching::Asked),
 }
@@ -181,9 +183,17 @@ impl LogEngine {
     }
 
     fn take_read(&mut self, core: &Core, found: Vec<(BlockId, Option<Block>)>, step: &Step) {
-        let missing = found.iter().filter(|(_, block)| block.is_none());
-        self.note_unreadable(missing.map(|(id, _)| *id).collect(), step);
-        match self.blocks.reads.pop_front() {
+        let purpose = self.blocks.reads.pop_front();
+        if purpose != Some(Purpose::Again) {
+            let missing = found.iter().filter(|(_, block)| block.is_none());
+            self.note_unreadable(missing.map(|(id, _)| *id).collect(), step);
+        }
+        match purpose {
+            Some(Purpose::Again) => {
+                let read: Vec<Block> = found.into_iter().filter_map(|(_, block)| block).collect();
+                self.blocks.fetching.note_saved(&read);
+                self.take_wanted(read.into_iter(), step);
+            }
             Some(Purpose::Cache) => {
                 let (read, missing): (Vec<_>, Vec<_>) =
                     found.into_iter().partition(|it| it.1.is_some());

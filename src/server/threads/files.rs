@@ -28,7 +28,10 @@ use crate::server::replicated_log::LogEngine;
 use crate::server::server_node::ServerNode;
 use crate::storage::uploads::{FileId, Uploads};
 
+mod checks;
 mod keeper;
+
+pub(super) use checks::Checks;
 
 /// How long an upload waits for a majority. Its client then repeats it.
 const MAJORITY_WAIT: Duration = Duration::from_secs(120);
@@ -41,6 +44,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(10);
 pub(super) struct FileService<'a> {
     shell: &'a Shell,
     pub(super) folder: &'a Uploads,
+    checks: &'a Checks,
 }
 
 /// Starts the thread, if the design has a replicated log. `data` is the data folder.
@@ -56,7 +60,7 @@ pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> io::Result<()> {
     shell.step(|node, _| {
         (node.core.limits.files.free_bytes, node.core.limits.files.wake) = (free_bytes, Some(wake));
     });
-    shell.uploads.get_or_init(|| folder);
+    shell.uploads.get_or_init(|| (folder, Checks::default()));
     let running = shell.clone();
     shell.threads.spawn("files", move || running.files().into_iter().for_each(|it| it.keep(&woken)))
 }
@@ -64,7 +68,7 @@ pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> io::Result<()> {
 impl Shell {
     /// The files, if this server stores any.
     pub(super) fn files(&self) -> Option<FileService<'_>> {
-        self.uploads.get().map(|folder| FileService { shell: self, folder })
+        self.uploads.get().map(|(folder, checks)| FileService { shell: self, folder, checks })
     }
 }
 
@@ -118,8 +122,9 @@ impl Files for FileService<'_> {
         let (ticket, name) = self.ticket(path)?;
         let Ticket { file, holder, .. } = ticket;
         // Another server checks the bytes itself, and asks the next one.
-        let hash = if ticket.is_of_server() {
-            holder.parse().map_err(|_| gone())?
+        let (hash, is_usable) = if ticket.is_of_server() {
+            let hash = holder.parse().map_err(|_| gone())?;
+            (hash, !self.checks.has_failed((file, hash)))
         } else {
             // This server may not have applied the message yet.
             let known = self.wait_for(APPLY_WAIT, |engine| match engine.storage.file(file) {
@@ -131,11 +136,11 @@ impl Files for FileService<'_> {
                 ),
             });
             let hash = known.flatten().ok_or_else(gone)?;
-            self.mend((file, hash));
-            hash
+            (hash, self.mend((file, hash)))
         };
-        let lacking = |_| (503, "No server that can be reached has this file now.".to_string());
-        Ok(Download { file: self.folder.open((file, hash)).map_err(lacking)?, hash, name })
+        let opened = is_usable.then(|| self.folder.open((file, hash)).ok()).flatten();
+        let lacking = || (503, "No server that can be reached has this file now.".to_string());
+        Ok(Download { file: opened.ok_or_else(lacking)?, hash, name })
     }
 }
 
@@ -198,16 +203,10 @@ impl FileService<'_> {
 
     /// Checks the file `id`, and fetches it if it is missing or damaged. Returns whether it is sound then.
     fn mend(&self, id: FileId) -> bool {
-        if self.folder.is_sound(id) {
-            return true;
-        }
-        if self.folder.remove(id).is_ok() {
-            log::warn!("{} is damaged, and is fetched again", self.folder.path_of(id).display());
-        }
-        self.fetch(id)
+        self.checks.is_sound(self.folder, id).is_ok_and(|is_sound| is_sound || self.fetch(id))
     }
 
-    /// Gets the file `id` from any other server that has it.
+    /// Gets the file `id` from any other server that has it. It replaces a damaged one when it is whole and synced.
     fn fetch(&self, (file, hash): FileId) -> bool {
         let path = Ticket::of_server(file, &hash.to_string()).to_path("", &self.key());
         let (size, addresses) = self.look(|engine, core| sources_of(engine, core, file));

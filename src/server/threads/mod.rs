@@ -179,7 +179,7 @@ struct Shell {
     #[cfg(feature = "web")]
     web: WebGateway,
     #[cfg(all(feature = "replicated-log", feature = "web"))]
-    uploads: std::sync::OnceLock<crate::storage::uploads::Uploads>,
+    uploads: std::sync::OnceLock<(crate::storage::uploads::Uploads, files::Checks)>,
 }
 
 impl ServerNode {

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! SQL takes an unknown time, so neither runs it under the node's lock. They are two, so that searches go on while the index is built or
-//! rewritten. No fault of the index stops the server: the `indexer` removes it, and builds it again.
+//! rewritten. No fault of the index stops the server: the `indexer` opens it again, or builds it again if it is damaged.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -131,16 +131,18 @@ impl Search {
         }
         let is_over = move || begin.elapsed() > SEARCH_TIME;
         let mut is_whole = current.is_some();
-        let load = |room_id: &str, seq| {
+        let mut load = |room_id: &str, seq| {
             self.load(&job.session, room_id, seq)
                 .inspect_err(|_| is_whole = false)
                 .unwrap_or(Loaded::Gone)
         };
-        match reader.search(&job.query, range, is_over, load) {
+        let mut attempt = || reader.search(&job.query, range.clone(), is_over, &mut load);
+        // A single failed read looks like damage.
+        match attempt().or_else(|_| attempt()) {
             Ok(page) => Some(SearchPage { incomplete: page.incomplete || !is_whole, ..page }),
             Err(error) => {
-                log::debug!("a search has failed: {error}");
-                self.is_damaged.fetch_or(error.is_damage(), Ordering::Relaxed);
+                log::warn!("a search has failed: {error}");
+                self.is_damaged.fetch_or(!error.is_of_system(), Ordering::Relaxed);
                 None
             }
         }

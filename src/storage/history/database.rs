@@ -15,6 +15,7 @@ use std::{fs, io};
 use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, params};
 
 use super::{Block, BlockId};
+use crate::error::StartError;
 use crate::storage::{files, segment};
 
 /// The name of the file in its folder.
@@ -42,7 +43,7 @@ pub enum StoreError {
 }
 
 impl StoreError {
-    /// Whether the file is damaged, or is not the one that this module has made.
+    /// Whether the file seems to be damaged, or not to be the one that this module has made.
     pub(super) fn is_damage(&self) -> bool {
         use ErrorCode::{ConstraintViolation, DatabaseCorrupt, NotADatabase, TooBig, Unknown};
         match self {
@@ -53,7 +54,7 @@ impl StoreError {
                     DatabaseCorrupt | NotADatabase | ConstraintViolation | TooBig | Unknown
                 )
             }),
-            Self::Io(error) => error.kind() == io::ErrorKind::InvalidData,
+            Self::Io(_) => false,
         }
     }
 }
@@ -64,8 +65,38 @@ pub struct Database(Connection);
 
 impl Database {
     /// Whether `folder` has the file, or something else with its name.
-    pub(super) fn exists(folder: &Path) -> bool {
-        fs::symlink_metadata(folder.join(FILE)).is_ok()
+    pub(super) fn exists(folder: &Path) -> io::Result<bool> {
+        Ok(files::find(&folder.join(FILE))?.is_some())
+    }
+
+    /// Refuses a file in `folder` that a server must not change, because that would change a file outside.
+    pub(in crate::storage) fn check_name(folder: &Path) -> Result<(), StartError> {
+        let path = folder.join(FILE);
+        files::if_present(check_file(&path, true)).map(drop).map_err(|error| {
+            let problem = "cannot be used, and was not changed".into();
+            StartError::Data { path, problem, source: Some(error) }
+        })
+    }
+
+    /// The result of `attempt`, which opens the file in `folder`, and closes it if it fails. A damaged file is rebuilt for another attempt.
+    ///
+    /// The file counts as damaged only if SQLite says so twice, and the system can read all of it in between.
+    pub(super) fn repairing<T>(
+        folder: &Path,
+        mut attempt: impl FnMut() -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
+        match attempt() {
+            Err(error) if error.is_damage() => files::check_usable(&folder.join(FILE))?,
+            result => return result,
+        }
+        let error = match attempt() {
+            Err(error) if error.is_damage() => error,
+            result => return result,
+        };
+        log::warn!("the store {} is damaged: {error}; copying what can be read", folder.display());
+        let (copied, aside) = Self::rebuild(folder)?;
+        log::warn!("kept {copied} blocks; the damaged file is set aside as {}", aside.display());
+        attempt()
     }
 
     /// Opens the file in `folder`, which must exist. Undoes the transaction that a crash has interrupted, if the file can be written.
@@ -75,10 +106,13 @@ impl Database {
 
     /// Opens the file in `folder`. Creates both if they are missing.
     pub fn open_or_create(folder: &Path) -> Result<Self, StoreError> {
-        if !Self::exists(folder) {
+        if !Self::exists(folder)? {
             segment::create_folder(folder)?;
             create(folder)?;
-            replace_by_copy(folder)?;
+            // It would be applied to the new file.
+            remove_journal(folder, FILE)?;
+            fs::rename(folder.join(COPY), folder.join(FILE))?;
+            segment::sync_folder(folder)?;
         }
         Self::open(folder)
     }
@@ -120,14 +154,7 @@ impl Database {
     }
 
     fn open_file(path: &Path, flags: OpenFlags) -> Result<Self, StoreError> {
-        // The file is not opened to check it: closing it would release the locks of all connections of this process.
-        let found = fs::symlink_metadata(path)?;
-        let is_shared = found.nlink() > 1 && flags.contains(OpenFlags::SQLITE_OPEN_READ_WRITE);
-        if !found.is_file() || is_shared {
-            return Err(
-                io::Error::new(io::ErrorKind::InvalidData, "it is a link, or no file").into()
-            );
-        }
+        check_file(path, flags.contains(OpenFlags::SQLITE_OPEN_READ_WRITE))?;
         // SQLite takes a relative path that begins with `file:` for a URI.
         let db = Connection::open_with_flags(std::path::absolute(path)?, flags)?;
         db.busy_timeout(BUSY_MAX)?;
@@ -176,16 +203,24 @@ impl Database {
 
     /// Replaces the damaged file in `folder` by one with those of its blocks that can be read. Returns their number, and where the damaged
     /// file is now.
-    pub(super) fn rebuild(folder: &Path) -> Result<(usize, PathBuf), StoreError> {
+    fn rebuild(folder: &Path) -> Result<(usize, PathBuf), StoreError> {
         let mut copy = create(folder)?;
-        let copied = Self::open(folder).map_or(Ok(0), |damaged| damaged.copy_sound(&mut copy));
+        let copied = match Self::open(folder) {
+            Err(error) if error.is_damage() => Ok(0),
+            opened => opened.and_then(|damaged| damaged.copy_sound(&mut copy)),
+        };
         drop(copy);
         let copied = copied.inspect_err(|_| _ = fs::remove_file(folder.join(COPY)))?;
         let name = |number| folder.join(format!("{FILE}.damaged-{number}"));
-        let aside = (1..u32::MAX).map(name).find(|path| fs::symlink_metadata(path).is_err());
-        let aside = aside.unwrap_or_default();
-        fs::rename(folder.join(FILE), &aside)?;
-        replace_by_copy(folder)?;
+        let mut number = 1;
+        while files::find(&name(number))?.is_some() {
+            number += 1;
+        }
+        let aside = name(number);
+        fs::rename(folder.join(COPY), &aside)?;
+        remove_journal(folder, FILE)?;
+        // In one step, so that no crash leaves the store without a file.
+        segment::exchange(&folder.join(FILE), &aside)?;
         Ok((copied, aside))
     }
 
@@ -198,12 +233,13 @@ impl Database {
                 let block = block_of(BlockId(row.get(1)?), row.get_ref(2)?.as_blob()?);
                 Ok(block.zip(row.get::<_, i64>(0).ok()))
             });
-            match next {
+            match next.map_err(StoreError::Sql) {
                 Ok(Some((block, rowid))) if rowid >= from => {
                     (from, errors) = (rowid.saturating_add(1), 0);
                     blocks.push(block);
                 }
-                Err(rusqlite::Error::QueryReturnedNoRows) => break,
+                Err(StoreError::Sql(rusqlite::Error::QueryReturnedNoRows)) => break,
+                Err(error) if !error.is_damage() => return Err(error),
                 _ => (from, errors) = (from + 1, errors + 1),
             }
             if blocks.len() == COPIED_MAX {
@@ -225,7 +261,7 @@ fn block_of(id: BlockId, data: &[u8]) -> Option<Block> {
 fn create(folder: &Path) -> Result<Database, StoreError> {
     remove_journal(folder, COPY)?;
     // SQLite gives the journal the permissions of this file.
-    drop(files::create_anew(&folder.join(COPY))?);
+    drop(files::create_successor(&folder.join(COPY), &folder.join(FILE))?);
     let db = Database::open_file(&folder.join(COPY), OpenFlags::SQLITE_OPEN_READ_WRITE)?;
     // `auto_vacuum` returns the space of removed blocks to the file system.
     db.0.execute_batch(&format!(
@@ -235,17 +271,16 @@ fn create(folder: &Path) -> Result<Database, StoreError> {
     Ok(db)
 }
 
-/// Gives the copy the name of the file, which does not exist.
-fn replace_by_copy(folder: &Path) -> io::Result<()> {
-    // It would be applied to the new file.
-    remove_journal(folder, FILE)?;
-    fs::rename(folder.join(COPY), folder.join(FILE))?;
-    segment::sync_folder(folder)
+/// Fails unless `path` is a regular file, with no other name if it `is_changed`.
+fn check_file(path: &Path, is_changed: bool) -> io::Result<()> {
+    // The file is not opened to check it: closing it would release the locks of all connections of this process.
+    let found = fs::symlink_metadata(path)?;
+    if !found.is_file() {
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "it is a link, or no file"));
+    }
+    if is_changed && found.nlink() > 1 { Err(files::has_other_names()) } else { Ok(()) }
 }
 
 fn remove_journal(folder: &Path, file: &str) -> io::Result<()> {
-    match fs::remove_file(folder.join(format!("{file}-journal"))) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed,
-    }
+    files::if_present(fs::remove_file(folder.join(format!("{file}-journal")))).map(drop)
 }

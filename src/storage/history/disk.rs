@@ -6,6 +6,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use crossbeam_channel::{Receiver, Sender, select_biased, unbounded};
 
@@ -30,13 +31,22 @@ pub struct DiskStore {
     reads: Queue<Job>,
     others: Queue<Job>,
     done: Queue<Done>,
+    /// The number of errors of the system so far.
+    errors: AtomicU64,
 }
 
 impl DiskStore {
     /// The store in the data folder at `path`, which has this `identity`. Nothing is opened yet.
     pub(in crate::storage) fn new(path: &Path, identity: &Identity, seal: &Seal) -> Self {
         let (data_folder, owner) = (path.into(), (identity.clone(), seal.clone()));
-        Self { data_folder, owner, reads: unbounded(), others: unbounded(), done: unbounded() }
+        Self {
+            data_folder,
+            owner,
+            reads: unbounded(),
+            others: unbounded(),
+            done: unbounded(),
+            errors: AtomicU64::new(0),
+        }
     }
 
     /// The body of the thread `store`: does the jobs, and calls `on_done` after each, until `stop` is signalled.
@@ -65,6 +75,10 @@ impl BlockStore for DiskStore {
 
     fn source(&self) -> Arc<dyn BlockSource> {
         Arc::new(DiskSource::new(&self.data_folder))
+    }
+
+    fn has_failed(&self) -> bool {
+        self.errors.load(Ordering::Relaxed) > 0
     }
 }
 
@@ -98,7 +112,7 @@ impl<F: FnMut()> Worker<'_, F> {
     }
 
     fn write(&mut self, blocks: &[Block]) -> Result<(), StoreError> {
-        if !Database::exists(&self.folder) {
+        if !Database::exists(&self.folder)? {
             // Somebody may have removed the file that is open.
             self.db = None;
             let (identity, seal) = &self.store.owner;
@@ -129,19 +143,13 @@ impl<F: FnMut()> Worker<'_, F> {
         &mut self,
         work: impl Fn(&mut Database) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        match self.try_file(&work) {
-            Err(error) if error.is_damage() => {
-                let path = self.folder.display();
-                log::warn!("the store {path} is damaged: {error}; copying what can be read");
-                let (copied, aside) = Database::rebuild(&self.folder)?;
-                log::warn!(
-                    "kept {copied} blocks; the damaged file is set aside as {}",
-                    aside.display()
-                );
-                self.try_file(&work)
-            }
-            result => result,
-        }
+        let folder = self.folder.clone();
+        Database::repairing(&folder, || self.try_file(&work)).inspect_err(|error| {
+// The node asks again and again, so the warnings become rarer.
+if (self.store.errors.fetch_add(1, Ordering::Relaxed) + 1).is_power_of_two() {
+log::warn!("cannot use the store {}: {error}; check its owner, its permissions and the disk", folder.display());
+}
+})
     }
 
     fn try_file<T: Default>(
@@ -150,7 +158,7 @@ impl<F: FnMut()> Worker<'_, F> {
     ) -> Result<T, StoreError> {
         let mut db = match self.db.take() {
             // A file that was removed while it was open is lost at the next start.
-            _ if !Database::exists(&self.folder) => return Ok(T::default()),
+            _ if !Database::exists(&self.folder)? => return Ok(T::default()),
             Some(db) => db,
             None => Database::open(&self.folder)?,
         };

@@ -131,7 +131,7 @@ impl NamedBlocks {
     /// Removes all other blocks from the store of the data folder `to`, so that no file has any of their bytes.
     pub(in crate::storage) fn remove_others(&self, to: &Path) -> Result<(), StartError> {
         let (folder, kept) = (to.join(HISTORY), BTreeSet::from_iter(&self.ids));
-        if !Database::exists(&folder) {
+        if matches!(Database::exists(&folder), Ok(false)) {
             return Ok(());
         }
         change(to, |db| {
@@ -150,13 +150,7 @@ fn change<T>(
 ) -> Result<T, StartError> {
     let folder = to.join(HISTORY);
     let attempt = || work(&mut Database::open_or_create(&folder)?);
-    let done = match attempt() {
-        Err(error @ StoreError::Sql(_)) if error.is_damage() => {
-            Database::rebuild(&folder).and_then(|_| attempt())
-        }
-        done => done,
-    };
-    done.map_err(|error| {
+    Database::repairing(&folder, attempt).map_err(|error| {
         let problem = format!(
             "cannot write the old messages: {error}; free space on its disk, or choose another folder"
         );

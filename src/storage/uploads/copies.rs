@@ -13,7 +13,7 @@ const NAMED_MAX: usize = 10;
 
 impl Uploads {
     /// Copies the `wanted` files that `to` lacks, or has with other bytes. Leaves out those that are damaged here. Returns all `wanted`
-    /// files that are sound in `to` then.
+    /// files that are sound in `to` then. A file that cannot be read is an error.
     pub(crate) fn copy_to(
         &self,
         to: &Self,
@@ -25,9 +25,10 @@ impl Uploads {
                 let mut file = self.open(id)?;
                 to.write(id.0, (file.metadata()?.len(), Some(id.1)), &mut file)
             };
-            match (!to.is_sound(id)).then(copy) {
+            match (!to.is_sound(id).map_err(|error| to.unreadable(id, error))?).then(copy) {
                 None | Some(Ok(_)) => _ = sound.insert(id),
-                Some(Err(_)) if !self.is_sound(id) => {}
+                Some(Err(_))
+                    if !self.is_sound(id).map_err(|error| self.unreadable(id, error))? => {}
                 Some(Err(error)) => return Err(unusable(&to.0, "write", error)),
             }
         }
@@ -46,15 +47,19 @@ impl Uploads {
     pub(crate) fn require(
         &self,
         needed: &NeededFiles,
-        is_sound: impl Fn(FileId) -> bool,
+        is_sound: impl Fn(FileId) -> io::Result<bool>,
         remedy: &str,
     ) -> Result<(), StartError> {
         let of_messages = needed.iter().filter_map(|(id, message)| Some((*id, message.as_ref()?)));
-        let mut lost =
-            of_messages.filter(|(id, _)| !is_sound(*id)).map(|(id, (room_id, index))| {
-                let fault = if self.path_of(id).exists() { "damaged" } else { "missing" };
-                format!("the file {} of message {index} in {room_id} is {fault}", id.0)
-            });
+        let mut lost = of_messages.filter_map(|(id, (room_id, index))| {
+            let fault = match is_sound(id) {
+                Ok(true) => return None,
+                Ok(false) if self.path_of(id).exists() => "is damaged".into(),
+                Ok(false) => "is missing".into(),
+                Err(error) => format!("cannot be read ({error})"),
+            };
+            Some(format!("the file {} of message {index} in {room_id} {fault}", id.0))
+        });
         let mut named: Vec<String> = lost.by_ref().take(NAMED_MAX).collect();
         if named.is_empty() {
             return Ok(());
@@ -62,6 +67,11 @@ impl Uploads {
         named.extend(Some(lost.count()).filter(|it| *it > 0).map(|it| format!("and {it} more")));
         let problem = format!("{}; {remedy}", named.join(", "));
         Err(StartError::Data { path: self.0.clone(), problem, source: None })
+    }
+
+    fn unreadable(&self, id: FileId, error: io::Error) -> StartError {
+        let problem = "cannot read it; check its owner, its permissions and the disk".into();
+        StartError::Data { path: self.path_of(id), problem, source: Some(error) }
     }
 
     fn listed(&self) -> Result<BTreeSet<FileId>, StartError> {

@@ -83,6 +83,8 @@ pub(super) struct Fetching {
     partial: Option<(BlockId, Vec<u8>)>,
     /// The next request begins after this block, so that one that nobody has delays no others.
     last: BlockId,
+    /// The same for the next read of the own store.
+    last_read: BlockId,
     /// The server that is asked, as long as it has what is asked for.
     peer: Option<NodeId>,
     /// When to ask next, and whether an answer is missing then.
@@ -151,11 +153,25 @@ impl Fetching {
         self.received.retain(|id, _| self.missing.contains(id));
     }
 
+    /// All missing blocks, beginning after `last`.
+    fn missing_after(&self, last: BlockId) -> impl Iterator<Item = &BlockId> {
+        let later = self.missing.range(last..).filter(move |id| **id != last);
+        later.chain(self.missing.range(..=last))
+    }
+
+    /// The next missing blocks to look for in the own store, first those that a reader waits for.
+    pub(super) fn next_to_read_again(&mut self) -> Vec<BlockId> {
+        let others = self.missing_after(self.last_read).filter(|id| !self.urgent.contains(id));
+        let ids: Vec<BlockId> =
+            self.urgent.iter().take(ASKED_MAX / 2).chain(others).take(ASKED_MAX).copied().collect();
+        self.last_read = ids.last().copied().unwrap_or_default();
+        ids
+    }
+
     /// The blocks of the next request, and how much of the first one is here.
     fn next_ids(&mut self) -> (Vec<BlockId>, usize) {
         self.partial.take_if(|(id, _)| !self.missing.contains(id));
-        let later = self.missing.range(self.last..).filter(|id| **id != self.last);
-        let in_turn = later.chain(self.missing.range(..=self.last));
+        let in_turn = self.missing_after(self.last);
         let first =
             self.partial.iter().map(|(id, _)| id).chain(self.urgent.iter().take(ASKED_MAX / 2));
         let mut ids = Vec::new();
@@ -238,13 +254,16 @@ impl LogEngine {
                 send(core, peer, &Transfer::Want(ids, Asked { offset, applied }), step);
                 fetching.ask_at = Some((step.now + ANSWER_LIMIT, true));
             }
-            None => self.go_on_without_blocks(core),
+            None => self.go_on_without_blocks(core, step),
         }
     }
 
-    /// With `--repair`, a server that has no others gives up the messages that it cannot read.
-    fn go_on_without_blocks(&mut self, core: &Core) {
-        if self.log.may_repair && self.log.members().0.iter().all(|it| it.id == core.server_id) {
+    /// With `--repair`, a server that has no others gives up the messages whose blocks are certainly lost.
+    fn go_on_without_blocks(&mut self, core: &Core, step: &Step) {
+        if self.log.may_repair
+            && !self.blocks.store(step).has_failed()
+            && self.log.members().0.iter().all(|it| it.id == core.server_id)
+        {
             let lost = self
                 .storage
                 .blocks_mut()

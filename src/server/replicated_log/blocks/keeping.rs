@@ -156,8 +156,13 @@ impl LogEngine {
         }
     }
 
-    /// Reads the next blocks of this day's round.
+    /// Reads the next blocks of this day's round. After an error of the system it also tries the missing ones again.
     pub(in super::super) fn read_next_blocks(&mut self, step: &Step) {
+        let is_idle = self.blocks.pending == 0;
+        if is_idle && self.count_missing_blocks() > 0 && self.blocks.store(step).has_failed() {
+            let ids = self.blocks.fetching.next_to_read_again();
+            self.blocks.read(ids, super::READ_BYTES, Purpose::Again, step);
+        }
         let keeping = &self.blocks.keeping;
         if keeping.unread.is_empty() && keeping.read_at.is_none_or(|at| step.now >= at) {
             let unread = union(&self.kept_blocks(false));
@@ -167,7 +172,7 @@ impl LogEngine {
                 (unread, Some(step.now + pause));
         }
         let unread = &mut self.blocks.keeping.unread;
-        if !unread.is_empty() && self.blocks.pending == 0 {
+        if !unread.is_empty() && is_idle {
             let ids = unread.split_off(unread.len().saturating_sub(CHECKED_MAX));
             self.blocks.read(ids, usize::MAX, Purpose::Check, step);
         }

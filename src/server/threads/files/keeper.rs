@@ -7,6 +7,7 @@
 //! It leaves at once if the disk has no room for another file: it no longer counts for a quota.
 
 use std::collections::BTreeSet;
+use std::io::{self, ErrorKind};
 use std::time::{Duration, Instant, SystemTime};
 
 use crossbeam_channel::{Receiver, select};
@@ -61,30 +62,41 @@ impl FileService<'_> {
             wanted.collect()
         });
         for (_, id) in wanted {
-            if self.folder.open(id).is_ok() || self.fetch(id) {
+            if self.mend(id) {
                 self.report(id);
             }
         }
     }
 
     /// Returns how long to rest until the next sweep. `checked_day` is the last day on which files were read, in days since 1970.
-    fn sweep(&self, checked_day: &mut Option<u64>) -> std::io::Result<Duration> {
+    fn sweep(&self, checked_day: &mut Option<u64>) -> io::Result<Duration> {
         let begin = Instant::now();
         let (applied, day, period) = self.look(|engine, core| {
             let period = Duration::from_millis(period_ms(&core.config));
             (engine.storage.applied(), engine.storage.log_time_ms() / DAY_MS, period)
         });
-        let (present, (wanted, unknown)) = (self.folder.list()?, self.wanted());
+        let (mut present, (wanted, unknown)) = (self.folder.list()?, self.wanted());
         let rest = (begin.elapsed() * REST_FACTOR).clamp(LOOK_INTERVAL, SWEEP_INTERVAL).min(period);
         let is_unwanted = |id: &&FileId| id.0 <= applied && !unknown.contains(&id.0);
         let bytes_max = self.look(|_, core| core.limits.files.bytes_max);
         let is_full = self.folder.free_bytes() < bytes_max;
+        let has_no_space = |error: io::Error| match error.kind() {
+            ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Ok(true),
+            _ => Err(error),
+        };
         for id in present.difference(&wanted).filter(is_unwanted) {
             let age = |since| SystemTime::now().duration_since(since).unwrap_or_default();
-            if is_full || self.folder.mark_gone(*id).map_or(true, |it| age(it) >= 2 * period) {
+            if is_full
+                || self
+                    .folder
+                    .mark_gone(*id)
+                    .map_or_else(has_no_space, |it| Ok(age(it) >= 2 * period))?
+            {
                 self.folder.remove(*id)?;
             }
         }
+        self.checks.prune(&present);
+        present.retain(|id| !self.checks.has_failed(*id));
         let is_new_day = checked_day.replace(day) != Some(day);
         let is_due = |id: &&FileId| is_new_day && id.0 % CHECK_DAYS == day % CHECK_DAYS;
         let mut missing = wanted.difference(&present).count() as u64;

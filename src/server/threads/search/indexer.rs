@@ -32,6 +32,8 @@ const BATCH_BYTES: usize = 4 << 20;
 const ROW_BYTES: usize = 300;
 /// The longest pause before a failed index is built again. It begins at [`ROUND_PAUSE`], and grows with each failure.
 const RETRY_MAX: Duration = Duration::from_secs(600);
+/// The same before an index that is kept is opened again.
+const REOPEN_MAX: Duration = Duration::from_secs(30);
 /// While the server applies more entries per second, the chat needs the processor, and the `indexer` rests.
 const BUSY_PER_SECOND: f64 = 2000.0;
 /// It rests only in this first part of a round.
@@ -52,6 +54,7 @@ impl Search {
     /// The body of `indexer`.
     pub(super) fn keep_index(&self, folder: &Path) {
         let (threads, mut pause) = (&self.shell.threads, ROUND_PAUSE);
+        let mut is_suspect = false;
         loop {
             let begin = Instant::now();
             let Err(error) = self.follow_log(folder) else { return };
@@ -61,14 +64,24 @@ impl Search {
             *self.complete.lock() = None;
             self.hand_over(None);
             if begin.elapsed() > 6 * RETRY_MAX {
-                pause = ROUND_PAUSE;
+                (pause, is_suspect) = (ROUND_PAUSE, false);
             }
             let path = folder.display();
-            match index::remove(folder) {
-                Ok(()) => {
-                    log::warn!("the search index {path} is built again in {pause:?}: {error}");
-                }
-                Err(error) => log::warn!("cannot remove the search index {path}: {error}"),
+            let error = if error.is_of_system() {
+                error
+            } else {
+                index::check_usable(folder).map_or_else(IndexError::Io, |()| error)
+            };
+            // A single failed read looks like damage, so SQLite has to report that twice.
+            is_suspect =
+                !is_suspect && matches!(error, IndexError::Sql(_)) && !error.is_of_system();
+            if is_suspect || error.is_of_system() {
+                pause = pause.min(REOPEN_MAX);
+                log::warn!("the search index {path} is opened again in {pause:?}: {error}");
+            } else if let Err(error) = index::remove(folder) {
+                log::warn!("cannot remove the search index {path}: {error}");
+            } else {
+                log::warn!("the search index {path} is built again in {pause:?}: {error}");
             }
             if !threads.wait(pause) {
                 return;
