@@ -113,6 +113,11 @@ pub(super) fn run_export(args: &ExportArgs, more: &MoreExportArgs) -> Result<Out
     if !is_known {
         return Err(StartError::Other(format!("there is no account {}", args.name)));
     }
+    if !state.knows_account(&args.name) {
+        warn(
+            "no account with this name is known, so this export has the messages of all who have used the name",
+        );
+    }
     if let Some(to) = &more.files_to {
         let (source, own) = (Uploads::in_folder(&args.folder), state.files_of(&args.name));
         // A relative path may have no parent to sync.

@@ -1,4 +1,4 @@
-//! The id of a CHAT that its account stores only once, whichever session sends it.
+//! The id of a CHAT or a change that its account makes only once, whichever session sends it.
 //!
 //! ```text
 //!   key.5d0c1a9e51d20b7c.1ab29cad.7f3e…       the hash of the sender's key, the hash of the message, and any text

@@ -41,6 +41,7 @@ mod files;
 mod hooks;
 mod inbox;
 mod messages;
+mod positions;
 mod reading;
 mod seats;
 mod view;
@@ -48,6 +49,7 @@ mod view;
 pub(crate) use bot::Client;
 use call::{Call, decoded};
 use error::ApiError;
+pub(crate) use positions::LogSince;
 pub(crate) use seats::Seats;
 
 /// The description for programs.
@@ -62,6 +64,9 @@ pub(crate) trait Server {
 
     /// The token and the room of the webhook of the account `name` that has `secret`, as far as this server has applied the log.
     fn webhook(&self, name: &str, secret: &Token) -> Option<(Token, Name)>;
+
+    /// The log, as far as this server has applied it, for a reader that has left at the log time `left_ms`.
+    fn log_since(&self, left_ms: u64) -> Option<LogSince>;
 
     /// Prepares the server for a CLIENT_JOIN from this connection.
     fn open(&self);
@@ -207,7 +212,7 @@ pub(crate) fn play(data: &[u8]) {
     let _ = (call::form_value(&text, "q"), call::room_of(&text, "bot"));
     let _ = hooks::text_of(data);
     let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
-    if let Ok(positions) = events::Positions::parse(&text) {
-        assert_eq!(events::Positions::parse(&positions.to_string()).ok(), Some(positions));
+    if let Ok(positions) = positions::Positions::parse(&text) {
+        assert_eq!(positions::Positions::parse(&positions.to_string()).ok(), Some(positions));
     }
 }

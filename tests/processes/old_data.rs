@@ -248,3 +248,17 @@ fn format_2_opens_whole() {
     output_of(&["verify", &sample.path("data")]);
     sample.check("data", &[]);
 }
+
+#[test]
+fn snapshot_version_6_opens_whole() {
+    let sample = Sample::unpack("snapshot-6-raft");
+    output_of(&["verify", &sample.path("data")]);
+    let export = output_of(&["export", &sample.path("data"), "removed"]);
+    assert!(
+        export.contains("of the removed account")
+            && export.contains('🎉')
+            && !export.contains("of a guest"),
+        "{export}"
+    );
+    sample.check("data", &[]);
+}

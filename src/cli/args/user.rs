@@ -82,7 +82,7 @@ pub enum UserCommand {
         /// The user name
         #[arg(value_parser = name::user)]
         name: Name,
-        /// Also delete all messages that the account has sent
+        /// Also delete its messages and reactions, even if the account was removed earlier
         #[arg(long)]
         messages: bool,
     },

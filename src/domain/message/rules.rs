@@ -124,10 +124,13 @@ impl TeamType {
     pub(crate) const fn rules(self) -> Rules {
         use TeamType as T;
         let rules = match self {
-            T::Edit | T::React => Rules { effort: ONE_BLOCK, ..COMMAND },
-            T::Follow | T::ReadThread | T::CancelUpload => COMMAND,
-            T::Create | T::Invite => Rules { effort: ALL_CLIENTS, ..COMMAND },
-            T::Push | T::Upload => Rules { effort: MANY_ROOMS, ..COMMAND },
+            T::Edit | T::React => Rules { is_timely: true, effort: ONE_BLOCK, ..COMMAND },
+            T::Follow => Rules { is_timely: true, ..COMMAND },
+            T::ReadThread | T::CancelUpload => COMMAND,
+            T::Invite => Rules { is_timely: true, effort: ALL_CLIENTS, ..COMMAND },
+            T::Create => Rules { effort: ALL_CLIENTS, ..COMMAND },
+            T::Push => Rules { is_timely: true, effort: MANY_ROOMS, ..COMMAND },
+            T::Upload => Rules { effort: MANY_ROOMS, ..COMMAND },
             T::Person => {
                 let forwarded = Forwarded::ForAnybody;
                 Rules { forwarded, is_timely: true, effort: MANY_ROOMS, ..COMMAND }
@@ -135,7 +138,7 @@ impl TeamType {
             T::Typing | T::Thread | T::Rooms | T::Inbox | T::People | T::Download => QUESTION,
             // Nearly all are messages. The importer sends only a few people and rooms at once.
             T::Import => Rules { forwarded: Forwarded::ForAnybody, ..COMMAND },
-            T::Update => INTERNAL,
+            T::Update | T::Upgrade => INTERNAL,
             T::FileSynced => Rules { forwarded: Forwarded::ForAnybody, ..INTERNAL },
         };
         Rules { feature: "features for teams; start all servers with --design raft", ..rules }

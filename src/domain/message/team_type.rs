@@ -62,6 +62,8 @@ pub enum TeamType {
     FileSynced,
     /// An operator adds people, rooms and messages of another chat.
     Import,
+    /// An entry of the log: the entries after it follow the rules of version 0.4.
+    Upgrade,
 }
 
 impl TeamType {

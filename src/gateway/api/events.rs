@@ -1,27 +1,28 @@
 //! Follows rooms, as server-sent events.
 //!
 //! ```text
-//!   event: message                          the position in the bot's conversations, and in each room
-//!   data: {"id":15,"room":"ci",…}           │
-//!   id: 12,ci:15,lobby:12  ◀────────────────┘
+//!   event: message
+//!   data: {"id":15,"room":"ci",…}
+//!   id: 12,ci:15,lobby:12,…
 //! ```
 //!
-//! The id of an event has all positions of the session, so any server resumes from it without gap or repeat. The session of a stream joins
+//! The id of an event has all [`Positions`] of the session, so any server resumes from it without gap or repeat. The session of a stream joins
 //! its rooms, and ends with its connection. Events go into the queue of the connection, and have the limits of any client that reads slowly.
 
-use std::collections::BTreeMap;
+use std::io;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
-use std::{fmt, io};
 
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::bot::{Bot, new_id};
-use super::call::{Call, name_of, number_of};
+use super::call::{Call, name_of};
 use super::inbox::Details;
+use super::positions::{LogSince, Positions};
 use super::{Answer, ApiError, view};
 use crate::domain::content::{Cause, HistoryStart, Kick, Position, TopicChange, Update};
-use crate::domain::{ChatText, Index, Message, MessageType, TeamType, TextKind};
+use crate::domain::{ChatText, Message, MessageType, TeamType, TextKind};
 use crate::gateway::web::REQUEST_TIMEOUT;
 use crate::gateway::web::response::Response;
 
@@ -32,43 +33,21 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// How often the server and the client are told that the other one is there.
 const BEAT_EVERY: Duration = Duration::from_secs(5);
 
-/// How far a client has read.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Positions {
-    /// In its conversations, and in the rooms that are not listed.
-    others: Index,
-    rooms: BTreeMap<String, Index>,
-}
-
-impl Positions {
-    pub(super) fn parse(id: &str) -> Result<Self, ApiError> {
-        let mut parts = id.split(',');
-        let others = number_of("an event's id", parts.next().unwrap_or_default())?;
-        let rooms = parts.map(|part| {
-            let (room, position) = part.split_once(':').unwrap_or((part, ""));
-            Ok((name_of(room)?, number_of("each position in an event's id", position)?))
-        });
-        Ok(Self { others, rooms: rooms.collect::<Result<_, ApiError>>()? })
-    }
-}
-
-impl fmt::Display for Positions {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.others)?;
-        self.rooms.iter().try_for_each(|(room, position)| write!(f, ",{room}:{position}"))
-    }
-}
-
 /// Turns the messages of a session into events.
 #[derive(Debug)]
 pub(super) struct Stream {
     user: String,
     positions: Positions,
+    log: LogSince,
     /// What has come before the next message.
     details: Details,
     is_chunked: bool,
     /// Why the stream must end, although its session goes on.
     fault: Option<ApiError>,
+}
+
+fn event(name: &str, data: &Value, id: &Positions) -> String {
+    format!("event: {name}\ndata: {data}\nid: {id}\n\n")
 }
 
 impl Stream {
@@ -82,8 +61,22 @@ impl Stream {
             .for_each(|line| send(line.as_bytes()));
     }
 
-    fn event(&self, name: &str, data: &Value) -> String {
-        format!("event: {name}\ndata: {data}\nid: {}\n\n", self.positions)
+    fn event(&mut self, name: &str, data: &Value) -> String {
+        self.positions.stamp = Some((self.log.cluster, self.log.time_ms.load(Ordering::Acquire)));
+        event(name, data, &self.positions)
+    }
+
+    /// The first events. If the log was restored, they keep the `former` id until the reader is told of all gaps.
+    fn opening(&mut self, former: Option<&Positions>) -> String {
+        let ready = json!({ "user": self.user });
+        let Some(former) = former else { return self.event("ready", &ready) };
+        let gap =
+            |room: Option<&String>, after| json!({ "room": room, "until": 0, "restored": after });
+        let mut text = event("ready", &ready, former);
+        for (room, after) in &self.positions.rooms {
+            text += &event("gap", &gap(Some(room), *after), former);
+        }
+        text + &self.event("gap", &gap(None, self.positions.others))
     }
 
     /// Sends the event that tells of `msg`, if there is one.
@@ -95,7 +88,8 @@ impl Stream {
             *known.unwrap_or(&mut self.positions.others) = *position;
         }
         self.details.clear();
-        self.write(&self.event(name, &data), send);
+        let event = self.event(name, &data);
+        self.write(&event, send);
     }
 
     fn meaning(&mut self, msg: &Message) -> Option<(&'static str, Value)> {
@@ -108,15 +102,16 @@ impl Stream {
             let update: Update = msg.content.parse().ok()?;
             let reaction = |by, emoji, removed| json!({ "id": id, "room": room, "by": by, "emoji": emoji, "removed": removed });
             return match &update.cause {
-                Some(Cause::Edit) => {
+                None if msg.position.is_none() => {
+                    self.details.insert(id?, update);
+                    None
+                }
+                // Without a cause, reactions were erased.
+                Some(Cause::Edit) | None => {
                     Some(("edit", view::message(msg, update.text.as_ref()?, Some(&update))))
                 }
                 Some(Cause::React { by, emoji }) => Some(("reaction", reaction(by, emoji, false))),
                 Some(Cause::Unreact { by, emoji }) => Some(("reaction", reaction(by, emoji, true))),
-                None => {
-                    self.details.insert(id?, update);
-                    None
-                }
             };
         }
         match msg.message_type {
@@ -160,26 +155,23 @@ pub(super) fn follow(call: &mut Call) -> Result<Answer, ApiError> {
     // What can be refused with a status is checked in the session of a seat, before the answer begins.
     let now = bot.log_in()?;
     rooms.iter().try_for_each(|room| bot.must_know(room))?;
-    let last = last.unwrap_or(Positions { others: now, rooms: BTreeMap::new() });
-    if last.rooms.values().chain([&last.others]).any(|position| *position > now) {
-        return Err(ApiError::new("UNKNOWN_EVENT", "this cluster has sent no event with this id"));
-    }
-    let position_of = |room: &String| last.rooms.get(room).copied().unwrap_or(last.others);
-    let rooms = rooms.into_iter().map(|room| (position_of(&room), room));
-    let positions =
-        Positions { others: last.others, rooms: rooms.map(|(at, room)| (room, at)).collect() };
+    bot.catch_up()?;
+    let last = last.unwrap_or(Positions { others: now, ..Positions::default() });
+    let log = bot.client.server.log_since(last.stamp.map_or(0, |(_, ms)| ms));
+    let log = log.ok_or_else(|| ApiError::new("NOT_READY", "this server is catching up"))?;
+    let (positions, is_restored) = last.resume(rooms, &log)?;
     bot.client.log_out();
     bot.stand_up();
     let (user, is_chunked) = (bot.name.clone(), head.is_new);
-    let stream = Stream { user, positions, details: Details::new(), is_chunked, fault: None };
-    if let Err(error) = send(&mut bot, stream) {
+    let stream = Stream { user, positions, log, details: Details::new(), is_chunked, fault: None };
+    if let Err(error) = send(&mut bot, stream, is_restored.then_some(&last)) {
         log::debug!("the events for {} end: {error}", bot.name);
     }
     Ok(Answer::Streamed)
 }
 
 /// Sends the answer, until the client leaves or its session ends.
-fn send(bot: &mut Bot, stream: Stream) -> io::Result<()> {
+fn send(bot: &mut Bot, stream: Stream, former: Option<&Positions>) -> io::Result<()> {
     let conn = bot.client.conn;
     // Otherwise nginx holds events back.
     let mut response = Response::new(200, "text/event-stream; charset=utf-8", Vec::new())
@@ -189,10 +181,11 @@ fn send(bot: &mut Bot, stream: Stream) -> io::Result<()> {
     }
     conn.write_raw(&response.head(None, false), REQUEST_TIMEOUT)?;
     conn.set_read_timeout(Some(LOOK_EVERY))?;
-    let Positions { others, rooms } = &stream.positions;
-    let (login, rooms) = (bot.login(json!({ "after": others })), rooms.clone());
+    let Positions { others, rooms, .. } = &stream.positions;
+    let (login, rooms) =
+        (bot.login(json!({ "after": others, "all_changes": true })), rooms.clone());
     bot.client.inbox.0.lock().stream = Some(stream);
-    write(bot, |stream| stream.event("ready", &json!({ "user": bot.name })));
+    write(bot, |stream| stream.opening(former));
     let outcome = bot.client.log_in(&bot.name, &login).and_then(|_| {
         for (room, after) in rooms {
             let join = Message::new(MessageType::JoinRoom, "").with_id(new_id()).in_room(room);
@@ -209,10 +202,11 @@ fn send(bot: &mut Bot, stream: Stream) -> io::Result<()> {
 }
 
 /// Sends a `text` between the events that other threads send.
-fn write(bot: &Bot, text: impl FnOnce(&Stream) -> String) {
-    let (conn, mail) = (bot.client.conn, bot.client.inbox.0.lock());
-    if let Some(stream) = &mail.stream {
-        stream.write(&text(stream), &mut |line| conn.queue_line(line));
+fn write(bot: &Bot, text: impl FnOnce(&mut Stream) -> String) {
+    let (conn, mut mail) = (bot.client.conn, bot.client.inbox.0.lock());
+    if let Some(stream) = &mut mail.stream {
+        let text = text(stream);
+        stream.write(&text, &mut |line| conn.queue_line(line));
     }
     drop(mail);
     conn.flush();

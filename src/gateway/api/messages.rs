@@ -3,11 +3,12 @@
 use serde_json::{Value, json};
 
 use super::bot::{Bot, new_id};
-use super::call::{Call, must_be_single, number_of, room_of};
+use super::call::{Call, decoded, must_be_single, number_of, room_of};
 use super::{Answer, ApiError, json};
 use crate::domain::content::{Deletion, Edit, React, emoji_of};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{ChatText, Index, Message, MessageType, TeamType};
+use crate::gateway::web::request::Head;
 use crate::gateway::web::response::Response;
 use crate::input::json::{BODY_VALUES_MAX, parse};
 use crate::input::text::decode;
@@ -113,23 +114,59 @@ pub(super) fn post(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     Ok(created(&room, bot.post(&room, &content, key)?))
 }
 
+/// What the head of a request says about its change of a message.
+struct Change<'a> {
+    head: &'a Head,
+    key: Option<&'a str>,
+}
+
+impl<'a> Change<'a> {
+    fn of(call: &Call<'_, 'a, '_>) -> Result<Self, ApiError> {
+        Ok(Self { head: call.head, key: call.key()? })
+    }
+
+    /// Sends `request`, which sets `text`, unless its client has given up. A key counts for one method and path.
+    fn make(&self, bot: &mut Bot, request: Message, text: &str) -> Result<Answer, ApiError> {
+        // A server that was suspended or cut off waits here, and then finds that the client has gone on elsewhere.
+        bot.catch_up()?;
+        if self.head.is_new && bot.client.conn.is_abandoned() {
+            return Err(ApiError::new("NOT_READY", "the client has closed the connection"));
+        }
+        let path = decoded(&self.head.request.path)?;
+        let keyed = self.key.map(|key| KeyedId {
+            key: bot.digest(&["key", key, &self.head.method, &path]),
+            message: bot.digest(&[text]),
+        });
+        bot.ask(request.with_id(keyed.map_or_else(new_id, |key| key.with(&new_id()))))?;
+        Ok(Response::empty().into())
+    }
+}
+
 pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
+    let change = Change::of(call)?;
     let (mut bot, Draft { text, .. }) = draft_of(call)?;
     let request = Message::team(TeamType::Edit, "").in_room(room_of(room, &bot.name)?);
-    bot.ask(request.with_content(&Edit { index: number_of("id", id)?, text }))?;
-    Ok(Response::empty().into())
+    let edit = Edit { index: number_of("id", id)?, text };
+    change.make(&mut bot, request.with_content(&edit), &edit.text)
 }
 
 pub(super) fn delete(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
+    let change = Change::of(call)?;
     let mut bot = call.bot()?;
     let room = room_of(room, &bot.name)?;
-    let said = bot.message(&room, number_of("id", id)?)?;
-    let deletion = Deletion { target: said.message_id, session: None, index: said.seq };
-    match bot.ask(Message::new(MessageType::Delete, "").in_room(room).with_content(&deletion)) {
-        Err(error) if error.code() == "NOT_FOUND" && said.sender_id != bot.name => {
+    let index = number_of("id", id)?;
+    let (target, is_of_other) = match bot.message(&room, index) {
+        // If this is a repeat, the server knows its key. Otherwise it finds no message either.
+        Err(error) if error.code() == "NOT_FOUND" && change.key.is_some() => (new_id(), false),
+        said => said.map(|said| (said.message_id, said.sender_id != bot.name))?,
+    };
+    let deletion = Deletion { target, session: None, index: Some(index) };
+    let request = Message::new(MessageType::Delete, "").in_room(room).with_content(&deletion);
+    match change.make(&mut bot, request, "") {
+        Err(error) if error.code() == "NOT_FOUND" && is_of_other => {
             Err(ApiError::new("NOT_YOURS", "only its sender and moderators delete a message"))
         }
-        done => done.map(|_| Response::empty().into()),
+        done => done,
     }
 }
 
@@ -140,14 +177,14 @@ pub(super) fn react(
     emoji: &str,
 ) -> Result<Answer, ApiError> {
     let remove = call.head.method == "DELETE";
+    let change = Change::of(call)?;
     let mut bot = call.bot()?;
     let known = emoji_of(emoji).or_else(|| emoji_of(&format!(":{emoji}:")));
     let unknown = || ApiError::new("UNKNOWN_EMOJI", "there is no such emoji");
     let react =
         React { index: number_of("id", id)?, emoji: known.ok_or_else(unknown)?.into(), remove };
     let request = Message::team(TeamType::React, "").in_room(room_of(room, &bot.name)?);
-    bot.ask(request.with_content(&react))?;
-    Ok(Response::empty().into())
+    change.make(&mut bot, request.with_content(&react), "")
 }
 
 #[cfg(test)]

@@ -26,6 +26,29 @@ impl TCPConnection {
         self.with_decoder(|decoder| decoder.account(count)).map(|()| count)
     }
 
+    /// Whether the client of an HTTP/1.1 request has closed the connection, and so waits for no answer.
+    ///
+    /// A client that has only finished sending looks the same, until it is sent something. So both get an interim answer, to which only a
+    /// closed socket replies with a reset.
+    #[cfg(feature = "replicated-log")]
+    pub(crate) fn is_abandoned(&self) -> bool {
+        use rustix::event::{PollFd, PollFlags, Timespec, poll};
+        #[cfg(target_os = "linux")]
+        const ENDED: PollFlags = PollFlags::RDHUP;
+        #[cfg(not(target_os = "linux"))]
+        const ENDED: PollFlags = PollFlags::IN;
+        let happens = |event, tv_sec| {
+            let socket = &mut [PollFd::new(self.socket(), event)];
+            poll(socket, Some(&Timespec { tv_sec, tv_nsec: 0 })) == Ok(1)
+        };
+        happens(ENDED, 0) && {
+            let sent =
+                self.write_raw(b"HTTP/1.1 100 Continue\r\n\r\n", std::time::Duration::from_secs(1));
+            self.end_turn();
+            sent.is_err() || happens(PollFlags::HUP, 1)
+        }
+    }
+
     /// From now on both sides send WebSocket frames, this side binary ones if `is_binary`. Only the thread that receives may call this.
     pub fn upgrade(&self, is_binary: bool) -> io::Result<()> {
         self.choose_framing(if is_binary { Framing::BinaryWebSocket } else { Framing::WebSocket });

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::keys::Keys;
 use super::sessions::Session;
-use super::{Applied, Erasure, Refusal, ReplicatedStorage};
+use super::{Applied, Refusal, ReplicatedStorage};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
     AccessChange, AccountContent, AccountStatus, Device, NewLogin, NewToken, Registration, Role,
@@ -214,7 +214,8 @@ impl ReplicatedStorage {
     pub(super) fn accepts(&self, user: &str, login: Option<Login>, now_ms: u64) -> bool {
         match (self.accounts.get(user), login) {
             (Some(account), Some(login)) => account.accepts(&login, now_ms),
-            (account, login) => account.is_none() && login.is_none(),
+            (None, None) => !(self.is_upgraded && self.is_erasing(user)),
+            _ => false,
         }
     }
 
@@ -351,12 +352,8 @@ impl ReplicatedStorage {
                 account.is_disabled = disabled;
                 account.password_since = seq;
             }),
-            AccountContent::Remove { name } => self.remove_account(&name).map(drop),
-            AccountContent::Erase { name } => {
-                let Account { since, .. } = self.remove_account(&name)?;
-                self.erasures.push(Erasure { user: name.into(), since, removed: seq });
-                Ok(())
-            }
+            AccountContent::Remove { name } => self.remove_account(&name, seq).map(drop),
+            AccountContent::Erase { name } => self.erase_account(&name, seq),
             AccountContent::Token { name, token } => {
                 let account = self.account_mut(&name)?;
                 account.tokens.retain(|_, known| !known.is_over(now_ms));
@@ -393,12 +390,6 @@ impl ReplicatedStorage {
         self.forget_notes(name);
         self.sessions.free_name(name);
         self.accounts.insert(name.into(), account);
-    }
-
-    fn remove_account(&mut self, name: &str) -> Result<Account, Refusal> {
-        self.exclude(name);
-        self.forget_notes(name);
-        self.accounts.remove(name).ok_or(Refusal::NoAccount)
     }
 
     fn account_mut(&mut self, name: &str) -> Result<&mut Account, Refusal> {

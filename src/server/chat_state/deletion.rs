@@ -3,6 +3,8 @@
 //! Applying an entry must not search the whole store. So the server that proposes it [finds the index](ReplicatedStorage::find_target) of
 //! the message. An entry without an index means a message that is in no block for the store.
 
+use std::cmp::Reverse;
+
 use super::store::{Key, MessageStore, Needs, Read};
 use super::{Applied, Refusal, ReplicatedStorage};
 use crate::domain::content::Deletion;
@@ -92,7 +94,9 @@ impl ReplicatedStorage {
     ) -> Read<Option<Index>> {
         let (user, message_id) = (sender.1, &*deletion.target);
         let mut found = Some(self.history().find(room_id, Key::Id { user, message_id })?);
-        while let Some(messages) = found {
+        while let Some(mut messages) = found {
+            // Of equal ones the first is chosen: that of this session, or else the latest.
+            messages.sort_by_key(|it| Reverse((it.session.as_deref() == Some(sender.0), it.seq)));
             if let Some((_, said)) = self.choose(messages, deletion, sender) {
                 return Ok(said.seq);
             }

@@ -44,6 +44,9 @@ pub(crate) struct Details {
     /// For the row of a change, which has nothing else.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cause: Option<Cause>,
+    /// For the row of a change, in place of its cause: it was about a reaction that is erased.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_erased: bool,
 }
 
 impl Details {
@@ -69,6 +72,12 @@ impl Details {
     /// Whether a message with these `bytes` of details never counts as unread in its room.
     pub(super) fn are_quiet(bytes: &[u8]) -> bool {
         bytes.first() == Some(&QUIET)
+    }
+
+    /// Whether `user` has reacted to this message, or is the one whose reaction this change notes.
+    pub(crate) fn has_reaction_of(&self, user: &str) -> bool {
+        matches!(&self.cause, Some(Cause::React { by, .. } | Cause::Unreact { by, .. }) if by == user)
+            || self.reactions.iter().flat_map(|it| &it.by).any(|by| by == user)
     }
 
     /// What a tombstone keeps: its thread.

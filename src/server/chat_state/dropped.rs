@@ -52,6 +52,12 @@ impl ReplicatedStorage {
             self.forgotten_ms = self.forgotten_ms.max(until_ms);
             return Applied::Nothing;
         }
+        if let Ok(erase) = entry.content.parse()
+            && self.is_upgraded
+            && entry.message_type == MessageType::Erase
+        {
+            return self.erase_reactions(&entry.room_id, &erase, seq);
+        }
         match entry.content.parse() {
             _ if entry.message_type != MessageType::Erase => {}
             Ok(Erase::Message(index)) if self.messages.delete(&entry.room_id, index, seq) => {

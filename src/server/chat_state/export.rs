@@ -1,9 +1,12 @@
 //! Everything that the state has about one account, for its owner.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
-use super::ReplicatedStorage;
 use super::store::MessageStore;
+use super::{Account, ReplicatedStorage};
+use crate::domain::Index;
 use crate::domain::content::Rule;
 use crate::domain::ids::partner;
 use crate::domain::stamped_chat::as_shown;
@@ -11,10 +14,31 @@ use crate::storage::backup::NeededFiles;
 
 impl ReplicatedStorage {
     /// Passes `write` one JSON object for the account `name`, for its notes, for each of its sessions, for each room in which it has
-    /// rights or restrictions, for each message that it has sent, or received in private, and for each of its files. Leaves out the hash of
-    /// the password, and what earlier owners of the name have written. Returns false if there is no such account.
+    /// rights or restrictions, for each message that it has sent, or received in private, for each of its reactions and for each of its
+    /// files. Leaves out the hash of the password, and what other owners of the name have written.
+    ///
+    /// If the account was removed, only its messages, reactions and files are left. If no account with this name is known, it passes all
+    /// under the name, and returns false if that has no message either.
     pub fn export(&self, name: &str, mut write: impl FnMut(Value)) -> bool {
-        let Some(account) = self.account(name) else { return false };
+        let Some((since, until)) = self.tenure_of(name) else { return false };
+        match self.account(name) {
+            Some(account) => self.export_account(name, account, &mut write),
+            None => write(json!({ "former_account": { "name": name } })),
+        }
+        for room_id in self.rooms() {
+            let is_partner = partner(room_id, name).is_some();
+            self.visit_messages(room_id, since, |msg| {
+                if msg.seq < Some(until) && (is_partner || msg.sender_id == name) {
+                    write(json!({ "message": as_shown(&msg) }));
+                }
+            });
+            self.export_reactions(name, room_id, (since, until), &mut write);
+        }
+        self.export_files(name, &mut write);
+        true
+    }
+
+    fn export_account(&self, name: &str, account: &Account, write: &mut impl FnMut(Value)) {
         write(json!({ "account": account.status(name) }));
         self.user_notes(name).into_iter().for_each(|notes| write(json!({ "notes": notes })));
         if !account.display_name.is_empty() {
@@ -50,14 +74,35 @@ impl ReplicatedStorage {
                 );
             }
         }
-        for room_id in self.rooms() {
-            let is_partner = partner(room_id, name).is_some();
-            self.visit_messages(room_id, account.since, |msg| {
-                if is_partner || msg.sender_id == name {
-                    write(json!({ "message": as_shown(&msg) }));
-                }
-            });
+    }
+
+    /// The reactions that `name` has made in `room_id` between two indexes, and has not taken back.
+    fn export_reactions(
+        &self,
+        name: &str,
+        room_id: &str,
+        (mut after, until): (Index, Index),
+        write: &mut impl FnMut(Value),
+    ) {
+        let (cache, mut messages) = (self.messages.cache(), BTreeSet::new());
+        while let Ok(Some((own, last))) =
+            cache.patiently(|| self.messages.next_reactions(room_id, name, after))
+        {
+            messages.extend(own.iter().filter(|it| it.seq() < until).map(|it| it.about()));
+            after = last;
         }
+        for seq in messages {
+            let details =
+                cache.patiently(|| self.messages.details(room_id, seq)).unwrap_or_default();
+            for own in details.reactions.iter().filter(|it| it.by.iter().any(|by| by == name)) {
+                write(
+                    json!({ "reaction": { "room_id": room_id, "seq": seq, "emoji": own.emoji } }),
+                );
+            }
+        }
+    }
+
+    fn export_files(&self, name: &str, write: &mut impl FnMut(Value)) {
         for ((number, hash), message) in self.files_of(name) {
             let shared = match &message {
                 Some((room_id, index)) => {
@@ -76,16 +121,20 @@ impl ReplicatedStorage {
             }
             write(json!({ "file": file }));
         }
-        true
     }
 
     /// The files that the account `name` has uploaded, or received in private.
     pub(crate) fn files_of(&self, name: &str) -> NeededFiles {
-        let since = self.account(name).map_or(u64::MAX, |account| account.since);
+        let (since, until) = self.tenure_of(name).unwrap_or_default();
         let mut files = self.needed_files();
         files.retain(|(number, _), message| match message {
-            Some((room_id, index)) if partner(room_id, name).is_some() => *index > since,
-            _ => *number > since && self.file(*number).is_some_and(|file| file.payer == name),
+            Some((room_id, index)) if partner(room_id, name).is_some() => {
+                (since..until).contains(index)
+            }
+            _ => {
+                (since..until).contains(number)
+                    && self.file(*number).is_some_and(|file| file.payer == name)
+            }
         });
         files
     }

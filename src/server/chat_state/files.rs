@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 use super::rooms::Noted;
 use super::{Refusal, ReplicatedStorage};
 use crate::domain::content::{FileHash, FileNumber, FileSynced, SharedFile, Upload};
-use crate::domain::ids::{partner, partners};
 use crate::domain::{ChatText, Index, Message, NodeId};
 use crate::storage::backup::NeededFiles;
 
@@ -189,6 +188,15 @@ impl ReplicatedStorage {
         Ok(true)
     }
 
+    /// Removes the uploads of `user` that have no message.
+    pub(super) fn drop_uploads_of(&mut self, user: &str) {
+        let own =
+            self.waiting_files().filter(|(_, it)| it.waiting().is_some_and(|it| it.user == user));
+        for number in own.map(|(number, _)| number).collect::<Vec<_>>() {
+            self.files.remove(number);
+        }
+    }
+
     /// Applies a FILE_SYNCED. The first hash of a file counts.
     pub(super) fn note_synced(&mut self, entry: &Message) -> bool {
         let Ok(FileSynced { file, hash, media, node }) = entry.content.parse() else {
@@ -271,19 +279,5 @@ impl ReplicatedStorage {
     pub(crate) fn waiting_files(&self) -> impl Iterator<Item = (Index, &KnownFile)> {
         let waiting = self.files.by_owner.iter().take_while(|((message, _), _)| message.is_none());
         waiting.filter_map(|(_, number)| Some((*number, self.file(*number)?)))
-    }
-
-    /// Whether `session`, which need not be connected, may still read the message of `file`.
-    pub(crate) fn may_download(&self, session: &str, file: &KnownFile) -> bool {
-        let Some((known, (room_id, index))) = self.session(session).zip(file.message()) else {
-            return false;
-        };
-        let is_own = || {
-            partner(room_id, &known.user).is_some()
-                && self.reads_since(session).is_some_and(|since| since < index)
-        };
-        self.is_valid(known)
-            && self.may_read(session, room_id)
-            && (partners(room_id).is_none() || is_own())
     }
 }

@@ -1,4 +1,4 @@
-//! The [keys](crate::domain::keyed_id) of an account's last messages.
+//! The [keys](crate::domain::keyed_id) of an account's last messages and changes.
 //!
 //! Message ids are remembered by session, and a session has one connection. But a program that uses HTTP sends requests side by side, and
 //! repeats one at any server. So its keys belong to its account.
@@ -55,13 +55,33 @@ impl ReplicatedStorage {
         self.accounts.get(&entry.sender_id)?.keys.find(id, now_ms)
     }
 
-    /// The effect of the CHAT `entry`, unless its key is new.
+    /// Lets `apply` make the change `entry` at `seq`, unless its key is used. A change without an effect uses its key, too: its repeat
+    /// could have one.
+    pub(super) fn once_for_key(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        apply: impl FnOnce(&mut Self) -> Applied,
+    ) -> Applied {
+        if !self.is_upgraded {
+            return apply(self);
+        }
+        self.unless_new_key(entry).unwrap_or_else(|| {
+            let applied = apply(self);
+            if applied.refusal().is_none() {
+                self.remember_key(entry, seq);
+            }
+            applied
+        })
+    }
+
+    /// The effect of `entry`, unless its key is new.
     pub(super) fn unless_new_key(&self, entry: &Message) -> Option<Applied> {
         let found = self.find_keyed(entry, self.log_time_ms)?;
         Some(found.map_or_else(Applied::Refused, |_| Applied::Duplicate))
     }
 
-    /// Notes the key of the CHAT `entry`, which is stored at `seq`.
+    /// Notes the key of `entry`, which is applied at `seq`.
     pub(super) fn remember_key(&mut self, entry: &Message, seq: Index) {
         if let Some(id) = KeyedId::parse(&entry.message_id).filter(|_| self.has_teams())
             && let Some(account) = self.accounts.get_mut(&entry.sender_id)

@@ -35,7 +35,7 @@ use super::store::{
     Count, End, Following, Item, Key, MessageStore, Needs, Oldest, Read, RoomSummary, Rooms, Seek,
 };
 use crate::domain::content::Cause;
-use crate::domain::ids::partners;
+use crate::domain::ids::{partner, partners};
 use crate::domain::{Index, Message};
 use crate::server::packed::Row;
 use crate::storage::history::{self, BlockId};
@@ -139,11 +139,7 @@ impl MessageStore for MessageStorage {
     }
 
     fn note_change(&mut self, room_id: &str, of: Index, seq: Index, cause: Cause) {
-        let details = Details { cause: Some(cause), ..Details::default() };
-        let block_bytes = self.block_bytes.unwrap_or(BLOCK_BYTES);
-        self.change(room_id, |room| {
-            room.append(Item::Change { seq, of }, None, &details, block_bytes);
-        });
+        self.append_change(room_id, of, seq, &Details { cause: Some(cause), ..Details::default() });
     }
 
     fn details(&self, room_id: &str, seq: Index) -> Read<Details> {
@@ -253,6 +249,47 @@ fn as_page(row: Row, take: &mut impl FnMut(Index, Option<Message>) -> bool) -> b
         Item::Message(seq) => take(seq, row.to_message()),
         Item::Tombstone { seq, .. } => take(seq, None),
         Item::Deletion { .. } | Item::Change { .. } => true,
+    }
+}
+
+/// The notes of changes, and the reactions of [removed accounts](super::former).
+impl MessageStorage {
+    /// Appends at `seq` that the message at `of` was revised. The `details` are not empty.
+    pub(super) fn append_change(
+        &mut self,
+        room_id: &str,
+        of: Index,
+        seq: Index,
+        details: &Details,
+    ) {
+        let block_bytes = self.block_bytes.unwrap_or(BLOCK_BYTES);
+        self.change(room_id, |room| {
+            room.append(Item::Change { seq, of }, None, details, block_bytes);
+        });
+    }
+
+    /// Replaces the details of the change at `seq`.
+    pub(super) fn revise_change(&mut self, room_id: &str, seq: Index, details: &Details) {
+        self.change(room_id, |room| room.revise_change(seq, details));
+    }
+
+    /// The first room from the name `from` on in which `user` may have reacted.
+    pub(crate) fn first_with_reactions(&self, user: &str, from: &str) -> Option<&String> {
+        let rooms = self.rooms.range::<str, _>((Included(from), Unbounded));
+        let mut open =
+            rooms.filter(|(id, _)| partners(id).is_none() || partner(id, user).is_some());
+        open.find(|(_, room)| room.amount().may_have_reactions()).map(|(room_id, _)| room_id)
+    }
+
+    /// The next entries after the index `after` with a reaction of `user`, and the index up to which it has looked. Reads one block. `None`
+    /// at the end of the room. Each message with such a reaction is among them, or is what one of them [is about](Item::about).
+    pub(crate) fn next_reactions(
+        &self,
+        room_id: &str,
+        user: &str,
+        after: Index,
+    ) -> Read<Option<(Vec<Item>, Index)>> {
+        self.ask(room_id, |room| room.next_reactions(user, after))
     }
 }
 

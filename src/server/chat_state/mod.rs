@@ -39,8 +39,10 @@ mod chain;
 mod deletion;
 mod details;
 mod dropped;
+mod effect;
 mod export;
 pub(crate) mod files;
+pub(crate) mod former;
 pub(crate) mod imports;
 mod inbox;
 mod invitations;
@@ -56,6 +58,7 @@ pub mod sessions;
 mod snapshot;
 pub(crate) mod store;
 mod teams;
+pub(crate) mod upgrade;
 
 pub use access::Access;
 use access::AccessLists;
@@ -65,6 +68,7 @@ pub use accounts::{Account, Login};
 use chain::Chain;
 use details::Details;
 pub use dropped::{Erasure, dropped_by};
+pub use effect::{Applied, Refusal};
 pub(crate) use inbox::mentioned_in;
 pub(crate) use invitations::members_of;
 #[doc(hidden)]
@@ -76,77 +80,6 @@ use rooms::{ALL_ROOMS, Notes};
 pub use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS, Session, Sessions};
 pub use snapshot::{FrozenStorage, Online, SnapshotError};
 use store::{Count, Key, MessageStore, Needs, Read, Rooms};
-
-/// The effect of an entry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Applied {
-    /// A new message was stored, as the room's last one.
-    Stored,
-    /// The entry repeats an earlier one.
-    Duplicate,
-    /// The message at this index was deleted.
-    Deleted(Index),
-    /// The session was registered, or renewed.
-    Registered,
-    /// An account was changed.
-    Managed,
-    /// The rules of a room, or what a user tells others, changed.
-    Noted,
-    /// Users and rooms were renamed, because their old names do not follow the grammar of names.
-    Renamed,
-    /// The entry was refused, and did nothing.
-    Refused(Refusal),
-    /// The entry does not concern the chat.
-    Nothing,
-}
-
-impl Applied {
-    /// Why the entry was refused, if it was.
-    pub fn refusal(self) -> Option<Refusal> {
-        if let Self::Refused(refusal) = self { Some(refusal) } else { None }
-    }
-}
-
-/// Why an entry was refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
-    /// The session or the message id has expired: the message may have been applied before.
-    Expired,
-    /// The user name has an account, and the session has not logged in to it, or its login is over.
-    NotAuthenticated,
-    /// The message to delete is not in the room.
-    NotFound,
-    /// The message to delete is another user's.
-    NotYours,
-    /// The role of the account, the access list or the rules of the room do not allow this.
-    NotAllowed,
-    /// There is no account with this name.
-    NoAccount,
-    /// There is no user with this name.
-    NoUser,
-    /// There is an account with this name already.
-    AccountExists,
-    /// The account has no such token.
-    NoToken,
-    /// The account has as many tokens as it may have.
-    TooManyTokens,
-    /// The room has as many rules as it may have.
-    TooManyRules,
-    /// Another guest has the name.
-    NameInUse,
-    /// The session has connected to another server since.
-    Moved,
-    /// The account has as many sessions as it may have.
-    TooManySessions,
-    /// The user is banned from the room.
-    Banned,
-    /// The room admits only invited users.
-    InviteNeeded,
-    /// The room has another key.
-    KeyNeeded,
-    /// The room has as many members as it may have.
-    RoomFull,
-}
 
 /// The messages, sessions and accounts after the applied entries.
 #[derive(Clone, Debug, Default)]
@@ -168,6 +101,8 @@ pub struct ReplicatedStorage {
     forgotten_ms: u64,
     /// The removed accounts whose messages are not all deleted yet, oldest first.
     erasures: Vec<Erasure>,
+    former: former::FormerAccounts,
+    is_upgraded: bool,
     chain: Chain,
     old_names: OldNames,
     /// The online sessions in the snapshot from which this state was loaded. The server takes them.
@@ -241,7 +176,9 @@ impl ReplicatedStorage {
     fn dispatch(&mut self, entry: &Entry, seq: Index, before_ms: u64) -> Option<Applied> {
         use MessageType as T;
         if let Some(team_type) = entry.team_type() {
-            return Some(self.dispatch_team(team_type, entry, seq));
+            return Some(
+                self.once_for_key(entry, seq, |it| it.dispatch_team(team_type, entry, seq)),
+            );
         }
         let id = entry.session.as_deref();
         Some(match entry.message_type {
@@ -254,7 +191,9 @@ impl ReplicatedStorage {
             T::Forget | T::Erase => self.drop_messages(entry, seq),
             T::Account => self.manage(entry),
             T::Chat => self.say(entry, seq, id?),
-            T::Delete => self.delete(entry, seq, id?),
+            T::Delete => {
+                id.map(|id| self.once_for_key(entry, seq, |it| it.delete(entry, seq, id)))?
+            }
             T::ClientJoin => self.register(entry, seq, id?, before_ms),
             T::JoinRoom => self.make_room(entry, seq, id?),
             T::Rename => self.rename(entry, seq, id?),

@@ -1,6 +1,7 @@
 //! EDIT, REACT and replies: entries that change the [details](super::details) of an earlier message.
 
 use super::details::Details;
+use super::former::EraseReactions;
 use super::rooms::Noted;
 use super::store::{Key, MessageStore, Needs, Read};
 use super::{Refusal, ReplicatedStorage};
@@ -22,6 +23,9 @@ pub(crate) fn target_of(entry: &Message) -> Option<Index> {
     match entry.team_type() {
         Some(TeamType::Edit) => entry.content.parse().ok().map(|it: Edit| it.index),
         Some(TeamType::React) => entry.content.parse().ok().map(|it: React| it.index),
+        _ if entry.message_type == MessageType::Erase => {
+            entry.content.parse().ok().map(|it: EraseReactions| it.index)
+        }
         _ if entry.message_type != MessageType::Chat => None,
         _ => ChatText::parse(entry.content.text()).reply_to(),
     }
@@ -185,13 +189,14 @@ impl ReplicatedStorage {
     /// The UPDATE for the change at `seq` of the message at `of`. `None` if that is deleted.
     pub(crate) fn update_by(&self, room_id: &str, of: Index, seq: Index) -> Read<Option<Message>> {
         let cause = self.messages.details(room_id, seq)?.cause;
-        let is_edit = cause == Some(Cause::Edit);
-        let key = if is_edit { Key::Index(of) } else { Key::WithoutText(of) };
+        // Without a cause, a client can only replace the whole message.
+        let has_text = matches!(cause, Some(Cause::Edit) | None);
+        let key = if has_text { Key::Index(of) } else { Key::WithoutText(of) };
         let found = self.messages.find(room_id, key)?.pop();
         let Some(said) = found.filter(|it| it.message_type == MessageType::Chat) else {
             return Ok(None);
         };
-        let text = is_edit.then(|| said.content.text().into());
+        let text = has_text.then(|| said.content.text().into());
         let update = Update { text, cause, ..self.messages.details(room_id, of)?.to_update() };
         let position = Some(Position::Sequence(seq));
         Ok(Some(Message { position, ..as_update(&said, update) }))

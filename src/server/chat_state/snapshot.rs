@@ -27,6 +27,7 @@ use serde::{Deserialize, Serialize};
 use super::account_rooms::AccountRooms;
 use super::chain::{Chain, Link};
 use super::files::KnownFile;
+use super::former::FormerAccounts;
 use super::imports::Imports;
 use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory};
 use super::push::SavedPush;
@@ -41,7 +42,9 @@ use crate::storage::history::BlockIds;
 
 /// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
 /// second one has no topics, moderators and notes of users, the third one does not say who is online.
-const VERSION: u32 = 5;
+const VERSION: u32 = 6;
+/// The version that is written before an [UPGRADE](super::upgrade). Version 0.3 of the program reads it.
+const VERSION_BEFORE_UPGRADE: u32 = 5;
 /// The version that is written before the history is [converted](super::messages) to blocks. Version 0.2 of the program reads it.
 const VERSION_WITHOUT_BLOCKS: u32 = 4;
 
@@ -75,6 +78,8 @@ struct Head {
     forgotten_ms: u64,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     erasures: Vec<Erasure>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    former: FormerAccounts,
     /// Absent if there never were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     old_names: Option<OldNames>,
@@ -186,7 +191,11 @@ impl ReplicatedStorage {
         let history = rooms.history.take();
         let pushes = self.pushes.to_saved();
         let head = Head {
-            version: if history.is_some() { VERSION } else { VERSION_WITHOUT_BLOCKS },
+            version: match history {
+                None => VERSION_WITHOUT_BLOCKS,
+                Some(_) if self.is_upgraded => VERSION,
+                Some(_) => VERSION_BEFORE_UPGRADE,
+            },
             applied: self.applied,
             log_time_ms: self.log_time_ms,
             digest: self.chain.digest,
@@ -195,6 +204,7 @@ impl ReplicatedStorage {
             access: self.access.clone(),
             forgotten_ms: self.forgotten_ms,
             erasures: self.erasures.clone(),
+            former: self.former.clone(),
             old_names: self.old_names.to_saved(),
             history,
             imports: self.imports.clone(),
@@ -276,6 +286,8 @@ impl ReplicatedStorage {
             log_time_ms: head.log_time_ms,
             forgotten_ms: head.forgotten_ms,
             erasures: head.erasures,
+            former: head.former,
+            is_upgraded: head.version > VERSION_BEFORE_UPGRADE,
             old_names: head.old_names.unwrap_or_else(|| OldNames::of_version(head.version)),
             chain: Chain::new(head.chain, head.digest),
             accounts: head.accounts,

@@ -29,6 +29,7 @@ impl ReplicatedStorage {
         }
         let noted = match (team_type, id) {
             _ if !self.has_teams() => Err(Refusal::NotAllowed),
+            (T::Upgrade, _) => Ok(!std::mem::replace(&mut self.is_upgraded, true)),
             (T::Person, _) => self.set_display_name(entry, id),
             (T::Push, _) => self.apply_push(entry, id),
             (T::Import, None) => return self.import(entry, seq),

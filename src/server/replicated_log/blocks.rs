@@ -23,11 +23,12 @@ use super::LogEngine;
 use crate::domain::content::Release;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::webhook::OfWebhook;
-use crate::domain::{Index, Message, MessageType, NodeId, RequestError};
+use crate::domain::{Index, Message, MessageType, NodeId, RequestError, TeamType};
 use crate::network::ConnId;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
 use crate::server::chat_state::revisions::target_of;
 use crate::server::chat_state::store::{Count, MessageStore};
+use crate::server::chat_state::upgrade::UPGRADE_SINCE;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Request};
 use crate::server::step::Step;
@@ -288,8 +289,21 @@ impl LogEngine {
         })
     }
 
+    /// Leader: appends the entries that switch on what `entry`, which follows, needs.
+    pub(super) fn upgrade_for(&mut self, entry: &Message, step: &Step) {
+        if self.storage.needs_upgrade(entry) && self.log.member_before(UPGRADE_SINCE).is_none() {
+            let upgrade = Message::team(TeamType::Upgrade, self.log.membership.node_id.as_str());
+            self.begin_teams_for(&upgrade, step);
+            if let Some(index) = self.log.propose(upgrade, step) {
+                log::info!("from entry {index} on the log needs version 0.4");
+            }
+        } else {
+            self.begin_teams_for(entry, step);
+        }
+    }
+
     /// Leader: appends the first conversion if `entry`, which follows, needs these features. A second one does no harm.
-    pub(super) fn begin_teams_for(&mut self, entry: &Message, step: &Step) {
+    fn begin_teams_for(&mut self, entry: &Message, step: &Step) {
         let is_new_chat = || {
             (target_of(entry).is_some() || KeyedId::parse(&entry.message_id).is_some())
                 && self.must_have_teams(entry).is_ok()

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::Deserialize;
+
 use super::LogEngine;
 use super::commands::push::PushNotes;
 use crate::domain::content::{Accepts, Visits};
@@ -11,6 +13,13 @@ use crate::server::chat_state::store::Read;
 use crate::server::core::{Core, Request};
 use crate::server::step::Step;
 
+/// CLIENT_JOIN, beside [`Accepts`].
+#[derive(Deserialize)]
+struct AllChanges {
+    /// Whether the client acts on changes. A history then has them also for the messages that it sends in their present state.
+    all_changes: bool,
+}
+
 /// Who is told of news.
 #[derive(Debug, Default)]
 pub(super) struct Listeners {
@@ -18,6 +27,8 @@ pub(super) struct Listeners {
     accepted: BTreeMap<ConnId, Vec<TeamType>>,
     /// The connections that use rooms without joining them, and so are told nothing of these.
     visitors: BTreeSet<ConnId>,
+    /// The connections that have asked for [`AllChanges`].
+    pub(super) of_all_changes: BTreeSet<ConnId>,
     /// About the devices without a connection.
     pub(super) push: PushNotes,
 }
@@ -28,6 +39,9 @@ impl Listeners {
         let Accepts { accepts } = request.msg.content.parse().unwrap_or_default();
         if request.msg.content.parse().is_ok_and(|Visits { visits }| visits) {
             self.visitors.insert(request.conn);
+        }
+        if request.msg.content.parse().is_ok_and(|AllChanges { all_changes }| all_changes) {
+            self.of_all_changes.insert(request.conn);
         }
         let is_named = |it: &&TeamType| accepts.iter().any(|name| name == it.as_str());
         if !accepts.is_empty() {
@@ -40,6 +54,7 @@ impl Listeners {
     pub(super) fn forget(&mut self, conn: ConnId) {
         self.accepted.remove(&conn);
         self.visitors.remove(&conn);
+        self.of_all_changes.remove(&conn);
     }
 
     pub(super) fn is_visitor(&self, conn: ConnId) -> bool {

@@ -10,7 +10,8 @@
 
 use crate::domain::content::MembersContent;
 use crate::domain::{
-    ChainHead, ClusterName, Entry, Incarnation, Index, Message, MessageType, NodeId, timestamp,
+    ChainHead, ClusterName, Entry, Incarnation, Index, Message, MessageType, NodeId, TeamType,
+    timestamp,
 };
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::founding::disks::Disks;
@@ -273,7 +274,7 @@ impl OfflineLog {
             MessageType::Members if record.seq.is_none() => {
                 !matches!(record.content.parse(), Ok(MembersContent::Disks { .. }))
             }
-            _ => false,
+            _ => record.seq.is_none() && record.team_type() == Some(TeamType::Upgrade),
         };
         let entries = self.entries.iter().map(|entry| Message::clone(entry));
         let records = stored.records.into_iter().filter(stays).chain(entries).collect();

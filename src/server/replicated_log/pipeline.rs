@@ -206,7 +206,7 @@ impl LogEngine {
             return true;
         }
         // First, because that entry may fill the log.
-        self.begin_teams_for(&msg, step);
+        self.upgrade_for(&msg, step);
         if !step.log.takes_more() || !self.log.takes_proposals() {
             self.pipeline.intake.refused(from);
             return false;

@@ -8,9 +8,10 @@ use super::Shell;
 use super::files::FileService;
 use crate::domain::ids::Name;
 use crate::domain::{Token, TokenId};
-use crate::gateway::api::{Facts, Server};
+use crate::gateway::api::{Facts, LogSince, Server};
 use crate::gateway::web::transfer::Files;
 use crate::network::{Batch, TCPConnection};
+use crate::server::chat_state::store::{End, MessageStore};
 
 /// How many accounts one step looks through for a token.
 const ACCOUNTS_AT_ONCE: usize = 1000;
@@ -69,6 +70,23 @@ impl Server for ApiLink<'_> {
         webhooks.into_iter().find_map(|(id, webhook)| {
             let token = secret.salted(&webhook.salt);
             (token.id() == id).then_some((token, webhook.room))
+        })
+    }
+
+    fn log_since(&self, left_ms: u64) -> Option<LogSince> {
+        self.shell.step_in_turn(self.conn, |node, _| {
+            let engine = node.log_engine()?;
+            let up_to =
+                |ms: u64| engine.storage.history().oldest(End::BeforeMs(ms.saturating_add(1)));
+            let (then, now) = (up_to(left_ms), up_to(engine.storage.log_time_ms()));
+            Some(LogSince {
+                cluster: engine.log.cluster_id()?,
+                applied: engine.storage.applied(),
+                time_ms: engine.share_log_time().clone(),
+                last_earlier: then.up_to,
+                // A message from the future had a wrong clock.
+                first_later: Some(then.next).filter(|next| *next <= now.up_to),
+            })
         })
     }
 

@@ -129,13 +129,11 @@ impl Files for FileService<'_> {
             // This server may not have applied the message yet.
             let known = self.wait_for(APPLY_WAIT, |engine| match engine.storage.file(file) {
                 Some(known) if known.waiting().is_some() => None,
-                known => Some(
-                    known
-                        .filter(|it| engine.storage.may_download(holder, it))
-                        .and_then(|it| it.hash),
-                ),
+                known => Some(known.and_then(|it| it.hash)),
             });
-            let hash = known.flatten().ok_or_else(gone)?;
+            let may_read =
+                self.look(|engine, core| engine.readable_message_of(core, holder, file).is_some());
+            let hash = known.flatten().filter(|_| may_read).ok_or_else(gone)?;
             (hash, self.mend((file, hash)))
         };
         let opened = is_usable.then(|| self.folder.open((file, hash)).ok()).flatten();

@@ -151,7 +151,7 @@ impl Search {
     /// The message at the index `seq` of `room_id`, if `session` may find it.
     fn load(&self, session: &str, room_id: &str, seq: Index) -> Read<Loaded> {
         self.read(|engine, core| {
-            if seq <= engine.searchable_after(core, session, room_id) {
+            if seq <= engine.readable_after(core, session, room_id) {
                 return Ok(Loaded::Closed);
             }
             let found = engine.storage.message(room_id, seq)?;

@@ -65,6 +65,11 @@ impl Amount {
         }
     }
 
+    /// A reaction leaves a change, unless it came with an imported message, which is quiet.
+    pub(super) fn may_have_reactions(self) -> bool {
+        self.changes > 0 || self.quiet > 0
+    }
+
     pub(super) fn entries(self) -> u64 {
         self.messages + self.tombstones + self.deletions + self.changes
     }

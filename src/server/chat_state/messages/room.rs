@@ -266,6 +266,18 @@ impl Room {
         });
     }
 
+    /// Replaces the details of the change at `seq`.
+    pub(super) fn revise_change(&mut self, seq: Index, details: &Details) {
+        let Some(at) = self.part_of(seq) else { return };
+        self.rewrite(at, usize::MAX, |_, part, row| {
+            if row.seq == seq {
+                part.push(entry_of(&row), None, details);
+            } else {
+                part.push_row(row);
+            }
+        });
+    }
+
     /// Replaces the message at `of` by a tombstone, and appends the deletion at `seq`. Returns false if there is no such message.
     pub(super) fn delete(&mut self, of: Index, seq: Index, block_bytes: usize) -> bool {
         const PREPARED: &str = "the change was prepared";

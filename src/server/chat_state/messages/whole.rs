@@ -179,7 +179,9 @@ impl Loader {
                 self.gone.extend((!has_blocks).then(|| (seq, (room_id.into(), by))));
                 is_a(MessageType::Delete)
             }
-            Item::Change { of, .. } => details.cause.is_some() && (1..seq).contains(&of),
+            Item::Change { of, .. } => {
+                (details.cause.is_some() || details.is_erased) && (1..seq).contains(&of)
+            }
             Item::Deletion { .. } if !details.is_empty() => false,
             // With blocks its tombstone may be in the store.
             Item::Deletion { of, .. } if has_blocks => (1..seq).contains(&of),

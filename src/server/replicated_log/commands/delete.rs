@@ -26,13 +26,21 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         check_name(msg, "room name", &msg.room_id)?;
     }
     engine.must_be_in(core, request)?;
-    let deletion: Deletion = parse(msg)?;
+    let mut deletion: Deletion = parse(msg)?;
     // Every server stores both ids, even if there is no such message.
     let ids = || std::iter::once(&deletion.target).chain(&deletion.session);
     if let Some(fault) = ids().find_map(|id| message_id_fault(id)) {
         return Err(invalid(msg, &format!("an id in content {fault}")).into());
     }
     let bytes = ids().map(String::len).sum();
+    // A session that has used the id means its own message, whatever other sessions of its account have sent under it.
+    let (session, target) = (request.session, &deletion.target);
+    if deletion.index.is_none()
+        && (engine.storage.contains(session, target)
+            || engine.forwards.since(session, target).is_some())
+    {
+        deletion.session.get_or_insert_with(|| session.into());
+    }
     let deletion = Deletion { index: engine.index_of(core, request, &deletion)?, ..deletion };
     let entry = request.entry(&deletion).in_room(&msg.room_id);
     engine.submit(core, request, entry, bytes)?;
@@ -74,7 +82,7 @@ impl LogEngine {
 }
 
 /// Tells the room which message is gone.
-pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     let (Applied::Deleted(index), entry) = (done.applied, done.entry) else { return };
     done.send_updates(
         engine,
@@ -87,4 +95,10 @@ pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed
     {
         frames.push(|out| out.extend_from_slice(&deleted(&gone, entry.seq)));
     }
+}
+
+/// Tells the room what an ERASE has removed: a message, or reactions to one.
+pub(super) fn tell_erased(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    tell(engine, core, done);
+    super::edit::tell(engine, core, done);
 }

@@ -100,7 +100,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         Some(T::Rooms) => &Handler { request: queries::account_rooms::rooms, ..PLAIN },
         Some(T::Inbox) => &Handler { request: queries::account_rooms::inbox, ..PLAIN },
         Some(T::People) => &Handler { request: queries::people::request, ..PLAIN },
-        Some(T::Update) => &PLAIN,
+        Some(T::Update | T::Upgrade) => &PLAIN,
     }
 }
 
@@ -130,7 +130,7 @@ fn handler_of_released(message_type: MessageType) -> &'static Handler {
 
         T::Noop => &Handler { tell: rename::follow_converted_names, ..PLAIN },
         T::Forget | T::Erase => {
-            &Handler { prepare: retention::prepare, tell: delete::tell, ..PLAIN }
+            &Handler { prepare: retention::prepare, tell: delete::tell_erased, ..PLAIN }
         }
 
         T::Status | T::Discovery | T::Hello | T::Ack | T::Error | T::Sync => &PLAIN,

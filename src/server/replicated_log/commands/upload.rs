@@ -86,9 +86,7 @@ fn cancel(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled 
 fn download(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
     let FileNumber { file } = parse(msg)?;
-    let message = engine.storage.file(file).and_then(|known| known.message());
-    let readable =
-        message.filter(|(room_id, at)| *at > engine.searchable_after(core, session, room_id));
+    let readable = engine.readable_message_of(core, session, file);
     let (room_id, index) =
         readable.ok_or_else(|| refused(Refusal::NotFound, &msg.message_id, msg))?;
     let Ok(details) = engine.storage.history().details(room_id, index) else {
@@ -107,6 +105,17 @@ fn wake_fetcher(_: &mut LogEngine, core: &mut Core, _: &mut Committed) {
 }
 
 impl LogEngine {
+    /// The room and the index of the message that has `file`, if `session` may read it. That decides about a new link, and each use of one.
+    pub(crate) fn readable_message_of(
+        &self,
+        core: &Core,
+        session: &str,
+        file: Index,
+    ) -> Option<(&str, Index)> {
+        let message = self.storage.file(file)?.message();
+        message.filter(|(room_id, at)| *at > self.readable_after(core, session, room_id))
+    }
+
     /// The key that seals the paths of files. Without the cluster's key anybody may act as a server anyway.
     pub(crate) fn ticket_key(&self, core: &Core) -> Key {
         let of_id = || Sha256::digest(self.log.cluster_id().unwrap_or_default().to_string());

@@ -2,6 +2,7 @@
 
 use super::{LogEngine, handler_of};
 use crate::domain::content::{Deletion, FileNumber, Position};
+use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Entry, Message, MessageType, RequestError, TeamType};
 use crate::input::quantity::size_text;
 use crate::network::ConnId;
@@ -144,7 +145,7 @@ pub(crate) fn refused(refusal: Refusal, message_id: &str, entry: &Message) -> Re
         Refusal::TooManyRules => {
             no_change(message_id, "the room has too many rules; remove some of them first")
         }
-        Refusal::NameInUse if entry.message_type == MessageType::Chat => {
+        Refusal::NameInUse if KeyedId::parse(&entry.message_id).is_some() => {
             no_change(message_id, "another message has this key")
         }
         Refusal::NameInUse => no_change(message_id, "another guest has this name"),

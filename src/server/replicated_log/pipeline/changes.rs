@@ -1,4 +1,4 @@
-//! Changes of rights and rooms are made once, and soon or never: ACCOUNT, TOPIC, MODE, KICK and AWAY.
+//! Changes of rights, rooms and messages are made once, and soon or never: ACCOUNT, MODE, EDIT and all others that are *timely*.
 //!
 //! ```text
 //!   n1 ─ role bob admin ─▶ a stranger holds it back ┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄▶ leader: too old
@@ -39,7 +39,7 @@ pub(super) struct RecentChanges {
     periods: [BTreeMap<(String, String), Index>; 2],
     /// When the present period ends.
     ends_at: Option<Instant>,
-    /// The entries up to this index came in a snapshot, so their ids are not known.
+    /// The entries up to this index came in a snapshot or are forgotten, so their ids are not known.
     unknown_until: Index,
 }
 
@@ -54,6 +54,9 @@ impl RecentChanges {
     fn insert(&mut self, entry: &Message, id: &str, now: Instant) {
         if self.ends_at.is_none_or(|at| now >= at) {
             self.ends_at = Some(now + REMEMBERED);
+            // A server that was suspended may forward a change from before all that is remembered.
+            self.unknown_until =
+                self.periods[1].values().copied().fold(self.unknown_until, Index::max);
             self.periods[1] = mem::take(&mut self.periods[0]);
         }
         self.periods[0].insert(key_of(entry, id), entry.seq.unwrap_or_default());

@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 use std::mem;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::private::{PRIVATE, replay_of};
 use super::replay::{Entries, OrderedReplay};
@@ -37,6 +39,8 @@ pub(crate) struct Feeds {
     answers: BTreeMap<ReplayKey, Vec<Answer>>,
     /// The replays that have ended since `answers` was checked. Clients that do not read cost nothing.
     ended: Vec<ReplayKey>,
+    /// The log time, for gateways that read it without the node's lock. No entry that was sent to a session is later.
+    log_time_ms: Arc<AtomicU64>,
 }
 
 impl Feeds {
@@ -78,8 +82,15 @@ impl Feeds {
 }
 
 impl LogEngine {
+    /// Brings the shared log time up to date, and returns it. Call it before an applied entry is sent.
+    pub(crate) fn share_log_time(&self) -> &Arc<AtomicU64> {
+        self.feeds.log_time_ms.store(self.storage.log_time_ms(), Ordering::Release);
+        &self.feeds.log_time_ms
+    }
+
     /// Sends the next part of the histories, and the answers that need not wait any longer.
     pub(crate) fn pump_feeds(&mut self, core: &mut Core, step: &Step) {
+        self.share_log_time();
         self.pump_replays(core, step);
         for key in mem::take(&mut self.feeds.ended) {
             for answer in self.feeds.answers.remove(&key).unwrap_or_default() {
@@ -110,6 +121,7 @@ impl LogEngine {
             }
             let rooms = self.rooms_to_replay(&session, &room_id, replay.read);
             let has_updates = self.listeners.accepts(conn, TeamType::Update);
+            replay.has_all_changes = self.listeners.of_all_changes.contains(&conn);
             let mut rest = Entries::new(&self.storage, rooms, &replay, has_updates);
             // Each step looks at all conversations again, even if the client reads a single message at a time.
             let looked_at = rest.rooms().saturating_sub(FEW_ROOMS) as u64;

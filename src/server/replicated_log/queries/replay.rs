@@ -28,6 +28,8 @@ pub(crate) struct OrderedReplay {
     /// Whether long messages were sent, or many conversations looked at: the rest then waits for the connection's rate
     /// limit.
     pub(super) is_long: bool,
+    /// Whether the session is also told of the changes that the messages of this replay already show.
+    pub(super) has_all_changes: bool,
 }
 
 /// The entries that a replay still has to read: of a room, or of all conversations of a user.
@@ -160,18 +162,27 @@ impl<'a> Entries<'a> {
 impl OrderedReplay {
     /// A replay of the entries after the index `read`, for a session that has everything up to `after`.
     pub(crate) fn new(read: Index, after: Index, known: Index) -> Self {
-        Self { read, after, known, ahead: BTreeMap::new(), waits_since: None, is_long: false }
+        Self {
+            read,
+            after,
+            known,
+            ahead: BTreeMap::new(),
+            waits_since: None,
+            is_long: false,
+            has_all_changes: false,
+        }
     }
 
     /// Whether the session is told of no deletion up to the index `last`: it is new, and they are older.
     fn skips_deletions(&self, last: Index) -> bool {
-        self.after == 0 && last <= self.known
+        self.after == 0 && last <= self.known && !self.has_all_changes
     }
 
     /// Whether a session is sent `place`: each message, and each deletion or change of a message that it may have.
     fn tells(&self, place: Item) -> bool {
         match place {
             Item::Message(_) => true,
+            Item::Change { .. } if self.has_all_changes => true,
             // It was counted as a message, and deleted before it was sent.
             Item::Tombstone { by, .. } => by > self.known,
             Item::Deletion { seq, of } | Item::Change { seq, of } => {

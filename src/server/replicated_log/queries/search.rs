@@ -108,7 +108,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let is_readable = |found: &Message| {
         let (room_id, seq) = (&found.room_id, found.seq.unwrap_or(0));
         // It may have been deleted or edited since.
-        Ok(seq > engine.searchable_after(core, session, room_id)
+        Ok(seq > engine.readable_after(core, session, room_id)
             && engine.storage.message(room_id, seq)?.is_some_and(|it| it.content == found.content))
     };
     // A vector first, so that all missing blocks are read at once.
@@ -146,7 +146,7 @@ impl LogEngine {
         self.must_be_current(session, msg)?;
         // The time of a search must not tell whether a closed room exists, or has a word.
         let names_rooms = !query.rooms.is_empty();
-        query.rooms.retain(|room_id| self.searchable_after(core, session, room_id) < Index::MAX);
+        query.rooms.retain(|room_id| self.readable_after(core, session, room_id) < Index::MAX);
         if query.is_empty() || names_rooms && query.rooms.is_empty() {
             return Ok(Some(SearchPage::default()));
         }
@@ -170,17 +170,22 @@ impl LogEngine {
         Ok(None)
     }
 
-    /// The index after which `session` may find messages of `room_id`; [`Index::MAX`] if it may find none.
-    pub(crate) fn searchable_after(&self, core: &Core, session: &str, room_id: &str) -> Index {
+    /// The index after which `session` may read messages of `room_id`, and their files; [`Index::MAX`] if it may read none. The session need
+    /// not be connected here.
+    pub(crate) fn readable_after(&self, core: &Core, session: &str, room_id: &str) -> Index {
         let (storage, summary) = (&self.storage, self.storage.history().summary(room_id));
-        let Some((client, room)) = core.clients.get(session).zip(summary) else {
+        let here = core.clients.get(session).map(|client| &*client.user);
+        let user = here.or_else(|| Some(&storage.session(session)?.user));
+        let Some((user, room)) = user.filter(|it| storage.may_stay(session, it)).zip(summary)
+        else {
             return Index::MAX;
         };
-        let user = &*client.user;
         let after = if partners(room_id).is_some() {
             let is_own = partner(room_id, user).is_some() && storage.has_name(session, user);
             storage.reads_since(session).filter(|_| is_own)
-        } else if core.is_member_here(session, room_id) || self.feeds.is_replaying(session, room_id)
+        } else if core.is_member_here(session, room_id)
+            || self.feeds.is_replaying(session, room_id)
+            || core.presence.is_in(session, room_id)
         {
             storage.may_read(session, room_id).then_some(0)
         } else {

@@ -24,7 +24,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     engine.must_be_current(session, msg)?;
     let found = engine.read_thread(room_id, asked).map_err(|_| engine.wait_as_current(request))?;
     let is_readable =
-        |(root, _): &(Index, _)| *root > engine.searchable_after(core, session, room_id);
+        |(root, _): &(Index, _)| *root > engine.readable_after(core, session, room_id);
     let Some((root, page)) = found.filter(is_readable) else {
         let (message_id, target) = (msg.message_id.clone(), asked.index.to_string());
         return Err(RequestError::NotFound { message_id, target }.into());

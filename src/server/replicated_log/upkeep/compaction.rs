@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 use super::LogEngine;
 use super::copies::Hashes;
 use super::erasure::period_of;
-use crate::domain::{Entry, Index, NodeId};
+use crate::domain::{Entry, Index, Message, NodeId, TeamType};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::size_of_entry;
 use crate::server::core::Core;
@@ -147,6 +147,8 @@ impl LogEngine {
         self.upkeep.compaction.begin_at(&self.storage);
         if recovers {
             self.recover_blocks(step);
+        } else {
+            self.mark_if_upgraded(step);
         }
         self.managed_at = seq;
         self.skip_to(seq);
@@ -186,6 +188,15 @@ impl LogEngine {
             compaction.not_before = Some(step.now + SNAPSHOT_AGAIN);
             compaction.is_repaired = false;
             self.name_blocks();
+            self.mark_if_upgraded(step);
+        }
+    }
+
+    /// A snapshot replaces the [UPGRADE](crate::server::chat_state::upgrade). So a record of that type follows it, which is no entry. It
+    /// makes version 0.3 refuse the folder before it changes anything.
+    fn mark_if_upgraded(&self, step: &Step) {
+        if self.storage.is_upgraded() {
+            step.log.append(&Message::team(TeamType::Upgrade, ""));
         }
     }
 

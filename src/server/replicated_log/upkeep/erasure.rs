@@ -15,12 +15,19 @@
 //! Leaves out: backups, and damaged files that a server has set aside.
 //!
 //! **Accounts.** The leader reads the rooms in which a removed account has written, a part at each tick, and appends an ERASE for each
-//! of its messages. Members are told as after any deletion. A new leader starts from the beginning, and finds only what is left.
+//! of its messages. Members are told as after any deletion. Then it goes through the rooms again for the reactions under that name.
+//! A new leader starts from the beginning, and finds only what is left.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
 
 use super::LogEngine;
 use crate::domain::content::Release;
 use crate::domain::raft_content::Erase;
 use crate::domain::{Index, Message, MessageType};
+use crate::server::chat_state::Erasure;
+use crate::server::chat_state::former::EraseReactions;
 use crate::server::chat_state::store::{MessageStore, Rooms};
 use crate::server::core::Core;
 use crate::server::settings::NodeConfig;
@@ -38,6 +45,8 @@ const ERASED_MAX: usize = 64;
 /// How far the leader has got with a removed account.
 #[derive(Debug, Default)]
 pub(crate) struct Erased {
+    /// Whether its messages are done, so that the next two fields are about its reactions.
+    is_at_reactions: bool,
     /// All rooms before this one are done.
     room_id: String,
     /// In this room, the messages up to this index are done.
@@ -69,7 +78,7 @@ impl LogEngine {
         &mut self,
         core: &Core,
         room_id: &str,
-        erase: &Erase,
+        erase: &impl Serialize,
         step: &Step,
     ) -> Option<Index> {
         if let Some(reason) = self.why_not_erase() {
@@ -85,16 +94,21 @@ impl LogEngine {
         self.log.propose(entry, step)
     }
 
-    /// Leader: deletes the next messages of a removed account.
+    /// Leader: deletes the next messages or reactions of a removed account.
     pub(crate) fn erase_next(&mut self, core: &Core, step: &Step) {
         let is_due = self.storage.applied() >= self.upkeep.erased.proposed;
-        let Some(erasure) = self.storage.next_erasure().filter(|_| is_due) else { return };
+        let Some(erasure) = self.storage.next_erasure().filter(|_| is_due).cloned() else { return };
+        if self.upkeep.erased.is_at_reactions {
+            self.erase_reactions(core, &erasure, step);
+        } else {
+            self.erase_messages(core, &erasure, step);
+        }
+    }
+
+    fn erase_messages(&mut self, core: &Core, erasure: &Erasure, step: &Step) {
         let first = Rooms::FirstOf { user: &erasure.user, from: &self.upkeep.erased.room_id };
         let Some(room_id) = self.storage.history().rooms(first).next().cloned() else {
-            let finished = Erase::Finished(erasure.removed);
-            if let Some(proposed) = self.propose_erase(core, "", &finished, step) {
-                self.upkeep.erased = Erased { proposed, ..Erased::default() };
-            }
+            self.upkeep.erased = Erased { is_at_reactions: true, ..Erased::default() };
             return;
         };
         let after =
@@ -121,5 +135,35 @@ impl LogEngine {
             // The least text that is greater than the name of this room.
             None => (room_id + "\0", 0),
         };
+    }
+
+    /// Returns `None` if it must go on at the same place at the next tick, because a block is not in memory or the log is full.
+    fn erase_reactions(&mut self, core: &Core, erasure: &Erasure, step: &Step) -> Option<()> {
+        let (user, erased) = (&erasure.user, &mut self.upkeep.erased);
+        let next = self.storage.blocks().first_with_reactions(user, &erased.room_id);
+        let Some(room_id) = next.filter(|_| self.storage.is_upgraded()).cloned() else {
+            let proposed = self.propose_erase(core, "", &Erase::Finished(erasure.removed), step)?;
+            self.upkeep.erased = Erased { proposed, ..Erased::default() };
+            return Some(());
+        };
+        if erased.room_id != room_id {
+            (erased.room_id, erased.up_to) = (room_id.clone(), 0);
+        }
+        let found = self.storage.blocks().next_reactions(&room_id, user, erased.up_to).ok()?;
+        let Some((own, last)) = found.filter(|_| erased.up_to < erasure.removed) else {
+            erased.room_id.push('\0');
+            return Some(());
+        };
+        let own: Vec<_> = own.into_iter().filter(|it| it.seq() < erasure.removed).collect();
+        for entry in own.iter().take(ERASED_MAX / 2) {
+            self.storage.must_have_target(&room_id, entry.about()).ok()?;
+            // The message comes first, because a new leader finds it only through the note of the change.
+            for index in BTreeSet::from([entry.about(), entry.seq()]) {
+                let erase = EraseReactions { reactions_of: user.clone(), index };
+                self.upkeep.erased.proposed = self.propose_erase(core, &room_id, &erase, step)?;
+            }
+            self.upkeep.erased.up_to = entry.seq();
+        }
+        (own.len() <= ERASED_MAX / 2).then(|| self.upkeep.erased.up_to = last)
     }
 }

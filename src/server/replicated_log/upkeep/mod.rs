@@ -118,6 +118,7 @@ impl LogEngine {
 
     /// Notes an entry that was applied.
     pub(super) fn note_applied(&mut self, entry: &Entry) {
+        self.share_log_time();
         self.upkeep.compaction.note_applied(entry);
         self.copies.applied(self.storage.applied(), Hashes::of(&self.storage));
     }

@@ -1,5 +1,6 @@
 //! The features for teams, through a follower, with blocks so small that most messages are in the store.
 
+mod former;
 mod import;
 mod messages;
 mod people;
@@ -139,11 +140,12 @@ fn a_ring_refuses_each_type_and_keeps_the_connection() {
     let alice = cluster.member("n1", "alice", "lobby");
     for team_type in TeamType::ALL {
         cluster.say(&alice, Message::team(*team_type, "").with_id("x").in_room("lobby"));
-        let code = if matches!(team_type, TeamType::Update | TeamType::FileSynced) {
-            "UNEXPECTED_TYPE"
-        } else {
-            "UNSUPPORTED"
-        };
+        let code =
+            if matches!(team_type, TeamType::Update | TeamType::FileSynced | TeamType::Upgrade) {
+                "UNEXPECTED_TYPE"
+            } else {
+                "UNSUPPORTED"
+            };
         assert_eq!(got(&mut cluster, &alice), [format!("ERROR {code}")], "{team_type}");
     }
 }

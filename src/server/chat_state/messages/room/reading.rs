@@ -150,6 +150,20 @@ impl Room {
         Ok(Details { thread: details.thread.filter(|root| *root > self.forgotten), ..details })
     }
 
+    /// See [`MessageStorage::next_reactions`](super::super::MessageStorage::next_reactions).
+    pub(in super::super) fn next_reactions(
+        &self,
+        user: &str,
+        after: Index,
+    ) -> Read<Option<(Vec<Item>, Index)>> {
+        let next = self.parts_after(after).find(|at| self.head(*at).amount().may_have_reactions());
+        let Some(at) = next else { return Ok(None) };
+        let rows = self.rows(at)?;
+        let is_own = |row: &Row| Details::of_bytes(row.details).has_reaction_of(user);
+        let own = rows.iter_from(after + 1).filter(is_own).map(|row| entry_of(&row));
+        Ok(Some((own.collect(), self.head(at).last)))
+    }
+
     /// The message or tombstone at the index `seq`.
     pub(super) fn at_index(&self, seq: Index, has_text: bool) -> Read<Option<Message>> {
         let Some(at) = self.part_of(seq) else { return Ok(None) };

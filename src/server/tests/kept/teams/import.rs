@@ -105,3 +105,22 @@ fn only_an_operator_imports_and_nobody_gets_the_history_of_a_namesake() {
         json!({"post": {"room": "1", "key": [OLD_MS, 0, 0], "by": "dana", "text": "secret"}});
     assert_eq!(team.import(json!([secret])), "CHANGE_REFUSED");
 }
+
+#[test]
+fn imported_reactions_are_exported_and_erased() {
+    let mut team = Team::new();
+    team.import_room("public");
+    let mut liked = post(0, None);
+    liked["post"]["reactions"] = json!([{"emoji": "🎉", "by": ["bob"]}]);
+    assert_eq!(team.import(json!([liked])), "ACK");
+    let count = |team: &Team| {
+        let mut count = 0;
+        assert!(
+            team.state().export("bob", |line| count += usize::from(line["reaction"].is_object()))
+        );
+        count
+    };
+    assert_eq!(count(&team), 1);
+    team.erase("bob");
+    assert_eq!(count(&team), 0);
+}

@@ -1,0 +1,82 @@
+//! The same entries have their effect of version 0.3 before an UPGRADE, and the new one after it.
+
+use serde_json::{Value, json};
+
+use super::*;
+
+/// Applies the next entry, to a state that has passed through a snapshot.
+fn append(
+    state: &mut ReplicatedStorage,
+    (kind, sender, id): (&str, &str, &str),
+    content: Value,
+) -> Applied {
+    *state = ReplicatedStorage::from_snapshot(&state.to_snapshot()[..]).unwrap();
+    let entry = json!({
+        "type": kind, "sender_id": sender, "message_id": id, "room_id": "lobby", "content": content, "seq": state.applied() + 1,
+    });
+    let entry = Message::deserialize(&entry.to_string()).unwrap();
+    state.apply(&Message { session: Some("s".into()), ..entry }.into())
+}
+
+/// The account bob has sent the message 3.
+fn with_bob(is_upgraded: bool) -> ReplicatedStorage {
+    let mut state = ReplicatedStorage::new();
+    append(&mut state, ("NOOP", "n1", "blocks-4096"), json!({}));
+    let registration =
+        Registration { authenticated: true, verifier: Some("v".into()), ..Registration::default() };
+    append(&mut state, ("CLIENT_JOIN", "bob", "j"), json!(registration));
+    assert_eq!(append(&mut state, ("CHAT", "bob", "c"), json!("queued")), Applied::Stored);
+    if is_upgraded {
+        append(&mut state, ("UPGRADE", "", ""), json!({}));
+    }
+    state
+}
+
+#[test]
+fn the_key_of_an_edit_counts_after_it() {
+    for (is_upgraded, left) in [(false, "deploying"), (true, "deployed")] {
+        let mut state = with_bob(is_upgraded);
+        let [first, repeat] = [1, 2].map(|it| format!("key.5d0c1a9e51d20b7c.1ab29cad.{it}"));
+        for (id, text) in [(&*first, "deploying"), ("e", "deployed"), (&repeat, "deploying")] {
+            append(&mut state, ("EDIT", "bob", id), json!({"index": 3, "text": text}));
+        }
+        assert_eq!(state.messages("lobby")[0].content.text(), left);
+    }
+}
+
+#[test]
+fn a_removed_account_loses_its_uploads_and_can_be_erased_after_it() {
+    let manage = |state: &mut _, kind| {
+        append(state, ("ACCOUNT", "", "a"), json!({"kind": kind, "name": "bob"}))
+    };
+    for is_upgraded in [false, true] {
+        let mut state = with_bob(is_upgraded);
+        append(
+            &mut state,
+            ("UPLOAD", "bob", "u"),
+            json!({"name": "a", "size": 1, "quota": 1 << 20}),
+        );
+        manage(&mut state, "remove");
+        assert_eq!(state.waiting_files().count(), usize::from(!is_upgraded));
+        if !is_upgraded {
+            assert_eq!(manage(&mut state, "erase"), Applied::Refused(Refusal::NoAccount));
+            append(&mut state, ("UPGRADE", "", ""), json!({}));
+        }
+        assert_eq!(manage(&mut state, "erase"), Applied::Managed);
+        assert_eq!(state.next_erasure().unwrap().since, if is_upgraded { 2 } else { 0 });
+        assert_eq!(state.waiting_files().count(), 0);
+    }
+}
+
+#[test]
+fn erased_reactions_pass_through_a_snapshot() {
+    let mut state = with_bob(true);
+    append(&mut state, ("REACT", "bob", "r"), json!({"index": 3, "emoji": "🎉"}));
+    for (index, applied) in [(3, Applied::Noted), (5, Applied::Nothing), (3, Applied::Nothing)] {
+        assert_eq!(
+            append(&mut state, ("ERASE", "n1", ""), json!({"reactions_of": "bob", "index": index})),
+            applied
+        );
+    }
+    assert!(!String::from_utf8(state.to_snapshot()).unwrap().contains('🎉'));
+}

@@ -1,0 +1,125 @@
+//! Requests that could hit the wrong target, and the erasure of removed accounts.
+
+use super::*;
+use crate::domain::content::AccountContent;
+use crate::server::chat_state::store::MessageStore;
+
+impl Team {
+    pub(super) fn state(&self) -> &ReplicatedStorage {
+        &self.cluster.node("n3").log_engine().unwrap().storage
+    }
+
+    fn texts(&self) -> Vec<String> {
+        let all = self.state().messages("lobby");
+        all.iter()
+            .map(|it| it.content.text().to_string())
+            .filter(|it| !it.starts_with("filler"))
+            .collect()
+    }
+
+    /// A connection of bob at `n1` that is in `lobby`.
+    fn bob_with(&mut self, session: &str) -> End {
+        let bob = self.cluster.connect("n1");
+        self.log_in(
+            &bob,
+            "bob",
+            json!({"password": "sesame", "secret": Secret::named(session), "epoch": 9}),
+        );
+        self.done(&bob, "JOIN_ROOM", "lobby", json!({}));
+        bob
+    }
+
+    pub(super) fn erase(&mut self, name: &str) {
+        assert_eq!(
+            self.cluster.manage("n1", &AccountContent::Erase { name: name.parse().unwrap() }),
+            ["ACCOUNT"]
+        );
+        self.cluster.advance(15_000);
+        assert!(self.state().next_erasure().is_none());
+    }
+}
+
+#[test]
+fn a_delete_means_the_message_of_its_own_session_or_else_the_latest() {
+    let mut team = Team::new();
+    let runs = ["a", "b", "c"].map(|run| {
+        let bob = team.bob_with(run);
+        team.send_as(&bob, "1", ("CHAT", "lobby", json!(run)));
+        bob
+    });
+    for (bob, left) in [(runs[1].clone(), &["a", "c"][..]), (team.users[1].clone(), &["a"])] {
+        for _ in 0..2 {
+            team.done(&bob, "DELETE", "lobby", json!({"target": "1"}));
+            assert_eq!(team.texts(), left);
+            team.fill(&bob);
+        }
+    }
+}
+
+#[test]
+fn an_edit_does_not_follow_the_one_that_its_session_made_at_the_next_server() {
+    let mut team = Team::new();
+    let bob = team.users[1].clone();
+    let index = team.say(&bob, "lobby", "queued");
+    team.cluster.stall("n2", "n3", true);
+    team.send(&bob, "EDIT", "lobby", json!({"index": index, "text": "deploying"}));
+    let moved = team.bob_with("bob");
+    team.done(&moved, "EDIT", "lobby", json!({"index": index, "text": "deployed"}));
+    team.cluster.stall("n2", "n3", false);
+    team.cluster.advance(1000);
+    assert_eq!(team.texts(), ["deployed"]);
+}
+
+#[test]
+fn no_row_names_the_reactions_of_an_erased_account() {
+    let mut team = Team::new();
+    let [alice, bob, carol] = &team.users.clone();
+    let asked = ["lobby", "alice+bob"].map(|room| (room, team.say(alice, room, "who agrees?")));
+    for (room, index) in asked {
+        for (user, emoji, remove) in
+            [(bob, "🎉", false), (alice, "🎉", false), (bob, "👀", false), (bob, "👀", true)]
+        {
+            team.done(
+                user,
+                "REACT",
+                room,
+                json!({"index": index, "emoji": emoji, "remove": remove}),
+            );
+        }
+    }
+    team.fill(alice);
+    team.erase("bob");
+    let left = json!({"reactions": [{"emoji": "🎉", "by": ["alice"]}], "text": "who agrees?"});
+    assert_eq!(team.updates(carol), [(asked[0].1, left)]);
+    let state = team.state();
+    for (room, first) in asked {
+        let details =
+            |seq| state.blocks().cache().patiently(|| state.history().details(room, seq)).unwrap();
+        let count = |user| {
+            (first..state.applied()).filter(|seq| details(*seq).has_reaction_of(user)).count()
+        };
+        assert_eq!((count("bob"), count("alice")), (0, 2));
+    }
+    team.check_states();
+}
+
+#[test]
+fn a_guest_with_the_name_of_an_erased_account_keeps_its_messages_and_learns_nothing() {
+    let mut team = Team::new();
+    let bob = team.users[1].clone();
+    for room in ["lobby", "alice+bob"] {
+        team.say(&bob, room, "of the account");
+    }
+    team.cluster.manage("n1", &AccountContent::Remove { name: "bob".parse().unwrap() });
+    team.check_states();
+    let guest = team.cluster.connect("n1");
+    team.log_in(&guest, "bob", json!({"secret": Secret::named("guest")}));
+    team.done(&guest, "JOIN_ROOM", "lobby", json!({}));
+    team.say(&guest, "lobby", "of the guest");
+    for _ in 0..2 {
+        team.erase("bob");
+        assert_eq!(team.texts(), ["of the guest"]);
+    }
+    assert!(team.state().messages("alice+bob").is_empty());
+    assert!(team.take(&guest).iter().all(|it| it["room_id"] != "alice+bob"));
+}
