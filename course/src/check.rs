@@ -1,15 +1,15 @@
-//! Grades the graders: the real code must pass, the empty lab fail, and each wrong solution be named.
+//! Grades the graders: each right solution must pass, the empty lab fail, and each wrong solution be named.
 
 use std::path::Path;
 
-use crate::Result;
-use crate::grading::Bench;
-use crate::lab::{Lab, Wrong};
+use crate::grading::{Bench, VARIANT};
+use crate::lab::{Lab, Solution, Wrong};
 use crate::report::Report;
+use crate::{Result, markers};
 
 /// Prints a line for each solution, and the whole report where it is not the expected one.
 pub(crate) fn check<'a>(root: &Path, labs: impl Iterator<Item = &'a Lab>) -> Result<bool> {
-    let bench = Bench::lock(root)?;
+    let mut bench = Bench::lock(root)?;
     let mut is_all_right = true;
     for lab in labs {
         let mut expect = |solution: &str, report: &Report, is_right: bool| {
@@ -23,21 +23,52 @@ pub(crate) fn check<'a>(root: &Path, labs: impl Iterator<Item = &'a Lab>) -> Res
             }
             is_all_right &= is_right;
         };
-        let real = bench.grade(lab, &lab.read(root)?, None)?;
-        expect("real", &real, real.passed);
         let empty = bench.grade(lab, &lab.empty(root)?, None)?;
         expect("empty", &empty, empty.stages_passed == 0 && empty.failure().is_some());
+        let solution = all_in_one(root, lab)?;
+        bench.variant = 0;
+        for name in ["real"].into_iter().chain(lab.right.iter().map(|right| right.name.as_str())) {
+            let report = bench.grade(lab, &solution, None)?;
+            expect(name, &report, report.passed);
+            bench.variant += 1;
+        }
         for wrong in &lab.wrong {
-            let solution = lab.with_mistake(root, wrong)?;
             let mut report = bench.grade(lab, &solution, None)?;
             // The replay that the student is offered must show the same mistake.
             if let Some(run) = replay_if_named(&report, wrong) {
                 report = bench.grade(lab, &solution, Some((&wrong.stage, run)))?;
             }
-            expect(&wrong.name, &report, replay_if_named(&report, wrong).is_some());
+            let rule = wrong.rule.map(|rule| format!(" (rule {rule})")).unwrap_or_default();
+            expect(
+                &(wrong.name.clone() + &rule),
+                &report,
+                replay_if_named(&report, wrong).is_some(),
+            );
+            bench.variant += 1;
         }
     }
     Ok(is_all_right)
+}
+
+/// The real, the right and the wrong solutions as arms of a `match` on [`VARIANT`], so that one build serves all.
+fn all_in_one(root: &Path, lab: &Lab) -> Result<Solution> {
+    let mut solution = lab.read(root)?;
+    let mut variants = vec![lab.regions(&solution)?];
+    variants.extend(lab.right.iter().map(|right| right.parts.clone()));
+    for wrong in &lab.wrong {
+        variants.push(lab.regions(&lab.with_mistake(root, wrong)?)?);
+    }
+    let mut variants: Vec<_> = variants.into_iter().map(Vec::into_iter).enumerate().collect();
+    for text in solution.values_mut() {
+        *text = markers::rewrite(text, &lab.name, |_, _| {
+            let arms = variants.iter_mut().filter_map(|(number, parts)| {
+                Some(format!("Ok(\"{number}\") => {{\n{}\n}}\n", parts.next()?))
+            });
+            let arms: String = arms.collect();
+            format!("match std::env::var({VARIANT:?}).as_deref() {{\n{arms}_ => todo!(),\n}}\n")
+        })?;
+    }
+    Ok(solution)
 }
 
 /// The failing run, if the right stage failed with a story and the right words.

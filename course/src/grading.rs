@@ -5,6 +5,7 @@
 use std::fs::{self, File};
 use std::path::{self, Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{env, thread};
 
@@ -19,12 +20,17 @@ const OUTPUT_BYTES_MAX: u64 = 64 << 20;
 /// How much of the output of a crashed grader is shown.
 const CRASH_LINES_MAX: usize = 12;
 
+/// The variable that chooses one of several solutions that were compiled together.
+pub(crate) const VARIANT: &str = "COURSE_VARIANT";
+
 /// The folder `target/course`, where solutions are built. All labs share it, and so their dependencies.
 pub(crate) struct Bench {
     root: PathBuf,
     folder: PathBuf,
     /// Two gradings at once would build each other's files.
     _lock: File,
+    /// The value of [`VARIANT`] for the grader.
+    pub(crate) variant: usize,
 }
 
 impl Bench {
@@ -35,7 +41,7 @@ impl Bench {
         fs::create_dir_all(&folder)?;
         let lock = File::create(folder.join("lock"))?;
         lock.lock()?;
-        Ok(Bench { root: root.into(), folder, _lock: lock })
+        Ok(Bench { root: root.into(), folder, _lock: lock, variant: 0 })
     }
 
     /// Runs the stages until one fails, or only the run that `replay` names as (stage, run).
@@ -63,7 +69,11 @@ impl Bench {
             for stage in &mut stages {
                 let mut command = Command::new(grader);
                 command.args([&lab.name, &stage.name]).args(replay.map(|(_, run)| run));
-                let (verdict, output) = self.run(command, Duration::from_secs(lab.seconds))?;
+                command.env(VARIANT, self.variant.to_string());
+                let (verdict, output) =
+                    with_progress(&format!("running the stage {}", stage.name), || {
+                        self.run(command, Duration::from_secs(lab.seconds))
+                    })?;
                 stage.output = if replay.is_some() { output } else { String::new() };
                 if !stage.verdict.insert(verdict).passed {
                     break;
@@ -87,16 +97,17 @@ impl Bench {
         lab: &Lab,
         solution: &Solution,
     ) -> Result<std::result::Result<PathBuf, String>> {
-        if !self.folder.join("build").exists() {
-            eprintln!("The first grading also builds the dependencies.");
-        }
         tree::mirror(&self.root, &self.folder.join("tree"), solution)?;
-        let output = Command::new(env::var_os("CARGO").unwrap_or("cargo".into()))
+        let mut cargo = Command::new(env::var_os("CARGO").unwrap_or("cargo".into()));
+        cargo
             .args(["build", "--locked", "--quiet", "--message-format", "json", "--target-dir"])
             .arg(self.folder.join("build"))
             .args(&lab.grader)
-            .current_dir(self.folder.join("tree"))
-            .output()?;
+            .current_dir(self.folder.join("tree"));
+        let output =
+            with_progress("building the grader, which takes longest the first time", || {
+                cargo.output()
+            })?;
         let lines = String::from_utf8_lossy(&output.stdout);
         let events: Vec<Value> = lines.lines().flat_map(serde_json::from_str).collect();
         let errors = events.iter().map(|event| &event["message"]).filter(|m| m["level"] == "error");
@@ -132,6 +143,19 @@ impl Bench {
         };
         Ok(read_output(&String::from_utf8_lossy(&fs::read(path)?), status.success()))
     }
+}
+
+/// Does `work`, and says every ten seconds that it is still `doing` so.
+fn with_progress<T>(doing: &str, work: impl FnOnce() -> T) -> T {
+    thread::scope(|scope| {
+        let ((_working, done), start) = (mpsc::channel::<()>(), Instant::now());
+        scope.spawn(move || {
+            while done.recv_timeout(Duration::from_secs(10)) == Err(RecvTimeoutError::Timeout) {
+                eprintln!("{:>4} s  {doing}", start.elapsed().as_secs());
+            }
+        });
+        work()
+    })
 }
 
 /// The verdict is the last one in the output, and counts only if the grader ended in order.

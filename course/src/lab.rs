@@ -30,7 +30,10 @@ pub(crate) struct Lab {
     pub(crate) seconds: u64,
     #[serde(rename = "stage")]
     pub(crate) stages: Vec<Stage>,
+    #[serde(default)]
     pub(crate) wrong: Vec<Wrong>,
+    #[serde(default)]
+    pub(crate) right: Vec<Right>,
 }
 
 fn default_seconds() -> u64 {
@@ -50,6 +53,8 @@ pub(crate) struct Stage {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Wrong {
     pub(crate) name: String,
+    /// The number of the task's rule that it breaks.
+    pub(crate) rule: Option<usize>,
     /// By default the lab's first file.
     file: Option<PathBuf>,
     replace: String,
@@ -58,6 +63,15 @@ pub(crate) struct Wrong {
     pub(crate) stage: String,
     /// Words that the failure must contain.
     pub(crate) says: String,
+}
+
+/// A correct solution of another shape than the real code. It shows that the grader judges behaviour.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Right {
+    pub(crate) name: String,
+    /// The code of each region, in the order of [`Lab::regions`].
+    pub(crate) parts: Vec<String>,
 }
 
 impl Lab {
@@ -92,6 +106,12 @@ impl Lab {
         Ok(solution)
     }
 
+    /// The code of each region of `solution`, by file name and then from top to bottom.
+    pub(crate) fn regions(&self, solution: &Solution) -> Result<Vec<String>> {
+        let by_file = solution.values().map(|text| markers::regions(text, &self.name));
+        Ok(by_file.collect::<Result<Vec<_>>>()?.concat())
+    }
+
     /// The real code with one mistake, which must be one that a student could make: inside a region.
     pub(crate) fn with_mistake(&self, root: &Path, wrong: &Wrong) -> Result<Solution> {
         let stale = |problem| format!("{}: the wrong solution {} {problem}", self.name, wrong.name);
@@ -123,6 +143,8 @@ fn at(file: &Path, error: impl std::fmt::Display) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     #[test]
@@ -133,7 +155,14 @@ mod tests {
         for lab in labs {
             assert!(lab.folder.join("README.md").is_file(), "{} has no task", lab.name);
             assert!(lab.stages.len() >= 2 && lab.wrong.len() >= 2, "{}", lab.name);
-            lab.empty(&root).unwrap();
+            let regions = lab.regions(&lab.empty(&root).unwrap()).unwrap();
+            assert!(!lab.right.is_empty(), "{} has no second solution", lab.name);
+            assert!(lab.right.iter().all(|it| it.parts.len() == regions.len()), "{}", lab.name);
+            let task = read(&lab.folder.join("README.md")).unwrap();
+            let rules: BTreeSet<_> =
+                (1..).take_while(|n| task.contains(&format!("\n{n}. "))).map(Some).collect();
+            let broken = lab.wrong.iter().map(|wrong| wrong.rule).collect();
+            assert_eq!(rules, broken, "each rule of {} needs a wrong solution", lab.name);
             for wrong in &lab.wrong {
                 assert_ne!(lab.with_mistake(&root, wrong).unwrap(), lab.read(&root).unwrap());
                 assert!(lab.stages.iter().any(|stage| stage.name == wrong.stage), "{}", wrong.name);

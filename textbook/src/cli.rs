@@ -3,11 +3,12 @@
 use std::io::Write;
 use std::process::ExitCode;
 use std::str::FromStr;
+use std::time::UNIX_EPOCH;
 use std::{env, thread};
 
 use crate::client::{ChatClient, ClientConfig, console};
 use crate::error::{Error, Result};
-use crate::server::{ServerConfig, ServerNode};
+use crate::server::{ServerConfig, ServerNode, SlowLink};
 use crate::threads;
 
 const USAGE: &str = "\
@@ -20,6 +21,7 @@ options of both:
 options of a server:
   --port PORT            the TCP port (default: any free one)
   --public-port PORT     the TCP port to announce, if a proxy stands in front of the server
+  --delay ID:SECONDS     delay the chat messages from that server, by at most 255 s
 options of a client:
   --room ROOM            the first room (default: lobby)
   --server ADDRESS:PORT  the first server (default: the room's host)
@@ -28,7 +30,7 @@ RUST_LOG=debug also shows each probe of an election and each delivery.";
 
 #[derive(Debug)]
 enum Command {
-    Server(ServerConfig),
+    Server(ServerConfig, Option<SlowLink>),
     Client(ClientConfig),
     Help,
 }
@@ -49,8 +51,11 @@ pub fn main() -> ExitCode {
 
 fn run(command: Command) -> Result<()> {
     match command {
-        Command::Server(config) => {
-            ServerNode::start(config)?;
+        Command::Server(config, slow_link) => {
+            match slow_link {
+                Some(slow_link) => ServerNode::start_with(config, slow_link)?,
+                None => ServerNode::start(config)?,
+            }
             // The process ends when its main thread does, so this one waits until ctrl-c.
             loop {
                 thread::park();
@@ -61,12 +66,16 @@ fn run(command: Command) -> Result<()> {
     }
 }
 
-/// Each line of the log names its thread, so that you can watch the threads take turns.
+/// Each line of the log has the time of day in UTC and names its thread, so that you can watch the
+/// threads take turns.
 pub fn start_log() {
     env_logger::Builder::from_env(env_logger::Env::default().default_filter_or("info"))
         .format(|out, record| {
             let thread = thread::current();
             let name = thread.name().unwrap_or_default();
+            let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+            let (s, ms) = (now.as_secs(), now.subsec_millis());
+            write!(out, "{:02}:{:02}:{:02}.{ms:03} ", s / 3600 % 24, s / 60 % 60, s % 60)?;
             writeln!(out, "{:<5} {name:<17} {}", record.level(), record.args())
         })
         .init();
@@ -80,16 +89,23 @@ fn parse(args: &[String]) -> Result<Command> {
         [_, name, ..] if name.starts_with("--") => {
             return Err(misuse("the ID or NAME comes first"));
         }
-        [role, id, rest @ ..] if role == "server" => (Command::Server(ServerConfig::new(id)), rest),
+        [role, id, rest @ ..] if role == "server" => {
+            (Command::Server(ServerConfig::new(id), None), rest)
+        }
         [role, id, rest @ ..] if role == "client" => (Command::Client(ClientConfig::new(id)), rest),
         _ => return Err(misuse("expected `server ID` or `client NAME`")),
     };
     for option in options.chunks(2) {
         match (&mut command, option[0].as_str()) {
-            (Command::Server(server), "--ip") => server.ip = value(option)?,
-            (Command::Server(server), "--discovery-port") => server.discovery_port = value(option)?,
-            (Command::Server(server), "--port") => server.port = value(option)?,
-            (Command::Server(server), "--public-port") => server.public_port = Some(value(option)?),
+            (Command::Server(server, _), "--ip") => server.ip = value(option)?,
+            (Command::Server(server, _), "--discovery-port") => {
+                server.discovery_port = value(option)?
+            }
+            (Command::Server(server, _), "--port") => server.port = value(option)?,
+            (Command::Server(server, _), "--public-port") => {
+                server.public_port = Some(value(option)?)
+            }
+            (Command::Server(_, slow_link), "--delay") => *slow_link = Some(value(option)?),
             (Command::Client(client), "--ip") => client.ip = value(option)?,
             (Command::Client(client), "--discovery-port") => client.discovery_port = value(option)?,
             (Command::Client(client), "--room") => client.room_id = value(option)?,
@@ -120,7 +136,7 @@ mod tests {
 
     #[test]
     fn both_programs_stay_on_loopback_by_default() {
-        let Ok(Command::Server(server)) = parse_line("server n1 --port 7101") else { panic!() };
+        let Ok(Command::Server(server, _)) = parse_line("server n1 --port 7101") else { panic!() };
         let Ok(Command::Client(client)) = parse_line("client alice") else { panic!() };
         assert!(server.ip.is_loopback() && client.ip.is_loopback());
         assert_eq!((server.port, client.room_id.as_str()), (7101, "lobby"));
@@ -133,6 +149,7 @@ mod tests {
             ("server --port 1", "the ID or NAME comes first"),
             ("server n1 --port", "`--port` needs a valid value"),
             ("server n1 --port 70000", "`--port 70000` needs a valid value"),
+            ("server n1 --delay n3", "`--delay n3` needs a valid value"),
             ("server n1 --room a", "unknown option --room"),
         ] {
             assert!(parse_line(line).unwrap_err().to_string().starts_with(reason), "{line}");

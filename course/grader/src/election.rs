@@ -25,21 +25,29 @@ pub(crate) const STAGES: &[Stage] = &[
         runs: Runs::Seeds(120),
         play: |run, story| elect(3 + run % 6, 0, run, story),
     },
+    Stage { name: "replies", runs: Runs::Seeds(200), play: replies },
     Stage {
         name: "retries",
         runs: Runs::Seeds(120),
         play: |run, story| elect(2 + run % 4, 3, run, story),
     },
+    Stage { name: "large-k", runs: Runs::Cases(LARGE_PHASES.len()), play: large_phase },
 ];
+
+const LARGE_PHASES: [u32; 4] = [31, 32, 64, u32::MAX];
 
 /// What a server sends in one step, with the recipients.
 type Sent = Vec<(String, ElectionMessage)>;
 
 struct Server {
     module: ElectionModule,
-    /// The phase and the replies in it, as the grader counts them.
+    /// The phase, as the grader counts it.
     k: u32,
-    replies: u32,
+    /// The directions of the replies of this phase.
+    replies: Vec<Direction>,
+    /// How many of those came before the latest probes. A candidate may forget them, or keep them.
+    forgettable: usize,
+    has_old_reply: bool,
     leader: Option<String>,
 }
 
@@ -63,12 +71,34 @@ fn elect(size: usize, mut retries: usize, run: usize, story: &mut Story) -> Outc
     let highest = ring.servers.keys().next_back();
     match ring.servers.iter().find(|(_, server)| server.leader.as_ref() != highest) {
         Some((id, server)) => {
-            let message =
-                format!("No message is left, and {id} has the leader {:?}.", server.leader);
+            let message = format!(
+                "No message is left, and {id} has the leader {:?}. The winner must announce itself, and return its id.",
+                server.leader
+            );
             broken("all servers learn that the highest id leads", message)
         }
         None => Ok(()),
     }
+}
+
+/// One candidate has repeated its probes, and gets the replies in any order.
+fn replies(run: usize, story: &mut Story) -> Outcome {
+    let mut ring = Ring::new(8, run, story);
+    ring.probe("n8", "starts", story, |module, cm| drop(module.start_election(cm)))?;
+    story.push("Repeated probes are answered again, so a reply may come twice, or late.".into());
+    while let phase @ 0..3 = ring.server("n8").k {
+        let (k, direction) = (ring.rng.u32(..=phase), Direction::BOTH[ring.rng.usize(..2)]);
+        let reply = ring.server("n8").module.construct_reply_message("n8", k, direction);
+        ring.receive("n8".into(), &reply, story)?;
+    }
+    Ok(())
+}
+
+fn large_phase(run: usize, story: &mut Story) -> Outcome {
+    let mut ring = Ring::new(3, run, story);
+    let module = &ring.server("n3").module;
+    let probe = module.construct_election_message("n3", LARGE_PHASES[run], 1, Direction::Right);
+    ring.receive("n1".into(), &probe, story)
 }
 
 impl Ring {
@@ -85,7 +115,14 @@ impl Ring {
                 RingPosition { server_id, left: at(i + size - 1), right: at(i + 1), members };
             (
                 order[i].clone(),
-                Server { module: ElectionModule::new(node), k: 0, replies: 0, leader: None },
+                Server {
+                    module: ElectionModule::new(node),
+                    k: 0,
+                    replies: Vec::new(),
+                    forgettable: 0,
+                    has_old_reply: false,
+                    leader: None,
+                },
             )
         };
         Ring { servers: (0..size).map(server).collect(), links: BTreeMap::new(), rng }
@@ -110,7 +147,7 @@ impl Ring {
         act(&mut self.server(id).module, &cm);
         let sent = self.post(id, &cm, story)?;
         let server = self.server(id);
-        server.replies = 0;
+        server.forgettable = server.replies.len();
         let rule = format!("{id} must send a probe with k={} and d=1 to each neighbour.", server.k);
         expect(&sent, &server.probes(), "a candidate probes in both directions", rule)
     }
@@ -120,12 +157,21 @@ impl Ring {
         let msg =
             self.links.get_mut(&link).and_then(VecDeque::pop_front).expect("no link is empty");
         self.links.retain(|_, queue| !queue.is_empty());
-        let (message, cm) = (parse(&msg)?, Recorder::default());
+        self.receive(to, &msg, story)
+    }
+
+    fn receive(&mut self, to: String, msg: &Message, story: &mut Story) -> Outcome {
+        let (message, cm) = (parse(msg)?, Recorder::default());
         story.push(format!("{to} gets {}.", describe(&message)));
-        let leader = self.server(&to).module.handle_message(&msg, &cm).ok().flatten();
+        let leader = self.server(&to).module.handle_message(msg, &cm).ok().flatten();
         let sent = self.post(&to, &cm, story)?;
         let server = self.server(&to);
         let has_won = matches!(&message, Probe { id, .. } if *id == to);
+        // Both probes of the winner come back. It may announce itself for either, or for both.
+        if has_won && sent.is_empty() && leader.as_ref().is_none_or(|id| *id == to) {
+            server.leader = leader.or(server.leader.take());
+            return Ok(());
+        }
         if !matches!(message, Leader { .. }) && leader != has_won.then(|| to.clone()) {
             let message = format!(
                 "{to} returned {leader:?}. It has won if, and only if, its own probe comes back."
@@ -179,7 +225,7 @@ impl Server {
         sent: &Sent,
     ) -> Outcome {
         const HOPS: &str = "a probe of phase k travels 2^k hops";
-        let (me, hops) = (&self.module.node.server_id, 1 << k);
+        let (me, hops) = (&self.module.node.server_id, 2_u32.saturating_pow(k));
         if id < *me {
             let rule = format!("{me} did not swallow the probe of the lower id {id}.");
             expect(sent, &[], "a higher id ends a candidacy", rule)
@@ -217,7 +263,7 @@ impl Server {
     }
 
     fn check_reply(&mut self, id: String, k: u32, direction: Direction, sent: &Sent) -> Outcome {
-        const PHASES: &str = "a phase ends with its second reply";
+        const PHASES: &str = "a phase ends with a reply from each side";
         let me = self.module.node.server_id.clone();
         if id != me {
             let rule = format!("The reply is for {id}. {me} must pass it on unchanged.");
@@ -228,28 +274,29 @@ impl Server {
                 rule,
             );
         }
-        if k != self.k {
-            if sent.is_empty() && self.module.reply_counter == self.replies {
-                return Ok(());
-            }
-            return broken(
-                PHASES,
-                format!(
-                    "{me} is in phase {}, but counted a reply of the earlier phase {k}.",
-                    self.k
-                ),
-            );
+        if k == self.k {
+            self.replies.push(direction);
+        } else {
+            self.has_old_reply = true;
         }
-        self.replies += 1;
-        if self.replies < 2 {
-            let rule = format!(
-                "{me} went on after only one reply to its latest probes. A higher id may be on its other side."
-            );
+        let has_both =
+            |replies: &[Direction]| Direction::BOTH.iter().all(|it| replies.contains(it));
+        if !has_both(&self.replies) {
+            let cause = match self.replies.len() {
+                2.. => "after two replies from the same side",
+                _ if self.has_old_reply => "because it counted a reply of an earlier phase",
+                _ => "after only one reply of this phase",
+            };
+            let rule = format!("{me} went on {cause}. A higher id may be on its other side.");
             return expect(sent, &[], PHASES, rule);
         }
-        (self.k, self.replies) = (k + 1, 0);
+        if sent.is_empty() && !has_both(&self.replies[self.forgettable..]) {
+            return Ok(());
+        }
+        (self.k, self.replies, self.forgettable) = (self.k + 1, Vec::new(), 0);
+        self.has_old_reply = false;
         let rule = format!(
-            "{me} has both replies, and must send its probes of phase {}. Does each phase count from 0?",
+            "{me} has a reply from each side, and must send its probes of phase {}. Does each phase begin without replies?",
             self.k
         );
         expect(sent, &self.probes(), PHASES, rule)

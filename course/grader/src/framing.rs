@@ -17,6 +17,11 @@ pub(crate) const STAGES: &[Stage] = &[
     Stage { name: "receive", runs: Runs::Cases(3), play: receive },
     Stage { name: "pieces", runs: Runs::Cases(CUTS.len()), play: pieces },
     Stage { name: "bad-input", runs: Runs::Cases(BAD_STREAMS.len()), play: bad_input },
+    Stage {
+        name: "bad-network",
+        runs: Runs::Cases(3),
+        play: |run, story| [closed, full, silent][run](story),
+    },
 ];
 
 /// Where a frame is cut in two.
@@ -26,11 +31,16 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// How long a call may take when all its bytes are there.
 const PATIENCE: Duration = Duration::from_secs(5);
 /// What the other side sends before it closes, what that is, and whether it is `Error::Invalid`.
-const BAD_STREAMS: [(&[u8], &str, bool); 6] = [
+const BAD_STREAMS: [(&[u8], &str, bool); 7] = [
     (b"", "nothing", false),
     (b"\0\0\0\x09{}", "the length 9 and two bytes", false),
     (b"\0\0\0\x02{}", "a frame that holds {}", true),
     (b"\0\0\0\x01\xff", "a frame that is not UTF-8", true),
+    (
+        b"\0\0\0\x46{\"message_id\":\"1\",\"message_type\":\"CHAT\",\"sender_id\":\"a\",\"content\":\"\xff\"}",
+        "a message with a byte that is not UTF-8 in its text",
+        true,
+    ),
     (b"\0\x10\0\x01", "a length that is one above FRAME_BYTES_MAX", true),
     (b"GET / HTTP/1.1", "an HTTP request, whose first bytes read as a length of 1.2 GB", true),
 ];
@@ -185,6 +195,9 @@ fn bad_input(run: usize, story: &mut Story) -> Outcome {
     finish(&other, bytes);
     next(&start_receiving(conn, 1), story, |result| match (result, is_invalid) {
         (Err(Error::Invalid(_)), true) | (Err(Error::Io(_)), false) => Ok(()),
+        (Ok(_), true) => {
+            broken(PROPERTY, "It must be refused, not repaired: the sender wrote something else.")
+        }
         (_, true) => broken(
             PROPERTY,
             "It must be Error::Invalid. A length is checked before its bytes are allocated or awaited.",
@@ -194,4 +207,51 @@ fn bad_input(run: usize, story: &mut Story) -> Outcome {
             "It must be Error::Io. A `read` that gives 0 bytes means that the stream has ended.",
         ),
     })
+}
+
+const NETWORK: &str = "an error of the socket is returned as Error::Io";
+
+fn closed(story: &mut Story) -> Outcome {
+    let (conn, _other) = connect();
+    conn.close();
+    story.push("The connection is closed. Then send is called.".into());
+    match conn.send(&chat("hi")) {
+        Err(Error::Io(_)) => Ok(()),
+        result => broken(NETWORK, format!("It returns {result:?}, although nothing was sent.")),
+    }
+}
+
+fn full(story: &mut Story) -> Outcome {
+    let (msg, (conn, mut other)) = (chat(&"x".repeat(999_983)), connect());
+    conn.socket.set_write_timeout(Some(PAUSE)).expect("the timeout is not zero");
+    story.push("The other side stops reading. send is called until a write times out.".into());
+    let sent = (0..100).take_while(|_| conn.send(&msg).is_ok()).count();
+    conn.close();
+    let mut bytes = Vec::new();
+    let _ = other.read_to_end(&mut bytes);
+    let expected = frame(&msg);
+    let whole = bytes.chunks(expected.len()).take_while(|it| *it == expected).count();
+    story.push(format!("It has returned Ok {sent} times. {whole} whole frames arrive."));
+    if whole >= sent {
+        return Ok(());
+    }
+    broken(
+        "Ok means that the whole frame was written",
+        "`write` may take only a part; `write_all` takes all, or fails.",
+    )
+}
+
+fn silent(story: &mut Story) -> Outcome {
+    let (conn, _other) = connect();
+    conn.socket.set_read_timeout(Some(PAUSE)).expect("the timeout is not zero");
+    story.push(format!("The other side hangs. The socket's read times out after {PAUSE:?}."));
+    match start_receiving(conn, 1).recv_timeout(PATIENCE) {
+        Ok(Err(Error::Io(_))) => Ok(()),
+        Ok(result) => broken(NETWORK, format!("receive returns {result:?}.")),
+        Err(RecvTimeoutError::Disconnected) => panicked(),
+        Err(RecvTimeoutError::Timeout) => broken(
+            NETWORK,
+            "receive ignores the timeout, so a client would stay with a hung server. Read again only after `Interrupted`.",
+        ),
+    }
 }

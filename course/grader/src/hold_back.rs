@@ -30,7 +30,12 @@ pub(crate) const STAGES: &[Stage] = &[
         runs: Runs::Seeds(600),
         play: |run, story| play(run, 6, Network::Repeats, story),
     },
+    Stage { name: "same-text", runs: Runs::Cases(2), play: same_text },
+    Stage { name: "full-queue", runs: Runs::Cases(1), play: full_queue },
 ];
+
+/// The limit of the queue, as the task states it.
+const HOLD_BACK_MAX: usize = 500;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Network {
@@ -68,6 +73,51 @@ fn play(run: usize, length_max: usize, network: Network, story: &mut Story) -> O
         check_room(&room, &waiting.collect::<Vec<_>>(), &messages, &shown)?;
     }
     Ok(())
+}
+
+/// Each of the `authors` answers "yes" to a question that arrives last. Returns how many messages dave is shown.
+fn answers_first(authors: &[&str], story: &mut Story) -> usize {
+    let mut clock = VectorClock::default();
+    let mut write = |author: &str, text: &str| {
+        clock.increment(author);
+        let chat = Message::in_room(MessageType::Chat, author, "lobby");
+        Message { content: text.into(), vector_clock: clock.copy(), ..chat }
+    };
+    let question = write("alice", "Lunch?");
+    let (mut room, cm) = (Room::new("lobby"), Recorder::default());
+    room.add_client("dave");
+    story.push(format!(
+        "{} different messages, each with the text \"yes\", reach dave's server.",
+        authors.len()
+    ));
+    story.push("Then their cause arrives, the question of alice.".into());
+    for msg in authors.iter().map(|author| write(author, "yes")).chain([question]) {
+        CausalMulticastHandler::new("n1").handle_chat_message(msg, &mut room, &cm);
+    }
+    let shown = cm.sent.take().len();
+    story.push(format!("dave is shown {shown} messages."));
+    shown
+}
+
+fn same_text(run: usize, story: &mut Story) -> Outcome {
+    match answers_first(&["bob", ["carol", "bob"][run]], story) {
+        3 => Ok(()),
+        _ => broken("no message is lost", "Two messages with the same text are no duplicates."),
+    }
+}
+
+fn full_queue(_: usize, story: &mut Story) -> Outcome {
+    match answers_first(&["bob"; HOLD_BACK_MAX + 10], story).checked_sub(1) {
+        Some(HOLD_BACK_MAX) => Ok(()),
+        None | Some(..HOLD_BACK_MAX) => broken(
+            "a message is delivered as soon as it is ready",
+            "A full queue must not refuse the cause for which it waits, or it never drains.",
+        ),
+        Some(_) => broken(
+            "the queue has a limit",
+            format!("More than {HOLD_BACK_MAX} messages waited. `hold_back` keeps the limit."),
+        ),
+    }
 }
 
 /// Three clients write. Before each message, its author may have read one of the earlier ones.

@@ -69,7 +69,9 @@ impl Bullies {
         let campaigns = has_won || server.stage().is_some();
         let sent = self.wires.send(host, &outbox, count);
         let to = |kind| -> Vec<Host> {
-            sent.iter().filter(|(_, msg)| msg.message_type == kind).map(|(to, _)| *to).collect()
+            let gets =
+                |host: &Host| sent.iter().any(|(to, msg)| to == host && msg.message_type == kind);
+            (0..count).filter(gets).collect()
         };
         if let Some((from, question)) = asked_by {
             if !to(MessageType::ElectionOk).contains(&from) {

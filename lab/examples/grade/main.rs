@@ -17,7 +17,7 @@ use roundtable::server::Design;
 use serde::Serialize;
 
 use bully::Bullies;
-use moves::Kind::{Ask, Campaign, Crash, Elect, Stall, Wait, Write};
+use moves::Kind::{Ask, AskTwice, Campaign, Crash, Elect, Stall, Wait, Write};
 use raft::{OWN_TERM_RULE, Rafts};
 use search::{Stage, grade};
 
@@ -54,6 +54,9 @@ fn verdict(lab: &str, stage: &str, replay: Option<&str>) -> Result<Verdict, Stri
         ("raft-votes", "rivals") => grade::<Rafts>(&of(3, 14, &[Campaign, Ask, Ask, Ask]), replay),
         ("raft-votes", "logs") => {
             grade::<Rafts>(&of(3, 16, &[Elect, Elect, Write, Write, Ask, Ask, Crash]), replay)
+        }
+        ("raft-votes", "delays") => {
+            grade::<Rafts>(&of(4, 24, &[Campaign, Elect, Ask, Ask, AskTwice, Wait]), replay)
         }
         ("raft-commits", "majority") => {
             grade::<Rafts>(&of(4, 14, &[Elect, Write, Ask, Ask, Ask, Crash]), replay)

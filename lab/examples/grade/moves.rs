@@ -26,6 +26,8 @@ pub(crate) enum Kind {
     Elect,
     /// The other server receives what this one has sent, and then this one the answers.
     Ask,
+    /// The same, but each message of this server arrives twice.
+    AskTwice,
     /// A leader appends a message.
     Write,
     /// A leader appends a message that fills a request.
@@ -34,15 +36,16 @@ pub(crate) enum Kind {
     Stall,
     /// The server crashes.
     Crash,
-    /// A second passes, in which all messages arrive.
+    /// A second passes. In the Bully, all messages arrive meanwhile.
     Wait,
 }
 
 /// Each kind, its letter, and how many servers it names.
-const LETTERS: [(Kind, char, usize); 8] = [
+const LETTERS: [(Kind, char, usize); 9] = [
     (Kind::Campaign, 'c', 1),
     (Kind::Elect, 'e', 2),
     (Kind::Ask, 'a', 2),
+    (Kind::AskTwice, 'r', 2),
     (Kind::Write, 'w', 1),
     (Kind::WriteLong, 'l', 1),
     (Kind::Stall, 's', 1),
@@ -115,6 +118,13 @@ impl Wires {
     /// Takes all messages of one link.
     pub(crate) fn take(&mut self, from: Host, to: Host) -> VecDeque<Message> {
         self.0.remove(&(from, to)).unwrap_or_default()
+    }
+
+    /// Sends the messages of one link once more.
+    pub(crate) fn repeat(&mut self, from: Host, to: Host) {
+        if let Some(link) = self.0.get_mut(&(from, to)) {
+            link.extend(link.clone());
+        }
     }
 
     /// The links that have messages.

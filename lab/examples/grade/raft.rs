@@ -68,6 +68,9 @@ impl Rafts {
             if let (Some(ballot), Some(RequestVote::Answer { vote_granted, .. })) = (ballot, answer)
             {
                 self.rules.check_vote(to, server, &ballot, vote_granted, &mut self.record);
+                if vote_granted && !ballot.is_pre_vote {
+                    server.voted_at = Some(self.now);
+                }
             }
         }
     }
@@ -91,6 +94,25 @@ impl Rafts {
             }
         }
         self.record.tell(format!("{} hears no majority, and steps down", id(host)));
+    }
+
+    /// The election timers run.
+    fn pass_second(&mut self) {
+        for _ in 0..SILENCE.as_millis() / TICK.as_millis() {
+            self.now += TICK;
+            for host in 0..self.servers.len() {
+                let sent = self.step(host, RaftNode::tick);
+                if !sent.iter().any(|(_, msg)| msg.message_type == MessageType::RequestVote) {
+                    continue;
+                }
+                self.record.tell(format!("the timer of {} expires, and it campaigns", id(host)));
+                let since_vote = self.servers[host].voted_at.map(|at| self.now - at);
+                if let Some(time) = since_vote.filter(|time| *time < SILENCE) {
+                    let what = format!("{} campaigned only {time:?} after its vote", id(host));
+                    self.record.mistake("a vote restarts the election timer", what);
+                }
+            }
+        }
     }
 
     fn campaign(&mut self, host: Host) {
@@ -155,6 +177,10 @@ impl Simulation for Rafts {
             Kind::Campaign => self.campaign(host),
             Kind::Elect => self.elect(host, &self.voters(host, other)),
             Kind::Ask => self.exchange(host, other),
+            Kind::AskTwice => {
+                self.wires.repeat(host, other);
+                self.exchange(host, other);
+            }
             Kind::Write => self.write(host, 1),
             Kind::WriteLong => self.write(host, LONG),
             Kind::Stall => {
@@ -169,7 +195,7 @@ impl Simulation for Rafts {
                     self.servers[host]
                 ));
             }
-            Kind::Wait => {}
+            Kind::Wait => self.pass_second(),
         }
     }
 
@@ -205,7 +231,9 @@ impl Simulation for Rafts {
     fn actors(&self, kind: Kind) -> Vec<Host> {
         let leaders = (0..self.servers.len()).filter(|host| self.servers[*host].leads());
         match kind {
-            Kind::Ask => self.wires.busy().into_iter().map(|(from, _)| from).collect(),
+            Kind::Ask | Kind::AskTwice => {
+                self.wires.busy().into_iter().map(|(from, _)| from).collect()
+            }
             Kind::Write | Kind::Stall | Kind::Crash => leaders.collect(),
             _ => Vec::new(),
         }

@@ -85,8 +85,10 @@ impl ChatClient {
     pub fn discover_server<T>(&self, port: u16, callback: impl Fn(Directory) -> T) -> Result<T> {
         let body = Discovery::Client;
         let request = Message::with_body(MessageType::Discovery, &self.client_id, &body);
-        self.udp_handler.broadcast(&Message { room_id: self.room_id.clone(), ..request }, port)?;
-        let answer = self.udp_handler.listen(|msg, _| match msg.body() {
+        // Each request has a port of its own, which late answers to earlier ones cannot reach.
+        let udp_handler = self.udp_handler.on_new_port()?;
+        udp_handler.broadcast(&Message { room_id: self.room_id.clone(), ..request }, port)?;
+        let answer = udp_handler.listen(|msg, _| match msg.body() {
             Ok(Discovery::Rooms(directory)) => ControlFlow::Break(callback(directory)),
             _ => ControlFlow::Continue(()),
         });

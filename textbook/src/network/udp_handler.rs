@@ -50,6 +50,13 @@ impl UDPHandler {
         Ok(UDPHandler { socket, broadcast_ip })
     }
 
+    /// A socket like this one, on any free port.
+    pub(crate) fn on_new_port(&self) -> Result<UDPHandler> {
+        let handler = Self::bind(self.broadcast_ip, 0)?;
+        handler.socket.set_read_timeout(self.socket.read_timeout()?)?;
+        Ok(handler)
+    }
+
     /// Sends `msg` to every discovery port from `port` on.
     pub fn broadcast(&self, msg: &Message, port: u16) -> Result<()> {
         Self::ports(port).try_for_each(|port| self.send_to(msg, (self.broadcast_ip, port).into()))

@@ -6,8 +6,8 @@
 //! ```
 //!
 //! Every server starts as a candidate. A server with a higher id swallows the probe; otherwise the
-//! last server on its way replies. A candidate with both replies enters the next phase. A probe
-//! that returns to its candidate has passed every server, so that candidate has won.
+//! last server on its way replies. A candidate with a reply from each side enters the next phase.
+//! A probe that returns to its candidate has passed every server, so that candidate has won.
 //!
 //! Each phase doubles the distance, and so halves how many candidates can be left. A phase costs
 //! O(n) messages, and the election O(n log n).
@@ -33,7 +33,8 @@ pub struct ElectionModule {
     pub node: RingPosition,
     /// The phase of this server's own candidacy.
     pub k: u32,
-    /// The replies to its probes of phase `k`.
+    /// The replies to its probes of phase `k`, as one bit for each side. A plain count would take
+    /// two replies from one side, which a repeated probe causes, for the end of the phase.
     pub reply_counter: u32,
 }
 
@@ -126,13 +127,13 @@ impl ElectionModule {
     }
 
     fn handle_reply(&mut self, id: &str, k: u32, direction: Direction, cm: &impl Transport) {
-        // LAB election: Pass on another candidate's reply. Count your own, if it is of this phase.
+        // LAB election: Pass on another candidate's reply. Note your own, if it is of this phase.
         if id != self.node.server_id {
             let reply = self.construct_reply_message(id, k, direction);
             cm.send_to_node(self.node.neighbor(direction), &reply);
         } else if k == self.k {
-            self.reply_counter += 1;
-            if self.reply_counter == 2 {
+            self.reply_counter |= if direction == Direction::Left { 0b01 } else { 0b10 };
+            if self.reply_counter == 0b11 {
                 self.k += 1;
                 self.send_probes(cm);
             }
@@ -233,5 +234,15 @@ mod tests {
         assert_eq!(servers[0].handle_message(&far, &cm).unwrap(), None);
         let stranger = servers[2].construct_leader_announcement_message("n9");
         assert!(servers[0].handle_message(&stranger, &cm).is_err());
+    }
+
+    #[test]
+    fn two_replies_from_one_side_do_not_end_a_phase() {
+        let (mut servers, cm) = (ring(3), Outbox::default());
+        for (direction, k) in [(Direction::Right, 0), (Direction::Right, 0), (Direction::Left, 1)] {
+            let reply = servers[0].construct_reply_message("n1", 0, direction);
+            servers[1].handle_message(&reply, &cm).unwrap();
+            assert_eq!(servers[1].k, k);
+        }
     }
 }

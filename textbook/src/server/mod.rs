@@ -25,6 +25,7 @@ mod reader_thread;
 mod ring_neighbor;
 mod server_node;
 mod server_state;
+mod slow_link;
 
 pub use causal_multicast_handler::CausalMulticastHandler;
 pub use config::ServerConfig;
@@ -35,3 +36,4 @@ pub use metadata_store::MetadataStore;
 pub use ring_neighbor::{RingNeighbor, RingPosition};
 pub use server_node::{ServerNode, SharedNode};
 pub use server_state::ServerState;
+pub(crate) use slow_link::SlowLink;

@@ -15,7 +15,7 @@
 //! * `node: &SharedNode`: without the lock. It may block.
 //! * `&self` or `&mut self`: under the lock. It waits for no other thread or process.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ use parking_lot::Mutex;
 
 use super::election_thread::{self, ElectionEvent, ElectionQueue};
 use super::{CausalMulticastHandler, ElectionModule, FailureDetector, MetadataStore};
-use super::{RingNeighbor, RingPosition, ServerConfig, ServerState, reader_thread};
+use super::{RingNeighbor, RingPosition, ServerConfig, ServerState, SlowLink, reader_thread};
 use crate::domain::{Directory, Discovery, Heartbeat, Message, MessageType};
 use crate::domain::{NodeType, Room, ServerInfo, names};
 use crate::error::{Error, Result};
@@ -80,18 +80,26 @@ pub struct ServerNode {
 
     discovery_port: u16,
     election_queue: ElectionQueue,
+    /// The servers to which this one has opened a connection, whether or not they have answered.
+    dialed: BTreeSet<String>,
+    slow_link: SlowLink,
 }
 
 // The threads. These functions run without the lock.
 impl ServerNode {
     /// Opens the sockets and starts the threads, which run until the process ends.
     pub fn start(config: ServerConfig) -> Result<()> {
+        Self::start_with(config, SlowLink::default())
+    }
+
+    pub(crate) fn start_with(config: ServerConfig, slow_link: SlowLink) -> Result<()> {
         let addr = SocketAddr::from((config.ip, config.port));
         let listener = TcpListener::bind(addr)
             .map_err(|error| io::Error::other(format!("cannot listen on {addr}: {error}")))?;
         let addr = listener.local_addr()?;
         let (election_queue, events) = ElectionQueue::new();
-        let node = Arc::new(Mutex::new(Self::new(&config, addr.port(), election_queue)?));
+        let node = ServerNode { slow_link, ..Self::new(&config, addr.port(), election_queue)? };
+        let node = Arc::new(Mutex::new(node));
         info!("{} listens on {addr}", config.server_id);
 
         Self::spawn(&node, "udp-listener", Self::listen_for_discovery)?;
@@ -124,6 +132,9 @@ impl ServerNode {
                 // `&mut *` reaches through the guard, so that two fields can be borrowed at once.
                 let node = &mut *node.lock();
                 node.failure_detector.check_timeouts(&node.connection_manager, now);
+                while let Some(msg) = node.slow_link.pop(now) {
+                    node.handle_chat(msg).unwrap_or_else(|error| warn!("{error}"));
+                }
             }
         })
     }
@@ -173,15 +184,24 @@ impl ServerNode {
         let mut locked = node.lock();
         if let Some(known) = locked.servers.get_mut(&server.server_id) {
             if (&known.ip_address, known.port) != (&server.ip_address, server.port) {
-                return Err(Error::Invalid("two servers have this id".into()));
+                let remedy =
+                    "if the other belongs to another group, choose your own --discovery-port";
+                return Err(Error::Invalid(format!("two servers have this id; {remedy}")));
             }
             known.number_of_rooms = server.number_of_rooms;
-        } else if locked.server_id < server.server_id {
+        } else if locked.server_id < server.server_id && !locked.dialed.contains(&server.server_id)
+        {
             let hello = locked.construct_discovery();
             drop(locked); // Connecting blocks, so unlock first.
             let conn = ConnectionManager::connect_to(&server.ip_address, server.port)?;
             conn.send(&hello)?;
-            Self::spawn(node, "reader", move |node| reader_thread::run(node, &conn))?;
+            // More datagrams of that server may be waiting, and must not each open a connection.
+            let (id, mut locked) = (server.server_id.clone(), node.lock());
+            Self::spawn(node, "reader", move |node| {
+                reader_thread::run(node, &conn);
+                node.lock().dialed.remove(&id);
+            })?;
+            locked.dialed.insert(server.server_id);
         }
         Ok(())
     }
@@ -215,6 +235,8 @@ impl ServerNode {
             udp_handler: Arc::new(UDPHandler::bind(config.ip, config.discovery_port)?),
             discovery_port: config.discovery_port,
             election_queue: queue,
+            dialed: BTreeSet::new(),
+            slow_link: SlowLink::default(),
         };
         node.servers.insert(id.clone(), node.info());
         Ok(node)
@@ -306,6 +328,9 @@ impl ServerNode {
     ) -> Result<()> {
         use NodeType::{Client, Server};
         match (node_type, msg.message_type) {
+            (Server, MessageType::Chat) if from == self.slow_link.from => {
+                self.slow_link.push(msg, now)
+            }
             (Server, MessageType::Chat) => self.handle_chat(msg)?,
             // Only a CHAT is ever forwarded. All other messages come from their author.
             _ if msg.sender_id != from => return Err(Error::Invalid(format!("you are {from}"))),

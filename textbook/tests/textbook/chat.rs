@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::net::{TcpStream, UdpSocket};
 
+use textbook::domain::{Message, MessageType};
 use textbook::network::{TCPConnection, UDPHandler};
 
 use crate::cluster::{Cluster, Process};
@@ -108,4 +109,21 @@ fn bad_input_gets_an_error_and_the_chat_goes_on() {
         Process::start(&format!("server n2 --port {port} --discovery-port {discovery_port}"));
     second.sees("cannot listen on");
     assert!(!second.finish());
+}
+
+#[test]
+fn a_student_can_delay_a_link_and_see_a_reply_held_back() {
+    let mut cluster = Cluster::start(&["n2", "n3"]);
+    let (mut alice, mut bob) = (cluster.client("alice", None), cluster.client("bob", Some("n2")));
+    cluster.start_server_with("n1", "--delay n3:255");
+    cluster.agrees_on("n3 leads n1 n2 n3");
+    // Until n1 knows the host, it would also ask n2 for what it lacks.
+    let watcher = TCPConnection { socket: TcpStream::connect(cluster.server("n1").addr).unwrap() };
+    watcher.send(&Message::new(MessageType::ClientJoin, "watcher")).unwrap();
+    let heard = std::iter::repeat_with(|| watcher.receive().unwrap());
+    heard.filter(|heartbeat| heartbeat.content.contains("n3")).nth(1);
+    alice.say("Lunch?");
+    bob.sees("alice: Lunch?");
+    bob.say("Yes!");
+    cluster.server("n1").process.sees("n1 holds back");
 }

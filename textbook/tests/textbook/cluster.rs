@@ -104,7 +104,7 @@ pub(crate) struct Cluster {
     pub(crate) discovery_port: u16,
     servers: BTreeMap<String, Server>,
     /// The discovery ports that no server has. They are held, so that no broadcast reaches a stranger.
-    spare_ports: Vec<UdpSocket>,
+    pub(crate) spare_ports: Vec<UdpSocket>,
 }
 
 impl Cluster {
@@ -128,11 +128,15 @@ impl Cluster {
     }
 
     pub(crate) fn start_server(&mut self, id: &str) {
+        self.start_server_with(id, "");
+    }
+
+    pub(crate) fn start_server_with(&mut self, id: &str, options: &str) {
         let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
         let public_addr = proxy.local_addr().unwrap();
         self.spare_ports.pop();
         let options = format!(
-            "--discovery-port {} --public-port {}",
+            "--discovery-port {} --public-port {} {options}",
             self.discovery_port,
             public_addr.port()
         );

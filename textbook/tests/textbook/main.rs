@@ -6,5 +6,6 @@
 mod chat;
 mod cluster;
 mod diagram;
+mod discovery;
 mod left_out;
 mod proxy;

@@ -18,7 +18,7 @@ pub(super) struct Ballot {
     term: u64,
     /// The term and the index of the candidate's last entry.
     end: (u64, u64),
-    is_pre_vote: bool,
+    pub(super) is_pre_vote: bool,
     /// Whether the voter had a live leader, so that it may refuse any candidate.
     has_leader: bool,
 }
@@ -70,7 +70,9 @@ impl Rules {
                 record.mistake(rule, format!("{name} said yes to {candidate}, although {why}"));
             }
             None if !is_granted && !ballot.has_leader => {
-                let why = if ballot.end.0 > voter.log_end().0 {
+                let why = if self.votes.contains_key(&(host, term)) {
+                    "it had voted for that same candidate, whose request was only repeated"
+                } else if ballot.end.0 > voter.log_end().0 {
                     "that log ends in a later term than its own: the term counts before the length"
                 } else {
                     "its vote was free, and that log is as up to date as its own"

@@ -20,6 +20,8 @@ pub(super) struct Server {
     pub(super) hears_leader: bool,
     /// The [`terms`](Self::terms) at the last sync.
     pub(super) on_disk: Vec<u64>,
+    /// When it last granted a vote.
+    pub(super) voted_at: Option<Instant>,
     id: NodeId,
     starts: u64,
     disk: Disk,
@@ -38,6 +40,7 @@ impl Server {
             is_stalled: false,
             hears_leader: false,
             on_disk: Vec::new(),
+            voted_at: None,
             id: id(host),
             starts: 1,
             disk: Disk::new(id(host).to_string(), 1),
