@@ -83,6 +83,16 @@ textbook3: ## the third
 textbook-client: ## chat through the textbook, in ROOM as NAME
 	@exec $(TEXTBOOK) client '$(or $(NAME),guest)' --room '$(ROOM)' $(OPTIONS)
 
+.PHONY: total-order1 total-order2 total-order3 total-order-client
+total-order1: ## run the first node of the small total order: for three terminals
+total-order2: ## the second
+total-order3: ## the third
+total-order1 total-order2 total-order3:
+	@exec cargo run --quiet --locked --package textbook-total-order -- server $(@:total-order%=%) $(OPTIONS)
+
+total-order-client: ## chat through these nodes as NAME
+	@exec cargo run --quiet --locked --package textbook-total-order -- client '$(or $(NAME),guest)' $(OPTIONS)
+
 textbook-test: ## run the textbook's tests alone
 	cargo test --locked --package textbook
 
