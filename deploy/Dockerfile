@@ -19,8 +19,8 @@ COPY examples ./examples
 COPY course ./course
 COPY lab ./lab
 COPY textbook ./textbook
-ENV CARGO_PROFILE_RELEASE_STRIP=symbols
-RUN cargo build --release --locked --bin roundtable
+ENV CARGO_PROFILE_DIST_STRIP=symbols
+RUN cargo build --profile dist --locked --bin roundtable
 
 # ---- runs it
 FROM ${BASE_IMAGE}
@@ -32,7 +32,7 @@ RUN groupadd --gid 10001 roundtable \
     && useradd --uid 10001 --gid 10001 --no-log-init --no-create-home --home-dir /nonexistent \
         --shell /usr/sbin/nologin roundtable \
     && install --directory --owner 10001 --group 10001 --mode 0750 /data
-COPY --from=builder /build/target/release/roundtable /usr/local/bin/roundtable
+COPY --from=builder /build/target/dist/roundtable /usr/local/bin/roundtable
 # Inside a container the loopback is nobody else's.
 ENV ROUNDTABLE_LISTEN=0.0.0.0:7001
 # Otherwise glibc keeps freed memory in eight pools for each core, so a burst leaves more memory in use.

@@ -99,9 +99,9 @@ make_compiler() {
     cat >"$temp/compiler/cargo" <<'CARGO'
 #!/bin/sh
 set -eu
-[ "$*" = "build --release --locked --bin roundtable" ] && [ -f Cargo.lock ] && [ -f src/main.rs ]
-mkdir -p target/release
-cp /roundtable target/release/
+[ "$*" = "build --profile dist --locked --bin roundtable" ] && [ -f Cargo.lock ] && [ -f src/main.rs ]
+mkdir -p target/dist
+cp /roundtable target/dist/
 CARGO
     chmod 755 "$temp"/compiler/*
     # Layers that were built on it have its label, too.

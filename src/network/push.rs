@@ -16,6 +16,7 @@ use ureq::unversioned::transport::DefaultConnector;
 use crate::domain::content::{Notification, Subscription};
 
 mod addresses;
+mod encryption;
 
 /// How long after its message a notification is of use, in milliseconds.
 pub(crate) const LASTS_MS: u64 = 24 * 60 * 60 * 1000;
@@ -152,13 +153,8 @@ impl PushClient {
 /// `None` if the keys of the browser are none.
 fn encrypted(to: &Subscription, notification: &Notification) -> Option<Vec<u8>> {
     let bytes = |text: &str| BASE64URL_NOPAD.decode(text.as_bytes()).ok();
-    let public = web_push_native::p256::PublicKey::from_sec1_bytes(&bytes(&to.p256dh)?).ok()?;
     let auth: [u8; 16] = bytes(&to.auth)?.try_into().ok()?;
-    let plain = serde_json::to_vec(notification).ok()?;
-    let mut body = web_push_native::encrypt(plain, &public, &auth.into()).ok()?;
-    // The header names the size of a record. The crate gives the exact one, but RFC 8291 demands a greater one.
-    body.get_mut(16..20)?.copy_from_slice(&4096_u32.to_be_bytes());
-    Some(body)
+    encryption::encrypt(&serde_json::to_vec(notification).ok()?, &bytes(&to.p256dh)?, &auth)
 }
 
 /// The beginning of the `body` of a refusal, as one line for the log. The secret end of `endpoint` is left out.
