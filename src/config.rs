@@ -29,6 +29,7 @@ pub use crate::old_paths::config::*;
 use addresses::{advertised_ip, clean_address, listed_web_hosts, resolve_listen};
 pub use addresses::{check_address, listed};
 pub(crate) use addresses::{is_loopback, listed_addresses};
+pub(crate) use file::flags_and_warnings;
 pub use file::flags_of_file;
 pub use more_settings::MoreSettings;
 pub use settings::{Settings, Tuning};

@@ -133,7 +133,9 @@ pub(crate) fn parse<C: Parser>(
         let problem = format!("the settings file {}: {problem}", file.display());
         clap::Error::raw(ErrorKind::InvalidValue, problem)
     };
-    words.extend(config::flags_of_file(file, given).map_err(refuse)?);
+    let (flags, warnings) = config::flags_and_warnings(file, given).map_err(refuse)?;
+    warnings.iter().for_each(|it| warn(&format!("the settings file {}: {it}", file.display())));
+    words.extend(flags);
     let matches = command.try_get_matches_from(words);
     let cli = matches.and_then(|matches| C::from_arg_matches(&matches));
     cli.map_err(|error| refuse(text_of(&error)))

@@ -9,7 +9,7 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use super::lines::{Line, read_line};
 use super::output::show;
 use crate::client::Password;
-use crate::domain::secret::password_fault;
+use crate::domain::secret::{needs_exact_form, password_fault};
 use crate::error::StartError;
 use crate::input::text::{BOM, Utf8, decode, read_bytes};
 
@@ -59,6 +59,11 @@ pub(super) fn chosen(name: &str, file: Option<&Path>) -> Result<String, StartErr
     } else {
         piped()?
     };
+    if needs_exact_form(&password) {
+        super::warn(
+            "the password is long enough only with the spaces or marks in it, so it must be typed exactly as given",
+        );
+    }
     match password_fault(&password) {
         Some(fault) => Err(StartError::Usage(fault)),
         None => Ok(password),

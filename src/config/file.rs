@@ -20,7 +20,16 @@ const FILE_BYTES_MAX: u64 = 1024 * 1024;
 
 /// The settings in the JSON file at `path` as flags, without those that are `given` on the command line or in the environment.
 pub fn flags_of_file(path: &Path, given: &ArgMatches) -> Result<Vec<OsString>, String> {
-    let Entries(entries) = read(path)?;
+    flags_and_warnings(path, given).map(|(flags, _)| flags)
+}
+
+/// [`flags_of_file`], and the warnings about the file.
+pub(crate) fn flags_and_warnings(
+    path: &Path,
+    given: &ArgMatches,
+) -> Result<(Vec<OsString>, Vec<String>), String> {
+    let Entries { entries, mut overwritten } = read(path)?;
+    let mut warnings = Vec::new();
     let is_given = |name: &str| {
         given.ids().any(|id| id == name)
             && given.value_source(name) != Some(ValueSource::DefaultValue)
@@ -39,12 +48,31 @@ pub fn flags_of_file(path: &Path, given: &ArgMatches) -> Result<Vec<OsString>, S
         };
         if !is_overridden {
             flags.extend(flags_of(name, value)?);
+            if let Some(first) = overwritten.remove(name) {
+                let problem = format!("`{name}` is given twice, as {first} and as {value}");
+                if lets_people_in(name, value) {
+                    return Err(format!("{problem}; remove one"));
+                }
+                warnings.push(format!("{problem}; using {value}"));
+            }
         }
     }
     if flags.iter().any(|flag| flag == "--no-discovery") {
         flags.retain(|flag| !flag.starts_with("--discovery-port="));
     }
-    Ok(flags.into_iter().map(Into::into).collect())
+    Ok((flags.into_iter().map(Into::into).collect(), warnings))
+}
+
+/// Whether this value of the setting `name` admits somebody whom another value keeps out.
+fn lets_people_in(name: &str, value: &Value) -> bool {
+    let text = value.as_str().map_or_else(|| value.to_string(), keyword);
+    match name {
+        "guests" | "insecure" => yes_or_no(&text) != Ok(false),
+        "auth" => text != "required",
+        "registration" => text != "closed",
+        "key_file" => value.is_null(),
+        _ => false,
+    }
 }
 
 fn read(path: &Path) -> Result<Entries, String> {
@@ -89,11 +117,16 @@ fn flags_of(name: &str, value: &Value) -> Result<Vec<String>, String> {
 }
 
 /// The settings of a file by their names. A map would silently keep the last of two values.
-struct Entries(BTreeMap<String, Value>);
+#[derive(Default)]
+struct Entries {
+    entries: BTreeMap<String, Value>,
+    /// Values that a later, different one has replaced.
+    overwritten: BTreeMap<String, Value>,
+}
 
 impl<'de> Deserialize<'de> for Entries {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(Self(BTreeMap::new()))
+        deserializer.deserialize_map(Self::default())
     }
 }
 
@@ -110,11 +143,9 @@ impl<'de> Visitor<'de> for Entries {
             if name.is_empty() || name.contains('=') {
                 return Err(A::Error::custom(format!("{name:?} is not the name of a setting")));
             }
-            if let Some(first) = self.0.get(&name).filter(|first| **first != value) {
-                let problem = format!("`{name}` is given twice, as {first} and as {value}");
-                return Err(A::Error::custom(problem));
-            }
-            self.0.insert(name, value);
+            let first = self.entries.insert(name.clone(), value.clone());
+            self.overwritten
+                .extend(first.filter(|first| *first != value).map(|first| (name, first)));
         }
         Ok(self)
     }

@@ -3,12 +3,13 @@
 use std::fs;
 use std::path::Path;
 
+use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
 
 use super::Settings;
 use crate::domain::NodeId;
 use crate::domain::checked::MESSAGE_BYTES_LIMIT;
-use crate::input::name;
+use crate::input::{keyword, name, yes_or_no};
 use crate::network::budget::BUFFER_BYTES_MAX;
 use crate::server::Design;
 use crate::server::settings::Timing;
@@ -41,9 +42,8 @@ const OLD_OPTIONS: [OldOption; 2] = [
 
 /// Adds the old options to the command `server`.
 pub(crate) fn add_options(mut server: Command) -> Command {
-    for OldOption { name, usual, other, means } in OLD_OPTIONS {
-        // The exact spelling only: `default_value_if` compares the text as it was typed.
-        server = server.arg(Arg::new(name).long(name).hide(true).value_parser([usual, other]));
+    for OldOption { name, other, means, .. } in OLD_OPTIONS {
+        server = server.arg(Arg::new(name).long(name).hide(true));
         for (setting, value) in means {
             server = server.mut_arg(setting, |arg| arg.default_value_if(name, other, value));
         }
@@ -51,15 +51,36 @@ pub(crate) fn add_options(mut server: Command) -> Command {
     server
 }
 
-/// Refuses an old and a new option that disagree about who may chat.
-pub(crate) fn check(server: &ArgMatches) -> Result<(), &'static str> {
+/// Refuses an old and a new option that disagree about who may chat, and an unknown value. Returns warnings.
+pub(crate) fn check(server: &ArgMatches) -> Result<Vec<String>, String> {
     let is = |name, value| server.get_one::<String>(name).is_some_and(|it| it == value);
     if is("auth", "required") && is("guests", "yes") {
         return Err(
-            "--auth required (ROUNDTABLE_AUTH) means --guests no, and contradicts --guests yes; remove one",
+            "--auth required (ROUNDTABLE_AUTH) means --guests no, and contradicts --guests yes; remove one".into(),
         );
     }
-    Ok(())
+    let mut warnings = Vec::new();
+    for OldOption { name, usual, other, .. } in OLD_OPTIONS {
+        // The exact spelling only: `default_value_if` compares the text as it was typed.
+        let value = server.get_one::<String>(name).filter(|it| *it != usual && *it != other);
+        let Some(value) = value else { continue };
+        let problem =
+            format!("--{name} (ROUNDTABLE_{}) is none of: {usual}, {other}", name.to_uppercase());
+        // Version 0.2 ignored these variables, so they may be set for another purpose.
+        if server.value_source(name) != Some(ValueSource::EnvVariable) {
+            return Err(problem);
+        }
+        let is_off = ["", "none", "disabled", usual].contains(&&*keyword(value))
+            || yes_or_no(value) == Ok(false);
+        if name == "auth"
+            && !is_off
+            && server.value_source("guests") == Some(ValueSource::DefaultValue)
+        {
+            return Err(format!("{problem}; say with --guests whether guests may chat"));
+        }
+        warnings.push(format!("{problem}; it has no effect"));
+    }
+    Ok(warnings)
 }
 
 impl Settings {

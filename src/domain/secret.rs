@@ -54,8 +54,22 @@ const PASSWORD_CHARS_MIN: usize = 8;
 
 /// Says why nobody may choose this password; `None` if it is allowed.
 pub fn password_fault(password: &str) -> Option<String> {
-    let is_short = normal_password(password).chars().count() < PASSWORD_CHARS_MIN;
-    is_short.then(|| format!("a password has at least {PASSWORD_CHARS_MIN} characters"))
+    is_short(&stored_password(password))
+        .then(|| format!("a password has at least {PASSWORD_CHARS_MIN} characters"))
+}
+
+fn is_short(password: &str) -> bool {
+    password.chars().count() < PASSWORD_CHARS_MIN
+}
+
+/// Whether only the bytes as they were typed make `password` long enough. Its shorter normal form must not log in then.
+pub(crate) fn needs_exact_form(password: &str) -> bool {
+    is_short(&normal_password(password)) && !is_short(password)
+}
+
+/// The form in which a new password is hashed.
+pub(crate) fn stored_password(password: &str) -> String {
+    if needs_exact_form(password) { password.into() } else { normal_password(password) }
 }
 
 /// `password` as it is compared: without white space or a byte order mark around it, and with composed accents (NFC, as in RFC 8265).

@@ -16,6 +16,7 @@ mod limits;
 mod old_clients;
 mod old_data;
 mod old_names;
+mod old_settings;
 mod raft_mishaps;
 mod raft_snapshots;
 mod restore;

@@ -118,8 +118,10 @@ impl<C: CommandFactory> CommandFactory for CommandLine<C> {
 
 impl<C: FromArgMatches> FromArgMatches for CommandLine<C> {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let agreement = matches.subcommand_matches("server").map_or(Ok(()), old::check);
-        agreement.map_err(|problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem))?;
+        let agreement = matches.subcommand_matches("server").map_or(Ok(Vec::new()), old::check);
+        let warnings =
+            agreement.map_err(|problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem))?;
+        warnings.iter().for_each(|warning| crate::cli::warn(warning));
         let (client, user) =
             (matches.subcommand_matches("client"), matches.subcommand_matches("user"));
         let add = MoreAddArgs {

@@ -92,7 +92,8 @@ fn an_ambiguous_settings_file_is_refused_with_the_cause() {
             r#"{"guests": "no", "guests": "yes"}"#,
             r#"`guests` is given twice, as "no" and as "yes""#,
         ),
-        (r#"{"rooms_max": 5, "rooms-max": 6}"#, "`rooms_max` is given twice"),
+        (r#"{"insecure": false, "Insecure": true}"#, "`insecure` is given twice"),
+        (r#"{"registration": "closed", "registration": "open"}"#, "is given twice"),
         (r#"{"guest": false}"#, "--guest"),
         (r#"{"data": false}"#, "`data` cannot be false"),
         (r#"{"data": {"path": "x"}}"#, "`data` cannot be {"),
@@ -106,6 +107,11 @@ fn an_ambiguous_settings_file_is_refused_with_the_cause() {
         assert!(refusal.contains(cause), "{text}: {refusal}");
     }
     assert!(of_file(r#"{"guests": "yes", "guests": "yes"}"#).is_ok());
+    let last = of_file(
+        r#"{"design": "raft", "guests": "yes", "guests": "no", "rooms_max": 5, "rooms-max": 6}"#,
+    )
+    .unwrap();
+    assert_eq!((last.guests.as_str(), last.tuning.rooms_max), ("no", 6));
 }
 
 #[test]

@@ -19,7 +19,7 @@ use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
 use argon2::{ARGON2ID_IDENT, Algorithm, Argon2, Block, Params, Version};
 use unicode_normalization::UnicodeNormalization as _;
 
-use crate::domain::secret::normal_password;
+use crate::domain::secret::{normal_password, stored_password};
 use crate::domain::{Index, TokenId};
 use crate::network::ConnId;
 
@@ -45,7 +45,7 @@ impl HashMemory {
 
 /// Returns the verifier, against which later logins with `password` are checked.
 pub fn verifier_of(password: &str, salt: &Random, memory: &mut HashMemory) -> String {
-    let verifier = try_verifier_of(&normal_password(password), salt, memory);
+    let verifier = try_verifier_of(&stored_password(password), salt, memory);
     // Fails only for passwords of gigabytes and salts of other lengths.
     verifier.expect("a frame's worth of password is hashed").to_string()
 }
@@ -61,7 +61,7 @@ fn try_verifier_of(password: &str, salt: &Random, memory: &mut HashMemory) -> Op
     })
 }
 
-/// The forms in which `password` may have been hashed, one to three. New verifiers have the first. Those of versions before 0.3 have the
+/// The forms in which `password` may have been hashed, one to three. Most verifiers have the first. Those of versions before 0.3 have the
 /// bytes that the device sent.
 fn forms(password: &str) -> Vec<String> {
     let normal = normal_password(password);
@@ -247,5 +247,13 @@ mod tests {
     fn secrets_do_not_show() {
         let text = format!("{:?}", job("hunter2", Some("v"), Proof::default()));
         assert!(!text.contains("hunter2"), "{text}");
+    }
+
+    #[test]
+    fn spaces_that_make_a_password_long_enough_are_part_of_it() {
+        assert_eq!(crate::domain::secret::password_fault(" sesame "), None);
+        let memory = &mut HashMemory::default();
+        let verifier = verifier_of(" sesame ", &Random::default(), memory);
+        assert!(is_right(" sesame ", &verifier, memory) && !is_right("sesame", &verifier, memory));
     }
 }
