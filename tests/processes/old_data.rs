@@ -61,7 +61,7 @@ impl Sample {
         wait_until("it takes clients", || server.status().filter(|it| it.not_ready.is_none()));
         let log_in = |name: &str| {
             let account = list(&self.expected["accounts"]).iter().find(|it| it["name"] == name);
-            let password = account.map(|it| &it["password"]);
+            let password = account.map(|it| it.get("password").unwrap_or(&it["tokens"][0]));
             OldClient::join(server.address, name, json!({"password": password})).0
         };
         let mut shown = BTreeSet::new();
@@ -213,15 +213,24 @@ fn format_0_gets_a_key_before_its_first_start() {
 
 #[test]
 fn format_1_opens_whole() {
+    check_release("e7d39548");
+}
+
+#[test]
+fn the_folders_of_version_0_3_open_whole() {
+    check_release("db16485d");
+}
+
+fn check_release(commit: &str) {
     for design in ["ring", "sequencer", "raft"] {
-        Sample::unpack(&format!("e7d39548-{design}")).check("data", &[]);
+        Sample::unpack(&format!("{commit}-{design}")).check("data", &[]);
     }
-    let backup = Sample::unpack("e7d39548-raft-backup");
+    let backup = Sample::unpack(&format!("{commit}-raft-backup"));
     output_of(&["verify", &backup.path("backup"), "--head", text(&backup.expected["head"])]);
     output_of(&["restore", &backup.path("backup"), &backup.path("data")]);
     backup.check("data", &["--recover", text(&backup.expected["cluster_id"])]);
     if cfg!(feature = "tls") {
-        let sealed = Sample::unpack("e7d39548-raft-key");
+        let sealed = Sample::unpack(&format!("{commit}-raft-key"));
         sealed.check("data", &["--key-file", &sealed.path("throw-away.key")]);
     }
 }

@@ -1,4 +1,5 @@
-//! This version beside the previous release. `make upgrade-test` builds that release, and names its program in `PREVIOUS_PROGRAM`.
+//! This version beside earlier releases. `make upgrade-test` builds them, and names a program in `PREVIOUS_PROGRAM`: 0.2 for all tests, and
+//! 0.3 for the rolling upgrade.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -115,6 +116,8 @@ fn texts_in(output: &str) -> Vec<String> {
 fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
     let previous = std::env::var("PREVIOUS_PROGRAM").unwrap();
     let mut cluster = old_cluster(&["--compact-after", "200"]);
+    let version = Command::new(&previous).arg("--version").output().unwrap().stdout;
+    let knows_store = !String::from_utf8(version).unwrap().contains(" 0.2.");
     let clients: Vec<Child> = (0..3).map(|index| client(&cluster, index, PROGRAM)).collect();
     cluster.wait_members(ROOM, &["c0", "c1", "c2"]);
     let folder = cluster.folder.path().to_owned();
@@ -127,7 +130,10 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
                 (0..3).all(|client| !read(client, "out").is_empty()).then_some(())
             });
             for (index, program) in steps(&previous) {
-                assert!(!cluster.servers.iter().any(has_store), "a member is still old");
+                assert!(
+                    knows_store || !cluster.servers.iter().any(has_store),
+                    "a member is still old"
+                );
                 let before = [0, 1, 2].map(|client| read(client, "err").len());
                 replace(&mut cluster, index, program);
                 // A slow client may only now report the stop of the server before.
@@ -157,7 +163,13 @@ fn ten_rolling_upgrades_and_downgrades_lose_nothing_and_repeat_nothing() {
         assert!(own.eq((0..sent).map(|number| text(index, number))));
         assert!(texts_in(&read(index, "out")) == history);
     }
-    assert_converted(&mut cluster);
+    if knows_store {
+        // Plain messages need no new type of entry, so all servers can still go back.
+        (0..3).for_each(|index| replace(&mut cluster, index, &previous));
+        assert!(room_on(&cluster, 0) == history);
+    } else {
+        assert_converted(&mut cluster);
+    }
     println!("{} restarts, {} messages", steps(&previous).len(), history.len());
 }
 

@@ -11,3 +11,6 @@
 mod first;
 #[rustfmt::skip]
 mod e7d39548;
+#[rustfmt::skip]
+#[cfg(all(feature = "import", feature = "push", feature = "search"))]
+mod db16485d;

@@ -6,3 +6,5 @@
 
 #[rustfmt::skip]
 mod e7d39548;
+#[rustfmt::skip]
+mod db16485d;
