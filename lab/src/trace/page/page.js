@@ -109,6 +109,17 @@ function followEvent(i) {
   if (begin < view.from || end > view.to) leap(begin - (end - begin) * 0.1 - 500, end + (end - begin) * 0.1 + 500);
 }
 
+// A long trace is a thicket of arrows. This follows the middle one of the chat messages, until it is acknowledged.
+function showOneMessage() {
+  const atClient = (name) => (i) => label(i) === name && data.processes[E.process[i]].client;
+  const chats = dotsOfKey.filter((dots) => dots.length > 0 && atClient("CHAT")(dots[0]) && dots.some(atClient("ACK")));
+  const dots = chats[chats.length >> 1];
+  if (!dots) return;
+  const [begin, end] = [E.time[dots[0]], E.time[dots.find(atClient("ACK"))]];
+  follow(dotsOfKey.indexOf(dots));
+  leap(begin - (end - begin) * 0.1, end + (end - begin) * 0.5);
+}
+
 function step(when, text, act) {
   const item = document.createElement("li"), button = document.createElement("button"), time = document.createElement("span");
   time.className = "time";
@@ -205,6 +216,7 @@ function readHash() {
   const [begin, end] = data.first_view || [-data.end * 0.01, data.end * 1.01];
   setView(Number.isNaN(from) ? begin : from * 1e6, Number.isNaN(to) ? end : to * 1e6);
   follow(data.keys.indexOf(words.get("follow")));
+  if (words.size === 0 && !data.first_view && COUNT > LABELS) showOneMessage();
   layOut();
   const index = number("hover");
   if (index >= 0 && index < COUNT) { bringIntoSight(index); setHover(index); }

@@ -34,6 +34,8 @@ let frozen = null;
 
 export function setFaults(next) {
   faults = next;
+  // The picture may stop at the next election, before the page has noticed the silence itself.
+  for (const { id, sleeps } of next?.servers ?? []) if (sleeps) story.line(id).stream?.fallSilent();
 }
 
 // ---------------------------------------------------------------- servers
@@ -52,7 +54,7 @@ function watch(id, address) {
   const line = story.line(id);
   if (line.address) return;
   line.address = address;
-  new Stream(address, (event) => story.hear(event), (state) => story.link(id, state), (view) => see(line, view));
+  line.stream = new Stream(address, (event) => story.hear(event), (state) => story.link(id, state), (view) => see(line, view));
 }
 
 function see(line, view) {

@@ -14,7 +14,7 @@ export class Stream {
   constructor(address, take, change, see) {
     Object.assign(this, { address, take, change, see, state: "", heard: 0, ahead: Infinity });
     this.connect();
-    setInterval(() => { if (this.state === "up" && performance.now() - this.heard > SILENCE_MS) this.turn("silent"); }, 250);
+    setInterval(() => { if (performance.now() - this.heard > SILENCE_MS) this.fallSilent(); }, 250);
   }
 
   connect() {
@@ -29,6 +29,10 @@ export class Stream {
       this.turn(code === TOO_MANY_PAGES ? "full" : "down");
       setTimeout(() => this.connect(), AGAIN_MS);
     };
+  }
+
+  fallSilent() {
+    if (this.state === "up") this.turn("silent");
   }
 
   turn(state) {
