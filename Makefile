@@ -34,9 +34,10 @@ PROJECT =
 STAGE =
 TO = student/handout
 
-# The commits of versions 0.1.0 and 0.2.0, and one between them that lacks a type of entry.
+# The commits of versions 0.1.0, 0.2.0 and 0.3.0, and one before 0.2.0 that lacks a type of entry.
 FIRST_RELEASE = 07c76bc
 PREVIOUS_RELEASE = e7d39548
+THIRD_RELEASE = db16485d
 WITHOUT_ERASE = 2a139b9
 TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
 # Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
@@ -46,6 +47,9 @@ BROWSER_TEST = python3 -B -m unittest discover --start-directory tests/browser -
 BUILD = cargo build --locked
 # The laboratory: it shows, breaks, simulates and measures clusters.
 LABORATORY = cargo run --release --quiet --locked --package roundtable-lab
+# Published figures come from the profile of the packages. PROFILE=release builds sooner.
+PROFILE = dist
+MEASURE = cargo run --profile $(PROFILE) --quiet --locked --package roundtable-lab
 TEXTBOOK = cargo run --quiet --locked --package textbook --
 COURSE = cargo run --quiet --locked --package course --
 
@@ -58,93 +62,17 @@ SERVER = exec $(PROGRAM) server --peers '$(ADDRESSES)' $(SERVER_OPTIONS)
 .PHONY: bench fuzz pages growth history check build-tests test-units test-processes lint-last compare compare-ack
 .PHONY: package package-test upgrade-test deploy-test deploy-check alerts-test https-test lint docs clean
 
+##@ To chat
+
 help: ## print this list
 	@echo 'make TARGET [VARIABLE=VALUE ...]'
-	@echo
-	@awk -F ': .*## ' '/^[a-z0-9-]+: .*## / { printf "  %-16s %s\n", $$1, $$2 }' Makefile
+	@awk -F ': .*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+: .*## / { printf "  %-21s %s\n", $$1, $$2 }' Makefile
 	@echo
 	@echo 'Variables and their defaults:'
 	@echo '  PORT1=$(PORT1) PORT2=$(PORT2) PORT3=$(PORT3) DATA=$(DATA) DESIGN=$(DESIGN) DISCOVERY=$(DISCOVERY)'
 	@echo '  ROOM=$(ROOM) NAME=$(NAME) OPTIONS=$(OPTIONS)'
 	@echo '  CONNECT=$(CONNECT)'
 	@echo '  SEEDS=$(SEEDS) NODES=$(NODES) (of sim; classroom and compare have 3) FOR=$(FOR) SVG=$(SVG)'
-
-.PHONY: textbook1 textbook2 textbook3 textbook-client textbook-test labs lab grade labs-check
-
-textbook1: ## run the textbook's first server: for three terminals
-	@exec $(TEXTBOOK) server n1 --port 7101 $(OPTIONS)
-
-textbook2: ## the second
-	@exec $(TEXTBOOK) server n2 --port 7102 $(OPTIONS)
-
-textbook3: ## the third
-	@exec $(TEXTBOOK) server n3 --port 7103 $(OPTIONS)
-
-textbook-client: ## chat through the textbook, in ROOM as NAME
-	@exec $(TEXTBOOK) client '$(or $(NAME),guest)' --room '$(ROOM)' $(OPTIONS)
-
-.PHONY: total-order1 total-order2 total-order3 total-order-client
-total-order1: ## run the first node of the small total order: for three terminals
-total-order2: ## the second
-total-order3: ## the third
-total-order1 total-order2 total-order3:
-	@exec cargo run --quiet --locked --package textbook-total-order -- server $(@:total-order%=%) $(OPTIONS)
-
-total-order-client: ## chat through these nodes as NAME
-	@exec cargo run --quiet --locked --package textbook-total-order -- client '$(or $(NAME),guest)' $(OPTIONS)
-
-textbook-test: ## run the textbook's tests alone
-	cargo test --locked --package textbook
-
-labs: ## list the programming labs
-	@$(COURSE) list
-
-lab: ## begin the lab LAB: a copy of the code in student/, with one part removed
-	@$(COURSE) start '$(LAB)'
-
-grade: ## judge your solution of LAB; JSON=1 is for teachers, FROM= names another folder
-	@$(COURSE) grade '$(LAB)' $(if $(FROM),'--from=$(FROM)') $(if $(filter-out 0,$(JSON)),--json) $(if $(REPLAY),'--replay=$(REPLAY)')
-
-labs-check: ## check that each lab passes the real code, and fails the empty and the wrong solutions
-	@$(COURSE) check '$(LAB)'
-
-.PHONY: textbook-raft1 textbook-raft2 textbook-raft3 textbook-raft-client textbook-raft-sim
-textbook-raft1: ## run the first server of the small Raft: for three terminals
-textbook-raft2: ## the second
-textbook-raft3: ## the third
-textbook-raft1 textbook-raft2 textbook-raft3:
-	@exec cargo run --quiet --locked --package textbook-raft -- server $(@:textbook-raft%=n%) $(OPTIONS)
-
-textbook-raft-client: ## chat through these servers as NAME
-	@exec cargo run --quiet --locked --package textbook-raft -- client '$(or $(NAME),guest)' $(OPTIONS)
-
-textbook-raft-sim: ## simulate the small Raft with 1,000 seeds, and let porcupine-rs judge the histories
-	cargo test --locked --package textbook-raft --features linearizability \
-	  --config profile.dev.package.textbook-raft.opt-level=2 simulation -- --nocapture
-
-.PHONY: project projects-check handout handout-check course-cross-check
-project: ## grade PROGRAM as a solution of PROJECT=node or raft; STAGE= is one stage, JSON=1 is for teachers
-	@cargo run --quiet --locked --package project-grader -- '$(PROJECT)' $(STAGE) $(if $(filter-out 0,$(JSON)),--json) \
-	  --program $(if $(filter file,$(origin PROGRAM)),,$(PROGRAM))
-
-projects-check: ## check that each stage of the projects passes the real code ROUNDS=1 times, and names typical mistakes
-	@$(COURSE) check-projects '$(or $(ROUNDS),1)'
-
-handout-check: ## check that a new handout builds, and that its graders work
-	@exec scripts/check-handout.sh
-
-course-cross-check: ## cargo check of the textbooks and the course (rustup target add x86_64-pc-windows-msvc aarch64-apple-darwin)
-	cargo check --locked --all-targets --package 'textbook*' --package course --package project-grader \
-	  --target x86_64-pc-windows-msvc --target aarch64-apple-darwin
-
-handout: ## write a repository for students to TO=student/handout: labs and projects, without solutions
-	@$(COURSE) handout '$(TO)'
-
-demo: ## show a failover while two clients chat; DESIGN=raft is another design
-	@cargo run --locked --package roundtable-lab -- demo --design '$(DESIGN)'
-
-classroom: ## run a cluster for a lesson: a live diagram with buttons that break servers; NODES=5 is larger
-	@cargo run --quiet --locked --package roundtable-lab -- classroom --design '$(DESIGN)' --nodes $(if $(filter file,$(origin NODES)),3,$(NODES))
 
 cluster: build ## run three servers, their logs prefixed, until ctrl-c
 	@DATA='$(DATA)' exec sh scripts/cluster.sh "$(PROGRAM)" $(PORT1) $(PORT2) $(PORT3) -- $(SERVER_OPTIONS)
@@ -174,11 +102,106 @@ install: ## build roundtable and roundtable-lab with optimisation, and put them 
 	cargo install --locked --path . $(OPTIONS)
 	cargo install --locked --path lab $(OPTIONS)
 
-test: build-tests ## run all tests
+package: ## make a package for Debian in target/package, and an archive of its files for other systems (cargo install cargo-deb)
+	rm -rf target/package
+	cargo deb --profile dist --locked --strip --package roundtable --output target/package/
+	dpkg-deb --fsys-tarfile target/package/roundtable_*.deb | gzip >target/package/roundtable.tar.gz
+
+clean: ## remove what was built; the data folders stay
+	cargo clean
+
+##@ For students
+
+.PHONY: textbook1 textbook2 textbook3 textbook-client textbook-test labs lab grade labs-check
+
+textbook1: ## run the textbook's first server: for three terminals
+	@exec $(TEXTBOOK) server n1 --port 7101 $(OPTIONS)
+
+textbook2: ## the second
+	@exec $(TEXTBOOK) server n2 --port 7102 $(OPTIONS)
+
+textbook3: ## the third
+	@exec $(TEXTBOOK) server n3 --port 7103 $(OPTIONS)
+
+textbook-client: ## chat through the textbook, in ROOM as NAME
+	@exec $(TEXTBOOK) client '$(or $(NAME),guest)' --room '$(ROOM)' $(OPTIONS)
+
+.PHONY: total-order1 total-order2 total-order3 total-order-client
+total-order1: ## run the first node of the small total order: for three terminals
+total-order2: ## the second
+total-order3: ## the third
+total-order1 total-order2 total-order3:
+	@exec cargo run --quiet --locked --package textbook-total-order -- server $(@:total-order%=%) $(OPTIONS)
+
+total-order-client: ## chat through these nodes as NAME
+	@exec cargo run --quiet --locked --package textbook-total-order -- client '$(or $(NAME),guest)' $(OPTIONS)
+
+textbook-test: ## run the textbook's tests alone
+	cargo test --locked --package 'textbook*'
+
+labs: ## list the programming labs
+	@$(COURSE) list
+
+lab: ## begin the lab LAB: a copy of the code in student/, with one part removed
+	@$(COURSE) start '$(LAB)'
+
+grade: ## judge your solution of LAB; JSON=1 is for teachers, FROM= names another folder
+	@$(COURSE) grade '$(LAB)' $(if $(FROM),'--from=$(FROM)') $(if $(filter-out 0,$(JSON)),--json) $(if $(REPLAY),'--replay=$(REPLAY)')
+
+.PHONY: textbook-raft1 textbook-raft2 textbook-raft3 textbook-raft-client textbook-raft-sim
+textbook-raft1: ## run the first server of the small Raft: for three terminals
+textbook-raft2: ## the second
+textbook-raft3: ## the third
+textbook-raft1 textbook-raft2 textbook-raft3:
+	@exec cargo run --quiet --locked --package textbook-raft -- server $(@:textbook-raft%=n%) $(OPTIONS)
+
+textbook-raft-client: ## chat through these servers as NAME
+	@exec cargo run --quiet --locked --package textbook-raft -- client '$(or $(NAME),guest)' $(OPTIONS)
+
+.PHONY: project projects-check handout handout-check course-cross-check
+project: ## grade PROGRAM as a solution of PROJECT=node or raft; STAGE= is one stage, JSON=1 is for teachers
+	@cargo run --quiet --locked --package project-grader -- '$(PROJECT)' $(STAGE) $(if $(filter-out 0,$(JSON)),--json) \
+	  --program $(if $(filter file,$(origin PROGRAM)),,$(PROGRAM))
+
+##@ For teachers
+
+handout: ## write a repository for students to TO=student/handout: labs and projects, without solutions
+	@$(COURSE) handout '$(TO)'
+
+demo: ## show a failover while two clients chat; DESIGN=raft is another design
+	@cargo run --locked --package roundtable-lab -- demo --design '$(DESIGN)'
+
+classroom: ## run a cluster for a lesson: a live diagram with buttons that break servers; NODES=5 is larger
+	@cargo run --quiet --locked --package roundtable-lab -- classroom --design '$(DESIGN)' --nodes $(if $(filter file,$(origin NODES)),3,$(NODES))
+
+elections: ## race three elections, and renew their table and picture in docs/learn
+	$(LABORATORY) --example elections write
+
+compare: ## measure the three designs under the same load and faults: a table, and a picture in SVG=compare.svg
+	@$(LABORATORY) -- compare --nodes $(if $(filter file,$(origin NODES)),3,$(NODES)) --svg '$(SVG)'
+
+compare-ack: ## show what a dead leader takes along with --ack leader, and that it is nothing with majority
+	cargo test --locked --package roundtable-lab --test processes sequencer::compare -- --ignored --nocapture
+
+##@ For developers: every change
+
+test: build-tests ## run the tests for every commit, and name those that are left to .ci/run
 	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) test-units test-processes
 	@$(MAKE) --no-print-directory test-browser
+	@echo
+	@{ command -v chromedriver && command -v certutil; } >/dev/null || echo 'Skipped: the tests in a browser, which need chromium-driver and libnss3-tools.'
+	@echo 'Left to .ci/run: make lint regression-test team-test push-test course-test.'
+	@echo 'Left to a release: the long tests that `make help` lists, such as soak, planted, fuzz and upgrade-test.'
 
-check: build-tests ## run all tests, and lint
+.PHONY: regression-test course-test
+regression-test: ## replay the seeds that once broke a promise, and start servers on old copies of their disks
+	$(TEST) --lib --test simulation -- --ignored seeds_that_once old_copies::
+
+course-test: ## check the graders of the textbook's labs and of the projects, the handout, and the small Raft
+	@for lab in framing vector-clock hold-back failure-detector election; do $(COURSE) check $$lab || exit 1; done
+	@$(MAKE) --no-print-directory projects-check handout-check textbook-raft-sim
+
+check: build-tests ## run the tests, and lint
 	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) lint-last test-processes
 	@$(MAKE) --no-print-directory test-browser
 
@@ -192,7 +215,7 @@ test-processes:
 	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/api --verbose
 
 test-units:
-	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide
+	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide --test failures
 	$(TEST) --doc
 
 .PHONY: test-browser browser-test
@@ -200,30 +223,13 @@ test-units:
 test-browser:
 	$(BROWSER_TEST)
 
-browser-test: build ## the chat page with Firefox, with certificates from pebble, and with a stopped server; needs firefox-esr, geckodriver, certbot, pebble
-	TEST_BROWSER=firefox $(BROWSER_TEST) -k Story
-	tests/browser/with-pebble.sh $(BROWSER_TEST) -k Story
-	TIMED=1 $(BROWSER_TEST) -k Silence
-
 .PHONY: team-test
 team-test: build ## a working day of three people in browsers, and the dialogs for accounts and admins, for some two minutes
 	LONG=1 $(BROWSER_TEST) -k WorkingDay -k Dialogs
 
-.PHONY: webhook-test
-webhook-test: build ## tools for Slack post to a webhook (Debian's prometheus-alertmanager, and pip install slack_sdk)
-	PYTHONPATH=tests/browser:$$PYTHONPATH python3 -B -m unittest discover --start-directory tests/webhooks --verbose
-
-.PHONY: webhook-memory-test
-webhook-memory-test: build ## post 64 of the costliest webhook bodies at once to a server with 512 MiB, for some minutes (Linux)
-	LONG=1 PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/api --verbose -k 512_mib
-
 .PHONY: push-test
 push-test: build ## Web Push to a mock service on loopback, also while the leader is killed (pip install http-ece)
 	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/push --verbose
-
-.PHONY: api-test
-api-test: build ## look for answers of the HTTP API that contradict its description (pip install schemathesis)
-	PYTHONPATH='$(CURDIR)/tests/api:tests/browser' PYTHONDONTWRITEBYTECODE=1 python3 tests/api/described.py $(OPTIONS)
 
 # The names of version 0.1.
 .PHONY: build-simulated build-others test-simulated
@@ -234,6 +240,58 @@ test-simulated:
 lint-last: test-units
 	@$(MAKE) --no-print-directory lint
 
+.PHONY: lint-code
+lint-code:
+	scripts/lint-scripts.sh
+	cargo fmt --check
+	cargo clippy --locked --workspace --all-targets -- -D warnings
+	sh scripts/check-dependencies.sh
+	scripts/check-features.sh
+
+lint: lint-code ## check format, lints, documentation and dependencies; warnings are errors (biome, tsc, ruff, mypy, shellcheck)
+	RUSTDOCFLAGS='-D warnings' cargo doc --locked --workspace --no-deps --document-private-items
+	cargo check --locked --quiet --no-default-features --features ring
+	cargo check --locked --quiet --no-default-features --features replicated-log
+
+docs: ## build the documentation of the API; start at target/doc/roundtable/index.html
+	cargo doc --locked --workspace --no-deps --document-private-items
+
+##@ For developers: long tests, before a release
+
+labs-check: ## check that each lab passes the real code, and fails the empty and the wrong solutions
+	@$(COURSE) check '$(LAB)'
+
+textbook-raft-sim: ## simulate the small Raft with 1,000 seeds, and let porcupine-rs judge the histories
+	cargo test --locked --package textbook-raft --features linearizability \
+	  --config profile.dev.package.textbook-raft.opt-level=2 simulation -- --nocapture
+
+projects-check: ## check that each stage of the projects passes the real code ROUNDS=1 times, and names typical mistakes
+	@$(COURSE) check-projects '$(or $(ROUNDS),1)'
+
+handout-check: ## check that a new handout builds, and that its graders work
+	@exec scripts/check-handout.sh
+
+course-cross-check: ## cargo check of the textbooks and the course (rustup target add x86_64-pc-windows-msvc aarch64-apple-darwin)
+	cargo check --locked --all-targets --package 'textbook*' --package course --package project-grader \
+	  --target x86_64-pc-windows-msvc --target aarch64-apple-darwin
+
+browser-test: build ## the chat page with Firefox, with certificates from pebble, and with a stopped server; needs firefox-esr, geckodriver, certbot, pebble
+	TEST_BROWSER=firefox $(BROWSER_TEST) -k Story
+	tests/browser/with-pebble.sh $(BROWSER_TEST) -k Story
+	TIMED=1 $(BROWSER_TEST) -k Silence
+
+.PHONY: webhook-test
+webhook-test: build ## tools for Slack post to a webhook (Debian's prometheus-alertmanager, and pip install slack_sdk)
+	PYTHONPATH=tests/browser:$$PYTHONPATH python3 -B -m unittest discover --start-directory tests/webhooks --verbose
+
+.PHONY: webhook-memory-test
+webhook-memory-test: build ## post 64 of the costliest webhook bodies at once to a server with 512 MiB, for some minutes (Linux)
+	LONG=1 PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/api --verbose -k 512_mib
+
+.PHONY: api-test
+api-test: build ## look for answers of the HTTP API that contradict its description (pip install schemathesis)
+	PYTHONPATH='$(CURDIR)/tests/api:tests/browser' PYTHONDONTWRITEBYTECODE=1 python3 tests/api/described.py $(OPTIONS)
+
 sim: ## simulated clusters of NODES servers with every fault; SEEDS=100 is shorter
 	$(LABORATORY) -- sim --design '$(DESIGN)' --nodes $(NODES) --seeds $(SEEDS)
 
@@ -243,12 +301,6 @@ year: ## simulate 365 days of raft with faults, and check that memory and disks 
 planted: ## check that the simulator and real servers detect each planted fault
 	cargo test --locked --release --package roundtable-lab --lib sim::tests -- --ignored --nocapture
 	cargo test --locked --package roundtable-lab --features planted-faults --test processes torture::a_planted
-
-scale: ## traffic of an idle cluster, by the number of servers
-	$(LABORATORY) --example scale
-
-elections: ## race three elections, and renew their table and picture in docs/learn
-	$(LABORATORY) --example elections write
 
 soak: ## kill, pause and cut off servers for a long time; ROUNDS=2 SOAK_SECONDS=30 is shorter
 	cargo test --locked --package roundtable-lab --test processes soak -- --ignored --nocapture --test-threads 1
@@ -264,50 +316,11 @@ torture: ## break real servers of each design for FOR=60s, by a random seed
 files-torture: build ## upload files for ten minutes while servers are killed and wiped; OPTIONS="--seconds 60 --seed 1"
 	@exec python3 -B tests/browser/files_torture.py "$(PROGRAM)" $(OPTIONS)
 
-files-bench: ## measure memory and the delay of other messages while files of 100 MiB are uploaded (Linux)
-	@cargo build --release --locked
-	@exec python3 -B tests/browser/files_bench.py "$${CARGO_TARGET_DIR:-target}/release/roundtable" $(OPTIONS)
-
-.PHONY: import-bench
-import-bench: ## import 100,000 and 1 million messages into three servers, and again while the leader is killed (Linux)
-	@cargo build --release --locked
-	@exec python3 -B tests/browser/import_bench.py "$${CARGO_TARGET_DIR:-target}/release/roundtable" $(OPTIONS)
-
 fuzz: ## feed made-up input to each part that reads bytes, for FOR=60s; needs: cargo install cargo-fuzz
 	@for target in $$(cargo fuzz list); do \
 	  mkdir -p fuzz/corpus/$$target && \
 	  cargo fuzz run --dev --sanitizer none $$target fuzz/corpus/$$target fuzz/inputs/$$target -- \
 	    -max_total_time='$(FOR:s=)' -timeout=60 -max_len=65536 || exit 1; done
-
-bench: ## how fast servers are, and what the machine could do; WORKLOADS=writes is only that
-	@$(LABORATORY) -- bench $(WORKLOADS) --design '$(DESIGN)'
-
-pages: ## measure the chat page in a browser: the time until the first messages, and scrolling through 10,000
-	cargo test --locked --package roundtable-lab --test processes a_long_room -- --ignored --nocapture
-
-.PHONY: bench-peers bench-team
-bench-peers: ## run Roundtable in turn with Debian's redis-server, nats-server, etcd-server and inspircd, for some eight minutes
-	@$(LABORATORY) -- bench peers $(WORKLOADS) $(OPTIONS)
-
-bench-team: ## measure the delay for people with accounts, WebSocket and TLS, and how many three servers carry
-	@$(LABORATORY) -- bench team $(OPTIONS)
-
-growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg
-	@$(LABORATORY) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
-
-history: ## measure raft with 1 and 10 million messages, for some ten minutes: memory, start, disk, search and catch-up
-	@MALLOC_ARENA_MAX=2 $(LABORATORY) -- bench history
-
-compare: ## measure the three designs under the same load and faults: a table, and a picture in SVG=compare.svg
-	@$(LABORATORY) -- compare --nodes $(if $(filter file,$(origin NODES)),3,$(NODES)) --svg '$(SVG)'
-
-compare-ack: ## show what a dead leader takes along with --ack leader, and that it is nothing with majority
-	cargo test --locked --package roundtable-lab --test processes sequencer::compare -- --ignored --nocapture
-
-package: ## make a package for Debian in target/package, and an archive of its files for other systems (cargo install cargo-deb)
-	rm -rf target/package
-	cargo deb --locked --strip --package roundtable --output target/package/
-	dpkg-deb --fsys-tarfile target/package/roundtable_*.deb | gzip >target/package/roundtable.tar.gz
 
 package-test: ## follow docs/install.md with the package, on three containers with systemd (root, Docker)
 	@exec deploy/test-package.sh
@@ -319,9 +332,10 @@ target/releases/%/roundtable:
 	cargo build --locked --manifest-path '$(@D)/Cargo.toml' --target-dir "$${CARGO_TARGET_DIR:-target}"
 	mv $(PROGRAM) '$@'
 
-upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(WITHOUT_ERASE)/roundtable ## upgrade and downgrade a busy cluster ten times, between the previous release and this version
+upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(WITHOUT_ERASE)/roundtable target/releases/$(THIRD_RELEASE)/roundtable ## upgrade and downgrade a busy cluster ten times, from 0.2.0 and from 0.3.0
 	PREVIOUS_PROGRAM='$(CURDIR)/$<' PROGRAM_WITHOUT_ERASE='$(CURDIR)/$(word 2,$^)' \
 	  $(TEST) --test processes upgrade:: -- --ignored --nocapture
+	PREVIOUS_PROGRAM='$(CURDIR)/$(word 3,$^)' $(TEST) --test processes upgrade::ten_rolling -- --ignored --nocapture
 
 .PHONY: first-release-test
 first-release-test: target/releases/$(FIRST_RELEASE)/roundtable ## fail over with the client of 0.1.0, and upgrade clusters of that version
@@ -340,20 +354,35 @@ alerts-test: build ## provoke each alert by a real fault, for some five minutes 
 https-test: build ## try certificates and proxies as the manual says (Debian's certbot, pebble, nginx, caddy and libnss3-tools)
 	@exec deploy/test-https.py "$(PROGRAM)"
 
-.PHONY: lint-code
-lint-code:
-	scripts/lint-scripts.sh
-	cargo fmt --check
-	cargo clippy --locked --workspace --all-targets -- -D warnings
-	sh scripts/check-dependencies.sh
+##@ For developers: measurements
 
-lint: lint-code ## check format, lints, documentation and dependencies; warnings are errors (biome, ruff, mypy, shellcheck)
-	RUSTDOCFLAGS='-D warnings' cargo doc --locked --workspace --no-deps --document-private-items
-	cargo check --locked --quiet --no-default-features --features ring
-	cargo check --locked --quiet --no-default-features --features replicated-log
+scale: ## traffic of an idle cluster, by the number of servers
+	$(LABORATORY) --example scale
 
-docs: ## build the documentation of the API; start at target/doc/roundtable/index.html
-	cargo doc --locked --workspace --no-deps --document-private-items
+files-bench: ## measure memory and the delay of other messages while files of 100 MiB are uploaded (Linux)
+	@cargo build --profile $(PROFILE) --locked
+	@exec python3 -B tests/browser/files_bench.py "$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(OPTIONS)
 
-clean: ## remove what was built; the data folders stay
-	cargo clean
+.PHONY: import-bench
+import-bench: ## import 100,000 and 1 million messages into three servers, and again while the leader is killed (Linux)
+	@cargo build --profile $(PROFILE) --locked
+	@exec python3 -B tests/browser/import_bench.py "$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(OPTIONS)
+
+bench: ## how fast servers are, and what the machine could do; WORKLOADS=writes is only that
+	@$(MEASURE) -- bench $(WORKLOADS) --design '$(DESIGN)'
+
+pages: ## measure the chat page in a browser: the time until the first messages, and scrolling through 10,000
+	cargo test --locked --package roundtable-lab --test processes a_long_room -- --ignored --nocapture
+
+.PHONY: bench-peers bench-team
+bench-peers: ## run Roundtable in turn with Debian's redis-server, nats-server, etcd-server and inspircd, for some eight minutes
+	@$(MEASURE) -- bench peers $(WORKLOADS) $(OPTIONS)
+
+bench-team: ## measure the delay for people with accounts, WebSocket and TLS, and how many three servers carry
+	@$(MEASURE) -- bench team $(OPTIONS)
+
+growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg
+	@$(MEASURE) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
+
+history: ## measure raft with 1 and 10 million messages, for some ten minutes: memory, start, disk, search and catch-up
+	@MALLOC_ARENA_MAX=2 $(MEASURE) -- bench history
