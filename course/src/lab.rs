@@ -160,7 +160,7 @@ mod tests {
             assert!(lab.right.iter().all(|it| it.parts.len() == regions.len()), "{}", lab.name);
             let task = read(&lab.folder.join("README.md")).unwrap();
             let rules: BTreeSet<_> =
-                (1..).take_while(|n| task.contains(&format!("\n{n}. "))).map(Some).collect();
+                (1..100).take_while(|n| task.contains(&format!("\n{n}. "))).map(Some).collect();
             let broken = lab.wrong.iter().map(|wrong| wrong.rule).collect();
             assert_eq!(rules, broken, "each rule of {} needs a wrong solution", lab.name);
             for wrong in &lab.wrong {

@@ -41,7 +41,7 @@ fn examples() -> Vec<(&'static str, &'static str)> {
             found.push((content_type, line));
         } else if let Some((before, _)) = line.split_once("`](../src/domain/") {
             content_type = before.rsplit_once("[`").unwrap().1;
-        } else if line.contains("(no type)") {
+        } else if line.contains("<!-- no struct -->") {
             content_type = "no type";
         }
     }

@@ -89,6 +89,9 @@ fn check_cargo(line: &str) {
         assert!(["examples", "lab/examples"].into_iter().any(is_there), "{line}");
     } else if let Some((_, arguments)) = line.split_once(" -- ")
         && words[1] == "run"
+        && !words
+            .windows(2)
+            .any(|it| ["-p", "--package"].contains(&it[0]) && !it[1].starts_with("roundtable"))
     {
         check_roundtable(&format!("roundtable {arguments}"));
     }

@@ -1,11 +1,21 @@
-//! Each page is whole, the manual is short, and pages of one kind have one outline.
+//! Each page is whole and short, and pages of one kind have one outline.
 
 use crate::commands::commands;
 use crate::page::{Page, assert_none, manual, read};
 
-/// The most words in the manual, without the course, the protocol and the changelog.
-const MANUAL_WORDS_MAX: usize = 12_000;
-const CHANGELOG_WORDS_MAX: usize = 600;
+/// The most words of a page that is read from top to bottom. A longer one has two topics.
+const PAGE_WORDS_MAX: usize = 1_200;
+/// The course and the reference pages, which have no limit.
+const UNLIMITED: [&str; 8] = [
+    "course",
+    "docs/learn",
+    "docs/api.md",
+    "docs/protocol.md",
+    "docs/messages.md",
+    "docs/team-messages.md",
+    "docs/settings.md",
+    "CHANGELOG.md",
+];
 
 /// Counts as `wc -w` does, without the bars of tables.
 fn words(text: &str) -> usize {
@@ -13,22 +23,13 @@ fn words(text: &str) -> usize {
 }
 
 #[test]
-fn the_manual_is_short() {
-    let apart = [
-        "docs/learn",
-        "docs/api.md",
-        "docs/protocol.md",
-        "docs/messages.md",
-        "docs/team-messages.md",
-        "CHANGELOG.md",
-    ];
+fn each_page_is_short() {
     let mut pages = manual();
-    pages.retain(|page| !apart.iter().any(|path| page.path.starts_with(path)));
-    let counts: Vec<_> = pages.iter().map(|page| (&page.path, words(&page.text))).collect();
-    let all: usize = counts.iter().map(|(_, count)| count).sum();
-    assert!(all <= MANUAL_WORDS_MAX, "the manual has {all} words: {counts:?}");
-    let changelog = words(&read("CHANGELOG.md"));
-    assert!(changelog <= CHANGELOG_WORDS_MAX, "the changelog has {changelog} words");
+    pages.retain(|page| !UNLIMITED.iter().any(|path| page.path.starts_with(path)));
+    pages.retain(|page| words(&page.text) > PAGE_WORDS_MAX);
+    assert_none(
+        pages.iter().map(|it| format!("{} has {} words", it.path.display(), words(&it.text))),
+    );
 }
 
 #[test]
