@@ -306,9 +306,9 @@ const _: () = { fn f() { fn is<T: std::marker::Send>() {} is::<textbook::server:
 const _: () = { fn f() { fn is<T: std::marker::Sync>() {} is::<textbook::server::ElectionModule>() } };
 const _: () = { fn f() { fn is<T: std::fmt::Debug>() {} is::<textbook::server::ElectionModule>() } };
 const _: () = { use textbook::server::FailureDetector; };
-const _: () = { fn f(a0: std::string::String, a1: textbook::domain::NodeType, a2: std::collections::BTreeMap<(textbook::domain::NodeType, std::string::String), std::time::Instant>) -> textbook::server::FailureDetector { textbook::server::FailureDetector { node: a0, type: a1, timers: a2 } } };
+const _: () = { fn f(a0: std::string::String, a1: textbook::domain::NodeType, a2: std::collections::BTreeMap<(textbook::domain::NodeType, std::string::String), std::time::Instant>) -> textbook::server::FailureDetector { textbook::server::FailureDetector { node: a0, r#type: a1, timers: a2 } } };
 const _: () = { fn f(it: textbook::server::FailureDetector) { let _: *const std::string::String = &raw const it.node; } };
-const _: () = { fn f(it: textbook::server::FailureDetector) { let _: *const textbook::domain::NodeType = &raw const it.type; } };
+const _: () = { fn f(it: textbook::server::FailureDetector) { let _: *const textbook::domain::NodeType = &raw const it.r#type; } };
 const _: () = { fn f(it: textbook::server::FailureDetector) { let _: *const std::collections::BTreeMap<(textbook::domain::NodeType, std::string::String), std::time::Instant> = &raw const it.timers; } };
 const _: () = { fn f() { let _: std::time::Duration = <textbook::server::FailureDetector>::HEARTBEAT_INTERVAL; } };
 const _: () = { fn f(a0: textbook::domain::NodeType) -> std::time::Duration { <textbook::server::FailureDetector>::timeout(a0) } };
