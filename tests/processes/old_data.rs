@@ -217,6 +217,7 @@ fn format_1_opens_whole() {
 }
 
 #[test]
+#[cfg(feature = "tls")]
 fn the_folders_of_version_0_3_open_whole() {
     check_release("db16485d");
 }
@@ -226,9 +227,12 @@ fn check_release(commit: &str) {
         Sample::unpack(&format!("{commit}-{design}")).check("data", &[]);
     }
     let backup = Sample::unpack(&format!("{commit}-raft-backup"));
-    output_of(&["verify", &backup.path("backup"), "--head", text(&backup.expected["head"])]);
-    output_of(&["restore", &backup.path("backup"), &backup.path("data")]);
-    backup.check("data", &["--recover", text(&backup.expected["cluster_id"])]);
+    let key_file = backup.expected["key_file"].as_str().map(|name| backup.path(name));
+    let key: Vec<&str> = key_file.iter().flat_map(|file| ["--key-file", file]).collect();
+    let run = |words: &[&str]| output_of(&[words, &key].concat());
+    run(&["verify", &backup.path("backup"), "--head", text(&backup.expected["head"])]);
+    run(&["restore", &backup.path("backup"), &backup.path("data")]);
+    backup.check("data", &[&["--recover", text(&backup.expected["cluster_id"])], &*key].concat());
     if cfg!(feature = "tls") {
         let sealed = Sample::unpack(&format!("{commit}-raft-key"));
         sealed.check("data", &["--key-file", &sealed.path("throw-away.key")]);
