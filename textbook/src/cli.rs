@@ -99,11 +99,11 @@ fn parse(args: &[String]) -> Result<Command> {
         match (&mut command, option[0].as_str()) {
             (Command::Server(server, _), "--ip") => server.ip = value(option)?,
             (Command::Server(server, _), "--discovery-port") => {
-                server.discovery_port = value(option)?
+                server.discovery_port = value(option)?;
             }
             (Command::Server(server, _), "--port") => server.port = value(option)?,
             (Command::Server(server, _), "--public-port") => {
-                server.public_port = Some(value(option)?)
+                server.public_port = Some(value(option)?);
             }
             (Command::Server(_, slow_link), "--delay") => *slow_link = Some(value(option)?),
             (Command::Client(client), "--ip") => client.ip = value(option)?,

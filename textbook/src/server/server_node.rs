@@ -329,7 +329,7 @@ impl ServerNode {
         use NodeType::{Client, Server};
         match (node_type, msg.message_type) {
             (Server, MessageType::Chat) if from == self.slow_link.from => {
-                self.slow_link.push(msg, now)
+                self.slow_link.push(msg, now);
             }
             (Server, MessageType::Chat) => self.handle_chat(msg)?,
             // Only a CHAT is ever forwarded. All other messages come from their author.

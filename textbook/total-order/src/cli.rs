@@ -43,7 +43,7 @@ fn run(args: &[&str]) -> Result<()> {
     for option in options.chunks(2) {
         match (role, option) {
             (_, ["--seeds", list]) => {
-                seeds = list.split(',').map(address).collect::<Result<_>>()?
+                seeds = list.split(',').map(address).collect::<Result<_>>()?;
             }
             ("server", ["--listen", text]) => listen = Some(address(text)?),
             ("server", ["--log", path]) => log = Some(PathBuf::from(path)),

@@ -25,9 +25,10 @@ pub(crate) fn run(name: &str, nodes: &[SocketAddr]) -> Result<()> {
     let (mut conn, mut inbox) = connect(nodes, last_seq)?;
     loop {
         select! {
-            recv(inbox) -> envelope => match envelope {
-                Ok(envelope) => show(&line_of(&envelope, &mut last_seq))?,
-                Err(_) => (conn, inbox) = connect(nodes, last_seq)?,
+            recv(inbox) -> envelope => if let Ok(envelope) = envelope {
+                show(&line_of(&envelope, &mut last_seq))?;
+            } else {
+                (conn, inbox) = connect(nodes, last_seq)?;
             },
             recv(lines) -> line => match line.as_deref() {
                 Ok("") => {}

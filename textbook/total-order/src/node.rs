@@ -62,7 +62,7 @@ impl Node {
         match message {
             Message::Join(term, peers) => self.on_join(from, term, &peers),
             Message::Heartbeat(term) | Message::Coordinator(term) => {
-                self.on_leader(from, term, now)
+                self.on_leader(from, term, now);
             }
             Message::Election => {
                 if self.election.on_election(from, &mut self.membership, now, &mut self.out) {

@@ -64,7 +64,7 @@ pub(crate) fn start(id: Id, listen: SocketAddr, seeds: Vec<SocketAddr>, log: &Pa
 
     let (jobs, queued) = unbounded();
     threads::spawn("log-writer", move || {
-        write(id, storage, queued).expect("a node needs its log")
+        write(id, storage, queued).expect("a node needs its log");
     })?;
     let server = Arc::new(Server { node: Mutex::new(node), jobs, started: Instant::now() });
     let monitor = Arc::clone(&server);
