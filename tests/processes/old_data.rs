@@ -235,7 +235,7 @@ fn check_release(commit: &str) {
     backup.check("data", &[&["--recover", text(&backup.expected["cluster_id"])], &*key].concat());
     if cfg!(feature = "tls") {
         let sealed = Sample::unpack(&format!("{commit}-raft-key"));
-        sealed.check("data", &["--key-file", &sealed.path("throw-away.key")]);
+        sealed.check("data", &["--key-file", &sealed.path(text(&sealed.expected["key_file"]))]);
     }
 }
 
