@@ -31,6 +31,8 @@ pub(crate) struct Bullies {
     servers: Vec<Option<BullyElection>>,
     /// For each server, a higher id that has answered since it last asked.
     answered: Vec<Option<Host>>,
+    /// When each server last asked.
+    asked_at: Vec<Instant>,
     wires: Wires,
     now: Instant,
     record: Record,
@@ -93,7 +95,7 @@ impl Bullies {
         if asked.is_empty() {
             return;
         }
-        self.answered[host] = None;
+        (self.answered[host], self.asked_at[host]) = (None, self.now);
         let late = if matches!(cause, Cause::Tick) { "has waited in vain, and " } else { "" };
         let name = id(host);
         self.record.tell(format!("{name} {late}sends ELECTION to {}", names(asked)));
@@ -107,10 +109,11 @@ impl Bullies {
     fn check_winner(&mut self, host: Host, cause: Cause, told: &[Host]) {
         let (name, count) = (id(host), self.servers.len());
         self.record.tell(format!("{name} leads, and sends COORDINATOR to {}", names(told)));
+        let has_waited = matches!(cause, Cause::Tick) && self.now > self.asked_at[host] + TICK;
         if let Some(higher) = self.answered[host].take() {
             let what = format!("{name} took the lead although {} had answered", id(higher));
             self.record.mistake("a candidate that is answered gives way", what);
-        } else if host + 1 < count && !matches!(cause, Cause::Tick) {
+        } else if host + 1 < count && !has_waited {
             let what = format!("{name} took the lead without waiting for answers");
             self.record.mistake("a candidate waits for answers", what);
         } else if let Some(lower) = (0..host).find(|lower| !told.contains(lower)) {
@@ -172,7 +175,15 @@ impl Simulation for Bullies {
             Some(server)
         };
         let (servers, answered) = (ids.iter().map(start).collect(), vec![None; count]);
-        Self { servers, answered, wires: Wires::default(), now, record: Record::default() }
+        let asked_at = vec![now; count];
+        Self {
+            servers,
+            answered,
+            asked_at,
+            wires: Wires::default(),
+            now,
+            record: Record::default(),
+        }
     }
 
     fn play(&mut self, Move { kind, host, other }: Move) {
