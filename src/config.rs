@@ -25,7 +25,7 @@ pub(crate) mod old;
 mod settings;
 
 #[doc(hidden)]
-pub use crate::old_paths::config::*;
+pub use crate::compat::paths::config::*;
 use addresses::{advertised_ip, clean_address, listed_web_hosts, resolve_listen};
 pub use addresses::{check_address, listed};
 pub(crate) use addresses::{is_loopback, listed_addresses};

@@ -44,6 +44,7 @@ extern crate self as roundtable;
 
 pub mod cli;
 pub mod client;
+mod compat;
 pub mod config;
 pub mod domain;
 pub mod error;
@@ -52,13 +53,11 @@ mod fairness;
 #[cfg(any(test, fuzzing))]
 pub mod fuzzing;
 pub mod gateway;
-pub mod guide;
 #[cfg(feature = "import")]
 mod import;
 pub mod input;
 pub mod logging;
 pub mod network;
-mod old_paths;
 pub mod open_files;
 
 #[cfg(feature = "replicated-log")]
@@ -81,3 +80,5 @@ pub mod threads;
 pub mod trace;
 pub mod visible;
 pub mod wire;
+
+pub use compat::guide;

@@ -60,8 +60,8 @@ fn imports() -> BTreeMap<String, BTreeSet<String>> {
     let src = root().join("src");
     let is_for_tests = |path: &Path| {
         let path = path.strip_prefix(&src).unwrap().display().to_string();
-        // `old_paths` only gives other names to what the others define.
-        ["test", "fuzzing", "simulation", "old_paths"].iter().any(|word| path.contains(word))
+        // The others only re-export from `compat`.
+        ["test", "fuzzing", "simulation", "compat"].iter().any(|word| path.contains(word))
     };
     let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for path in files(&src).into_iter().filter(|path| !is_for_tests(path)) {

@@ -1,7 +1,7 @@
 //! Changes that users make to rooms, and to what others know of them.
 
 use crate::domain::content::{Away, Kick, Mode, ReadMarker, Rename, TopicChange};
-use crate::domain::{Content, Message, MessageType};
+use crate::domain::{Content, Kind, Message};
 
 /// A change, as a request and as news from others.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,26 +24,26 @@ impl Change {
     /// The change in a message of a server. `None` if it has none, or is invalid.
     pub(super) fn of(msg: &Message) -> Option<Self> {
         let content = &msg.content;
-        match msg.message_type {
-            MessageType::Topic => content.parse().map(Self::Topic).ok(),
-            MessageType::Mode => content.parse().map(Self::Mode).ok(),
-            MessageType::Kick => content.parse().map(Self::Kick).ok(),
-            MessageType::Away => content.parse().map(Self::Away).ok(),
-            MessageType::Read => content.parse().map(Self::Read).ok(),
-            MessageType::Rename => content.parse().map(Self::Rename).ok(),
+        match msg.kind() {
+            Kind::Topic => content.parse().map(Self::Topic).ok(),
+            Kind::Mode => content.parse().map(Self::Mode).ok(),
+            Kind::Kick => content.parse().map(Self::Kick).ok(),
+            Kind::Away => content.parse().map(Self::Away).ok(),
+            Kind::Read => content.parse().map(Self::Read).ok(),
+            Kind::Rename => content.parse().map(Self::Rename).ok(),
             _ => None,
         }
     }
 
     /// The type and the content of the request.
-    pub(super) fn to_parts(&self) -> (MessageType, Content) {
+    pub(super) fn to_parts(&self) -> (Kind, Content) {
         match self {
-            Self::Topic(change) => (MessageType::Topic, Content::object(change)),
-            Self::Mode(change) => (MessageType::Mode, Content::object(change)),
-            Self::Kick(change) => (MessageType::Kick, Content::object(change)),
-            Self::Away(change) => (MessageType::Away, Content::object(change)),
-            Self::Read(change) => (MessageType::Read, Content::object(change)),
-            Self::Rename(change) => (MessageType::Rename, Content::object(change)),
+            Self::Topic(change) => (Kind::Topic, Content::object(change)),
+            Self::Mode(change) => (Kind::Mode, Content::object(change)),
+            Self::Kick(change) => (Kind::Kick, Content::object(change)),
+            Self::Away(change) => (Kind::Away, Content::object(change)),
+            Self::Read(change) => (Kind::Read, Content::object(change)),
+            Self::Rename(change) => (Kind::Rename, Content::object(change)),
         }
     }
 }

@@ -37,7 +37,7 @@ use super::shared::{Inner, State, flush};
 use crate::config;
 use crate::domain::content::{SearchRequest, ServerAddress};
 use crate::domain::ids::{Name, name_fault};
-use crate::domain::{Message, MessageType, Secret, VectorClock};
+use crate::domain::{Kind, Message, Secret, VectorClock};
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection, UDPHandler};
@@ -333,7 +333,7 @@ impl ChatClient {
         if content.len() * 6 + 1024 <= bytes_max {
             return Ok(());
         }
-        let mut chat = Message::new(MessageType::Chat, self.username()).in_room(room_id);
+        let mut chat = Message::of(Kind::Chat, self.username()).in_room(room_id);
         chat.message_id = "0".repeat(53);
         chat.content = content.into();
         match chat.serialize().len() {

@@ -9,7 +9,7 @@ use log::debug;
 
 use crate::domain::content::{DiscoveryContent, ServerAddress};
 use crate::domain::sealed::opened;
-use crate::domain::{Key, Message, MessageType};
+use crate::domain::{Key, Kind, Message};
 use crate::network::UDPHandler;
 
 /// How long to wait for replies.
@@ -34,7 +34,7 @@ pub fn discover(
     let padding = "-".repeat(ANSWER_BYTES_MAX);
     // Random, so that a recorded reply fits no other request.
     let question_id = format!("{:016x}", fastrand::Rng::new().u64(..));
-    let question = Message::new(MessageType::Discovery, "")
+    let question = Message::of(Kind::Discovery, "")
         .with_id(question_id.as_str())
         .with_content(&DiscoveryContent::Client { cluster: name, padding });
     let deadline = Instant::now() + ANSWERS_LIMIT;
@@ -86,13 +86,12 @@ mod tests {
             leader: None,
             rooms: Vec::new(),
         };
-        let answer = Message::new(MessageType::Discovery, "n1").with_id("q").with_content(&content);
+        let answer = Message::of(Kind::Discovery, "n1").with_id("q").with_content(&content);
         assert_eq!(found(&answer, "q", "blue", None), Some(vec![server.clone()]));
         assert_eq!(found(&answer, "q", "red", None), None);
         assert_eq!(found(&answer, "another", "blue", None), None);
         let question = DiscoveryContent::Client { cluster: "blue".into(), padding: String::new() };
-        let question =
-            Message::new(MessageType::Discovery, "").with_id("q").with_content(&question);
+        let question = Message::of(Kind::Discovery, "").with_id("q").with_content(&question);
         assert_eq!(
             found(&question, "q", "blue", None),
             None,

@@ -34,7 +34,7 @@ pub mod status_query;
 pub(crate) mod test_server;
 
 #[doc(hidden)]
-pub use crate::old_paths::client::*;
+pub use crate::compat::paths::client::*;
 pub use change::Change;
 pub use chat_client::{ChatClient, ClientSettings, SendError};
 pub use event::{Delivery, Event, News};

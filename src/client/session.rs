@@ -34,7 +34,7 @@ use std::time::{Duration, Instant};
 use super::addresses::Addresses;
 use super::event::Event;
 use crate::domain::content::ClientJoin;
-use crate::domain::{Message, MessageType, Secret, VectorClock};
+use crate::domain::{Kind, Message, Secret, VectorClock};
 use identity::Identity;
 use outstanding::{Outstanding, Unacked};
 pub use questions::Question;
@@ -244,7 +244,7 @@ impl Session {
         (self.silence, self.progressed) = (Some(Silence::new(now)), false);
         let join = ClientJoin { after: self.private.position(), ..self.identity.introduce() };
         let join = self.team.introduce(join);
-        let hello = self.request(MessageType::ClientJoin, Request::Hello).with_content(&join);
+        let hello = self.request(Kind::ClientJoin, Request::Hello).with_content(&join);
         Step::send([hello])
     }
 
@@ -307,7 +307,7 @@ impl Session {
         let verdict = self.silence.as_mut().map_or(Verdict::Wait, |it| it.tick(now, owed));
         let mut step = match verdict {
             Verdict::Wait => Step::default(),
-            Verdict::Ask => Step::send([self.request(MessageType::Heartbeat, Request::Probe)]),
+            Verdict::Ask => Step::send([self.request(Kind::Heartbeat, Request::Probe)]),
             Verdict::Gone(silence) => {
                 let silent = format!("sent nothing for {} s", silence.as_secs());
                 self.move_because(&format!("the server {silent}"), |it| format!("{it} {silent}"))
@@ -346,7 +346,7 @@ impl Session {
             return Step::default();
         }
         let content = crate::domain::content::JoinRoom { history, ..Default::default() };
-        let join = self.request(MessageType::JoinRoom, Request::Join(room.into(), past));
+        let join = self.request(Kind::JoinRoom, Request::Join(room.into(), past));
         Step::send([join.in_room(room).with_content(&content)])
     }
 
@@ -363,7 +363,7 @@ impl Session {
         if !self.is_online() {
             return Step::tell([Event::Left { room: room.into() }]);
         }
-        let leave = self.request(MessageType::LeaveRoom, Request::Leave(room.into()));
+        let leave = self.request(Kind::LeaveRoom, Request::Leave(room.into()));
         Step::send([leave.in_room(room)])
     }
 
@@ -378,7 +378,7 @@ impl Session {
     /// Ends the session and informs the server. Otherwise the servers would reserve its name and memberships for a
     /// while, in case it returns.
     pub fn leave(&mut self) -> Step {
-        let goodbye = self.request(MessageType::ClientLeave, Request::Goodbye);
+        let goodbye = self.request(Kind::ClientLeave, Request::Goodbye);
         let step = Step::send(self.is_online().then_some(goodbye));
         self.phase = Phase::Ended;
         step
@@ -403,10 +403,10 @@ impl Session {
     }
 
     /// Builds a message of `message_type` with a new id, and stores `request` under that id.
-    fn request(&mut self, message_type: MessageType, request: Request) -> Message {
+    fn request(&mut self, message_type: Kind, request: Request) -> Message {
         let id = self.next_request_id();
         self.requests.insert(id.clone(), request);
-        Message::new(message_type, &self.username).with_id(id)
+        Message::of(message_type, &self.username).with_id(id)
     }
 
     fn next_request_id(&mut self) -> String {
@@ -438,7 +438,7 @@ impl Session {
 
 fn chat_message(username: &str, chat: &Unacked) -> Message {
     let mut message =
-        Message::new(MessageType::Chat, username).with_id(&chat.message_id).in_room(&chat.room);
+        Message::of(Kind::Chat, username).with_id(&chat.message_id).in_room(&chat.room);
     message.content = chat.text.as_str().into();
     message
 }

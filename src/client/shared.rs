@@ -18,8 +18,7 @@ use super::chat_client::{ClientSettings, OUTSTANDING_BYTES_MAX};
 use super::event::{Event, News};
 use super::outbox::Outbox;
 use super::session::{Found, Next, Session, Step};
-use crate::domain::content::search_frame;
-use crate::domain::{Frame, Message, MessageType};
+use crate::domain::{Frame, Kind, Message};
 use crate::network::outgoing::Overflow;
 use crate::network::{ConnectionManager, Received, TCPConnection, UDPHandler};
 use crate::threads::Threads;
@@ -71,14 +70,12 @@ pub(super) struct State {
 impl State {
     /// `msg` as it is sent: a join has the name as the user spells it.
     fn spelled(&self, msg: &Message) -> Frame {
-        match (msg.message_type, self.spelled_rooms.get(&msg.room_id)) {
-            (MessageType::JoinRoom, Some(room_id)) => msg.clone().in_room(room_id).to_frame(),
-            (MessageType::ClientJoin, _)
-                if msg.sender_id.eq_ignore_ascii_case(&self.spelled_user) =>
-            {
+        match (msg.kind(), self.spelled_rooms.get(&msg.room_id)) {
+            (Kind::JoinRoom, Some(room_id)) => msg.clone().in_room(room_id).to_frame(),
+            (Kind::ClientJoin, _) if msg.sender_id.eq_ignore_ascii_case(&self.spelled_user) => {
                 Message { sender_id: self.spelled_user.clone(), ..msg.clone() }.to_frame()
             }
-            _ => search_frame(msg),
+            _ => msg.to_frame(),
         }
     }
 

@@ -12,7 +12,7 @@ use crate::domain::content::{
 };
 use crate::domain::ids::Name;
 use crate::domain::webhook::{Listed, NewWebhook};
-use crate::domain::{ClusterName, Message, MessageType, TeamType};
+use crate::domain::{ClusterName, Kind, Message, TeamType};
 use crate::error::StartError;
 use crate::network::tcp_connection::ReceiveError;
 use crate::network::tls::ClientTls;
@@ -20,7 +20,7 @@ use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
 use crate::threads::Threads;
 
 #[doc(hidden)]
-pub use crate::old_paths::client::*;
+pub use crate::compat::paths::client::*;
 
 /// How often a change is tried while other changes come first.
 const OUTDATED_MAX: usize = 50;
@@ -53,7 +53,7 @@ pub fn query_status(
     tls: Option<&ClientTls>,
 ) -> Result<Status, AskError> {
     let asked = StatusRequest { after: Some(after.into()) };
-    let question = Message::new(MessageType::Status, "").with_id("status").with_content(&asked);
+    let question = Message::of(Kind::Status, "").with_id("status").with_content(&asked);
     ask(address, &question, tls)
 }
 
@@ -63,7 +63,7 @@ pub fn query_status_of_room(
     room_id: &str,
     tls: Option<&ClientTls>,
 ) -> Result<Status, AskError> {
-    let question = Message::new(MessageType::Status, "").with_id("status").in_room(room_id);
+    let question = Message::of(Kind::Status, "").with_id("status").in_room(room_id);
     ask(address, &question, tls)
 }
 
@@ -82,7 +82,7 @@ pub(crate) fn list_accounts(
     after: Option<Name>,
     tls: Option<&ClientTls>,
 ) -> Result<Listed, AskError> {
-    let question = Message::new(MessageType::Account, "").with_id("account");
+    let question = Message::of(Kind::Account, "").with_id("account");
     ask(address, &question.with_content(&AccountContent::List { after }), tls)
 }
 
@@ -95,7 +95,7 @@ pub(crate) fn set_display_name(
     let request = Message::team(TeamType::Person, "").with_id("person").with_content(naming);
     connected(address, tls, |conn| {
         conn.send(&request);
-        wait_for(conn, MessageType::Ack).map(drop)
+        wait_for(conn, Kind::Ack).map(drop)
     })
 }
 
@@ -127,8 +127,7 @@ impl Operator {
         request: &MemberContent,
         tls: Option<&ClientTls>,
     ) -> Result<MemberList, AskError> {
-        let question =
-            Message::new(MessageType::Member, "").with_id("member").with_content(request);
+        let question = Message::of(Kind::Member, "").with_id("member").with_content(request);
         let answer = match request {
             MemberContent::List => ask(address, &question, tls),
             _ => self.change(address, question, tls),
@@ -147,8 +146,7 @@ impl Operator {
         request: &AccountContent,
         tls: Option<&ClientTls>,
     ) -> Result<AccountContent, AskError> {
-        let question =
-            Message::new(MessageType::Account, "").with_id("account").with_content(request);
+        let question = Message::of(Kind::Account, "").with_id("account").with_content(request);
         match request {
             AccountContent::List { .. } => ask(address, &question, tls),
             _ => self.change(address, question, tls),
@@ -162,7 +160,7 @@ impl Operator {
         webhook: &NewWebhook,
         tls: Option<&ClientTls>,
     ) -> Result<AccountContent, AskError> {
-        let question = Message::new(MessageType::Account, "").with_id("account");
+        let question = Message::of(Kind::Account, "").with_id("account");
         self.change(address, question.with_content(webhook), tls)
     }
 
@@ -196,8 +194,7 @@ impl Operator {
         conn: &TCPConnection,
         question: &mut Message,
     ) -> Result<T, AskError> {
-        let status: Status =
-            exchange(conn, &Message::new(MessageType::Status, "").with_id("status"))?;
+        let status: Status = exchange(conn, &Message::of(Kind::Status, "").with_id("status"))?;
         if let Some(wanted) = self.cluster.as_ref().filter(|wanted| **wanted != status.cluster) {
             let reason =
                 format!("this server is in the cluster {}, not in {wanted}", status.cluster);
@@ -251,13 +248,13 @@ pub(crate) fn connected<T>(
 
 /// Sends `question` and waits for an answer of the same type.
 fn exchange<T: DeserializeOwned>(conn: &TCPConnection, question: &Message) -> Result<T, AskError> {
-    if !is_safe(conn) && question.message_type == MessageType::Account {
+    if !is_safe(conn) && question.kind() == Kind::Account {
         // The request may have the hash of a password, and anybody may answer at this address.
         let reason = "accounts on another machine need the cluster's key: give --key-file";
         return Err(refused("NOT_ALLOWED", reason));
     }
     conn.send(question);
-    Ok(wait_for(conn, question.message_type)?.content.parse().map_err(io::Error::other)?)
+    Ok(wait_for(conn, question.kind())?.content.parse().map_err(io::Error::other)?)
 }
 
 /// Whether nobody else can read `conn`, or answer on it.
@@ -272,11 +269,11 @@ pub(crate) fn refused(code: &str, reason: &str) -> AskError {
 }
 
 /// The next message of the type `wanted`, or the server's refusal as an error.
-pub(crate) fn wait_for(conn: &TCPConnection, wanted: MessageType) -> Result<Message, AskError> {
+pub(crate) fn wait_for(conn: &TCPConnection, wanted: Kind) -> Result<Message, AskError> {
     loop {
         match conn.receive() {
-            Ok(Some(msg)) if msg.message_type == wanted => return Ok(msg),
-            Ok(Some(msg)) if msg.message_type == MessageType::Error => {
+            Ok(Some(msg)) if msg.kind() == wanted => return Ok(msg),
+            Ok(Some(msg)) if msg.kind() == Kind::Error => {
                 return Err(AskError::Refused(msg.content.parse().map_err(io::Error::other)?));
             }
             // A server that waits for something sends heartbeats.
@@ -308,7 +305,7 @@ mod tests {
             let mut body = vec![0; u32::from_be_bytes(prefix) as usize];
             socket.read_exact(&mut body).unwrap();
             let asked = Message::decode(&body).unwrap();
-            assert_eq!(asked.message_type, MessageType::Status);
+            assert_eq!(asked.kind(), Kind::Status);
             let status = r#"{"message_id":"status","type":"STATUS","content":{"node":"n1",
                 "state":"LEADER","leader":"n1","term":4,"design":"ring","cluster":"c",
                 "servers":[],"ring":["n1"],"rooms":[]}}"#;

@@ -11,7 +11,7 @@ use crate::domain::content::{
     ClientJoin, Deletion, ErrorContent, HistoryPage, HistoryRequest, JoinRoom, Joined, Position,
     RoomStatus, SearchPage, SearchRequest, ServerAddress, Statistics, Status, Welcome,
 };
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
 use crate::threads::Threads;
 
@@ -24,7 +24,7 @@ pub(crate) struct FakeCluster {
     /// The number of CHATs that are answered; later ones are ignored. `None`: all are answered.
     pub(crate) chats_answered: Mutex<Option<usize>>,
     /// Errors to reply to requests of a type. Each entry is used once.
-    pub(crate) refusals: Mutex<Vec<(MessageType, ErrorContent)>>,
+    pub(crate) refusals: Mutex<Vec<(Kind, ErrorContent)>>,
     /// Everything that clients sent, in order of arrival.
     pub(crate) heard: Mutex<Vec<Message>>,
 }
@@ -94,7 +94,7 @@ impl FakeCluster {
         Arc::default()
     }
 
-    pub(crate) fn refuse_once(&self, message_type: MessageType, code: &str, retryable: bool) {
+    pub(crate) fn refuse_once(&self, message_type: Kind, code: &str, retryable: bool) {
         let reason = format!("{code} for a test");
         let error = ErrorContent { code: code.into(), reason, retryable, retry_after_s: None };
         self.refusals.lock().push((message_type, error));
@@ -111,7 +111,7 @@ impl FakeCluster {
     pub(crate) fn say(&self, sender: &str, text: &str, room: &str) {
         let mut rooms = self.rooms.lock();
         let id = format!("{sender}-{}", rooms.entry(room.into()).or_default().messages.len());
-        let mut chat = Message::new(MessageType::Chat, sender).with_id(id).in_room(room);
+        let mut chat = Message::of(Kind::Chat, sender).with_id(id).in_room(room);
         chat.content = text.into();
         rooms.entry(room.into()).or_default().deliver(chat);
     }
@@ -159,10 +159,10 @@ fn serve(cluster: &FakeCluster, conn: &Arc<TCPConnection>) {
     while let Ok(Some(msg)) = conn.receive() {
         cluster.heard.lock().push(msg.clone());
         let mut refusals = cluster.refusals.lock();
-        let place = refusals.iter().position(|(kind, _)| *kind == msg.message_type);
+        let place = refusals.iter().position(|(kind, _)| *kind == msg.kind());
         let refusal = place.map(|place| refusals.remove(place).1);
         drop(refusals);
-        if msg.message_type == MessageType::ClientLeave {
+        if msg.kind() == Kind::ClientLeave {
             break;
         }
         if let Some(error) = refusal {
@@ -170,7 +170,7 @@ fn serve(cluster: &FakeCluster, conn: &Arc<TCPConnection>) {
             let id = if error.code == "SESSION_MOVED" { "" } else { &msg.message_id };
             let closes = error.code == "SESSION_EXPIRED"
                 || error.retryable && error.code != "BEHIND" && error.code != "STORAGE_FULL";
-            conn.send(&Message::new(MessageType::Error, "n1").with_id(id).with_content(&error));
+            conn.send(&Message::of(Kind::Error, "n1").with_id(id).with_content(&error));
             if closes {
                 break;
             }
@@ -190,10 +190,10 @@ fn answer(
     msg: &Message,
     (user, session): &mut (String, String),
 ) {
-    let ack = Message::new(MessageType::Ack, "n1").with_id(&msg.message_id).in_room(&msg.room_id);
+    let ack = Message::of(Kind::Ack, "n1").with_id(&msg.message_id).in_room(&msg.room_id);
     let mut rooms = cluster.rooms.lock();
-    match msg.message_type {
-        MessageType::ClientJoin => {
+    match msg.kind() {
+        Kind::ClientJoin => {
             user.clone_from(&msg.sender_id);
             *session = msg.content.parse::<ClientJoin>().unwrap().secret.unwrap().session_id();
             let addresses = cluster.addresses.lock().clone();
@@ -206,7 +206,7 @@ fn answer(
             let welcome = Welcome { cluster, design, servers: named, ..Welcome::default() };
             conn.send(&ack.with_content(&welcome));
         }
-        MessageType::JoinRoom => {
+        Kind::JoinRoom => {
             let asked: JoinRoom = msg.content.parse().unwrap();
             let room = rooms.entry(msg.room_id.clone()).or_default();
             if !room.members.iter().any(|(_, member)| Arc::ptr_eq(member, conn)) {
@@ -229,12 +229,12 @@ fn answer(
                 conn.send(chat);
             }
         }
-        MessageType::LeaveRoom => {
+        Kind::LeaveRoom => {
             let room = rooms.entry(msg.room_id.clone()).or_default();
             room.members.retain(|(_, member)| !Arc::ptr_eq(member, conn));
             conn.send(&ack);
         }
-        MessageType::Chat => {
+        Kind::Chat => {
             let mut left = cluster.chats_answered.lock();
             match &mut *left {
                 Some(0) => return,
@@ -249,13 +249,11 @@ fn answer(
             }
             conn.send(&ack);
         }
-        MessageType::Status => {
+        Kind::Status => {
             drop(rooms);
             let status = cluster.status("n1");
             conn.send(
-                &Message::new(MessageType::Status, "n1")
-                    .with_id(&msg.message_id)
-                    .with_content(&status),
+                &Message::of(Kind::Status, "n1").with_id(&msg.message_id).with_content(&status),
             );
         }
         _ => answer_kept(&mut rooms, conn, msg, &ack),
@@ -269,8 +267,8 @@ fn answer_kept(
     msg: &Message,
     ack: &Message,
 ) {
-    match msg.message_type {
-        MessageType::Delete => {
+    match msg.kind() {
+        Kind::Delete => {
             let target = msg.content.parse::<Deletion>().unwrap().target;
             let room = rooms.entry(msg.room_id.clone()).or_default();
             let place = room.messages.iter().position(|chat| chat.message_id == target);
@@ -282,18 +280,18 @@ fn answer_kept(
                     retryable: false,
                     retry_after_s: None,
                 };
-                let refusal = Message::new(MessageType::Error, "n1").with_id(&msg.message_id);
+                let refusal = Message::of(Kind::Error, "n1").with_id(&msg.message_id);
                 conn.send(&refusal.with_content(&error));
                 return;
             };
             let gone = room.messages.remove(place);
-            let gone = Message::new(MessageType::Delete, &gone.sender_id)
+            let gone = Message::of(Kind::Delete, &gone.sender_id)
                 .with_id(&gone.message_id)
                 .in_room(&gone.room_id);
             room.members.iter().for_each(|(_, member)| member.send(&gone));
             conn.send(ack);
         }
-        MessageType::History if msg.is_search() => {
+        Kind::Search => {
             let asked: SearchRequest = msg.content.parse().unwrap();
             let all = rooms.values().flat_map(|room| &room.messages);
             let found: Vec<_> = all.filter(|it| it.content.text().contains(&asked.query)).collect();
@@ -301,14 +299,14 @@ fn answer_kept(
             let left = asked.before.map_or(found.len(), |left| left as usize);
             let messages = found[..left].last().copied().cloned().into_iter().collect();
             let next = (left > 1).then(|| left as u64 - 1);
-            let answer = Message::new(MessageType::History, "n1").with_id(&msg.message_id);
+            let answer = Message::of(Kind::History, "n1").with_id(&msg.message_id);
             conn.send(&answer.with_content(&SearchPage {
                 messages,
                 next,
                 ..SearchPage::default()
             }));
         }
-        MessageType::History => {
+        Kind::History => {
             let asked: HistoryRequest = msg.content.parse().unwrap();
             let room = rooms.entry(msg.room_id.clone()).or_default();
             let since = |chat: &&Message| chat.timestamp >= Some(asked.since);
@@ -318,13 +316,13 @@ fn answer_kept(
             let next = (rest.len() > 2).then_some(told + 2);
             let page =
                 HistoryPage { messages: rest.into_iter().take(2).collect(), next, starts: None };
-            let answer = Message::new(MessageType::History, "n1").with_id(&msg.message_id);
+            let answer = Message::of(Kind::History, "n1").with_id(&msg.message_id);
             conn.send(&answer.in_room(&msg.room_id).with_content(&page));
         }
-        MessageType::Stats => {
+        Kind::Stats => {
             let messages = rooms.values().map(|room| room.messages.len() as u64).sum();
             let statistics = Statistics { messages, ..Statistics::default() };
-            let answer = Message::new(MessageType::Stats, "n1").with_id(&msg.message_id);
+            let answer = Message::of(Kind::Stats, "n1").with_id(&msg.message_id);
             conn.send(&answer.with_content(&statistics));
         }
         _ => {}

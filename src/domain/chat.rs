@@ -6,7 +6,7 @@
 use serde::Deserialize;
 
 use super::checked::message_id_fault;
-use super::message::{Content, Message, MessageType};
+use super::message::{Content, Kind, Message};
 
 /// A CHAT from a client, with all its required fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ impl<'a> Chat<'a> {
     /// The CHAT in `msg`; `None` if `msg` is not a CHAT with an id and a text.
     pub fn of(msg: &'a Message) -> Option<Self> {
         let Content::Text(text) = &msg.content else { return None };
-        let is_chat = msg.message_type == MessageType::Chat && !msg.message_id.is_empty();
+        let is_chat = msg.kind() == Kind::Chat && !msg.message_id.is_empty();
         is_chat.then_some(Self {
             message_id: &msg.message_id,
             sender_id: &msg.sender_id,
@@ -49,9 +49,8 @@ impl<'a> Chat<'a> {
 
     /// Converts it to a [`Message`].
     pub fn to_message(&self) -> Message {
-        let mut msg = Message::new(MessageType::Chat, self.sender_id)
-            .with_id(self.message_id)
-            .in_room(self.room_id);
+        let mut msg =
+            Message::of(Kind::Chat, self.sender_id).with_id(self.message_id).in_room(self.room_id);
         msg.content = self.text.into();
         msg
     }
@@ -60,7 +59,7 @@ impl<'a> Chat<'a> {
     /// decide.
     pub fn decode(frame: &'a [u8]) -> Option<Self> {
         let plain: Plain = serde_json::from_str(str::from_utf8(frame).ok()?).ok()?;
-        let is_chat = plain.message_type == MessageType::Chat.as_str();
+        let is_chat = plain.message_type == Kind::Chat.as_str();
         (is_chat && message_id_fault(plain.message_id).is_none()).then_some(Self {
             message_id: plain.message_id,
             sender_id: plain.sender_id,
@@ -79,7 +78,7 @@ mod tests {
     #[test]
     fn what_clients_send_is_plain() {
         let text = "A text of a usual length, with 0 special characters: ä, €, 🙂.";
-        let mut msg = Message::new(MessageType::Chat, "alice").with_id("a-1").in_room("lobby");
+        let mut msg = Message::of(Kind::Chat, "alice").with_id("a-1").in_room("lobby");
         msg.content = text.into();
         let json = msg.serialize();
         let chat = Chat::decode(json.as_bytes()).unwrap();

@@ -29,13 +29,14 @@ mod link;
 mod member;
 mod people;
 mod push;
+mod revision;
 mod room;
 mod rule;
 mod search;
 mod status;
-mod team;
 mod user;
 
+pub use crate::compat::message::search_frame;
 pub use account::{
     AccessChange, AccountContent, AccountStatus, NewLogin, NewToken, Role, TokenStatus,
 };
@@ -63,21 +64,19 @@ pub use people::{Device, Devices, Naming, OwnLogin, People, PeopleRequest, Perso
 #[cfg(feature = "replicated-log")]
 pub(crate) use push::Notification;
 pub use push::{Push, Subscription};
+pub use revision::{Cause, Edit, React, Reaction, ThreadRequest, Typing, Update, emoji_of};
 pub use room::{
     Away, Entrance, JoinRoom, Joined, Kick, Mode, ModeChange, NewName, ReadMarker, Rename, Topic,
     TopicChange,
 };
 pub use rule::{RULE_BYTES_MAX, Rule, matches_mask};
-pub use search::{SearchPage, SearchRequest, search_frame};
+pub use search::{SearchPage, SearchRequest};
 pub(in crate::domain) use status::is_zero;
 pub use status::{
     Lateness, Liveness, LoginStatus, RoomStatus, ServerStatus, Status, StatusRequest, TimeState,
 };
-pub use team::{
-    Accepts, Cause, Edit, React, Reaction, ThreadRequest, Typing, Update, Visits, emoji_of,
-};
 pub(crate) use user::Entrant;
-pub use user::{ClientHeartbeat, Leave, Profile, UserStatus, Users, UsersRequest};
+pub use user::{Accepts, ClientHeartbeat, Leave, Profile, UserStatus, Users, UsersRequest, Visits};
 
 /// How far a session has read a room. Opaque to clients: they send it back as `content.after`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -412,16 +411,16 @@ pub struct SessionPresence {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::MessageType;
+    use crate::domain::Kind;
 
     #[test]
     fn a_batch_of_messages_reads_back_the_same() {
-        let mut chat = Message::new(MessageType::Chat, "alice").with_id("a-1").in_room("lobby");
+        let mut chat = Message::of(Kind::Chat, "alice").with_id("a-1").in_room("lobby");
         chat.content = "hello".into();
         let messages =
-            vec![chat, Message::new(MessageType::Heartbeat, "n1").with_content(&Joined::default())];
+            vec![chat, Message::of(Kind::Heartbeat, "n1").with_content(&Joined::default())];
         let content = SyncContent::Messages { messages, clock: VectorClock::new(), more: true };
-        let sync = Message::new(MessageType::Sync, "n1").with_content(&content);
+        let sync = Message::of(Kind::Sync, "n1").with_content(&content);
         let read = Message::deserialize(&sync.serialize()).unwrap();
         assert_eq!(read.content.parse::<SyncContent>().unwrap(), content);
     }

@@ -85,7 +85,7 @@ impl<'de> Deserialize<'de> for Entry {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::MessageType;
+    use crate::domain::Kind;
 
     #[test]
     fn it_keeps_the_json_that_it_was_read_from() {
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn the_json_of_a_message_is_its_own() {
-        let msg = Message::new(MessageType::Noop, "n1");
+        let msg = Message::of(Kind::Noop, "n1");
         assert_eq!(Entry::from(msg.clone()).json().get(), msg.serialize());
     }
 }

@@ -83,11 +83,11 @@ fn awaited_by(msg: &Message, clock: &VectorClock) -> Option<(Incarnation, u64)> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::MessageType;
+    use crate::domain::Kind;
 
     /// A CHAT stamped `a3 b1`: the third message of `a`, sent after `a` had seen the first of `b`.
     fn stamped(stamp: &str) -> Message {
-        let mut msg = Message::new(MessageType::Chat, "alice");
+        let mut msg = Message::of(Kind::Chat, "alice");
         msg.vector_clock = Some(clock(stamp));
         msg.origin = Some(stamp[..1].into());
         msg

@@ -86,12 +86,12 @@ pub fn push_json(value: &impl Serialize, out: &mut Vec<u8>) {
 mod tests {
     use proptest::prelude::*;
 
-    use crate::domain::{Message, MessageType};
+    use crate::domain::{Kind, Message};
 
     proptest! {
         #[test]
         fn a_frame_has_what_serde_writes(id in ".{0,9}", text in "(?s).{0,40}|[ -~]{0,80}", seq: Option<u32>) {
-            let mut msg = Message::new(MessageType::Chat, "alice").with_id(id);
+            let mut msg = Message::of(Kind::Chat, "alice").with_id(id);
             (msg.content, msg.seq) = (text.as_str().into(), seq.map(u64::from));
             prop_assert_eq!(&*msg.to_frame(), serde_json::to_vec(&msg).unwrap());
         }

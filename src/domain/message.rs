@@ -26,12 +26,12 @@ use super::request_error::RequestError;
 use super::vector_clock::VectorClock;
 
 mod json;
+pub(crate) mod kind;
 mod message_type;
-pub(crate) mod rules;
-mod team_type;
 
+pub use crate::compat::message::TeamType;
+pub use kind::Kind;
 pub use message_type::MessageType;
-pub use team_type::TeamType;
 
 /// A message that was serialised once (JSON, without framing) and is shared by all its receivers.
 pub type Frame = Arc<[u8]>;
@@ -180,7 +180,7 @@ impl<'de> Deserialize<'de> for Content {
 pub struct Message {
     /// Chosen by the sender. Together with the session it identifies duplicates. Answers repeat it.
     pub message_id: String,
-    /// The type of the message, unless it has a [`team_type`](Self::team_type).
+    /// The type of the message, if version 0.2 has it. Use [`kind`](Self::kind), which knows all types.
     pub message_type: MessageType,
     /// The user name of a client, or the id of a server.
     pub sender_id: String,
@@ -229,6 +229,16 @@ impl Message {
         }
     }
 
+    /// The name of the type on the wire.
+    pub fn type_name(&self) -> &'static str {
+        self.kind().as_str()
+    }
+
+    /// The row of its type.
+    pub(crate) fn rules(&self) -> kind::Rules {
+        self.kind().rules()
+    }
+
     /// Sets the message id.
     #[must_use]
     pub fn with_id(mut self, message_id: impl Into<String>) -> Self {
@@ -246,11 +256,7 @@ impl Message {
     /// Sets `value`, a typed content.
     #[must_use]
     pub fn with_content<T: Serialize>(mut self, value: &T) -> Self {
-        let content = Content::object(value);
-        self.content = match self.team_type() {
-            Some(team_type) => team_type.mark(&content),
-            None => content,
-        };
+        self.set(self.kind(), Content::object(value));
         self
     }
 
@@ -355,7 +361,7 @@ fn diagnose(frame: &[u8], error: &serde_json::Error) -> RequestError {
     let message_id = outline.message_id();
     match outline.message_type.map(RawValue::get) {
         None => RequestError::MissingField { message_id, field: "type" },
-        Some(name) if serde_json::from_str::<json::AnyType>(name).is_err() => {
+        Some(name) if serde_json::from_str::<Kind>(name).is_err() => {
             let name = serde_json::from_str(name).unwrap_or_else(|_| name.to_string());
             RequestError::UnknownType { message_id, name: name.chars().take(64).collect() }
         }

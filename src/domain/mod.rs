@@ -60,7 +60,7 @@ pub use history::{History, MessageSummary};
 pub use hold_back::HoldBackQueue;
 pub use ids::{Incarnation, NodeId, Term};
 pub use key::Key;
-pub use message::{Content, Frame, Message, MessageType, TeamType};
+pub use message::{Content, Frame, Kind, Message, MessageType, TeamType};
 pub(crate) use request_error::RequestError;
 pub use room::Room;
 pub use secret::Secret;

@@ -2,14 +2,14 @@
 
 use crate::domain::ids::Name;
 use crate::domain::request_error::RequestError;
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 
 /// The typed content of `msg`.
 pub(crate) fn parse<T: serde::de::DeserializeOwned>(msg: &Message) -> Result<T, RequestError> {
     msg.content.parse().map_err(|error| {
         let mut problem = error.to_string();
         // The parser quotes a text of the wrong type, and a faulty client may have put its password there.
-        if msg.message_type == MessageType::ClientJoin && problem.contains('"') {
+        if msg.kind() == Kind::ClientJoin && problem.contains('"') {
             problem = format!("invalid content at byte {}", error.column());
         }
         let reason = format!("content of {}: {problem}", msg.type_name());

@@ -3,7 +3,7 @@
 use strum::{EnumCount, IntoStaticStr};
 
 use super::content::ErrorContent;
-use super::message::{Message, MessageType};
+use super::message::{Kind, Message, MessageType};
 
 /// Why a request was refused. Each variant has its own `content.code` and its own remedy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, EnumCount, IntoStaticStr)]
@@ -67,7 +67,7 @@ pub enum RequestError {
         fault: String,
     },
     /// `JOIN_FIRST`: only STATUS, DISCOVERY, MEMBER and HELLO are answered before CLIENT_JOIN.
-    #[error("{} came before CLIENT_JOIN; send CLIENT_JOIN first", .message_type.in_errors())]
+    #[error("{}", join_first(message_type.kind()))]
     JoinFirst {
         /// The id of the request.
         message_id: String,
@@ -75,7 +75,7 @@ pub enum RequestError {
         message_type: MessageType,
     },
     /// `UNEXPECTED_TYPE`: a type that clients cannot send.
-    #[error("clients cannot send {}", .message_type.in_errors())]
+    #[error("{}", unexpected(message_type.kind()))]
     UnexpectedType {
         /// The id of the request.
         message_id: String,
@@ -353,6 +353,16 @@ pub enum RequestError {
     },
 }
 
+/// The text of [`RequestError::JoinFirst`].
+pub(super) fn join_first(kind: Kind) -> String {
+    format!("{kind} came before CLIENT_JOIN; send CLIENT_JOIN first")
+}
+
+/// The text of [`RequestError::UnexpectedType`].
+pub(super) fn unexpected(kind: Kind) -> String {
+    format!("clients cannot send {kind}")
+}
+
 /// The text of [`RequestError::HelloTimeout`].
 fn no_hello(seconds: u64, dialled: Option<&str>) -> String {
     match dialled {
@@ -456,17 +466,20 @@ impl RequestError {
 
     /// The ERROR message for the other side, sent by `sender_id`.
     pub fn to_message(&self, sender_id: &str) -> Message {
-        Message::new(MessageType::Error, sender_id).with_id(self.message_id()).with_content(
-            &ErrorContent {
-                code: self.code().into(),
-                reason: self.to_string(),
-                retryable: self.retryable(),
-                retry_after_s: match self {
-                    Self::TooManyLogins { seconds, .. } => Some(*seconds),
-                    _ => None,
-                },
+        self.with_reason(self.to_string(), sender_id)
+    }
+
+    /// The same, with this `reason`.
+    pub(crate) fn with_reason(&self, reason: String, sender_id: &str) -> Message {
+        Message::of(Kind::Error, sender_id).with_id(self.message_id()).with_content(&ErrorContent {
+            code: self.code().into(),
+            reason,
+            retryable: self.retryable(),
+            retry_after_s: match self {
+                Self::TooManyLogins { seconds, .. } => Some(*seconds),
+                _ => None,
             },
-        )
+        })
     }
 }
 

@@ -110,11 +110,11 @@ impl Room {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::MessageType;
+    use crate::domain::Kind;
 
     /// Delivers the CHAT `id` of session `s`, the `count`-th of `origin`.
     fn add(room: &mut Room, origin: &str, count: u64, id: &str) -> Option<usize> {
-        let mut chat = Message::new(MessageType::Chat, "alice").with_id(id).in_room("lobby");
+        let mut chat = Message::of(Kind::Chat, "alice").with_id(id).in_room("lobby");
         chat.session = Some("s".into());
         chat.origin = Some(origin.into());
         let mut clock = VectorClock::new();

@@ -5,7 +5,7 @@
 
 use super::content::DiscoveryContent;
 use super::key::Key;
-use super::message::{Message, MessageType};
+use super::message::{Kind, Message};
 
 /// The label of the seal; see [`Key::seal`].
 const LABEL: &str = "discovery v1";
@@ -16,12 +16,12 @@ pub fn sealed(key: Option<&Key>, msg: Message) -> Message {
     let message = msg.serialize();
     let seal = key.seal(LABEL, message.as_bytes());
     let content = DiscoveryContent::Sealed { message, seal };
-    Message::new(MessageType::Discovery, msg.sender_id).with_content(&content)
+    Message::of(Kind::Discovery, msg.sender_id).with_content(&content)
 }
 
 /// Returns the DISCOVERY in `msg`, its content, and whether its sender knows `key`. `None` if `msg` is not a DISCOVERY.
 pub fn opened(key: Option<&Key>, msg: &Message) -> Option<(Message, DiscoveryContent, bool)> {
-    let is_discovery = |msg: &Message| msg.message_type == MessageType::Discovery;
+    let is_discovery = |msg: &Message| msg.kind() == Kind::Discovery;
     let content = is_discovery(msg).then(|| msg.content.parse().ok()).flatten()?;
     let DiscoveryContent::Sealed { message, seal } = &content else {
         return Some((msg.clone(), content, false));
@@ -40,7 +40,7 @@ mod tests {
     fn only_a_holder_of_the_key_proves_anything() {
         let key = |byte| Key::new([byte; 32]);
         let content = DiscoveryContent::Client { cluster: "blue".into(), padding: String::new() };
-        let msg = Message::new(MessageType::Discovery, "n1").with_id("q").with_content(&content);
+        let msg = Message::of(Kind::Discovery, "n1").with_id("q").with_content(&content);
         let sealed_msg = sealed(Some(&key(1)), msg.clone());
         let read = |key: Option<&Key>, msg: &Message| opened(key, msg).unwrap();
         for (key, is_proven) in [(Some(key(1)), true), (Some(key(2)), false), (None, false)] {

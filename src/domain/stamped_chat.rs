@@ -12,7 +12,7 @@ use super::history::{MessageSummary, checksum};
 use super::ids::Incarnation;
 use super::json_object::JsonObject;
 pub use super::json_object::{push_json, push_text};
-use super::message::{Content, Frame, Message, MessageType};
+use super::message::{Content, Frame, Kind, Message};
 use super::vector_clock::VectorClock;
 
 /// A stamped CHAT of the design `ring`; its fields are those of [`Message`].
@@ -126,7 +126,7 @@ fn push_chat(
     let mut chat = JsonObject::new(out);
     let unless_empty = |text| Some(text).filter(|text: &&str| !text.is_empty());
     chat.text("message_id", unless_empty(message_id));
-    chat.text("type", Some(MessageType::Chat.as_str()));
+    chat.text("type", Some(Kind::Chat.as_str()));
     chat.text("sender_id", unless_empty(sender_id));
     chat.text("room_id", unless_empty(room_id));
     if matches!(content, ChatBody::Any(Content::Empty)) {
@@ -163,7 +163,7 @@ pub fn push_entry(entry: &Message, ms: Option<u64>, out: &mut Vec<u8>) {
 /// An entry as a page of history or a notice has it: like [`shown_entry`], without a position, since it does not change
 /// the client's.
 pub(crate) fn as_shown(entry: &Message) -> Message {
-    let mut shown = Message::new(entry.message_type, entry.sender_id.as_str())
+    let mut shown = Message::of(entry.kind(), entry.sender_id.as_str())
         .with_id(entry.message_id.as_str())
         .in_room(entry.room_id.as_str());
     shown.content = entry.content.clone();
@@ -175,7 +175,7 @@ pub(crate) fn as_shown(entry: &Message) -> Message {
 /// The notice that the message `of` was deleted: its id, sender and index, and the position after the deletion at `at`.
 #[cfg(feature = "replicated-log")]
 pub(crate) fn deleted(of: &Message, at: Option<u64>) -> Frame {
-    let mut msg = Message::new(MessageType::Delete, of.sender_id.as_str())
+    let mut msg = Message::of(Kind::Delete, of.sender_id.as_str())
         .with_id(of.message_id.as_str())
         .in_room(of.room_id.as_str());
     (msg.seq, msg.position) = (of.seq, at.map(super::content::Position::Sequence));
@@ -187,7 +187,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::domain::MessageType;
+    use crate::domain::Kind;
     use crate::domain::checked::NUMBER_MAX;
     use crate::domain::content::Position;
 
@@ -202,7 +202,7 @@ mod tests {
         ) -> Message {
             let [sender_id, room_id] = names;
             let mut msg =
-                Message::new(MessageType::Chat, sender_id).with_id(message_id).in_room(room_id);
+                Message::of(Kind::Chat, sender_id).with_id(message_id).in_room(room_id);
             msg.content = text.map_or(Content::Empty, Content::Text);
             let timestamps = clock.into_iter().map(|(name, count)| (name.into(), count));
             let clock = VectorClock { timestamps: timestamps.collect() };

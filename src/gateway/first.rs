@@ -26,7 +26,7 @@ use serde_json::Value;
 
 use crate::domain::content::Deletion;
 use crate::domain::ids::{Name, Named, name_fault, partner};
-use crate::domain::{Message, MessageType, NodeId, Secret};
+use crate::domain::{Kind, Message, NodeId, Secret};
 use crate::error::RequestError;
 use crate::network::frames::Blocks;
 use crate::network::translator::{Translated, Translator};
@@ -55,7 +55,7 @@ fn name_for(named: Named, spelled: &str, directory: &dyn Directory) -> Option<Na
 
 /// The room that `msg` joins, if only its capital letters tell it from another one.
 fn joins_room_apart(msg: &Message, directory: &dyn Directory) -> Option<Name> {
-    let is_wanted = msg.message_type == MessageType::JoinRoom && !Name::is_valid(&msg.room_id);
+    let is_wanted = msg.kind() == Kind::JoinRoom && !Name::is_valid(&msg.room_id);
     directory.kept_apart(
         Named::Room,
         Some(&msg.room_id).filter(|it| is_wanted && it.parse::<Name>().is_ok())?,
@@ -102,7 +102,7 @@ struct Login {
 impl FirstClient {
     /// The gateway for a connection to `server_id`, if its request `msg` needs one.
     pub(crate) fn of(msg: &Message, server_id: &NodeId, directory: &dyn Directory) -> Option<Self> {
-        let is_needed = if msg.message_type == MessageType::ClientJoin {
+        let is_needed = if msg.kind() == Kind::ClientJoin {
             let is_renamed = |name: Name| {
                 !name.eq_ignore_ascii_case(&msg.sender_id) && directory.verifier(&name).is_some()
             };
@@ -140,7 +140,7 @@ impl FirstClient {
         directory: &dyn Directory,
     ) -> Result<Message, RequestError> {
         let mut state = self.state.lock();
-        if is_new && msg.message_type == MessageType::ClientJoin {
+        if is_new && msg.kind() == Kind::ClientJoin {
             state.join(&mut msg, directory);
         }
         if !state.is_first {
@@ -149,7 +149,7 @@ impl FirstClient {
         }
         msg.message_id = state.ids.for_server(&msg.message_id)?;
         state.convert_room(&mut msg, directory)?;
-        if msg.message_type == MessageType::Delete
+        if msg.kind() == Kind::Delete
             && let Ok(mut deletion) = msg.content.parse::<Deletion>()
         {
             deletion.target = state.ids.for_server(&deletion.target).unwrap_or(deletion.target);
@@ -207,7 +207,7 @@ impl State {
         let joined =
             self.rooms.iter_mut().find(|(_, (spelled, is_in))| *is_in && *spelled == small);
         if let Some((name, (_, is_in))) = joined {
-            *is_in = msg.message_type != MessageType::LeaveRoom;
+            *is_in = msg.kind() != Kind::LeaveRoom;
             msg.room_id.clone_from(name);
         }
     }
@@ -217,7 +217,7 @@ impl State {
         msg: &mut Message,
         directory: &dyn Directory,
     ) -> Result<(), RequestError> {
-        let joins = msg.message_type == MessageType::JoinRoom;
+        let joins = msg.kind() == Kind::JoinRoom;
         let Some(name) = name_for(Named::Room, &msg.room_id, directory) else { return Ok(()) };
         // Nobody joins a conversation.
         if !joins
@@ -238,7 +238,7 @@ impl State {
                     "{spelled:?} is the room {other:?}, which this connection has joined"
                 ));
             }
-            Some((_, true)) if msg.message_type != MessageType::LeaveRoom => {}
+            Some((_, true)) if msg.kind() != Kind::LeaveRoom => {}
             None if self.rooms.len() >= ROOMS_MAX => {
                 return refuse(format!("this connection has joined {ROOMS_MAX} rooms; leave some"));
             }

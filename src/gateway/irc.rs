@@ -37,14 +37,15 @@ mod info;
 mod line;
 mod messages;
 mod modes;
+mod people;
 mod quotes;
 mod registration;
 mod render;
 mod reply;
+mod revisions;
 mod rooms;
 mod session;
 mod split;
-mod team;
 mod users;
 
 use capabilities::Capabilities;

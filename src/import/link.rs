@@ -14,7 +14,7 @@ use crate::config::is_loopback;
 use crate::domain::content::import::{Import, ImportItem, Survey};
 use crate::domain::content::{FilePath, Status, Upload};
 use crate::domain::ids::Name;
-use crate::domain::{ClusterName, Index, Message, MessageType, TeamType};
+use crate::domain::{ClusterName, Index, Kind, Message};
 use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection, transfer};
 use crate::threads::Threads;
@@ -134,9 +134,9 @@ impl Link {
 
     fn ask(&mut self, import: &Import) -> Result<Message, ImportError> {
         self.requests += 1;
-        let request = Message::team(TeamType::Import, "").with_id(self.requests.to_string());
+        let request = Message::of(Kind::Import, "").with_id(self.requests.to_string());
         let request = request.with_content(import);
-        let wanted = if import.survey { request.message_type } else { MessageType::Ack };
+        let wanted = if import.survey { request.kind() } else { Kind::Ack };
         self.at_any_server(|link| exchange(&*link.connection()?, &request, wanted))
     }
 
@@ -182,8 +182,8 @@ impl Link {
                 "an import to another machine needs the cluster's key: give --key-file",
             ));
         }
-        let question = Message::new(MessageType::Status, "").with_id("status");
-        let answer = exchange(&conn, &question, MessageType::Status)?;
+        let question = Message::of(Kind::Status, "").with_id("status");
+        let answer = exchange(&conn, &question, Kind::Status)?;
         let status: Status = answer.content.parse().map_err(io::Error::other)?;
         let wanted = self.cluster.get_or_insert_with(|| status.cluster.clone());
         if *wanted != status.cluster {
@@ -198,7 +198,7 @@ impl Link {
             }
         }
         // The server takes long requests only after a short one.
-        exchange(&conn, &Message::team(TeamType::Import, "").with_id("begin"), MessageType::Ack)?;
+        exchange(&conn, &Message::of(Kind::Import, "").with_id("begin"), Kind::Ack)?;
         Ok(conn)
     }
 
@@ -217,11 +217,7 @@ impl Drop for Link {
     }
 }
 
-fn exchange(
-    conn: &TCPConnection,
-    request: &Message,
-    wanted: MessageType,
-) -> Result<Message, AskError> {
+fn exchange(conn: &TCPConnection, request: &Message, wanted: Kind) -> Result<Message, AskError> {
     conn.send(request);
     wait_for(conn, wanted)
 }

@@ -177,10 +177,10 @@ impl Inbound<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::MessageType;
+    use crate::domain::Kind;
 
     fn chat(id: &str, text: &str) -> Message {
-        let mut msg = Message::new(MessageType::Chat, "alice").with_id(id).in_room("lobby");
+        let mut msg = Message::of(Kind::Chat, "alice").with_id(id).in_room("lobby");
         msg.content = text.into();
         msg
     }

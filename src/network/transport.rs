@@ -2,10 +2,10 @@
 //!
 //! [`ConnectionManager`](super::ConnectionManager) implements it with sockets, and an [`Outbox`] records messages for
 //! unit tests. The simulator delivers them from a queue. No method blocks, fails or calls back. A message to a node
-//! that is not connected is lost, and each [`MessageType`] documents what repairs that. Messages to the same node
+//! that is not connected is lost, and each [`Kind`] documents what repairs that. Messages to the same node
 //! arrive in the order in which they were sent. If the connection breaks, a message and all later ones are lost.
 //!
-//! [`MessageType`]: crate::domain::MessageType
+//! [`Kind`]: crate::domain::Kind
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -252,12 +252,12 @@ impl Network for Outbox {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::MessageType;
+    use crate::domain::Kind;
 
     #[test]
     fn an_outbox_gives_back_what_was_sent_in_order_and_once() {
         let outbox = Outbox::new();
-        let beat = Message::new(MessageType::Heartbeat, "n1");
+        let beat = Message::of(Kind::Heartbeat, "n1");
         outbox.send_to_node(&"n2".into(), &beat);
         outbox.broadcast_to_all(&beat);
         outbox.close(ConnId(7));

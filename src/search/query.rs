@@ -217,7 +217,7 @@ pub(crate) fn check(text: &str) {
     let is_plain = |c: char| !c.is_ascii() || c.is_ascii_lowercase() || c.is_ascii_digit();
     let mut words = query.phrases.iter().flat_map(|phrase| &phrase.words);
     assert!(words.all(|word| !word.is_empty() && word.chars().all(is_plain)), "{query:?}");
-    let chat = Message::new(crate::domain::MessageType::Chat, "alice").in_room("lobby");
+    let chat = Message::of(crate::domain::Kind::Chat, "alice").in_room("lobby");
     let marks = query.marks(&Message { content: text.into(), ..chat }).unwrap_or_default();
     let ends: Vec<usize> = marks.iter().flat_map(|(start, end)| [*start, *end]).collect();
     assert!(ends.is_sorted_by(|a, b| a < b) && ends.last() <= Some(&text.chars().count()));
@@ -226,7 +226,7 @@ pub(crate) fn check(text: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::MessageType;
+    use crate::domain::Kind;
 
     fn parse(text: &str) -> Query {
         Query::parse(text, "carol", 60).unwrap()
@@ -271,7 +271,7 @@ mod tests {
 
     #[test]
     fn marks_are_in_order_and_apart() {
-        let chat = Message::new(MessageType::Chat, "bob").in_room("lobby");
+        let chat = Message::of(Kind::Chat, "bob").in_room("lobby");
         let chat = Message { content: "🎉 Green téapot, green tea".into(), ..chat };
         let marks = |text| parse(text).marks(&chat);
         assert_eq!(marks("tea"), Some(vec![(8, 14), (22, 25)]));

@@ -16,7 +16,7 @@ use std::time::Instant;
 
 use crate::domain::content::{ClientJoin, Hello, JoinRoom, Status, Welcome};
 use crate::domain::ids::{Name, Named};
-use crate::domain::{Address, ClusterId, MessageType, NodeId, RequestError, Term};
+use crate::domain::{Address, ClusterId, Kind, NodeId, RequestError, Term};
 use crate::network::ConnId;
 use crate::server::ServerState;
 use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
@@ -126,10 +126,9 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
     /// Handles a client's question or command, or waits for the latest entries for its HEARTBEAT. Handles MEMBER or ACCOUNT of an
     /// operator, who has no session and may only list the members unless it is trusted.
     fn request(&mut self, core: &mut Core, request: Request) -> Handled {
-        match request.msg.message_type {
-            MessageType::Heartbeat => Ok(()),
-            MessageType::Users => core.answer_users(request, |_, _| {}),
-            _ if request.msg.is_search() => Err(core.unsupported(request.msg, "search").into()),
+        match request.msg.kind() {
+            Kind::Heartbeat => Ok(()),
+            Kind::Users => core.answer_users(request, |_, _| {}),
             _ => Err(core.unsupported(request.msg, request.msg.rules().feature).into()),
         }
     }

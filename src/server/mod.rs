@@ -45,9 +45,9 @@ pub(crate) mod test_cluster;
 #[cfg(test)]
 mod tests;
 
-pub use crate::domain::ServerState;
 #[doc(hidden)]
-pub use crate::old_paths::server::*;
+pub use crate::compat::paths::server::*;
+pub use crate::domain::ServerState;
 pub use core::failure_detector::FailureDetector;
 pub use core::health_checks::Failover;
 pub use core::neighbours::RingNeighbor;

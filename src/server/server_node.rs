@@ -48,7 +48,7 @@ mod status;
 mod steps;
 
 #[doc(hidden)]
-pub use crate::old_paths::server_node::*;
+pub use crate::compat::paths::server_node::*;
 
 /// The most rooms whose history one session is sent at the same time. Each step looks at all of them.
 const REPLAYS_MAX: usize = 16;

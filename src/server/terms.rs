@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::domain::content::MetadataVersion;
 use crate::domain::request_checks::parse;
-use crate::domain::{Message, MessageType, Term};
+use crate::domain::{Kind, Message, Term};
 use crate::error::RequestError;
 
 /// Terms up to this number are always valid.
@@ -59,9 +59,9 @@ impl Named {
 
 /// Rejects `msg` of another server if it contains a term that is too high at `wall_ms`.
 pub(in crate::server) fn check_terms(msg: &Message, wall_ms: u64) -> Result<(), RequestError> {
-    use MessageType::{Coordinator, Election, ElectionOk, Heartbeat, MetadataUpdate};
+    use Kind::{Coordinator, Election, ElectionOk, Heartbeat, MetadataUpdate};
     check_term(msg.term.as_ref().map_or(0, |term| term.counter), msg, wall_ms)?;
-    match msg.message_type {
+    match msg.kind() {
         Coordinator | Election | ElectionOk | Heartbeat | MetadataUpdate => {
             check_term(parse::<Named>(msg)?.highest(), msg, wall_ms)
         }

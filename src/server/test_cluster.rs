@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use crate::domain::content::{ClientJoin, ErrorContent, JoinRoom};
-use crate::domain::{Content, Incarnation, Message, MessageType, NodeId, Secret};
+use crate::domain::{Content, Incarnation, Kind, Message, NodeId, Secret};
 use crate::network::ConnId;
 use crate::network::transport::{OWN_ADDR, Outbox, Sent};
 use crate::server::election::ElectionKind;

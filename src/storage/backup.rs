@@ -33,7 +33,7 @@ use super::snapshot::Snapshot;
 use super::uploads::Uploads;
 use super::{LogOptions, NamedBlocks, Stored, files, first_format, segment, snapshot};
 use crate::domain::content::{FileHash, MembersContent};
-use crate::domain::{ClusterId, ClusterName, Index, Key, Message, MessageType, NodeId};
+use crate::domain::{ClusterId, ClusterName, Index, Key, Kind, Message, NodeId};
 use crate::error::StartError;
 
 /// How often the copying or the verifying starts again at most. A server removes files after thousands of entries.
@@ -350,11 +350,11 @@ impl Verified {
     fn count(&mut self, record: &Message) {
         self.records += 1;
         self.last_entry = record.seq.or(self.last_entry);
-        if record.message_type == MessageType::Chat {
+        if record.kind() == Kind::Chat {
             self.last_ms = record.timestamp;
         }
         self.reach = self.reach.max(record.seq.unwrap_or(0));
-        if record.message_type == MessageType::Members {
+        if record.kind() == Kind::Members {
             match record.content.parse() {
                 Ok(MembersContent::Valid { members }) => self.cluster_id = Some(members.cluster_id),
                 Ok(MembersContent::Disks { last, .. }) => self.reach = self.reach.max(last),

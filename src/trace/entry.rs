@@ -10,7 +10,7 @@ use super::live::for_strangers;
 use super::tracer::Standing;
 use super::words::words;
 use crate::domain::ids::partners;
-use crate::domain::{Frame, Message, MessageType, NodeId};
+use crate::domain::{self, Frame, Message, NodeId};
 use crate::storage::LogIndex;
 
 /// The party at the other end of a connection, as far as the trace knows.
@@ -163,9 +163,9 @@ fn sent(mut event: TraceEvent, to: &[Who], name: Option<String>, frame: &Frame) 
     // Servers send only valid messages.
     let Ok(msg) = Message::decode(frame) else { return event };
     if !event.clients.is_empty() {
-        event.kind = match msg.message_type {
-            MessageType::Chat => Kind::Deliver,
-            MessageType::Ack => Kind::Ack,
+        event.kind = match msg.kind() {
+            domain::Kind::Chat => Kind::Deliver,
+            domain::Kind::Ack => Kind::Ack,
             _ => Kind::Send,
         };
     }
@@ -252,7 +252,7 @@ mod tests {
 
     #[test]
     fn a_trace_does_not_tell_who_talks_privately_with_whom() {
-        let mut msg = Message::new(MessageType::Chat, "alice").with_id("1").in_room("alice+bob");
+        let mut msg = Message::of(domain::Kind::Chat, "alice").with_id("1").in_room("alice+bob");
         msg.content = "psst".into();
         let (client, frame) = (Who::Client("alice".into(), "s1".into()), msg.to_frame());
         let happened = [

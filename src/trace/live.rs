@@ -28,7 +28,7 @@ use super::event::{Kind, Run, TraceEvent};
 use super::queue::{QueueEnd, QueueSink, queue};
 use super::tracer::{Sink, Standing, Tracer};
 use super::view::{VIEW_EVERY, View};
-use crate::domain::{MessageType, NodeId};
+use crate::domain::{self, NodeId};
 use crate::network::ConnId;
 
 /// How many pages can watch a server at the same time.
@@ -43,13 +43,13 @@ const BYTES_MAX: usize = 2 * 1024 * 1024;
 const FILE: u64 = 0;
 
 /// Messages between servers whose description contains only numbers and servers.
-const ABOUT_SERVERS: [MessageType; 6] = [
-    MessageType::Election,
-    MessageType::ElectionOk,
-    MessageType::Coordinator,
-    MessageType::RequestVote,
-    MessageType::AppendEntries,
-    MessageType::TimeoutNow,
+const ABOUT_SERVERS: [domain::Kind; 6] = [
+    domain::Kind::Election,
+    domain::Kind::ElectionOk,
+    domain::Kind::Coordinator,
+    domain::Kind::RequestVote,
+    domain::Kind::AppendEntries,
+    domain::Kind::TimeoutNow,
 ];
 
 /// The destinations of a server's events: its trace file, and the pages that watch it.

@@ -17,9 +17,7 @@ use crate::domain::content::{
 };
 use crate::domain::content::{ClusterIds, Join, JoinAck, MembersContent};
 use crate::domain::content::{SearchPage, SearchRequest, search_frame};
-use crate::domain::{
-    Address, Content, Incarnation, Message, MessageType, TeamType, content, raft_content,
-};
+use crate::domain::{Address, Content, Incarnation, Kind, Message, content, raft_content};
 use crate::error::RequestError;
 
 const MESSAGES: &str =
@@ -150,8 +148,8 @@ fn every_example_reads_and_writes_back_the_same() {
         assert_eq!(String::from_utf8_lossy(&search_frame(&message)), line);
         match (content_type, &message.content) {
             (_, Content::Empty) | ("no type", Content::Text(_)) => {}
-            ("no type", _) if message.team_type().is_some() => {}
-            (content_type, content) if message.team_type().is_some() => {
+            ("no type", _) if message.rules().since.is_some() => {}
+            (content_type, content) if message.rules().since.is_some() => {
                 let written = rewrite_as(content_type, content).unwrap();
                 assert_eq!(message.clone().with_content(&written), message);
             }
@@ -256,8 +254,7 @@ fn every_type_has_an_example_or_belongs_to_another_design() {
     let others = types_of_other_designs();
     assert_eq!(shown.intersection(&others).count(), 0, "both an example and a row");
     let named: BTreeSet<&str> = shown.union(&others).copied().collect();
-    let for_teams = TeamType::ALL.iter().map(|kind| kind.as_str());
-    assert_eq!(named, MessageType::ALL.iter().map(|kind| kind.as_str()).chain(for_teams).collect());
+    assert_eq!(named, Kind::ALL.iter().map(|kind| kind.as_str()).collect());
 }
 
 #[test]
@@ -322,7 +319,7 @@ fn every_kind_of_content_has_an_example() {
 /// One error of each kind.
 fn every_error() -> Vec<RequestError> {
     let (message_id, reason) = (String::new, String::new);
-    let message_type = MessageType::Chat;
+    let message_type = crate::domain::MessageType::Chat;
     vec![
         RequestError::InvalidJson { reason: reason() },
         RequestError::InvalidFraming { first_byte: b'G' },
@@ -426,6 +423,6 @@ fn the_client_in_python_sends_types_that_exist() {
         .collect();
     assert!(types.len() > 3);
     for name in types {
-        assert!(MessageType::ALL.iter().any(|known| known.as_str() == name), "{name}");
+        assert!(Kind::ALL.iter().any(|known| known.as_str() == name), "{name}");
     }
 }

@@ -3,7 +3,7 @@
 use super::*;
 use crate::client::ClientSettings;
 use crate::client::test_server::{FakeCluster, FakeServer};
-use crate::domain::MessageType::{JoinRoom, Topic};
+use crate::domain::Kind::{JoinRoom, Topic};
 
 fn terminal(server: &FakeServer) -> TerminalClient {
     let client = ChatClient::new(ClientSettings::new("alice")).unwrap();

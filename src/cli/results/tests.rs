@@ -1,11 +1,11 @@
 //! The lines of search results.
 
 use super::*;
-use crate::domain::MessageType;
+use crate::domain::Kind;
 use crate::domain::content::{ErrorContent, SearchRequest};
 
 fn chat(room: &str, text: &str) -> Message {
-    let mut chat = Message::new(MessageType::Chat, "bob").in_room(room);
+    let mut chat = Message::of(Kind::Chat, "bob").in_room(room);
     (chat.content, chat.timestamp) = (text.into(), Some(51_900_000));
     chat
 }

@@ -12,7 +12,7 @@ use crate::domain::content::{
     RoomList, StatusRequest,
 };
 use crate::domain::ids::{partner, partners};
-use crate::domain::{Index, Message, MessageType, TeamType};
+use crate::domain::{Index, Kind, Message, TeamType};
 
 /// The most rooms that are joined in the background. Mentions in the others are shown, too.
 const BACKGROUND_MAX: usize = 50;
@@ -81,9 +81,9 @@ impl Account {
             Some(index) => Message::team(TeamType::ReadThread, "")
                 .in_room(room)
                 .with_content(&ReadThread { index, up_to: place }),
-            None => Message::new(MessageType::Read, "")
-                .in_room(room)
-                .with_content(&ReadMarker { until: place }),
+            None => {
+                Message::of(Kind::Read, "").in_room(room).with_content(&ReadMarker { until: place })
+            }
         };
         markers.into_iter().flatten().map(request).collect()
     }

@@ -124,7 +124,7 @@ fn when_nobody_answers_the_error_names_every_address() {
 fn a_name_in_use_is_an_error_at_the_start_and_nothing_is_tried_again() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
-    cluster.refuse_once(MessageType::ClientJoin, "NAME_IN_USE", false);
+    cluster.refuse_once(Kind::ClientJoin, "NAME_IN_USE", false);
     let error = client("alice").start_any(std::slice::from_ref(&server.address)).unwrap_err();
     assert_eq!(error.to_string(), "NAME_IN_USE for a test");
     assert_eq!(cluster.heard.lock().len(), 1);
@@ -134,7 +134,7 @@ fn a_name_in_use_is_an_error_at_the_start_and_nothing_is_tried_again() {
 fn a_server_that_is_not_ready_is_asked_again() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
-    cluster.refuse_once(MessageType::ClientJoin, "NOT_READY", true);
+    cluster.refuse_once(Kind::ClientJoin, "NOT_READY", true);
     client("alice").start_any(std::slice::from_ref(&server.address)).unwrap();
 }
 
@@ -184,7 +184,7 @@ fn a_stopping_server_is_left_at_once() {
     let cluster = FakeCluster::new();
     let (first, second) = (FakeServer::start(&cluster), FakeServer::start(&cluster));
     let alice = in_lobby("alice", &first.address);
-    cluster.refuse_once(MessageType::Chat, "SERVER_STOPPING", true);
+    cluster.refuse_once(Kind::Chat, "SERVER_STOPPING", true);
     alice.send_message("hello", "lobby").unwrap();
     let told = until(&alice, is_back);
     assert!(is_back_at(told.last(), &second.address, 1), "{told:?}");
@@ -213,8 +213,8 @@ fn when_every_server_is_behind_the_gap_is_accepted_and_told() {
     let alice = in_lobby("alice", &first.address);
     alice.send_message("one", "lobby").unwrap();
     until(&alice, |event| matches!(event, Event::Acked { .. }));
-    cluster.refuse_once(MessageType::JoinRoom, "BEHIND", true);
-    cluster.refuse_once(MessageType::JoinRoom, "BEHIND", true);
+    cluster.refuse_once(Kind::JoinRoom, "BEHIND", true);
+    cluster.refuse_once(Kind::JoinRoom, "BEHIND", true);
     first.drop_connections();
     let told = until(&alice, is_back);
     let gap = told.iter().any(|event| matches!(event, Event::Gap { room, .. } if room == "lobby"));
@@ -263,7 +263,7 @@ fn a_heartbeat_is_answered_over_the_wire_and_questions_too() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
     let alice = in_lobby("alice", &server.address);
-    alice.receive_message(&Message::new(MessageType::Heartbeat, "n1"));
+    alice.receive_message(&Message::of(Kind::Heartbeat, "n1"));
     alice.ask(Question::Members("lobby".into()));
     let told = until(&alice, |event| matches!(event, Event::Members { .. }));
     let names = vec!["alice".to_string()];
@@ -271,8 +271,8 @@ fn a_heartbeat_is_answered_over_the_wire_and_questions_too() {
         told.last(),
         Some(&Event::Members { room: "lobby".into(), names, notes: BTreeMap::new(), more: 0 })
     );
-    let kinds: Vec<_> = cluster.heard.lock().iter().map(|msg| msg.message_type).collect();
-    assert!(kinds.contains(&MessageType::Heartbeat), "{kinds:?}");
+    let kinds: Vec<_> = cluster.heard.lock().iter().map(|msg| msg.kind()).collect();
+    assert!(kinds.contains(&Kind::Heartbeat), "{kinds:?}");
 }
 
 #[test]
@@ -290,8 +290,8 @@ fn stopping_ends_everyone_who_waits() {
     assert!(threads.panics().is_empty());
     assert!(matches!(alice.send_message("late", "lobby"), Err(SendError::Ended { .. })));
     assert_eq!(alice.unacknowledged().len(), 1);
-    let heard = cluster.heard.lock().last().map(|msg| msg.message_type);
-    assert_eq!(heard, Some(MessageType::ClientLeave));
+    let heard = cluster.heard.lock().last().map(|msg| msg.kind());
+    assert_eq!(heard, Some(Kind::ClientLeave));
 }
 
 #[test]
@@ -308,12 +308,12 @@ fn an_expired_session_begins_again_by_itself() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
     let alice = in_lobby("alice", &server.address);
-    cluster.refuse_once(MessageType::Chat, "SESSION_EXPIRED", false);
+    cluster.refuse_once(Kind::Chat, "SESSION_EXPIRED", false);
     alice.send_message("hello", "lobby").unwrap();
     assert!(alice.wait_acknowledged(SOON));
     assert_eq!(cluster.texts("lobby"), ["hello"]);
     let heard = cluster.heard.lock();
-    let joins = heard.iter().filter(|msg| msg.message_type == MessageType::ClientJoin);
+    let joins = heard.iter().filter(|msg| msg.kind() == Kind::ClientJoin);
     let joins = joins.map(|msg| msg.content.parse::<crate::domain::content::ClientJoin>().unwrap());
     let secrets: Vec<Secret> = joins.map(|join| join.secret.unwrap()).collect();
     assert_eq!(secrets[0].session_id(), alice.client_id());

@@ -8,7 +8,7 @@ use super::{Gone, Phase, Request, Resume, Session, Step};
 use crate::client::event::Event;
 use crate::domain::content::{ErrorContent, HistoryStart, Joined, Position, Welcome};
 use crate::domain::ids::partner;
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 
 impl Session {
     /// Handles one message of the server. Unknown messages are ignored: a server of a later version may send them.
@@ -22,26 +22,19 @@ impl Session {
     }
 
     fn dispatch(&mut self, msg: &Message) -> Step {
-        match msg.message_type {
-            MessageType::Ack => self.on_ack(msg),
-            MessageType::Error => self.on_error(msg),
-            MessageType::Chat => self.on_chat(msg),
-            MessageType::Delete => self.on_deleted(msg),
-            MessageType::History
-            | MessageType::Stats
-            | MessageType::Status
-            | MessageType::Account => self.on_answer(msg),
-            MessageType::Rename => self.on_change(msg),
-            message_type if message_type.is_note() => self.on_change(msg),
-            MessageType::Heartbeat => {
-                Step::send([Message::new(MessageType::Heartbeat, &self.username)])
+        match msg.kind() {
+            Kind::Ack => self.on_ack(msg),
+            Kind::Error => self.on_error(msg),
+            Kind::Chat => self.on_chat(msg),
+            Kind::Delete => self.on_deleted(msg),
+            Kind::History | Kind::Search | Kind::Stats | Kind::Status | Kind::Account => {
+                self.on_answer(msg)
             }
-            MessageType::JoinRoom => {
-                self.on_notice(msg, |room, name| Event::MemberJoined { room, name })
-            }
-            MessageType::LeaveRoom => {
-                self.on_notice(msg, |room, name| Event::MemberLeft { room, name })
-            }
+            Kind::Rename => self.on_change(msg),
+            message_type if message_type.rules().is_note => self.on_change(msg),
+            Kind::Heartbeat => Step::send([Message::of(Kind::Heartbeat, &self.username)]),
+            Kind::JoinRoom => self.on_notice(msg, |room, name| Event::MemberJoined { room, name }),
+            Kind::LeaveRoom => self.on_notice(msg, |room, name| Event::MemberLeft { room, name }),
             _ => Step::default(),
         }
     }
@@ -141,7 +134,7 @@ impl Session {
         let view = self.rooms.get(room)?;
         let content = view.join_content(accept_gap);
         let past = if view.joined_once { Past::Missed } else { Past::First };
-        let join = self.request(MessageType::JoinRoom, Request::Join(room.into(), past));
+        let join = self.request(Kind::JoinRoom, Request::Join(room.into(), past));
         Some(join.in_room(room).with_content(&content))
     }
 

@@ -161,6 +161,6 @@ impl Session {
         };
         let (message_type, content) = self.requests.values().find_map(rename)?;
         self.requests.retain(|_, request| rename(request).is_none());
-        Some(Message { content, ..Message::new(message_type, &self.username) })
+        Some(Message { content, ..Message::of(message_type, &self.username) })
     }
 }

@@ -12,7 +12,7 @@ use crate::domain::content::{
     AccountContent, Deletion, HistoryPage, HistoryRequest, HistoryStart, Position, Rename,
     RoomStatus, Statistics, Status, StatusRequest,
 };
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 
 /// A request. It is repeated after a reconnect, unless it could undo a later change.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,26 +76,26 @@ impl Session {
             Question::Delete(room, target) => {
                 // `None` means this session or, with a password, any session of the user.
                 let deletion = Deletion { target, ..Deletion::default() };
-                self.request(MessageType::Delete, request).in_room(room).with_content(&deletion)
+                self.request(Kind::Delete, request).in_room(room).with_content(&deletion)
             }
             Question::Since(room, since, after) => {
                 let asked = HistoryRequest { since, after, ..HistoryRequest::default() };
-                self.request(MessageType::History, request).in_room(room).with_content(&asked)
+                self.request(Kind::History, request).in_room(room).with_content(&asked)
             }
             Question::Last(room, count) => {
                 let asked = HistoryRequest { last: Some(count), ..HistoryRequest::default() };
-                self.request(MessageType::History, request).in_room(room).with_content(&asked)
+                self.request(Kind::History, request).in_room(room).with_content(&asked)
             }
-            Question::Statistics => self.request(MessageType::Stats, request),
+            Question::Statistics => self.request(Kind::Stats, request),
             Question::Account(content) => {
-                self.request(MessageType::Account, request).with_content(&content)
+                self.request(Kind::Account, request).with_content(&content)
             }
             Question::Change(room, change) => {
                 let (message_type, content) = change.to_parts();
                 Message { content, ..self.request(message_type, request).in_room(room) }
             }
-            Question::Members(room) => self.request(MessageType::Status, request).in_room(room),
-            Question::Status | Question::Rooms => self.request(MessageType::Status, request),
+            Question::Members(room) => self.request(Kind::Status, request).in_room(room),
+            Question::Status | Question::Rooms => self.request(Kind::Status, request),
         }
     }
 

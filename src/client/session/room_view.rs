@@ -126,10 +126,10 @@ impl RoomView {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::MessageType;
+    use crate::domain::Kind;
 
     fn chat(id: &str, timestamp: u64, position: u64) -> Message {
-        let mut chat = Message::new(MessageType::Chat, "bob").with_id(id).in_room("lobby");
+        let mut chat = Message::of(Kind::Chat, "bob").with_id(id).in_room("lobby");
         chat.timestamp = Some(timestamp);
         chat.position = Some(Position::Sequence(position));
         chat

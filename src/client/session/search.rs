@@ -2,7 +2,7 @@
 
 use super::{Request, Session, Step};
 use crate::domain::content::{ErrorContent, SearchPage, SearchRequest};
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 
 /// The answer to a search.
 #[derive(Debug, PartialEq)]
@@ -41,7 +41,7 @@ impl Session {
     pub(super) fn search_message(&mut self) -> Option<Message> {
         let Search::Asked(asked) = &self.search else { return None };
         let asked = self.is_online().then(|| asked.clone())?;
-        Some(self.request(MessageType::History, Request::Search).with_content(&asked))
+        Some(self.request(Kind::Search, Request::Search).with_content(&asked))
     }
 
     pub(super) fn on_found(&mut self, page: Result<SearchPage, ErrorContent>) {

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::{Session, Step};
 use crate::client::event::News;
 use crate::domain::content::{Accepts, ClientJoin, ErrorContent};
-use crate::domain::{Message, MessageType, TeamType};
+use crate::domain::{Kind, Message, TeamType};
 
 /// The most requests that may await their answer. Further ones are refused.
 const UNANSWERED_MAX: usize = 1024;
@@ -59,9 +59,9 @@ impl Team {
     fn take_answer(&mut self, msg: &Message) -> bool {
         let is_asked = |(request, _): &(Message, bool)| request.message_id == msg.message_id;
         let Some(at) = self.unanswered.iter().position(is_asked) else { return false };
-        let answer = match (msg.message_type, msg.content.parse::<ErrorContent>()) {
-            (MessageType::Error, Ok(error)) if is_final(&error) => Err(error),
-            (MessageType::Ack, _) => Ok(msg.clone().into()),
+        let answer = match (msg.kind(), msg.content.parse::<ErrorContent>()) {
+            (Kind::Error, Ok(error)) if is_final(&error) => Err(error),
+            (Kind::Ack, _) => Ok(msg.clone().into()),
             _ if msg
                 .team_type()
                 .is_some_and(|it| self.unanswered[at].0.team_type() == Some(it)) =>

@@ -44,14 +44,14 @@ impl Play {
     /// Connects to `address`, which accepts the session.
     fn online(&mut self, address: &str) -> Step {
         let hello = self.session.connected(address, self.now).send.remove(0);
-        assert_eq!(hello.message_type, MessageType::ClientJoin);
+        assert_eq!(hello.kind(), Kind::ClientJoin);
         let server = ServerAddress { id: "n3".into(), address: "c:1".into() };
         let welcome = Welcome { servers: vec![server], ..Welcome::default() };
         self.receive(&ack(&hello.message_id).with_content(&welcome))
     }
 
     fn ack_join(&mut self, join: &Message, history: u32) -> Step {
-        assert_eq!(join.message_type, MessageType::JoinRoom);
+        assert_eq!(join.kind(), Kind::JoinRoom);
         let joined = Joined { history, members: 2, ..Joined::default() };
         self.receive(&ack(&join.message_id).in_room(&join.room_id).with_content(&joined))
     }
@@ -79,7 +79,7 @@ fn fate(step: &Step) -> &'static str {
 }
 
 fn ack(id: &str) -> Message {
-    Message::new(MessageType::Ack, "n1").with_id(id)
+    Message::of(Kind::Ack, "n1").with_id(id)
 }
 
 fn error(id: &str, code: &str, retryable: bool) -> Message {
@@ -89,11 +89,11 @@ fn error(id: &str, code: &str, retryable: bool) -> Message {
         retryable,
         retry_after_s: None,
     };
-    Message::new(MessageType::Error, "n1").with_id(id).with_content(&content)
+    Message::of(Kind::Error, "n1").with_id(id).with_content(&content)
 }
 
 fn chat(sender: &str, id: &str, position: u64) -> Message {
-    let mut chat = Message::new(MessageType::Chat, sender).with_id(id).in_room("lobby");
+    let mut chat = Message::of(Kind::Chat, sender).with_id(id).in_room("lobby");
     chat.content = "hi".into();
     chat.timestamp = Some(position);
     chat.position = Some(Position::Sequence(position));
@@ -221,20 +221,20 @@ fn what_was_shown_before_a_reconnect_is_not_shown_again() {
 #[test]
 fn a_heartbeat_is_answered_by_one() {
     let mut play = Play::in_lobby();
-    let step = play.receive(&Message::new(MessageType::Heartbeat, "n1"));
-    assert_eq!(step.send, [Message::new(MessageType::Heartbeat, "alice")]);
+    let step = play.receive(&Message::of(Kind::Heartbeat, "n1"));
+    assert_eq!(step.send, [Message::of(Kind::Heartbeat, "alice")]);
 }
 
 #[test]
 fn members_come_and_go() {
     let mut play = Play::in_lobby();
-    let bob = |kind| Message::new(kind, "bob").in_room("lobby");
+    let bob = |kind| Message::of(kind, "bob").in_room("lobby");
     let (room, name) = ("lobby".to_string(), "bob".to_string());
-    let step = play.receive(&bob(MessageType::JoinRoom));
+    let step = play.receive(&bob(Kind::JoinRoom));
     assert_eq!(step.events, [Event::MemberJoined { room: room.clone(), name: name.clone() }]);
-    let step = play.receive(&bob(MessageType::LeaveRoom));
+    let step = play.receive(&bob(Kind::LeaveRoom));
     assert_eq!(step.events, [Event::MemberLeft { room, name }]);
-    assert_eq!(play.receive(&bob(MessageType::JoinRoom).in_room("elsewhere")), Step::default());
+    assert_eq!(play.receive(&bob(Kind::JoinRoom).in_room("elsewhere")), Step::default());
 }
 
 #[test]
@@ -382,7 +382,7 @@ fn questions_are_answered_and_survive_a_reconnect() {
     play.session.ask(Question::Members("lobby".into()));
     play.lose();
     let step = play.online("b:1");
-    let it = step.send.iter().find(|msg| msg.message_type == MessageType::Status).unwrap();
+    let it = step.send.iter().find(|msg| msg.kind() == Kind::Status).unwrap();
     assert_eq!(it.room_id, "lobby");
     let room = RoomStatus {
         room_id: "lobby".into(),
@@ -399,8 +399,7 @@ fn questions_are_answered_and_survive_a_reconnect() {
         rooms: vec![room],
         ..Status::default()
     };
-    let answer =
-        Message::new(MessageType::Status, "n1").with_id(&it.message_id).with_content(&status);
+    let answer = Message::of(Kind::Status, "n1").with_id(&it.message_id).with_content(&status);
     let names = ["alice", "bob"].map(String::from).to_vec();
     let members = Event::Members { room: "lobby".into(), names, notes: BTreeMap::new(), more: 0 };
     assert_eq!(play.receive(&answer).events, [members]);
@@ -411,7 +410,7 @@ fn questions_are_answered_and_survive_a_reconnect() {
 fn leaving_is_told_whether_or_not_a_server_answers() {
     let mut play = Play::in_lobby();
     let leave = play.session.leave_room("lobby").send.remove(0);
-    assert_eq!(leave.message_type, MessageType::LeaveRoom);
+    assert_eq!(leave.kind(), Kind::LeaveRoom);
     let crossed = play.receive(&chat("bob", "b-9", 9));
     assert!(crossed.events.is_empty(), "a message that crossed the LEAVE_ROOM is for nobody");
     let left = Event::Left { room: "lobby".into() };
@@ -427,7 +426,7 @@ fn leaving_is_told_whether_or_not_a_server_answers() {
 fn a_session_that_leaves_says_so_once_and_is_over() {
     let mut play = Play::in_lobby();
     let step = play.session.leave();
-    assert_eq!(step.send[0].message_type, MessageType::ClientLeave);
+    assert_eq!(step.send[0].kind(), Kind::ClientLeave);
     assert!(play.session.is_ended());
     assert_eq!(play.session.leave(), Step::default());
 }

@@ -1,11 +1,8 @@
 //! SEARCH: finds messages by their words.
-//!
-//! In this library a SEARCH is a [HISTORY](MessageType::History) without a room: programs match on all variants of [`MessageType`], so a new
-//! one would break them. Both names are read as that type, and [`search_frame`] writes the name SEARCH.
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::message::{Frame, Message, MessageType};
+use crate::domain::message::Message;
 
 /// SEARCH from a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,38 +33,4 @@ pub struct SearchPage {
     /// Whether messages may be missing, because the search took too long or the index is still being built.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
-}
-
-impl Message {
-    /// Whether this is a SEARCH or its answer.
-    pub fn is_search(&self) -> bool {
-        self.message_type == MessageType::History && self.room_id.is_empty()
-    }
-}
-
-/// Like [`Message::to_frame`], but a message that [is a search](Message::is_search) gets the type SEARCH.
-pub fn search_frame(msg: &Message) -> Frame {
-    if !msg.is_search() {
-        return msg.to_frame();
-    }
-    // Only the message id stands before the type, and its quotes are escaped.
-    msg.serialize().replacen(r#""type":"HISTORY""#, r#""type":"SEARCH""#, 1).into_bytes().into()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_search_has_its_own_type_on_the_wire() {
-        let asked = SearchRequest { query: "tea".into(), ..SearchRequest::default() };
-        let search = Message::new(MessageType::History, "").with_id("s1").with_content(&asked);
-        let line = br#"{"message_id":"s1","type":"SEARCH","content":{"query":"tea"}}"#;
-        assert_eq!(*search_frame(&search), *line);
-        for msg in [search.clone(), search.with_id(r#""type":"HISTORY""#)] {
-            assert_eq!(Message::decode(&search_frame(&msg)), Ok(msg.clone()));
-            let history = msg.in_room("lobby");
-            assert_eq!(search_frame(&history), history.to_frame());
-        }
-    }
 }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::*;
-use crate::domain::{MessageType, StampedChat};
+use crate::domain::{Kind, StampedChat};
 
 /// A CHAT `id` of session `s`, the `count`-th of `origin`.
 fn chat(origin: &str, count: u64, id: &str) -> Arc<Message> {
-    let mut chat = Message::new(MessageType::Chat, "alice").with_id(id).in_room("lobby");
+    let mut chat = Message::of(Kind::Chat, "alice").with_id(id).in_room("lobby");
     chat.session = Some("s".into());
     chat.origin = Some(origin.into());
     chat.vector_clock = Some(clock(&[(origin, count)]));

@@ -1,17 +1,16 @@
-//! A [`Message`] as JSON. Empty fields are left out. It is not derived, because a [`TeamType`] stands in two fields.
+//! A [`Message`] as JSON. Empty fields are left out. It is not derived, because a [`Kind`] can stand in two fields.
 
 use std::convert::Infallible;
 use std::fmt;
 
-use serde::de::value::StrDeserializer;
 use serde::de::{Error, Visitor};
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
-use super::team_type::CARRIER;
-use super::{Arrival, Content, Incarnation, Message, MessageType, Position};
-use super::{TeamType, Term, VectorClock};
+use super::message_type::in_memory;
+use super::{Arrival, Content, Incarnation, Message, Position};
+use super::{Kind, Term, VectorClock};
 use crate::domain::json_object::JsonObject;
 
 /// Takes the fields of a message. An absent one is left out.
@@ -64,7 +63,7 @@ impl Message {
         sink.text("type", Some(self.type_name()))?;
         sink.text("sender_id", unless_empty(&self.sender_id))?;
         sink.text("room_id", unless_empty(&self.room_id))?;
-        match (self.team_parts(), &self.content) {
+        match (self.carried(), &self.content) {
             (Some((_, rest)), _) => {
                 // It is valid JSON without its first field, too.
                 let content = rest.strip_prefix(',').map(|it| format!("{{{it}"));
@@ -92,25 +91,24 @@ impl Serialize for Message {
     }
 }
 
-/// The field `type`.
-pub(super) enum AnyType {
-    Released(MessageType),
-    Team(TeamType),
+impl Serialize for Kind {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
+    }
 }
 
-impl<'de> Deserialize<'de> for AnyType {
+impl<'de> Deserialize<'de> for Kind {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Name;
         impl Visitor<'_> for Name {
-            type Value = AnyType;
+            type Value = Kind;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("the name of a type")
             }
 
-            fn visit_str<E: Error>(self, name: &str) -> Result<AnyType, E> {
-                let released = |_| MessageType::deserialize(StrDeserializer::new(name));
-                name.parse().map(AnyType::Team).or_else(|it| released(it).map(AnyType::Released))
+            fn visit_str<E: Error>(self, name: &str) -> Result<Kind, E> {
+                name.parse().map_err(|_| E::custom(format_args!("unknown variant `{name}`")))
             }
         }
         deserializer.deserialize_str(Name)
@@ -124,7 +122,7 @@ struct Fields {
     #[serde(default)]
     message_id: String,
     #[serde(rename = "type")]
-    message_type: AnyType,
+    kind: Kind,
     #[serde(default)]
     sender_id: String,
     #[serde(default)]
@@ -145,13 +143,8 @@ struct Fields {
 impl<'de> Deserialize<'de> for Message {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let read = Fields::deserialize(deserializer)?;
-        let (message_type, content) = match (read.message_type, read.content) {
-            (AnyType::Released(message_type), content) => (message_type, content),
-            (AnyType::Team(team_type), Content::Text(_)) => {
-                return Err(Error::custom(format!("the content of {team_type} is an object")));
-            }
-            (AnyType::Team(team_type), content) => (CARRIER, team_type.mark(&content)),
-        };
+        let (message_type, content) = in_memory(read.kind, read.content)
+            .ok_or_else(|| Error::custom(format!("the content of {} is an object", read.kind)))?;
         Ok(Self {
             message_id: read.message_id,
             message_type,

@@ -11,7 +11,7 @@ use super::inbox::{Details, Inbox};
 use super::seats::{Seat, Seats};
 use super::{ApiError, Facts, Server};
 use crate::domain::content::{ErrorContent, Position, Welcome};
-use crate::domain::{Index, Message, MessageType, Secret, Token, TokenId};
+use crate::domain::{Index, Kind, Message, Secret, Token, TokenId};
 use crate::network::{Batch, TCPConnection};
 
 /// How long a request waits for a seat, for its login, and for an answer. The server itself gives up after 5 s.
@@ -100,7 +100,7 @@ impl<'a> Client<'a> {
             self.log_out();
             self.inbox.0.lock().is_open = true;
             self.server.open();
-            let join = Message::new(MessageType::ClientJoin, name).with_id(new_id());
+            let join = Message::of(Kind::ClientJoin, name).with_id(new_id());
             let error = match self.exchange(&join.with_content(content)) {
                 Ok(welcome) => match content_of::<Welcome>(&welcome)?.position {
                     Some(Position::Sequence(applied)) => return Ok(applied),
@@ -166,7 +166,7 @@ impl<'a> Client<'a> {
     pub(super) fn take_answer(&self) -> Result<Message, ApiError> {
         let answer = self.inbox.0.lock().answer.take();
         match answer {
-            Some(answer) if answer.message_type == MessageType::Error => {
+            Some(answer) if answer.kind() == Kind::Error => {
                 Err(content_of::<ErrorContent>(&answer)?.into())
             }
             Some(answer) => Ok(answer),
@@ -249,7 +249,7 @@ impl Bot<'_, '_> {
 
     /// Waits until this server has applied all that is committed now.
     pub(super) fn catch_up(&mut self) -> Result<(), ApiError> {
-        let beat = Message::new(MessageType::Heartbeat, "").with_id(new_id());
+        let beat = Message::of(Kind::Heartbeat, "").with_id(new_id());
         self.ask_in_session(&beat.with_content(&json!({ "latest": true }))).map(drop)
     }
 

@@ -22,7 +22,7 @@ use super::inbox::Details;
 use super::positions::{LogSince, Positions};
 use super::{Answer, ApiError, view};
 use crate::domain::content::{Cause, HistoryStart, Kick, Position, TopicChange, Update};
-use crate::domain::{ChatText, Message, MessageType, TeamType, TextKind};
+use crate::domain::{ChatText, Kind, Message, TextKind};
 use crate::gateway::web::REQUEST_TIMEOUT;
 use crate::gateway::web::response::Response;
 
@@ -98,7 +98,7 @@ impl Stream {
             starts: HistoryStart,
         }
         let (id, room) = (msg.seq, &msg.room_id);
-        if msg.team_type() == Some(TeamType::Update) {
+        if msg.kind() == Kind::Update {
             let update: Update = msg.content.parse().ok()?;
             let reaction = |by, emoji, removed| json!({ "id": id, "room": room, "by": by, "emoji": emoji, "removed": removed });
             return match &update.cause {
@@ -114,24 +114,22 @@ impl Stream {
                 Some(Cause::Unreact { by, emoji }) => Some(("reaction", reaction(by, emoji, true))),
             };
         }
-        match msg.message_type {
-            MessageType::Chat => {
+        match msg.kind() {
+            Kind::Chat => {
                 Some(("message", view::message(msg, msg.content.text(), self.details.get(&id?))))
             }
-            MessageType::Topic => {
+            Kind::Topic => {
                 let TopicChange { text } = msg.content.parse().ok()?;
                 let content = ChatText::new(TextKind::Topic, &text).to_string();
                 Some(("message", view::message(msg, &content, None)))
             }
-            MessageType::Delete => Some(("delete", json!({ "id": id, "room": room }))),
-            MessageType::Ack => {
+            Kind::Delete => Some(("delete", json!({ "id": id, "room": room }))),
+            Kind::Ack => {
                 let Entered { starts } = msg.content.parse().ok()?;
                 let room = Some(room).filter(|room| !room.is_empty());
                 Some(("gap", json!({ "room": room, "until": starts.after })))
             }
-            MessageType::Kick
-                if msg.content.parse().is_ok_and(|it: Kick| *it.user == self.user) =>
-            {
+            Kind::Kick if msg.content.parse().is_ok_and(|it: Kick| *it.user == self.user) => {
                 let reason = format!("a moderator has removed this account from {room}");
                 self.fault = Some(ApiError::new("NOT_ALLOWED", reason));
                 None
@@ -188,7 +186,7 @@ fn send(bot: &mut Bot, stream: Stream, former: Option<&Positions>) -> io::Result
     write(bot, |stream| stream.opening(former));
     let outcome = bot.client.log_in(&bot.name, &login).and_then(|_| {
         for (room, after) in rooms {
-            let join = Message::new(MessageType::JoinRoom, "").with_id(new_id()).in_room(room);
+            let join = Message::of(Kind::JoinRoom, "").with_id(new_id()).in_room(room);
             bot.client.exchange(&join.with_content(&json!({ "after": after })))?;
         }
         stay(bot)
@@ -228,7 +226,7 @@ fn stay(bot: &mut Bot) -> Result<(), ApiError> {
         fault.map_or(Ok(()), Err)?;
         if Instant::now() >= beat_at {
             beat_at = Instant::now() + BEAT_EVERY;
-            bot.client.send(&Message::new(MessageType::Heartbeat, ""))?;
+            bot.client.send(&Message::of(Kind::Heartbeat, ""))?;
             write(bot, |_| ":\n\n".into());
         }
     }

@@ -8,7 +8,7 @@ use super::call::{Call, must_be_single, number_of, room_of, unread};
 use super::messages::{content, created};
 use super::{Answer, ApiError};
 use crate::domain::content::{FileNumber, FilePath, Upload};
-use crate::domain::{Message, TeamType};
+use crate::domain::{Kind, Message};
 use crate::gateway::web::request::Length;
 use crate::gateway::web::transfer::Refused;
 use crate::input::quantity::size_text;
@@ -68,7 +68,7 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let key = key.map(|key| bot.keyed(key, &about));
     let upload = Upload { name, size, ..Upload::default() };
     let FilePath { file, path } =
-        content_of(&bot.ask(Message::team(TeamType::Upload, "").with_content(&upload))?)?;
+        content_of(&bot.ask(Message::of(Kind::Upload, "").with_content(&upload))?)?;
     let bytes: &mut dyn Read = match &mut spooled {
         Some(file) => file,
         None => call.body,
@@ -78,8 +78,7 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     // A repeat has an earlier message, and that has its own file.
     if !posted.as_ref().is_ok_and(|index| *index > file) {
         // Otherwise the space is free after a day.
-        let _ =
-            bot.ask(Message::team(TeamType::CancelUpload, "").with_content(&FileNumber { file }));
+        let _ = bot.ask(Message::of(Kind::CancelUpload, "").with_content(&FileNumber { file }));
     }
     Ok(created(&room, posted?))
 }
@@ -88,7 +87,7 @@ pub(super) fn download(call: &mut Call, file: &str) -> Result<Answer, ApiError> 
     let mut bot = call.bot()?;
     let asked = FileNumber { file: number_of("id", file)? };
     bot.catch_up()?;
-    let answer = bot.ask(Message::team(TeamType::Download, "").with_content(&asked));
+    let answer = bot.ask(Message::of(Kind::Download, "").with_content(&asked));
     let answer = answer.map_err(|error| match error.code() {
         "CHANGE_REFUSED" => {
             ApiError::new("NOT_FOUND", "no message that you may read has this file")

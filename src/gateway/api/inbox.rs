@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 
 use super::events::Stream;
 use crate::domain::content::Update;
-use crate::domain::{Index, Message, MessageType, RequestError, TeamType};
+use crate::domain::{Index, Kind, Message, RequestError};
 use crate::network::frames::Blocks;
 use crate::network::translator::{Translated, Translator};
 
@@ -41,16 +41,16 @@ impl Translator for Inbox {
         if let Some(stream) = &mut mail.stream {
             stream.tell(&msg, send);
         }
-        let is_answer = match msg.message_type {
-            _ if msg.team_type() == Some(TeamType::Update) => {
+        let is_answer = match msg.kind() {
+            _ if msg.kind() == Kind::Update => {
                 if mail.stream.is_none() {
                     mail.details.extend(msg.seq.zip(msg.content.parse().ok()));
                 }
                 false
             }
-            MessageType::Error if msg.message_id.is_empty() => true,
+            Kind::Error if msg.message_id.is_empty() => true,
             // The copy of its own message has the id of the request.
-            MessageType::Chat => false,
+            Kind::Chat => false,
             _ => !mail.awaited.is_empty() && msg.message_id == mail.awaited,
         };
         if is_answer {

@@ -7,7 +7,7 @@ use super::call::{Call, decoded, must_be_single, number_of, room_of};
 use super::{Answer, ApiError, json};
 use crate::domain::content::{Deletion, Edit, React, emoji_of};
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::{ChatText, Index, Message, MessageType, TeamType};
+use crate::domain::{ChatText, Index, Kind, Message};
 use crate::gateway::web::request::Head;
 use crate::gateway::web::response::Response;
 use crate::input::json::{BODY_VALUES_MAX, parse};
@@ -85,15 +85,15 @@ impl Bot<'_, '_> {
         key: Option<KeyedId>,
     ) -> Result<Index, ApiError> {
         let id = key.map_or_else(new_id, |key| key.with(&new_id()));
-        let chat = Message::new(MessageType::Chat, &*self.name).with_id(id).in_room(room);
+        let chat = Message::of(Kind::Chat, &*self.name).with_id(id).in_room(room);
         let chat = Message { content: content.into(), ..chat };
         let ack = match self.ask(chat.clone()) {
             // A JOIN_ROOM makes the room, or says why the bot may not enter it.
             Err(error) if error.code() == "NOT_FOUND" && !room.contains('+') => {
-                let join = Message::new(MessageType::JoinRoom, "").in_room(room);
+                let join = Message::of(Kind::JoinRoom, "").in_room(room);
                 self.ask(join.with_content(&json!({ "history": 0 })))?;
                 let ack = self.ask(chat);
-                if self.ask(Message::new(MessageType::LeaveRoom, "").in_room(room)).is_err() {
+                if self.ask(Message::of(Kind::LeaveRoom, "").in_room(room)).is_err() {
                     self.client.log_out();
                 }
                 ack
@@ -145,7 +145,7 @@ impl<'a> Change<'a> {
 pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
     let change = Change::of(call)?;
     let (mut bot, Draft { text, .. }) = draft_of(call)?;
-    let request = Message::team(TeamType::Edit, "").in_room(room_of(room, &bot.name)?);
+    let request = Message::of(Kind::Edit, "").in_room(room_of(room, &bot.name)?);
     let edit = Edit { index: number_of("id", id)?, text };
     change.make(&mut bot, request.with_content(&edit), &edit.text)
 }
@@ -161,7 +161,7 @@ pub(super) fn delete(call: &mut Call, room: &str, id: &str) -> Result<Answer, Ap
         said => said.map(|said| (said.message_id, said.sender_id != bot.name))?,
     };
     let deletion = Deletion { target, session: None, index: Some(index) };
-    let request = Message::new(MessageType::Delete, "").in_room(room).with_content(&deletion);
+    let request = Message::of(Kind::Delete, "").in_room(room).with_content(&deletion);
     match change.make(&mut bot, request, "") {
         Err(error) if error.code() == "NOT_FOUND" && is_of_other => {
             Err(ApiError::new("NOT_YOURS", "only its sender and moderators delete a message"))
@@ -183,7 +183,7 @@ pub(super) fn react(
     let unknown = || ApiError::new("UNKNOWN_EMOJI", "there is no such emoji");
     let react =
         React { index: number_of("id", id)?, emoji: known.ok_or_else(unknown)?.into(), remove };
-    let request = Message::team(TeamType::React, "").in_room(room_of(room, &bot.name)?);
+    let request = Message::of(Kind::React, "").in_room(room_of(room, &bot.name)?);
     change.make(&mut bot, request.with_content(&react), "")
 }
 

@@ -10,7 +10,7 @@ use super::{Answer, ApiError, json, view};
 use crate::domain::content::{
     HistoryPage, HistoryRequest, SearchPage, SearchRequest, Status, StatusRequest, ThreadRequest,
 };
-use crate::domain::{Index, Message, MessageType, TeamType};
+use crate::domain::{Index, Kind, Message};
 
 /// The messages of an answer, unless the request says how many.
 const LIMIT_DEFAULT: u64 = 50;
@@ -20,9 +20,7 @@ const TEXTS_BYTES_MAX: usize = 4 << 20;
 
 impl Bot<'_, '_> {
     fn page(&mut self, room: &str, asked: &HistoryRequest) -> Result<HistoryPage, ApiError> {
-        content_of(
-            &self.ask(Message::new(MessageType::History, "").in_room(room).with_content(asked))?,
-        )
+        content_of(&self.ask(Message::of(Kind::History, "").in_room(room).with_content(asked))?)
     }
 
     /// The message at `index`.
@@ -41,7 +39,7 @@ impl Bot<'_, '_> {
             &HistoryRequest { before: Some(0), last: Some(1), ..HistoryRequest::default() },
         ) {
             Err(error) if error.code() == "NOT_FOUND" => {
-                self.ask(Message::team(TeamType::Rooms, "").in_room(room)).map(drop)
+                self.ask(Message::of(Kind::Rooms, "").in_room(room)).map(drop)
             }
             page => page.map(drop),
         }
@@ -66,8 +64,7 @@ pub(super) fn rooms(call: &mut Call) -> Result<Answer, ApiError> {
     let asked = StatusRequest { after: call.text("after")? };
     let mut bot = call.bot()?;
     bot.catch_up()?;
-    let status: Status =
-        content_of(&bot.ask(Message::new(MessageType::Status, "").with_content(&asked))?)?;
+    let status: Status = content_of(&bot.ask(Message::of(Kind::Status, "").with_content(&asked))?)?;
     let rooms = status.rooms.into_iter().map(|room| {
         json!({ "name": room.room_id, "topic": room.topic.map(|it| it.text), "messages": room.messages })
     });
@@ -114,7 +111,7 @@ pub(super) fn history(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
 pub(super) fn thread(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
     let after = call.number("after")?;
     let mut bot = call.bot()?;
-    let request = Message::team(TeamType::Thread, "").in_room(room_of(room, &bot.name)?);
+    let request = Message::of(Kind::Thread, "").in_room(room_of(room, &bot.name)?);
     let asked = ThreadRequest { index: number_of("id", id)?, after };
     let page: HistoryPage = content_of(&bot.ask(request.with_content(&asked))?)?;
     Ok(json(200, &bot.list(&page.messages, page.next)).into())
@@ -126,7 +123,7 @@ pub(super) fn search(call: &mut Call) -> Result<Answer, ApiError> {
     let query = query.ok_or_else(|| ApiError::invalid("the parameter q is missing"))?;
     let asked = SearchRequest { query, before, utc_offset_min: None };
     let page: SearchPage =
-        content_of(&bot.ask(Message::new(MessageType::History, "").with_content(&asked))?)?;
+        content_of(&bot.ask(Message::of(Kind::Search, "").with_content(&asked))?)?;
     let mut answer = bot.list(&page.messages, page.next);
     answer["incomplete"] = page.incomplete.into();
     Ok(json(200, &answer).into())

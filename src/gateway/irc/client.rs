@@ -10,7 +10,7 @@ use super::capabilities::Capabilities;
 use super::render::Names;
 use super::reply::Reply;
 use crate::domain::content::{Cause, ErrorContent, Update};
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 use crate::error::RequestError;
 use crate::network::frames::Blocks;
 use crate::network::translator::{Translated, Translator};
@@ -235,11 +235,8 @@ impl Client {
 
     /// Handles a message with an id of this connection. False if it is no answer: for example, it is a part of a history.
     fn take_own(&self, state: &mut State, msg: Message, send: &mut dyn FnMut(&[u8])) -> bool {
-        let is_answer = !msg.message_type.is_note()
-            && !matches!(
-                msg.message_type,
-                MessageType::Chat | MessageType::Rename | MessageType::Delete
-            );
+        let is_answer =
+            !msg.rules().is_note && !matches!(msg.kind(), Kind::Chat | Kind::Rename | Kind::Delete);
         // Others can copy an id, but only the server answers.
         if !is_answer && state.user.as_ref() != Some(&msg.sender_id) {
             return false;
@@ -358,7 +355,7 @@ fn has_type(message: &[u8], name: &[u8]) -> bool {
 }
 
 fn error_of(msg: &Message) -> Option<ErrorContent> {
-    let is_error = msg.message_type == MessageType::Error;
+    let is_error = msg.kind() == Kind::Error;
     let unknown = || ErrorContent {
         code: String::new(),
         reason: "the request failed".into(),

@@ -10,7 +10,7 @@ use super::client::Client;
 use super::render::Names;
 use super::session::{Halt, Session};
 use crate::domain::content::StatusRequest;
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 use crate::network::Batch;
 use crate::network::translator::Translator;
 
@@ -59,7 +59,7 @@ impl Fake {
     /// What a client gets when somebody says `text`.
     pub(super) fn tell(text: &str) -> String {
         let fake = Self::new();
-        let mut chat = Message::new(MessageType::Chat, "bob").in_room("lobby");
+        let mut chat = Message::of(Kind::Chat, "bob").in_room("lobby");
         chat.content = text.into();
         fake.client.set_user("alice");
         fake.client.translate(&chat.to_frame(), &mut |line| fake.send(line));
@@ -68,12 +68,12 @@ impl Fake {
 
     /// The answer of the server, and what it tells before.
     fn answers(request: &Message) -> Vec<Message> {
-        use MessageType::{Chat, ClientLeave, History, Stats, Status, Users};
-        let answer = |message_type| Message::new(message_type, "n1").with_id(&*request.message_id);
+        use Kind::{Chat, ClientLeave, History, Stats, Status, Users};
+        let answer = |message_type| Message::of(message_type, "n1").with_id(&*request.message_id);
         let mut copy = request.clone();
         copy.sender_id = "alice".into();
         (copy.seq, copy.timestamp) = (Some(7), Some(1000));
-        match request.message_type {
+        match request.kind() {
             _ if request.message_id.is_empty() => vec![],
             Chat if request.room_id == "closed" => {
                 let error = crate::error::RequestError::NotAMember {
@@ -82,7 +82,7 @@ impl Fake {
                 };
                 vec![error.to_message("n1")]
             }
-            kind if kind == Chat || kind.is_note() => vec![copy, answer(MessageType::Ack)],
+            kind if kind == Chat || kind.rules().is_note => vec![copy, answer(Kind::Ack)],
             Status => {
                 let is_second =
                     request.content.parse::<StatusRequest>().is_ok_and(|it| it.after.is_some());
@@ -106,9 +106,9 @@ impl Fake {
                         .with_content(&serde_json::json!({"messages": [said], "next": 1})),
                 ]
             }
-            History | Stats | Users => vec![answer(request.message_type)],
+            History | Stats | Users => vec![answer(request.kind())],
             ClientLeave => vec![],
-            _ => vec![answer(MessageType::Ack)],
+            _ => vec![answer(Kind::Ack)],
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::domain::content::{
     Deletion, HistoryPage, HistoryRequest, ReadMarker, RoomStatistics, Statistics, StatusRequest,
 };
 use crate::domain::ids::partner;
-use crate::domain::{ChatText, Content, Message, MessageType, TextKind};
+use crate::domain::{ChatText, Content, Kind, Message, TextKind};
 
 /// With this many bytes of messages, the answer to a command gets no further page. It is in memory, and has to fit in the client's queue.
 const HISTORY_BYTES_MAX: usize = 2 << 20;
@@ -228,7 +228,7 @@ impl Session<'_> {
         asked: &HistoryRequest,
     ) -> Result<(HistoryPage, Vec<Message>), Fault> {
         self.client.expect_updates(Updates::Details);
-        let answer = self.request(MessageType::History, room_id, asked)?;
+        let answer = self.request(Kind::History, room_id, asked)?;
         let (answer, details) = answer.map_err(|error| Fault::Target(error.reason))?;
         Ok((answer.content.parse().unwrap_or_default(), details))
     }
@@ -237,7 +237,7 @@ impl Session<'_> {
     fn statistics(&mut self) -> Result<Vec<RoomStatistics>, Halt> {
         let (mut rooms, mut after) = (Vec::new(), None);
         loop {
-            let answer = self.request(MessageType::Stats, "", &StatusRequest { after })?;
+            let answer = self.request(Kind::Stats, "", &StatusRequest { after })?;
             let page: Statistics = content_of(answer).unwrap_or_default();
             rooms.extend(page.rooms);
             match page.next {
@@ -296,7 +296,7 @@ impl Session<'_> {
             let Some(Place::Time(until)) = Place::parse(place) else {
                 return Err(self.fail("MARKREAD", "INVALID_PARAMS", target, "The time is invalid"));
             };
-            match self.request(MessageType::Read, &room_id, &ReadMarker { until })? {
+            match self.request(Kind::Read, &room_id, &ReadMarker { until })? {
                 Ok((_, notices)) if !notices.is_empty() => {
                     // The server lists no conversations without messages.
                     self.last_read = Some((room_id, until));
@@ -340,7 +340,7 @@ impl Session<'_> {
         };
         let deletion =
             Deletion { target: found.message_id, index: Some(index), ..Deletion::default() };
-        if let Err(error) = self.request(MessageType::Delete, &room_id, &deletion)? {
+        if let Err(error) = self.request(Kind::Delete, &room_id, &deletion)? {
             return Err(self.fail("REDACT", "REDACT_FORBIDDEN", &about, &error.reason));
         }
         Ok(())

@@ -6,7 +6,7 @@ use super::Line;
 use super::registration::word;
 use super::session::{Halt, Session};
 use crate::domain::ids::{Name, conversation};
-use crate::domain::{Chat, ChatText, Message, MessageType, TextKind};
+use crate::domain::{Chat, ChatText, Kind, Message, TextKind};
 
 impl Session<'_> {
     /// The room of a target: a channel, or another user. `None` if there cannot be such a target.
@@ -72,7 +72,7 @@ impl Session<'_> {
             if self.pass_tags(line, &room_id)? || text.is_empty() {
                 continue;
             }
-            let mut chat = Message::new(MessageType::Chat, "").in_room(room_id);
+            let mut chat = Message::of(Kind::Chat, "").in_room(room_id);
             chat.content = (&*text).into();
             match self.ask(chat)? {
                 Ok((_, notices)) => {

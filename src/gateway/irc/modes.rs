@@ -9,7 +9,7 @@
 use super::Line;
 use super::registration::word;
 use super::session::{Halt, Session};
-use crate::domain::MessageType;
+use crate::domain::Kind;
 use crate::domain::content::{Mode, ModeChange, RoomStatus, Rule};
 use crate::domain::ids::Name;
 
@@ -120,7 +120,7 @@ impl Session<'_> {
                 return Ok(());
             }
         };
-        match self.request(MessageType::Mode, room_id, &Mode { change })? {
+        match self.request(Kind::Mode, room_id, &Mode { change })? {
             Ok((_, notices)) => self.add_notices(&notices),
             Err(error) if error.code == "INVALID_FIELD" => {
                 let param = if mode == 'k' { "*" } else { word(param) };

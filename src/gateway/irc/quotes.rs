@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use crate::domain::content::Update;
 use crate::domain::formatting::unformatted;
-use crate::domain::{ChatText, Index, Message, MessageType, TeamType};
+use crate::domain::{ChatText, Index, Kind, Message};
 
 /// How many messages are remembered.
 const QUOTES_MAX: usize = 1024;
@@ -33,10 +33,10 @@ impl Quotes {
     /// Call for each message that the server sends to a client, except in answers.
     pub(super) fn note(&self, msg: &Message) {
         let Some(index) = msg.seq else { return };
-        let update: Update = match (msg.team_type(), msg.message_type) {
-            (Some(TeamType::Update), _) => msg.content.parse().unwrap_or_default(),
-            (_, MessageType::Chat) => Update::default(),
-            (_, MessageType::Delete) => return drop(self.0.lock().remove(&index)),
+        let update: Update = match msg.kind() {
+            Kind::Update => msg.content.parse().unwrap_or_default(),
+            Kind::Chat => Update::default(),
+            Kind::Delete => return drop(self.0.lock().remove(&index)),
             _ => return,
         };
         let text = ChatText::parse(update.text.as_deref().unwrap_or(msg.content.text())).text;

@@ -15,14 +15,14 @@ use super::account::Account;
 use super::history::{MESSAGES_MAX, Missed};
 use super::modes::{CHANNEL_MODES, MODES_MAX};
 use super::render::Names;
+use super::revisions::NOTICES;
 use super::session::{Halt, Session};
-use super::team::NOTICES;
 use super::users::MONITORED_MAX;
 use super::{Line, VERSION};
 use crate::domain::content::{ClientJoin, ErrorContent, Profile, Rename, Welcome};
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::{Name, partner};
-use crate::domain::{Message, MessageType, TeamType};
+use crate::domain::{Kind, Message};
 
 /// The length of a full line of AUTHENTICATE. Another one follows it.
 const SASL_LINE_BYTES: usize = 400;
@@ -226,8 +226,8 @@ impl Session<'_> {
         self.link.open();
         let profile = Some(self.profile(user));
         let mut join = serde_json::json!(ClientJoin { password, profile, ..ClientJoin::default() });
-        join["accepts"] = NOTICES.map(TeamType::as_str).as_slice().into();
-        let request = Message::new(MessageType::ClientJoin, user).with_content(&join);
+        join["accepts"] = NOTICES.map(Kind::as_str).as_slice().into();
+        let request = Message::of(Kind::ClientJoin, user).with_content(&join);
         Ok(self.ask(request)?.map(|(answer, _)| {
             let told = answer.content.parse::<Welcome>().ok();
             let missed_since = told.as_ref().and_then(|told| told.missed_since);
@@ -274,7 +274,7 @@ impl Session<'_> {
         match self.log_in(&user, Some(password))? {
             Ok(false) => {
                 // The client has not asked to be a guest with this name. Before the welcome, the connection outlasts the session.
-                if let Err(error) = self.ask(Message::new(MessageType::ClientLeave, ""))? {
+                if let Err(error) = self.ask(Message::of(Kind::ClientLeave, ""))? {
                     return self.end_registration(&error.reason);
                 }
                 self.reply("904", ":This server has no accounts");
@@ -346,7 +346,7 @@ impl Session<'_> {
             return Ok(());
         }
         if !nick.eq_ignore_ascii_case(&self.nick)
-            && let Err(error) = self.request(MessageType::Rename, "", &Rename { name })?
+            && let Err(error) = self.request(Kind::Rename, "", &Rename { name })?
         {
             return Err(self.refuse("433", format_args!("{nick} :{}", error.reason)));
         }

@@ -1,6 +1,6 @@
 //! What a message of the server is in IRC, for every client with the same capabilities.
 
-mod team;
+mod revisions;
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::domain::content::{
     Users,
 };
 use crate::domain::ids::{Name, partner, partners};
-use crate::domain::{ChatText, Message, MessageType, TextKind};
+use crate::domain::{ChatText, Kind, Message, TextKind};
 
 /// Names for lines.
 #[derive(Clone, Debug)]
@@ -65,51 +65,62 @@ impl Names {
 
     /// The lines about `msg`. None if the client is not told.
     pub(super) fn lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
-        if let Some(team_type) = msg.team_type() {
-            return self.team(team_type, msg, capabilities);
+        match msg.kind() {
+            Kind::Chat => {
+                let mut lines = self.chat(msg, capabilities, true);
+                lines.extend(self.link(msg, capabilities));
+                lines
+            }
+            Kind::Update => self.update(msg, capabilities).unwrap_or_default(),
+            Kind::Typing if capabilities.has("message-tags") => {
+                let line = format!(":{} TAGMSG {}", self.source(&msg.sender_id), channel(msg));
+                vec![Reply::new(line).tagged("+typing", "active")]
+            }
+            // The thread of the connection waits for a line. The client's PONG makes it ask what has changed.
+            Kind::Rooms => vec![Reply::new("PING :ROOMS")],
+            Kind::People if capabilities.has("setname") => vec![Reply::new("PING :PEOPLE")],
+            kind => {
+                let text =
+                    self.change(msg, capabilities).or_else(|| self.notice(msg, capabilities));
+                text.map(|text| tagged(text, msg, capabilities, kind == Kind::Topic))
+                    .into_iter()
+                    .collect()
+            }
         }
-        if msg.message_type == MessageType::Chat {
-            let mut lines = self.chat(msg, capabilities, true);
-            lines.extend(self.link(msg, capabilities));
-            return lines;
-        }
-        let text = self.change(msg, capabilities).or_else(|| self.notice(msg, capabilities));
-        let is_named = msg.message_type == MessageType::Topic;
-        text.map(|text| tagged(text, msg, capabilities, is_named)).into_iter().collect()
     }
 
     /// The line about a change of a room or its members.
     fn change(&self, msg: &Message, capabilities: Capabilities) -> Option<String> {
         let (source, room) = (self.source(&msg.sender_id), channel(msg));
-        Some(match msg.message_type {
-            MessageType::JoinRoom if capabilities.has("extended-join") => {
+        Some(match msg.kind() {
+            Kind::JoinRoom if capabilities.has("extended-join") => {
                 let Entrant { logged_in, real_name } = msg.content.parse().unwrap_or_default();
                 let account =
                     if logged_in { msg.sender_id.to_ascii_lowercase() } else { "*".into() };
                 let real_name = if real_name.is_empty() { &msg.sender_id } else { &real_name };
                 format!(":{source} JOIN {room} {account} :{real_name}")
             }
-            MessageType::JoinRoom => format!(":{source} JOIN {room}"),
-            MessageType::LeaveRoom => match msg.content.parse().unwrap_or_default() {
+            Kind::JoinRoom => format!(":{source} JOIN {room}"),
+            Kind::LeaveRoom => match msg.content.parse().unwrap_or_default() {
                 Leave { reason, quits: true } => format!(":{source} QUIT :{reason}"),
                 Leave { reason, .. } if reason.is_empty() => format!(":{source} PART {room}"),
                 Leave { reason, .. } => format!(":{source} PART {room} :{reason}"),
             },
-            MessageType::Topic => {
+            Kind::Topic => {
                 let TopicChange { text } = msg.content.parse().unwrap_or_default();
                 format!(":{source} TOPIC {room} :{text}")
             }
-            MessageType::Mode => {
+            Kind::Mode => {
                 let Mode { change } = msg.content.parse().ok()?;
                 let text = Some(change_text(&change)).filter(|text| !text.is_empty())?;
                 format!(":{source} MODE {room} {text}")
             }
-            MessageType::Kick => {
+            Kind::Kick => {
                 let Kick { user, reason } = msg.content.parse().ok()?;
                 let reason = if reason.is_empty() { &msg.sender_id } else { &reason };
                 format!(":{source} KICK {room} {user} :{reason}")
             }
-            MessageType::Delete if capabilities.has("draft/message-redaction") => {
+            Kind::Delete if capabilities.has("draft/message-redaction") => {
                 format!(":{source} REDACT {room} {}", msg.seq?)
             }
             _ => return None,
@@ -119,22 +130,22 @@ impl Names {
     /// The line about a user or the connection.
     fn notice(&self, msg: &Message, capabilities: Capabilities) -> Option<String> {
         let (server, source) = (&self.server, self.source(&msg.sender_id));
-        Some(match msg.message_type {
-            MessageType::Away if capabilities.has("away-notify") => {
+        Some(match msg.kind() {
+            Kind::Away if capabilities.has("away-notify") => {
                 match msg.content.parse::<Away>().unwrap_or_default().text {
                     text if text.is_empty() => format!(":{source} AWAY"),
                     text => format!(":{source} AWAY :{text}"),
                 }
             }
-            MessageType::Rename => {
+            Kind::Rename => {
                 let Rename { name } = msg.content.parse().ok()?;
                 format!(":{source} NICK {name}")
             }
-            MessageType::Read if capabilities.has("draft/read-marker") => {
+            Kind::Read if capabilities.has("draft/read-marker") => {
                 let ReadMarker { until } = msg.content.parse().unwrap_or_default();
                 format!(":{server} MARKREAD {} timestamp={}", channel(msg), time_text(until))
             }
-            MessageType::Users => {
+            Kind::Users => {
                 let Users { users, changed, .. } = msg.content.parse().unwrap_or_default();
                 match users.first() {
                     Some(user) if changed => {
@@ -146,8 +157,8 @@ impl Names {
                     None => format!(":{server} 731 * :{}", msg.sender_id),
                 }
             }
-            MessageType::Heartbeat => format!("PING {server}"),
-            MessageType::Error => {
+            Kind::Heartbeat => format!("PING {server}"),
+            Kind::Error => {
                 let error: ErrorContent = msg.content.parse().ok()?;
                 format!("ERROR :{}", error.reason)
             }

@@ -10,7 +10,7 @@ use crate::domain::content::{
     Status, StatusRequest, Topic, TopicChange, matches_mask,
 };
 use crate::domain::ids::{Name, conversation};
-use crate::domain::{ChatText, Content, Message, MessageType, TextKind};
+use crate::domain::{ChatText, Content, Kind, Message, TextKind};
 
 impl Session<'_> {
     /// The room of `channel`, or the answer that there cannot be one.
@@ -27,7 +27,7 @@ impl Session<'_> {
 
     /// The state of a room. `None` if it does not exist, or the client may not know it.
     pub(super) fn status_of(&mut self, room_id: &Name) -> Result<Option<RoomStatus>, Halt> {
-        let request = Message::new(MessageType::Status, "").in_room(&**room_id);
+        let request = Message::of(Kind::Status, "").in_room(&**room_id);
         Ok(content_of(self.ask(request)?).and_then(|mut status: Status| status.rooms.pop()))
     }
 
@@ -40,7 +40,7 @@ impl Session<'_> {
     ) -> Result<(), Halt> {
         let mut after = None;
         loop {
-            let answer = self.request(MessageType::Status, room_id, &StatusRequest { after })?;
+            let answer = self.request(Kind::Status, room_id, &StatusRequest { after })?;
             let Some(status) = content_of::<Status>(answer) else { return Ok(()) };
             status.rooms.iter().try_for_each(|room| tell(self, room))?;
             after = self.next_part(status.next);
@@ -94,7 +94,7 @@ impl Session<'_> {
         self.client.hold();
         self.names.quotes.forget(|room| room == &**room_id);
         let channel = &*format!("#{room_id}");
-        let answer = match self.request(MessageType::JoinRoom, room_id, join)? {
+        let answer = match self.request(Kind::JoinRoom, room_id, join)? {
             Ok((answer, _)) => answer,
             Err(error) => {
                 self.refused(&error, "473", channel);
@@ -102,7 +102,7 @@ impl Session<'_> {
             }
         };
         let joined: Joined = answer.content.parse().unwrap_or_default();
-        let notice = Message::new(MessageType::JoinRoom, &*self.nick).in_room(&**room_id);
+        let notice = Message::of(Kind::JoinRoom, &*self.nick).in_room(&**room_id);
         self.add_notices(&[notice.with_content(entrant)]);
         if let Some(topic) = &joined.topic {
             self.add_topic(channel, topic);
@@ -120,9 +120,8 @@ impl Session<'_> {
         for channel in line.param(0).split(',') {
             let Some(room_id) = self.room(channel) else { continue };
             let leave = Leave { reason: line.param(1).into(), quits: false };
-            let request = Message::new(MessageType::LeaveRoom, &*self.nick)
-                .in_room(&*room_id)
-                .with_content(&leave);
+            let request =
+                Message::of(Kind::LeaveRoom, &*self.nick).in_room(&*room_id).with_content(&leave);
             match self.ask(request.clone())? {
                 Ok(_) => {
                     self.add_notices(&[request]);
@@ -139,7 +138,7 @@ impl Session<'_> {
         let Some(room_id) = self.room(channel) else { return Ok(()) };
         if let Some(text) = line.params.get(1) {
             let change = TopicChange { text: (*text).into() };
-            match self.request(MessageType::Topic, &room_id, &change)? {
+            match self.request(Kind::Topic, &room_id, &change)? {
                 Ok((_, notices)) => self.add_notices(&notices),
                 Err(error) => self.refused_in(&error, &room_id)?,
             }
@@ -243,7 +242,7 @@ impl Session<'_> {
             user.name.parse().ok().filter(|_| is_moderator && !status.rules.is_empty())
         {
             let change = ModeChange::Rule(Rule::Invited(name));
-            if let Err(error) = self.request(MessageType::Mode, &room_id, &Mode { change })? {
+            if let Err(error) = self.request(Kind::Mode, &room_id, &Mode { change })? {
                 self.refused(&error, "482", channel);
                 return Ok(());
             }
@@ -251,7 +250,7 @@ impl Session<'_> {
         if user.logged_in && self.invite_account(nick, &room_id)? {
             return Ok(());
         }
-        let mut chat = Message::new(MessageType::Chat, "").in_room(conversation(&own, &user.name));
+        let mut chat = Message::of(Kind::Chat, "").in_room(conversation(&own, &user.name));
         let text = ChatText::new(TextKind::Invite, &format!("#{room_id}")).to_string();
         chat.content = Content::Text(text);
         match self.ask(chat)? {
@@ -270,7 +269,7 @@ impl Session<'_> {
                 continue;
             };
             let kick = Kick { user: name, reason: line.param(2).into() };
-            match self.request(MessageType::Kick, &room_id, &kick)? {
+            match self.request(Kind::Kick, &room_id, &kick)? {
                 Ok((_, notices)) => self.add_notices(&notices),
                 Err(error) if error.code == "UNKNOWN_USER" => {
                     self.reply("441", format_args!("{user} {channel} :{}", error.reason));

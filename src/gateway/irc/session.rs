@@ -18,7 +18,7 @@ use super::render::Names;
 use super::reply::{Reply, list};
 use super::{LINE_BYTES_MAX, Line, Link, is_too_long};
 use crate::domain::content::{ClientHeartbeat, ErrorContent, Leave};
-use crate::domain::{Message, MessageType, TeamType};
+use crate::domain::{Kind, Message};
 use crate::error::RequestError;
 use crate::network::Batch;
 
@@ -326,7 +326,7 @@ impl<'a> Session<'a> {
 
     /// Sends `request` and waits for the answer.
     pub(super) fn ask(&mut self, request: Message) -> Result<Answer, Halt> {
-        let is_login = request.message_type == MessageType::ClientJoin;
+        let is_login = request.kind() == Kind::ClientJoin;
         let deadline = now() + if is_login { LOGIN_TIMEOUT } else { ANSWER_TIMEOUT };
         let id = self.next_id();
         self.client.expect_answer(&id);
@@ -343,11 +343,11 @@ impl<'a> Session<'a> {
     /// [`ask`](Self::ask) for a request with a content. `room_id` is empty if it is about no room.
     pub(super) fn request(
         &mut self,
-        message_type: MessageType,
+        message_type: Kind,
         room_id: &str,
         content: &impl Serialize,
     ) -> Result<Answer, Halt> {
-        self.ask(Message::new(message_type, "").in_room(room_id).with_content(content))
+        self.ask(Message::of(message_type, "").in_room(room_id).with_content(content))
     }
 
     /// Sends `request`, which has no answer. With an id, its refusal does not reach the client.
@@ -405,7 +405,7 @@ impl<'a> Session<'a> {
         };
         if self.is_registered() {
             let current = ClientHeartbeat { latest: true };
-            let answer = self.request(MessageType::Heartbeat, "", &current)?;
+            let answer = self.request(Kind::Heartbeat, "", &current)?;
             answer.map_err(|error| self.end(error.reason))?;
         }
         self.add(format_args!(":{0} PONG {0} :{token}", self.names.server));
@@ -416,9 +416,9 @@ impl<'a> Session<'a> {
     fn take_pong(&mut self, line: &Line) -> Result<(), Halt> {
         self.pong();
         if let Some(account) = &mut self.account {
-            account.is_stale |= line.params.contains(&TeamType::Rooms.as_str());
+            account.is_stale |= line.params.contains(&Kind::Rooms.as_str());
         }
-        if line.params.contains(&TeamType::People.as_str()) {
+        if line.params.contains(&Kind::People.as_str()) {
             self.tell_display_names()?;
         }
         Ok(())
@@ -427,7 +427,7 @@ impl<'a> Session<'a> {
     /// Sends a sign of life.
     fn pong(&mut self) {
         if self.is_registered() {
-            self.pass_on(Ok(Message::new(MessageType::Heartbeat, "")));
+            self.pass_on(Ok(Message::of(Kind::Heartbeat, "")));
         }
     }
 
@@ -441,7 +441,7 @@ impl<'a> Session<'a> {
     pub(super) fn leave(&mut self) {
         if self.is_registered() {
             let leave = Leave { reason: mem::take(&mut self.reason), quits: false };
-            self.pass_on(Ok(Message::new(MessageType::ClientLeave, "").with_content(&leave)));
+            self.pass_on(Ok(Message::of(Kind::ClientLeave, "").with_content(&leave)));
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::domain::content::{
 };
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::Name;
-use crate::domain::{Message, MessageType, TeamType};
+use crate::domain::{Kind, Message};
 
 /// The most users that a client can monitor.
 pub(super) const MONITORED_MAX: usize = 100;
@@ -22,7 +22,7 @@ impl Session<'_> {
     pub(super) fn away(&mut self, line: &Line) -> Result<(), Halt> {
         let away = Away { text: line.param(0).into() };
         let is_back = away.text.is_empty();
-        match self.request(MessageType::Away, "", &away)? {
+        match self.request(Kind::Away, "", &away)? {
             Ok(_) if is_back => self.reply("305", ":You are no longer marked as being away"),
             Ok(_) => self.reply("306", ":You have been marked as being away"),
             Err(error) => self.refused(&error, "400", "AWAY"),
@@ -37,7 +37,7 @@ impl Session<'_> {
     }
 
     fn ask_users(&mut self, request: &UsersRequest) -> Result<Users, Halt> {
-        Ok(content_of(self.request(MessageType::Users, "", request)?).unwrap_or_default())
+        Ok(content_of(self.request(Kind::Users, "", request)?).unwrap_or_default())
     }
 
     /// Changes the profile of the client's user. The server tells everyone about another real name, also this client.
@@ -70,7 +70,7 @@ impl Session<'_> {
         }
         if self.account.is_some() {
             let naming = Naming { user: None, display_name: changed.real_name.clone() };
-            match self.ask(Message::team(TeamType::Person, "").with_content(&naming))? {
+            match self.ask(Message::of(Kind::Person, "").with_content(&naming))? {
                 Err(error) if error.code == "INVALID_FIELD" => {
                     return Err(self.fail("SETNAME", "INVALID_REALNAME", "", &error.reason));
                 }
@@ -345,7 +345,7 @@ impl Session<'_> {
     pub(super) fn lusers(&mut self) -> Result<(), Halt> {
         let nobody = UsersRequest { names: Some(Vec::new()), ..UsersRequest::default() };
         let users = self.ask_users(&nobody)?.count;
-        let answer = self.ask(Message::new(MessageType::Status, ""))?;
+        let answer = self.ask(Message::of(Kind::Status, ""))?;
         let Some(status) = content_of::<Status>(answer) else { return Ok(()) };
         let (clients, servers) =
             (status.limits.get("clients").map_or(0, |it| it.now), status.ring.len());

@@ -7,7 +7,7 @@ use socket2::SockRef;
 
 use super::*;
 use crate::domain::content::ErrorContent;
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 use crate::network::budget::{Budget, STRANGER_WRITERS_MAX};
 use crate::network::{ConnectionSettings, Network, bind_listener};
 use crate::threads::Threads;
@@ -70,7 +70,7 @@ fn last_error(mut far: &TcpStream) -> ErrorContent {
     far.read_to_end(&mut text).unwrap();
     let last = text.split(|byte| *byte == b'\n').rfind(|line| !line.is_empty()).unwrap();
     let last = Message::decode(last).unwrap();
-    assert_eq!(last.message_type, MessageType::Error);
+    assert_eq!(last.kind(), Kind::Error);
     last.content.parse().unwrap()
 }
 
@@ -221,7 +221,7 @@ fn when_clients_hold_too_much_those_with_the_most_are_closed() {
     let server = Server::new(|settings| settings.budget = Budget::new(8 * MIB));
     let (slow, _far) = server.client("slow");
     let (deaf, deaf_far) = server.client("deaf");
-    let mut text = Message::new(MessageType::Chat, "alice");
+    let mut text = Message::of(Kind::Chat, "alice");
     text.content = "x".repeat(MIB / 2).as_str().into();
     let frame = text.to_frame();
     let say = |conn: &Arc<TCPConnection>, times: usize| {

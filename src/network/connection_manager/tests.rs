@@ -7,7 +7,7 @@ use crossbeam_channel::{Receiver, unbounded};
 use std::ops::ControlFlow;
 
 use super::*;
-use crate::domain::MessageType;
+use crate::domain::Kind;
 use crate::network::Received;
 use crate::network::bind_listener;
 
@@ -58,7 +58,7 @@ fn server() -> Server {
 }
 
 fn status(message_id: &str) -> Message {
-    Message::new(MessageType::Status, "n1").with_id(message_id)
+    Message::of(Kind::Status, "n1").with_id(message_id)
 }
 
 /// The ids of the messages that come until the other side closes.
@@ -188,7 +188,7 @@ fn a_reader_that_never_reads_is_cut_off_while_another_keeps_receiving() {
     let mut text = String::new();
     (&far_slow).read_to_string(&mut text).unwrap();
     let last = Message::deserialize(text.lines().last().unwrap()).unwrap();
-    assert_eq!(last.message_type, MessageType::Error);
+    assert_eq!(last.kind(), Kind::Error);
     assert!(last.content.parse::<serde_json::Value>().unwrap()["code"] == "SLOW_CONSUMER");
     for (number, line) in text.lines().take(text.lines().count() - 1).enumerate() {
         assert_eq!(Message::deserialize(line).unwrap().message_id, number.to_string());

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::domain::MessageType;
+use crate::domain::Kind;
 
 /// Decodes `bytes` in one piece. Returns the ids of messages and the codes of errors.
 fn decode(bytes: &[u8], bytes_max: usize) -> Vec<String> {
@@ -107,7 +107,7 @@ fn line_breaks_inside_a_body_do_not_end_its_line() {
     let mut decoder = Decoder::new(100);
     decoder.push(&stream);
     let msg = decoder.next_message().unwrap().unwrap();
-    assert_eq!(msg.message_type, MessageType::Status);
+    assert_eq!(msg.kind(), Kind::Status);
     assert_eq!(msg.content.parse::<serde_json::Value>().unwrap()["a"], "b\n");
 }
 
@@ -186,7 +186,7 @@ proptest! {
         let framing = if lines { Framing::Lines } else { Framing::LengthPrefixed };
         let mut stream = Vec::new();
         for text in &texts {
-            let mut msg = Message::new(MessageType::Chat, "alice");
+            let mut msg = Message::of(Kind::Chat, "alice");
             msg.content = text.as_str().into();
             framing.put(&msg.to_frame(), &mut stream);
         }

@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use super::*;
 use crate::domain::Frame;
 use crate::domain::content::ErrorContent;
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 use crate::network::framing::{Decoder, FRAME_BYTES_MAX};
 
 const LONG: Duration = Duration::from_secs(30);
@@ -25,7 +25,7 @@ fn pair(bytes_max: usize, threads: &Threads) -> (Arc<Outgoing>, TcpStream) {
 
 /// The message with the number `number`, about `bytes` long.
 fn numbered(number: usize, bytes: usize) -> Frame {
-    let mut msg = Message::new(MessageType::Chat, "alice").with_id(number.to_string());
+    let mut msg = Message::of(Kind::Chat, "alice").with_id(number.to_string());
     msg.content = "x".repeat(bytes).as_str().into();
     msg.to_frame()
 }
@@ -265,7 +265,7 @@ fn what_is_queued_while_another_thread_sends_follows_and_is_cut_like_the_rest() 
             received
         });
         let (error, received) = received.split_last().unwrap();
-        assert_eq!(error.message_type, MessageType::Error);
+        assert_eq!(error.kind(), Kind::Error);
         assert_eq!(ids(received), (0..received.len()).collect::<Vec<_>>());
         drop(far);
         assert!(threads.join(LONG));

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
 
 use super::*;
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 use crate::network::{
     ConnectionManager, ConnectionSettings, Received, TCPConnection, TlsSettings, bind_listener,
 };
@@ -93,7 +93,7 @@ fn listen() -> (TcpListener, u16) {
 }
 
 fn chat(id: &str, text: &str) -> Message {
-    let mut msg = Message::new(MessageType::Chat, "alice").with_id(id).in_room("lobby");
+    let mut msg = Message::of(Kind::Chat, "alice").with_id(id).in_room("lobby");
     msg.content = text.into();
     msg
 }

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::domain::MessageType;
+use crate::domain::Kind;
 use crate::threads::Threads;
 
 const LONG: Duration = Duration::from_secs(30);
 
 fn discovery(message_id: &str) -> Message {
-    Message::new(MessageType::Discovery, "n1").with_id(message_id)
+    Message::of(Kind::Discovery, "n1").with_id(message_id)
 }
 
 /// Several handlers that share a port which no other program uses.

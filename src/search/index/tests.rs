@@ -1,7 +1,7 @@
 use std::os::unix::fs::PermissionsExt;
 
 use super::*;
-use crate::domain::MessageType;
+use crate::domain::Kind;
 use crate::domain::content::SearchPage;
 use crate::search::Query;
 
@@ -24,7 +24,7 @@ impl Indexed {
         let mut writer = Writer::open(&folder.path().join("search"), "disk").unwrap();
         let chats = texts.into_iter().map(|(seq, text)| {
             let room_id = if seq % 2 == 1 { "odd" } else { "even" };
-            let chat = Message::new(MessageType::Chat, "bob").in_room(room_id);
+            let chat = Message::of(Kind::Chat, "bob").in_room(room_id);
             (seq, Message { content: text.as_ref().into(), seq: Some(seq), ..chat })
         });
         let messages: BTreeMap<Index, Message> = chats.collect();

@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::domain::content::TermStart;
 use crate::domain::hash::hash_of;
-use crate::domain::{ChainHead, Index, Message, MessageType};
+use crate::domain::{ChainHead, Index, Kind, Message};
 
 /// The end of the chain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,7 +65,7 @@ impl Chain {
     /// Adds `entry`, which has this `index`.
     pub(super) fn add(&mut self, index: Index, entry: &Message) {
         let text = entry.content.text_or_json();
-        let (kind, session) = (entry.message_type.as_str(), entry.session.as_deref());
+        let (kind, session) = (entry.type_in_hash(), entry.session.as_deref());
         self.fields.clear();
         self.fields.extend_from_slice(&index.to_le_bytes());
         self.fields.extend_from_slice(&entry.timestamp.unwrap_or_default().to_le_bytes());
@@ -76,7 +76,7 @@ impl Chain {
             self.fields.extend_from_slice(part.as_bytes());
             self.fields.push(0);
         }
-        if entry.message_type == MessageType::Noop
+        if entry.kind() == Kind::Noop
             && entry.content.parse().is_ok_and(|start: TermStart| start.starts_chain)
         {
             self.link = Some(Link { since: index, ..Link::default() });
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     fn chat(text: &str) -> Message {
-        let chat = Message::new(MessageType::Chat, "alice").with_id("a-1").in_room("lobby");
+        let chat = Message::of(Kind::Chat, "alice").with_id("a-1").in_room("lobby");
         Message { content: text.into(), session: Some("s".into()), timestamp: Some(7), ..chat }
     }
 
@@ -117,7 +117,7 @@ mod tests {
             Message { sender_id: "bob".into(), ..chat("yes") },
             Message { session: Some("t".into()), ..chat("yes") },
             Message { timestamp: Some(8), ..chat("yes") },
-            Message { message_type: MessageType::Topic, ..chat("yes") },
+            Message { message_type: crate::domain::MessageType::Topic, ..chat("yes") },
         ];
         let head = |first: &Message| head_after(Chain::default(), &[first.clone(), chat("next")]);
         let heads: std::collections::BTreeSet<_> = firsts.iter().map(head).collect();
@@ -127,7 +127,7 @@ mod tests {
     #[test]
     fn a_server_that_lost_the_chain_agrees_with_the_others_after_a_new_start() {
         let start = TermStart { starts_chain: true, ..TermStart::default() };
-        let start = Message::new(MessageType::Noop, "n1").with_content(&start);
+        let start = Message::of(Kind::Noop, "n1").with_content(&start);
         let entries = [chat("before"), start, chat("after")];
         assert_eq!(head_after(Chain::new(None, 0), &entries[..1]), None);
         let head = head_after(Chain::new(None, 0), &entries);

@@ -9,7 +9,7 @@ use super::store::{Key, MessageStore, Needs, Read};
 use super::{Applied, Refusal, ReplicatedStorage};
 use crate::domain::content::Deletion;
 use crate::domain::ids::partners;
-use crate::domain::{Index, Message, MessageType};
+use crate::domain::{Index, Kind, Message};
 
 impl ReplicatedStorage {
     /// What applying `entry` reads, and in which room, if it is a DELETE.
@@ -18,7 +18,7 @@ impl ReplicatedStorage {
         entry: &'a Message,
     ) -> Option<(Option<&'a str>, Needs)> {
         let deletion: Deletion =
-            (entry.message_type == MessageType::Delete).then(|| entry.content.parse().ok())??;
+            (entry.kind() == Kind::Delete).then(|| entry.content.parse().ok())??;
         // A message without an index is in memory, but the root of its thread may not be.
         let in_memory = || {
             let (user, session) = (&*entry.sender_id, entry.session.as_deref()?);
@@ -51,7 +51,7 @@ impl ReplicatedStorage {
         let target = self.choose(found, &deletion, (id, user));
         let place = match (target, moderated) {
             (Some((true, said)), _) | (_, Some(said)) => said.seq.unwrap_or_default(),
-            (Some((false, said)), None) if said.message_type == MessageType::Chat => {
+            (Some((false, said)), None) if said.kind() == Kind::Chat => {
                 return Applied::Refused(Refusal::NotYours);
             }
             _ => return Applied::Refused(Refusal::NotFound),
@@ -72,9 +72,7 @@ impl ReplicatedStorage {
                 && deletion.index.is_none_or(|at| said.seq == Some(at))
         });
         let found = found.into_iter().map(|said| (self.is_own(&said, (session, user)), said));
-        found.min_by_key(|(is_own, said)| {
-            (!is_own, !is_own && said.message_type != MessageType::Chat)
-        })
+        found.min_by_key(|(is_own, said)| (!is_own, !is_own && said.kind() != Kind::Chat))
     }
 
     /// Whether `said`, a message under the name of `user`, belongs to this session or to its account.

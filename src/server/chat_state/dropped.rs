@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::store::{MessageStore, Needs};
 use super::{Applied, ReplicatedStorage};
 use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Index, Message, MessageType};
+use crate::domain::{Index, Kind, Message};
 
 /// A removed account whose messages have to be deleted. Other users may have had its name before and after it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,9 +22,9 @@ pub struct Erasure {
 
 /// The old messages that `entry` drops, and their room; no room means all rooms.
 pub fn dropped_by(entry: &Message) -> Option<(Option<&str>, Forget)> {
-    match entry.message_type {
-        MessageType::Forget => Some((None, entry.content.parse().ok()?)),
-        MessageType::Erase => match entry.content.parse() {
+    match entry.kind() {
+        Kind::Forget => Some((None, entry.content.parse().ok()?)),
+        Kind::Erase => match entry.content.parse() {
             Ok(Erase::Old(forget)) => Some((Some(&entry.room_id), forget)),
             _ => None,
         },
@@ -37,7 +37,7 @@ pub(super) fn needs(entry: &Message, seq: Index) -> Option<(Option<&str>, Needs)
     if let Some((room_id, forget)) = dropped_by(entry) {
         return Some((room_id, Needs::Forgetting(forget.up_to.min(seq))));
     }
-    match (entry.message_type == MessageType::Erase).then(|| entry.content.parse())? {
+    match (entry.kind() == Kind::Erase).then(|| entry.content.parse())? {
         Ok(Erase::Message(index)) => Some((Some(&entry.room_id), Needs::Entry(index))),
         _ => None,
     }
@@ -54,12 +54,12 @@ impl ReplicatedStorage {
         }
         if let Ok(erase) = entry.content.parse()
             && self.is_upgraded
-            && entry.message_type == MessageType::Erase
+            && entry.kind() == Kind::Erase
         {
             return self.erase_reactions(&entry.room_id, &erase, seq);
         }
         match entry.content.parse() {
-            _ if entry.message_type != MessageType::Erase => {}
+            _ if entry.kind() != Kind::Erase => {}
             Ok(Erase::Message(index)) if self.messages.delete(&entry.room_id, index, seq) => {
                 return Applied::Deleted(index);
             }

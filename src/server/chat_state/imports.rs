@@ -23,7 +23,7 @@ use crate::domain::content::import::{
 };
 use crate::domain::content::{Role, Topic};
 use crate::domain::ids::{Name, partners};
-use crate::domain::{ChatText, Content, Index, Message, MessageType, TeamType, TextKind};
+use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
 
 /// One of [`Imports::earliest`] covers this many indexes.
 const SPAN: Index = 4096;
@@ -65,7 +65,7 @@ impl Imports {
 
 /// The item of `entry`, if that is an IMPORT.
 pub(crate) fn item_of(entry: &Message) -> Option<ImportItem> {
-    let content = (entry.team_type() == Some(TeamType::Import)).then_some(&entry.content)?;
+    let content = (entry.kind() == Kind::Import).then_some(&entry.content)?;
     content.parse::<Import>().ok()?.items.pop()
 }
 
@@ -187,7 +187,7 @@ impl ReplicatedStorage {
             content: Content::Text(content_of(&post, root.map(|(_, index)| index))),
             session: Some(post.room.clone()),
             seq: Some(seq),
-            ..Message::new(MessageType::Chat, &*post.by)
+            ..Message::of(Kind::Chat, &*post.by)
         };
         let said = said.with_id(id_of(&post.room, post.key)).in_room(&room.name);
         let details = Details {

@@ -7,7 +7,7 @@
 //!                              ├─ ERASE ───────▶ like FORGET for one room, or like DELETE for a removed account
 //!                              ├─ CLIENT_JOIN ─▶ Sessions: the last 1,024 ids of each, for a day of log time
 //!                              ├─ ACCOUNT ─────▶ Accounts: roles, passwords and tokens
-//!                              ├─ EDIT, REACT, FOLLOW … ─▶ `teams`: details of messages, rooms and inboxes of accounts
+//!                              ├─ EDIT, REACT, FOLLOW … ─▶ details of messages, rooms and inboxes of accounts
 //!                              └─ TOPIC, MODE, KICK, AWAY, READ ─▶ [`rooms`]: topics, moderators, absence, read markers
 //! ```
 //!
@@ -26,10 +26,11 @@
 //! Source: Ongaro (2014), section 6.3.
 
 use std::collections::BTreeMap;
+use std::mem::replace;
 use std::ops::Bound;
 
 use crate::domain::content::{Registration, Statistics};
-use crate::domain::{ChainHead, Entry, Index, Message, MessageType, timestamp};
+use crate::domain::{ChainHead, Entry, Index, Kind, Message, timestamp};
 use crate::server::planted;
 
 mod access;
@@ -49,6 +50,7 @@ mod invitations;
 mod keys;
 pub mod messages;
 mod names;
+mod people;
 pub(crate) mod push;
 mod removals;
 pub(crate) mod revisions;
@@ -57,7 +59,6 @@ mod rules;
 pub mod sessions;
 mod snapshot;
 pub(crate) mod store;
-mod teams;
 pub(crate) mod upgrade;
 
 pub use access::Access;
@@ -76,7 +77,7 @@ pub use messages::Room;
 pub use messages::{MessageStorage, RoomEntry};
 pub(super) use names::KEEPS_APART;
 use names::OldNames;
-use rooms::{ALL_ROOMS, Notes};
+use rooms::{ALL_ROOMS, Noted, Notes, noted};
 pub use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS, Session, Sessions};
 pub use snapshot::{FrozenStorage, Online, SnapshotError};
 use store::{Count, Key, MessageStore, Needs, Read, Rooms};
@@ -174,14 +175,9 @@ impl ReplicatedStorage {
     /// not compile until it stands here.
     #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
     fn dispatch(&mut self, entry: &Entry, seq: Index, before_ms: u64) -> Option<Applied> {
-        use MessageType as T;
-        if let Some(team_type) = entry.team_type() {
-            return Some(
-                self.once_for_key(entry, seq, |it| it.dispatch_team(team_type, entry, seq)),
-            );
-        }
+        use Kind as T;
         let id = entry.session.as_deref();
-        Some(match entry.message_type {
+        Some(match entry.kind() {
             T::Noop => {
                 messages::Conversion::of(entry)
                     .into_iter()
@@ -202,15 +198,78 @@ impl ReplicatedStorage {
             T::Kick => self.note_in_room(entry, seq, id?, Self::remove_user),
             T::Away => self.note(entry, id?, |state| Ok(state.set_away(entry))),
             T::Read => self.note(entry, id?, |state| Ok(state.set_read(entry))),
+            T::Edit => self.of_user(entry, seq, |it, id| it.edit(entry, seq, id)),
+            T::React => self.of_user(entry, seq, |it, id| it.react(entry, seq, id)),
+            T::ReadThread => self.of_user(entry, seq, |it, _| Ok(it.read_thread(entry))),
+            T::Follow => self.of_user(entry, seq, |it, id| it.follow(entry, seq, id)),
+            T::Create => self.of_user(entry, seq, |it, id| it.create(entry, seq, id)),
+            T::Invite => self.of_user(entry, seq, |it, id| it.invite(entry, id)),
+            T::Upload => self.of_user(entry, seq, |it, _| it.reserve(entry, seq)),
+            T::CancelUpload => self.of_user(entry, seq, |it, _| it.cancel_upload(entry)),
+            T::FileSynced => self.of_operator(entry, seq, |it| noted(Ok(it.note_synced(entry)))),
+            T::Import => self.of_operator(entry, seq, |it| it.import(entry, seq)),
+            T::Person => self.once(entry, seq, |it, id| noted(it.set_display_name(entry, id))),
+            T::Push => self.once(entry, seq, |it, id| noted(it.apply_push(entry, id))),
+            T::Upgrade => {
+                self.once(entry, seq, |it, _| noted(Ok(!replace(&mut it.is_upgraded, true))))
+            }
             // Entries about who is online, and about the members of the cluster.
             T::ClientLeave | T::LeaveRoom | T::Members => return None,
-            // Requests that are never appended.
+            // Requests and notices that are never appended.
             T::Heartbeat | T::Status | T::Discovery | T::Member => return None,
-            T::Users | T::History | T::Stats => return None,
+            T::Users | T::History | T::Search | T::Stats | T::Thread | T::Rooms => return None,
+            T::Inbox | T::People | T::Download | T::Typing | T::Update => return None,
             // Links, elections and replication.
             T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => return None,
             T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => return None,
             T::AppendEntries | T::InstallSnapshot | T::TimeoutNow | T::ReadIndex => return None,
+        })
+    }
+
+    /// Applies `entry` with `change`, unless it is a repeat. `change` gets the sender's session; an operator has none.
+    fn once(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        change: impl FnOnce(&mut Self, Option<&str>) -> Applied,
+    ) -> Applied {
+        let id = entry.session.as_deref().filter(|_| !entry.sender_id.is_empty());
+        self.once_for_key(entry, seq, |it| {
+            if let Some(applied) = id.and_then(|id| it.unless_new(entry, id)) {
+                return applied;
+            }
+            if !it.has_teams() {
+                return Applied::Refused(Refusal::NotAllowed);
+            }
+            let applied = change(it, id);
+            if let Some(id) = id.filter(|_| applied.refusal().is_none()) {
+                it.remember(entry, id);
+            }
+            applied
+        })
+    }
+
+    /// Like [`once`](Self::once), for an entry that only a user may send.
+    fn of_user(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        change: impl FnOnce(&mut Self, &str) -> Noted,
+    ) -> Applied {
+        self.once(entry, seq, |it, id| {
+            noted(id.map_or(Err(Refusal::NotAllowed), |id| change(it, id)))
+        })
+    }
+
+    /// Like [`once`](Self::once), for an entry that only an operator or a server may send.
+    fn of_operator(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        change: impl FnOnce(&mut Self) -> Applied,
+    ) -> Applied {
+        self.once(entry, seq, |it, id| {
+            id.map_or_else(|| change(it), |_| Applied::Refused(Refusal::NotAllowed))
         })
     }
 

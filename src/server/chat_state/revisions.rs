@@ -7,7 +7,7 @@ use super::store::{Key, MessageStore, Needs, Read};
 use super::{Refusal, ReplicatedStorage};
 use crate::domain::content::{Cause, Edit, Position, React, Reaction, Update};
 use crate::domain::ids::partners;
-use crate::domain::{ChatText, Index, Message, MessageType, TeamType, TextKind};
+use crate::domain::{ChatText, Index, Kind, Message, TextKind};
 
 /// The most different emoji of a message.
 pub(crate) const EMOJI_MAX: usize = 50;
@@ -20,14 +20,12 @@ const PARTICIPANTS_MAX: usize = 100;
 
 /// The index of the earlier message that `entry` changes, or replies to.
 pub(crate) fn target_of(entry: &Message) -> Option<Index> {
-    match entry.team_type() {
-        Some(TeamType::Edit) => entry.content.parse().ok().map(|it: Edit| it.index),
-        Some(TeamType::React) => entry.content.parse().ok().map(|it: React| it.index),
-        _ if entry.message_type == MessageType::Erase => {
-            entry.content.parse().ok().map(|it: EraseReactions| it.index)
-        }
-        _ if entry.message_type != MessageType::Chat => None,
-        _ => ChatText::parse(entry.content.text()).reply_to(),
+    match entry.kind() {
+        Kind::Edit => entry.content.parse().ok().map(|it: Edit| it.index),
+        Kind::React => entry.content.parse().ok().map(|it: React| it.index),
+        Kind::Erase => entry.content.parse().ok().map(|it: EraseReactions| it.index),
+        Kind::Chat => ChatText::parse(entry.content.text()).reply_to(),
+        _ => None,
     }
 }
 
@@ -78,7 +76,7 @@ impl ReplicatedStorage {
             return Err(Refusal::NotAllowed);
         }
         let found = self.target(room_id, index);
-        found.filter(|(said, _)| said.message_type == MessageType::Chat).ok_or(Refusal::NotFound)
+        found.filter(|(said, _)| said.kind() == Kind::Chat).ok_or(Refusal::NotFound)
     }
 
     /// Applies the EDIT at `seq`.
@@ -169,8 +167,7 @@ impl ReplicatedStorage {
             return Ok(None);
         }
         let found = self.messages.find(room_id, Key::WithoutText(index))?.pop();
-        let told =
-            found.filter(|it| it.message_type == MessageType::Chat || !details.replies.is_empty());
+        let told = found.filter(|it| it.kind() == Kind::Chat || !details.replies.is_empty());
         Ok(told.map(|said| as_update(&said, details.to_update())))
     }
 
@@ -193,7 +190,7 @@ impl ReplicatedStorage {
         let has_text = matches!(cause, Some(Cause::Edit) | None);
         let key = if has_text { Key::Index(of) } else { Key::WithoutText(of) };
         let found = self.messages.find(room_id, key)?.pop();
-        let Some(said) = found.filter(|it| it.message_type == MessageType::Chat) else {
+        let Some(said) = found.filter(|it| it.kind() == Kind::Chat) else {
             return Ok(None);
         };
         let text = has_text.then(|| said.content.text().into());
@@ -205,8 +202,8 @@ impl ReplicatedStorage {
 
 /// `update` as a notice about `said`, a message or a tombstone.
 fn as_update(said: &Message, update: Update) -> Message {
-    let update = Update { deleted: said.message_type != MessageType::Chat, ..update };
-    let notice = Message::team(TeamType::Update, &*said.sender_id).with_id(&said.message_id);
+    let update = Update { deleted: said.kind() != Kind::Chat, ..update };
+    let notice = Message::of(Kind::Update, &*said.sender_id).with_id(&said.message_id);
     let notice = notice.in_room(&said.room_id).with_content(&update);
     Message { seq: said.seq, timestamp: said.timestamp, ..notice }
 }

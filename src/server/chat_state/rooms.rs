@@ -24,7 +24,7 @@ use crate::domain::content::{
     Away, Entrance, Mode, ModeChange, NewName, ReadMarker, Role, Rule, Topic, TopicChange,
 };
 use crate::domain::ids::partner;
-use crate::domain::{ChatText, Content, Index, Message, MessageType, TextKind};
+use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
 
 /// With more rooms than this, the rules of rooms without messages are forgotten [`RULES_KEPT`] entries after the room was
 /// made.
@@ -37,6 +37,15 @@ const MARKERS_MAX: usize = 1000;
 
 /// Whether a note has changed something, or why it is refused.
 pub(super) type Noted = Result<bool, Refusal>;
+
+/// The effect of a note.
+pub(super) fn noted(noted: Noted) -> Applied {
+    match noted {
+        Ok(true) => Applied::Noted,
+        Ok(false) => Applied::Duplicate,
+        Err(refusal) => Applied::Refused(refusal),
+    }
+}
 
 /// The topic, the moderators and the rules of a room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -129,11 +138,7 @@ impl ReplicatedStorage {
         id: &str,
         change: impl FnOnce(&mut Self) -> Noted,
     ) -> Applied {
-        match self.fault_of_sender(id, entry).map_or_else(|| change(self), Err) {
-            Ok(true) => Applied::Noted,
-            Ok(false) => Applied::Duplicate,
-            Err(refusal) => Applied::Refused(refusal),
-        }
+        noted(self.fault_of_sender(id, entry).map_or_else(|| change(self), Err))
     }
 
     /// Applies a note about a room in which the sender may speak. `change` is told whether the sender moderates it.
@@ -186,8 +191,8 @@ impl ReplicatedStorage {
             return Ok(false);
         }
         let text = ChatText::new(TextKind::Topic, &change.text).to_string();
-        let content = Content::Text(text);
-        let said = Message { message_type: MessageType::Chat, content, ..entry.clone() };
+        let mut said = entry.clone();
+        said.set(Kind::Chat, Content::Text(text));
         self.messages.store(seq, &said, self.log_time_ms);
         let topic =
             Topic { text: change.text, by: entry.sender_id.clone(), at_ms: self.log_time_ms };

@@ -11,9 +11,9 @@ mod guests;
 mod random;
 mod upgrade;
 
-fn entry(seq: Index, message_type: MessageType, session: &str, id: &str, at_ms: u64) -> Message {
+fn entry(seq: Index, message_type: Kind, session: &str, id: &str, at_ms: u64) -> Message {
     let user = format!("user of {session}");
-    let mut msg = Message::new(message_type, user).with_id(id).in_room("lobby");
+    let mut msg = Message::of(message_type, user).with_id(id).in_room("lobby");
     (msg.seq, msg.session, msg.timestamp) = (Some(seq), Some(session.into()), Some(at_ms));
     msg
 }
@@ -21,24 +21,24 @@ fn entry(seq: Index, message_type: MessageType, session: &str, id: &str, at_ms: 
 /// The first entry of a term.
 fn first_of_term(at_ms: u64) -> Message {
     let start = TermStart { converts_names: true, ..TermStart::default() };
-    let noop = Message::new(MessageType::Noop, "n1").with_id(KEEPS_APART).with_content(&start);
+    let noop = Message::of(Kind::Noop, "n1").with_id(KEEPS_APART).with_content(&start);
     Message { timestamp: Some(at_ms), ..noop }
 }
 
 fn chat(seq: Index, session: &str, id: &str, at_ms: u64) -> Entry {
-    let mut msg = entry(seq, MessageType::Chat, session, id, at_ms);
+    let mut msg = entry(seq, Kind::Chat, session, id, at_ms);
     msg.content = format!("text of {id}").as_str().into();
     msg.into()
 }
 
 fn join(seq: Index, session: &str, at_ms: u64, since: u64) -> Entry {
     let registration = Registration { since, ..Registration::default() };
-    entry(seq, MessageType::ClientJoin, session, "", at_ms).with_content(&registration).into()
+    entry(seq, Kind::ClientJoin, session, "", at_ms).with_content(&registration).into()
 }
 
 fn delete(seq: Index, session: &str, target: &str) -> Entry {
     let deletion = Deletion { target: target.into(), ..Deletion::default() };
-    entry(seq, MessageType::Delete, session, "d", 0).with_content(&deletion).into()
+    entry(seq, Kind::Delete, session, "d", 0).with_content(&deletion).into()
 }
 
 /// A state with the sessions `s` and `t`, registered by entries 1 and 2.
@@ -205,7 +205,7 @@ fn login(seq: Index, session: &str, verifier: Option<&str>) -> Entry {
     let verifier = verifier.map(str::to_string);
     let registration =
         Registration { since: 5, verifier, authenticated: true, ..Registration::default() };
-    let mut msg = entry(seq, MessageType::ClientJoin, session, "", 5).with_content(&registration);
+    let mut msg = entry(seq, Kind::ClientJoin, session, "", 5).with_content(&registration);
     msg.sender_id = "alice".into();
     msg.into()
 }
@@ -438,7 +438,7 @@ fn a_frozen_state_does_not_change_with_the_one_that_goes_on() {
     let (frozen, before) = (storage.freeze(), storage.to_snapshot());
     storage.apply(&chat(4, "s", "s-2", 6));
     let mut deletion = (*chat(5, "s", "s-3", 6)).clone();
-    deletion.message_type = MessageType::Delete;
+    deletion.set(Kind::Delete, deletion.content.clone());
     let target = Deletion { target: "s-1".into(), ..Deletion::default() };
     storage.apply(&deletion.with_content(&target).into());
     assert_ne!(storage.to_snapshot(), before);

@@ -9,12 +9,18 @@
 use super::ReplicatedStorage;
 use crate::domain::content::{AccountContent, Release};
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 
 /// The first release that knows UPGRADE.
 pub(crate) const UPGRADE_SINCE: Release = Release(0, 4);
 
 impl ReplicatedStorage {
+    /// Whether the state has details of messages, and the rooms of accounts. Version 0.2 lacks both, and derives neither from a CHAT. So they
+    /// begin at one entry on every server: the first [conversion](super::messages), which precedes the first entry that needs them.
+    pub(crate) fn has_teams(&self) -> bool {
+        self.messages.has_shared_blocks()
+    }
+
     /// Whether an UPGRADE was applied.
     pub(crate) fn is_upgraded(&self) -> bool {
         self.is_upgraded
@@ -23,10 +29,10 @@ impl ReplicatedStorage {
     /// Whether an UPGRADE should precede `entry`.
     pub(crate) fn needs_upgrade(&self, entry: &Message) -> bool {
         use AccountContent::{Erase, Remove};
-        match entry.message_type {
+        match entry.kind() {
             _ if self.is_upgraded => false,
-            MessageType::Chat => false,
-            MessageType::Account => {
+            Kind::Chat => false,
+            Kind::Account => {
                 matches!(entry.content.parse(), Ok(Remove { .. } | Erase { .. }))
             }
             _ => KeyedId::parse(&entry.message_id).is_some(),

@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use crate::domain::content::{Join, Member, Members, MembersContent};
-use crate::domain::{Address, Message, MessageType, NodeId};
+use crate::domain::{Address, Kind, Message, NodeId};
 use crate::network::Transport;
 use crate::server::step::Step;
 use crate::storage::LogIndex;
@@ -116,7 +116,7 @@ impl MembershipManager {
     pub fn bootstrap_join(&self, to: Option<&NodeId>, cm: &dyn Transport) {
         let cluster_id = self.members().map(|members| members.cluster_id);
         let join = Join { member: self.me.clone(), cluster_id };
-        let msg = Message::new(MessageType::Join, self.node_id.as_str()).with_content(&join);
+        let msg = Message::of(Kind::Join, self.node_id.as_str()).with_content(&join);
         let all = self.links.iter().filter(|id| to.is_none_or(|to| to == *id));
         all.for_each(|id| cm.send_to_node(id, &msg));
     }
@@ -125,7 +125,7 @@ impl MembershipManager {
     /// here.
     pub fn recover(&mut self, record: &Message) {
         self.disks.recover(record);
-        if record.message_type != MessageType::Members || record.seq.is_some() {
+        if record.kind() != Kind::Members || record.seq.is_some() {
             return;
         }
         if let Ok(content) = record.content.parse()
@@ -139,7 +139,7 @@ impl MembershipManager {
 
     /// What this server has journalled about the first members, as a message.
     fn founding_message(&self) -> Message {
-        Message::new(MessageType::Members, self.node_id.as_str()).with_content(&self.founding)
+        Message::of(Kind::Members, self.node_id.as_str()).with_content(&self.founding)
     }
 
     /// Appends fresh copies of the records that have no index in the log: the first members, or their proposal, and the
@@ -206,7 +206,7 @@ impl MembershipManager {
             self.count_taken(&proposer, cluster_id, step);
         } else {
             let taken = MembersContent::Taken { cluster_id };
-            let msg = Message::new(MessageType::Members, self.node_id.as_str());
+            let msg = Message::of(Kind::Members, self.node_id.as_str());
             step.cm.send_to_node(&proposer, &msg.with_content(&taken));
         }
     }

@@ -123,7 +123,7 @@ use std::time::Instant;
 use serde::Serialize;
 
 use crate::domain::raft_content::Configuration;
-use crate::domain::{Entry, Incarnation, Index, Message, MessageType, NodeId};
+use crate::domain::{Entry, Incarnation, Index, Kind, Message, NodeId};
 use crate::server::consensus::{EntryLog, StateMachine};
 use crate::server::settings::{AckRule, COMPACT_AFTER, UNCOMMITTED_BYTES_MAX};
 use crate::server::step::Step;
@@ -295,7 +295,7 @@ impl RaftNode {
             return false;
         }
         let configuration = Configuration { voters: voters.clone(), ..Configuration::default() };
-        let mut first = Message::new(MessageType::Members, "").with_content(&configuration);
+        let mut first = Message::of(Kind::Members, "").with_content(&configuration);
         first.seq = Some(1);
         self.insert(first.into(), step);
         true
@@ -362,12 +362,12 @@ impl RaftNode {
         }
     }
 
-    fn message(&self, message_type: MessageType, content: &impl Serialize) -> Message {
-        Message::new(message_type, self.id.as_str()).with_content(content)
+    fn message(&self, message_type: Kind, content: &impl Serialize) -> Message {
+        Message::of(message_type, self.id.as_str()).with_content(content)
     }
 
     /// Sends a message once the current term and vote are on disk.
-    fn send_when_durable(&mut self, to: &NodeId, kind: MessageType, content: &impl Serialize) {
+    fn send_when_durable(&mut self, to: &NodeId, kind: Kind, content: &impl Serialize) {
         self.journal.send_when_durable(to, self.message(kind, content));
     }
 

@@ -16,7 +16,7 @@ use crate::domain::content::{
 };
 use crate::domain::raft_content::Configuration;
 use crate::domain::request_checks::parse;
-use crate::domain::{Address, ClusterId, Index, Message, MessageType, NodeId};
+use crate::domain::{Address, ClusterId, Index, Kind, Message, NodeId};
 use crate::error::RequestError;
 use crate::server::ServerState;
 use crate::server::consensus::founding::{MembershipManager, names};
@@ -190,10 +190,10 @@ impl LogReplica {
         msg: &Message,
         step: &Step,
     ) -> Result<(), RequestError> {
-        match msg.message_type {
-            MessageType::Join => self.handle_join(from, msg, step)?,
-            MessageType::Members => self.membership.handle_members(from, msg, step)?,
-            MessageType::Ack => {
+        match msg.kind() {
+            Kind::Join => self.handle_join(from, msg, step)?,
+            Kind::Members => self.membership.handle_members(from, msg, step)?,
+            Kind::Ack => {
                 let JoinAck::Joined { members, removed, .. } = parse(msg)?;
                 if let Some(members) = members {
                     self.membership.take_valid(from, msg, members, step)?;
@@ -202,8 +202,7 @@ impl LogReplica {
                     removed && self.node.leader().is_none() && self.has_checked(from);
             }
             // The id of the cluster must be in the journal before any entry. The leader sends them again.
-            MessageType::AppendEntries | MessageType::InstallSnapshot
-                if self.cluster_id().is_none() => {}
+            Kind::AppendEntries | Kind::InstallSnapshot if self.cluster_id().is_none() => {}
             _ => self.node.handle_message(from, msg, step)?,
         }
         self.note_log_end();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::{Message, MessageType, RequestError};
+use crate::domain::{Kind, Message, RequestError};
 use crate::network::ConnId;
 use crate::server::core::connections::{LocalClient, Role};
 use crate::server::core::{Blocked, Core, Request, not_ready};
@@ -89,7 +89,7 @@ impl Core {
     }
 
     pub(crate) fn ack(&self, msg: &Message) -> Message {
-        Message::new(MessageType::Ack, self.server_id.as_str()).with_id(&msg.message_id)
+        Message::of(Kind::Ack, self.server_id.as_str()).with_id(&msg.message_id)
     }
 
     /// The error for a feature, `what`, that this design lacks.

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::domain::{Message, MessageType, NodeId, RequestError, VectorClock};
+use crate::domain::{Kind, Message, NodeId, RequestError, VectorClock};
 use crate::fairness::Bucket;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
@@ -187,6 +187,10 @@ impl Core {
                 conn.waiting = None;
                 return Flow::Done;
             }
+            Err(Blocked::RefuseBecause(error, reason)) => {
+                conn.waiting = None;
+                return self.refuse_because(id, &error, reason, step);
+            }
             Err(Blocked::Refuse(error)) => {
                 conn.waiting = None;
                 return self.refuse(id, &error, step);
@@ -215,6 +219,16 @@ impl Core {
     /// Sends `error` to `conn`, and closes the connection if the error requires it. The error may be about an earlier request than the one
     /// that waits.
     pub(crate) fn refuse(&mut self, conn: ConnId, error: &RequestError, step: &Step) -> Flow {
+        self.refuse_because(conn, error, error.to_string(), step)
+    }
+
+    fn refuse_because(
+        &mut self,
+        conn: ConnId,
+        error: &RequestError,
+        reason: String,
+        step: &Step,
+    ) -> Flow {
         let Some(known) = self.conns.get_mut(&conn) else { return Flow::Close };
         let (addr, is_stranger) = (known.addr, known.role == Role::New);
         if *error == RequestError::KeyNeeded {
@@ -229,9 +243,9 @@ impl Core {
             );
             let is_news = error.closes() && (!is_stranger || is_of_server);
             let level = if is_news { log::Level::Info } else { log::Level::Debug };
-            log::log!(level, "refused {addr} {}: {error}", error.code());
+            log::log!(level, "refused {addr} {}: {reason}", error.code());
         }
-        step.cm.send_to_conn(conn, &error.to_message(self.server_id.as_str()).to_frame());
+        step.cm.send_to_conn(conn, &error.with_reason(reason, self.server_id.as_str()).to_frame());
         self.charge(conn, REQUEST_WORK, step);
         if !error.closes() {
             return Flow::Done;
@@ -292,7 +306,7 @@ impl Core {
                 step.cm.resume(*id);
             } else if step.now >= waiting.beat_at {
                 waiting.beat_at = step.now + WAIT_BEAT;
-                let beat = Message::new(MessageType::Heartbeat, self.server_id.as_str());
+                let beat = Message::of(Kind::Heartbeat, self.server_id.as_str());
                 step.cm.send_to_conn(*id, &beat.to_frame());
             }
         }

@@ -23,7 +23,7 @@
 use std::time::{Duration, Instant};
 
 use crate::domain::content::{DiscoveryContent, ServerAddress};
-use crate::domain::{Address, ClusterId, Incarnation, Message, MessageType, NodeId};
+use crate::domain::{Address, ClusterId, Incarnation, Kind, Message, NodeId};
 use crate::server::core::dials::Dials;
 use crate::server::core::neighbours::ServerInfo;
 use crate::server::core::{Core, split_address};
@@ -96,7 +96,7 @@ impl Core {
 
     /// A DISCOVERY of this server, without content.
     pub(crate) fn discovery(&self) -> Message {
-        Message::new(MessageType::Discovery, self.server_id.as_str())
+        Message::of(Kind::Discovery, self.server_id.as_str())
     }
 
     /// How many servers are expected to found the cluster.

@@ -25,12 +25,12 @@ use std::time::{Duration, Instant};
 use serde::Serialize;
 
 use crate::domain::content::{Heartbeat, Liveness, MetadataVersion, StorageStatus};
-use crate::domain::{Message, MessageType, NodeId, Term};
+use crate::domain::{Kind, Message, NodeId, Term};
 use crate::network::Transport;
 use crate::server::planted;
 
 #[doc(hidden)]
-pub use crate::old_paths::failure_detector::*;
+pub use crate::compat::paths::failure_detector::*;
 
 /// Servers that are not near get only every fourth heartbeat, and four times the timeout.
 const FAR: u32 = 4;
@@ -194,7 +194,7 @@ impl FailureDetector {
 
     /// [`send_heartbeat`](Self::send_heartbeat) with a content that a design has extended.
     pub(crate) fn send_beat(&mut self, cm: &dyn Transport, beat: &impl Serialize) {
-        let msg = Message::new(MessageType::Heartbeat, self.node.as_str()).with_content(beat);
+        let msg = Message::of(Kind::Heartbeat, self.node.as_str()).with_content(beat);
         let everyone = self.beats.is_multiple_of(FAR);
         self.beats = self.beats.wrapping_add(1);
         for (id, timer) in &self.server_timers {

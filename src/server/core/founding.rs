@@ -22,7 +22,7 @@ use std::net::SocketAddr;
 use std::time::Instant;
 
 use crate::domain::content::{ClusterIds, Hello};
-use crate::domain::{ClusterId, Message, MessageType, RequestError};
+use crate::domain::{ClusterId, Kind, Message, RequestError};
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::core::dials::Dials;
@@ -168,7 +168,7 @@ impl Core {
     /// The message MEMBERS of the design `ring`, which is also a log record.
     pub(crate) fn news_of_cluster(&self) -> Message {
         let ids = ClusterIds { cluster_ids: self.cluster.ids.clone() };
-        Message::new(MessageType::Members, self.server_id.as_str()).with_content(&ids)
+        Message::of(Kind::Members, self.server_id.as_str()).with_content(&ids)
     }
 
     /// Datagrams of other servers may be lost in a flood. A new server must not take that for silence and found a cluster of its own.

@@ -27,7 +27,7 @@ mod work;
 mod written;
 
 #[doc(hidden)]
-pub use crate::old_paths::limits::*;
+pub use crate::compat::paths::limits::*;
 pub(crate) use work::*;
 pub(crate) use written::Writer;
 

@@ -1,7 +1,7 @@
 //! The rooms that have a copy here, and their members on this server.
 
 use crate::domain::content::Entrant;
-use crate::domain::{Frame, Message, MessageType, Room, VectorClock};
+use crate::domain::{Frame, Kind, Message, Room, VectorClock};
 use crate::network::ConnId;
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -36,7 +36,7 @@ impl Core {
 
     /// Tells the other members of `room_id` here that `user` has entered it with `session`.
     pub(crate) fn tell_entered(&self, user: &str, session: &str, room_id: &str, step: &Step) {
-        let mut notice = Message::new(MessageType::JoinRoom, user).in_room(room_id);
+        let mut notice = Message::of(Kind::JoinRoom, user).in_room(room_id);
         let entrant = self.presence.get(session).map(|info| Entrant {
             logged_in: info.logged_in,
             real_name: info.profile.as_ref().map(|it| it.real_name.clone()).unwrap_or_default(),

@@ -21,8 +21,8 @@ use std::time::{Duration, Instant};
 
 use crate::domain::content::{Coordinator, ErrorContent, Hello, Liveness};
 use crate::domain::ids::{Name, partners};
-use crate::domain::message::rules::Forwarded;
-use crate::domain::{Message, MessageType, NodeId, RequestError};
+use crate::domain::message::kind::Forwarded;
+use crate::domain::{Kind, Message, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::core::lifecycle::Stop;
 use crate::server::core::{Core, Request};
@@ -69,7 +69,7 @@ impl Core {
             dialled: dialled.map(String::from),
             refuses_guests: self.config.admission != Admission::Everyone,
         };
-        Message::new(MessageType::Hello, self.server_id.as_str()).with_content(&hello)
+        Message::of(Kind::Hello, self.server_id.as_str()).with_content(&hello)
     }
 
     /// Refuses a server of another cluster name, design or election.
@@ -211,7 +211,7 @@ pub(crate) fn has_valid_names(msg: &Message) -> bool {
     let is_of_user = msg.rules().forwarded == Forwarded::ForUser;
     // Only the replicated log has conversations.
     let is_private =
-        (msg.seq.is_some() || msg.team_type().is_some()) && partners(&msg.room_id).is_some();
+        (msg.seq.is_some() || msg.rules().since.is_some()) && partners(&msg.room_id).is_some();
     (msg.room_id.is_empty() || Name::is_valid(&msg.room_id) || is_private)
         && (!is_of_user || Name::is_valid(&msg.sender_id))
 }

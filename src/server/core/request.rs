@@ -29,13 +29,19 @@ impl Request<'_> {
 
     /// An answer of the request's own type.
     pub(crate) fn answer(&self, core: &Core, content: &impl Serialize) -> Message {
-        let answer = self.msg.of_same_type(core.server_id.as_str());
+        let answer = Message::of(self.msg.kind(), core.server_id.as_str());
         answer.with_id(&self.msg.message_id).with_content(content)
     }
 
     /// Sends such an [answer](Self::answer).
     pub(crate) fn reply(&self, core: &Core, content: &impl Serialize) {
         self.send(&self.answer(core, content));
+    }
+
+    /// Refuses it because of its type.
+    pub(crate) fn out_of_place(&self) -> Blocked {
+        let (error, reason) = self.msg.out_of_place(!self.session.is_empty());
+        Blocked::RefuseBecause(error, reason)
     }
 
     /// Whether the sender has proven the cluster's key, or there is none. Only servers and operators have it.
@@ -73,6 +79,8 @@ pub(crate) enum Blocked {
     WaitForAnswer(RequestError, Duration),
     /// It is refused.
     Refuse(RequestError),
+    /// It is refused, with a reason that the error cannot hold.
+    RefuseBecause(RequestError, String),
 }
 
 impl From<RequestError> for Blocked {

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use crate::domain::content::{ClientJoin, Leave, Presence, Profile};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::invalid;
-use crate::domain::{Message, MessageType, NodeId, RequestError};
+use crate::domain::{Kind, Message, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::core::connections::Conn;
 use crate::server::core::failure_detector::TimerType;
@@ -80,7 +80,7 @@ impl Core {
             });
             count += left.len();
             left.retain(|room_id| {
-                self.announce(MessageType::LeaveRoom, &session, room_id, step)
+                self.announce(Kind::LeaveRoom, &session, room_id, step)
                     && self.presence.leave(&session, room_id)
             });
             self.departs(&session, user, Leave::default(), left);
@@ -91,7 +91,7 @@ impl Core {
     /// too. Otherwise it is made when its entry of the log is applied.
     pub(crate) fn announce(
         &mut self,
-        message_type: MessageType,
+        message_type: Kind,
         session: &str,
         room_id: &str,
         step: &Step,
@@ -102,17 +102,17 @@ impl Core {
     /// Like [`announce`](Self::announce), for a session that may return if it is `away`.
     pub(crate) fn announce_as(
         &mut self,
-        message_type: MessageType,
+        message_type: Kind,
         session: &str,
         room_id: &str,
         away: bool,
         step: &Step,
     ) -> bool {
         let Some(info) = self.presence.get(session) else { return true };
-        let profile = info.profile.clone().filter(|_| message_type == MessageType::ClientJoin);
+        let profile = info.profile.clone().filter(|_| message_type == Kind::ClientJoin);
         let presence = Presence { away, profile, ..info.announced(session) };
         let msg =
-            Message::new(message_type, info.user.as_str()).in_room(room_id).with_content(&presence);
+            Message::of(message_type, info.user.as_str()).in_room(room_id).with_content(&presence);
         match &mut self.presence.entries {
             Some(entries) => entries.push(Message { session: Some(session.into()), ..msg }),
             None => step.cm.broadcast_to_all(&msg),
@@ -150,7 +150,7 @@ impl Core {
         }
         let profile = join.profile.clone().filter(|profile| profile.is_valid_for(user));
         self.presence.set_profile(session, profile.map(Arc::new));
-        self.announce(MessageType::ClientJoin, session, "", step);
+        self.announce(Kind::ClientJoin, session, "", step);
         Ok(())
     }
 
@@ -183,7 +183,7 @@ impl Core {
 
     /// Ends `session`, which was connected here or is lost, and tells all servers.
     pub(crate) fn session_left(&mut self, session: &str, step: &Step) {
-        let is_over = self.announce_as(MessageType::ClientLeave, session, "", false, step);
+        let is_over = self.announce_as(Kind::ClientLeave, session, "", false, step);
         self.detach(session);
         if is_over {
             self.remove_session(session);
@@ -254,7 +254,7 @@ impl Core {
             self.presence.set_away(session, heard_at);
             return self.session_left(session, step);
         }
-        if self.announce_as(MessageType::ClientLeave, session, "", true, step) {
+        if self.announce_as(Kind::ClientLeave, session, "", true, step) {
             self.presence.set_away(session, step.now);
         }
         self.end_memberships(session);
@@ -305,8 +305,7 @@ impl Core {
             self.doubt_client(holder, step);
         } else if asks && let Some(info) = self.presence.get(holder) {
             let question = Presence { away: true, doubted: true, ..info.announced(holder) };
-            let question =
-                Message::new(MessageType::ClientLeave, name.as_str()).with_content(&question);
+            let question = Message::of(Kind::ClientLeave, name.as_str()).with_content(&question);
             step.cm.send_to_node(node, &question);
         }
         Blocked::Wait(RequestError::NameInUse { message_id, name, node: node.to_string() })
@@ -347,7 +346,7 @@ impl Core {
     /// Asks a silent client for a sign of life.
     pub(crate) fn probe_client(&self, session: &str, step: &Step) {
         if let Some(client) = self.clients.get(session) {
-            let beat = Message::new(MessageType::Heartbeat, self.server_id.as_str());
+            let beat = Message::of(Kind::Heartbeat, self.server_id.as_str());
             step.cm.send_to_conn(client.conn, &beat.to_frame());
         }
     }
@@ -434,6 +433,6 @@ impl Core {
 
 /// The notice that `user` has left `room_id`.
 fn left(user: &str, room_id: &str, leave: &Leave) -> Message {
-    let notice = Message::new(MessageType::LeaveRoom, user).in_room(room_id);
+    let notice = Message::of(Kind::LeaveRoom, user).in_room(room_id);
     if *leave == Leave::default() { notice } else { notice.with_content(leave) }
 }

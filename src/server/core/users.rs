@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::domain::content::{Profile, UserStatus, Users, UsersRequest};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::parse;
-use crate::domain::{Frame, Message, MessageType};
+use crate::domain::{Frame, Kind, Message};
 use crate::network::ConnId;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
@@ -68,7 +68,7 @@ impl Core {
         }
         let is_renamed = known.is_none_or(|known| known.real_name != profile.real_name);
         self.presence.set_profile(session, Some(profile.into()));
-        self.announce(MessageType::ClientJoin, session, "", step);
+        self.announce(Kind::ClientJoin, session, "", step);
         let mut told = 0;
         if is_renamed {
             self.tell_profile(session, step);
@@ -121,7 +121,7 @@ impl Core {
             let users = latest.map(SessionInfo::status).into_iter().collect();
             let count = self.presence.count_users() as u64;
             let users = Users { users, count, ..Users::default() };
-            let notice = Message::new(MessageType::Users, name).with_content(&users);
+            let notice = Message::of(Kind::Users, name).with_content(&users);
             step.cm.send_deferred(&self.conns_of(&sessions), &notice.to_frame());
         }
     }
@@ -129,7 +129,7 @@ impl Core {
     /// The user of `session` has another real name: tells the clients here that may see the user.
     pub(crate) fn tell_profile(&self, session: &str, step: &Step) {
         let Some(user) = self.presence.get(session).map(SessionInfo::status) else { return };
-        let notice = Message::new(MessageType::Users, &*user.name);
+        let notice = Message::of(Kind::Users, &*user.name);
         let users = Users { users: vec![user.clone()], changed: true, ..Users::default() };
         self.tell_acquaintances(&user.name, &notice.with_content(&users).to_frame(), true, step);
     }

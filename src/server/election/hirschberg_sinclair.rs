@@ -37,7 +37,7 @@ use std::time::Instant;
 
 use super::{COUNTER_MAX, Election, ElectionTiming, is_round};
 use crate::domain::content::{ElectionContent, Side};
-use crate::domain::{Incarnation, Message, MessageType, NodeId, Term};
+use crate::domain::{Incarnation, Kind, Message, NodeId, Term};
 use crate::network::Transport;
 use crate::server::ServerState;
 use crate::server::planted;
@@ -129,12 +129,12 @@ impl ElectionModule {
     }
 
     fn message(&self, content: &ElectionContent) -> Message {
-        Message::new(MessageType::Election, self.node.as_str()).with_content(content)
+        Message::of(Kind::Election, self.node.as_str()).with_content(content)
     }
 
     /// The diagram's `ParseMessage`: the content of an ELECTION message. `None` if it is another one, or is malformed.
     pub fn parse_message(msg: &Message) -> Option<ElectionContent> {
-        if msg.message_type != MessageType::Election {
+        if msg.kind() != Kind::Election {
             return None;
         }
         let content = msg.content.parse().ok()?;

@@ -23,7 +23,7 @@ use super::LogEngine;
 use crate::domain::content::Release;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::webhook::OfWebhook;
-use crate::domain::{Index, Message, MessageType, NodeId, RequestError, TeamType};
+use crate::domain::{Index, Kind, Message, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
 use crate::server::chat_state::revisions::target_of;
@@ -292,7 +292,7 @@ impl LogEngine {
     /// Leader: appends the entries that switch on what `entry`, which follows, needs.
     pub(super) fn upgrade_for(&mut self, entry: &Message, step: &Step) {
         if self.storage.needs_upgrade(entry) && self.log.member_before(UPGRADE_SINCE).is_none() {
-            let upgrade = Message::team(TeamType::Upgrade, self.log.membership.node_id.as_str());
+            let upgrade = Message::of(Kind::Upgrade, self.log.membership.node_id.as_str());
             self.begin_teams_for(&upgrade, step);
             if let Some(index) = self.log.propose(upgrade, step) {
                 log::info!("from entry {index} on the log needs version 0.4");
@@ -309,11 +309,11 @@ impl LogEngine {
                 && self.must_have_teams(entry).is_ok()
         };
         let is_webhook = || {
-            entry.message_type == MessageType::Account
+            entry.kind() == Kind::Account
                 && matches!(entry.content.parse(), Ok(OfWebhook { webhook: Some(_) }))
         };
         if !self.storage.has_teams()
-            && (entry.team_type().is_some() || is_new_chat() || is_webhook())
+            && (entry.rules().since.is_some() || is_new_chat() || is_webhook())
         {
             self.convert(step);
         }
@@ -321,7 +321,7 @@ impl LogEngine {
 
     fn convert(&mut self, step: &Step) {
         let block_bytes = self.blocks.block_bytes.unwrap_or(BLOCK_BYTES);
-        let entry = Message::new(MessageType::Noop, self.log.membership.node_id.as_str());
+        let entry = Message::of(Kind::Noop, self.log.membership.node_id.as_str());
         let Some(index) = self.log.propose(entry.with_id(Conversion { block_bytes }.id()), step)
         else {
             return;

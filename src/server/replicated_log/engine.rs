@@ -13,9 +13,9 @@ use crate::domain::content::{
     Presence, Release, Rule, Status, Welcome,
 };
 use crate::domain::ids::{Name, Named, partners};
-use crate::domain::message::rules;
+use crate::domain::message::kind::Handling;
 use crate::domain::request_checks::parse;
-use crate::domain::{MessageType, NodeId, RequestError, TeamType};
+use crate::domain::{Kind, NodeId, RequestError};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::lifecycle::Stop;
 use crate::server::core::presence::SessionInfo;
@@ -82,12 +82,12 @@ impl Engine for LogEngine {
 
     fn request(&mut self, core: &mut Core, request: Request) -> Handled {
         let Request { session, msg, .. } = request;
-        let only_asks = msg.rules().request == rules::Handling::Question;
+        let only_asks = msg.rules().request == Handling::Question;
         if !only_asks && self.count_replays(session, None) > 0 {
             let reason = "the history of a room is still being sent";
             return Err(core.must_read_first(session, &msg.message_id, reason));
         }
-        if msg.team_type().is_some() {
+        if msg.rules().since.is_some() {
             self.must_have_teams(msg)?;
         }
         (handler_of(msg).request)(self, core, request)
@@ -98,22 +98,22 @@ impl Engine for LogEngine {
         let is_late = is_late(msg, step.wall_ms);
         let step = &self.clocks.corrected(step);
         let peer = PeerMessage { step, ..peer };
-        match msg.message_type {
+        match msg.kind() {
             // Another server may know that this disk is an old copy, and gets a moment to say so before this server
             // votes. Candidates repeat their requests.
-            MessageType::RequestVote | MessageType::Election if !core.may_elect(step) => Ok(true),
+            Kind::RequestVote | Kind::Election if !core.may_elect(step) => Ok(true),
             // Its server has given up, or will soon.
-            MessageType::Member if is_late => Ok(true),
-            MessageType::Member => self.handle_member(core, peer).map(|()| true),
+            Kind::Member if is_late => Ok(true),
+            Kind::Member => self.handle_member(core, peer).map(|()| true),
             _ if is_forwarded(msg) => {
                 self.handle_forwarded(core, peer, is_late);
                 Ok(true)
             }
-            _ if msg.team_type() == Some(TeamType::Typing) => {
+            Kind::Typing => {
                 self.show_typing(core, msg, step);
                 Ok(true)
             }
-            MessageType::Heartbeat => {
+            Kind::Heartbeat => {
                 let beat: Heartbeat = parse(msg)?;
                 if let Some(clock_ms) = beat.clock_ms {
                     self.clocks.note(from, clock_ms, step.now);
@@ -131,7 +131,7 @@ impl Engine for LogEngine {
                 }
                 Ok(false)
             }
-            MessageType::Error => {
+            Kind::Error => {
                 let error: ErrorContent = parse(msg)?;
                 if error.retryable && error.code != RequestError::ServerStopping.code() {
                     // The leader could not append a message from this server's clients: all waiting ones are forwarded
@@ -140,7 +140,7 @@ impl Engine for LogEngine {
                 }
                 Ok(false)
             }
-            MessageType::Hello => {
+            Kind::Hello => {
                 // A disk with fewer records than it had confirmed lacks data that others rely on.
                 let hello: Hello = parse(msg)?;
                 let voters = self.log.voters();
@@ -153,15 +153,15 @@ impl Engine for LogEngine {
                 let old_copy = |reason| RequestError::OldCopy { id: hello.id.to_string(), reason };
                 admitted.map_err(old_copy).map(|()| false)
             }
-            MessageType::ClientLeave => {
+            Kind::ClientLeave => {
                 let presence: Presence = parse(msg)?;
                 if presence.doubted {
                     core.doubt_client(&presence.session, step);
                 }
                 Ok(true)
             }
-            MessageType::Sync => self.handle_transfer(core, peer).map(|()| true),
-            MessageType::Discovery => Ok(false),
+            Kind::Sync => self.handle_transfer(core, peer).map(|()| true),
+            Kind::Discovery => Ok(false),
             _ => self.log.handle_message(from, msg, step).map(|()| true),
         }
     }

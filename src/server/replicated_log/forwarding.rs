@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use crate::domain::fast_map::{FastMap, FastSet};
-use crate::domain::{Entry, Message, MessageType, NodeId, Term};
+use crate::domain::{Entry, Kind, Message, NodeId, Term};
 use crate::network::ConnId;
 use crate::server::planted;
 
@@ -134,7 +134,7 @@ impl ForwardQueue {
         if planted::latest_forwarded_first() {
             // Registrations stay first: otherwise messages of unknown sessions would be refused, instead of being
             // appended in the wrong order.
-            let is_chat = |msg: &Message| msg.message_type == MessageType::Chat;
+            let is_chat = |msg: &Message| msg.kind() == Kind::Chat;
             fresh.reverse();
             fresh.sort_by_key(|(number, outgoing)| {
                 let chat = is_chat(&outgoing.msg);
@@ -229,7 +229,7 @@ mod tests {
     use crate::testing::start;
 
     fn outgoing(session: &str, id: &str) -> Outgoing {
-        let mut msg = Message::new(MessageType::Chat, "u").with_id(id).in_room("lobby");
+        let mut msg = Message::of(Kind::Chat, "u").with_id(id).in_room("lobby");
         msg.session = Some(session.into());
         Outgoing { conn: ConnId(1), since: start(), msg }
     }

@@ -47,7 +47,7 @@ pub(super) mod state_machine;
 mod upkeep;
 
 #[doc(hidden)]
-pub use crate::old_paths::replicated_log::*;
+pub use crate::compat::paths::replicated_log::*;
 #[cfg(feature = "search")]
 pub(super) use queries::search::SearchJob;
 pub use upkeep::compaction::SnapshotCounts;

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::LogEngine;
 use super::commands::push::PushNotes;
 use crate::domain::content::{Accepts, Visits};
-use crate::domain::{Frame, Index, Message, TeamType};
+use crate::domain::{Frame, Index, Kind, Message};
 use crate::network::ConnId;
 use crate::server::chat_state::store::Read;
 use crate::server::core::{Core, Request};
@@ -24,7 +24,7 @@ struct AllChanges {
 #[derive(Debug, Default)]
 pub(super) struct Listeners {
     /// The connections that accept some of these notices.
-    accepted: BTreeMap<ConnId, Vec<TeamType>>,
+    accepted: BTreeMap<ConnId, Vec<Kind>>,
     /// The connections that use rooms without joining them, and so are told nothing of these.
     visitors: BTreeSet<ConnId>,
     /// The connections that have asked for [`AllChanges`].
@@ -43,10 +43,10 @@ impl Listeners {
         if request.msg.content.parse().is_ok_and(|AllChanges { all_changes }| all_changes) {
             self.of_all_changes.insert(request.conn);
         }
-        let is_named = |it: &&TeamType| accepts.iter().any(|name| name == it.as_str());
+        let is_named = |it: &&Kind| accepts.iter().any(|name| name == it.as_str());
         if !accepts.is_empty() {
             self.accepted
-                .insert(request.conn, TeamType::ALL.iter().filter(is_named).copied().collect());
+                .insert(request.conn, Kind::ALL.iter().filter(is_named).copied().collect());
         }
     }
 
@@ -65,8 +65,8 @@ impl Listeners {
         self.accepted.is_empty()
     }
 
-    pub(super) fn accepts(&self, conn: ConnId, team_type: TeamType) -> bool {
-        self.accepted.get(&conn).is_some_and(|accepted| accepted.contains(&team_type))
+    pub(super) fn accepts(&self, conn: ConnId, kind: Kind) -> bool {
+        self.accepted.get(&conn).is_some_and(|accepted| accepted.contains(&kind))
     }
 
     /// Sends `notice` to those of `conns` that accept its type.
@@ -76,19 +76,15 @@ impl Listeners {
         notice: &Message,
         step: &Step,
     ) {
-        let (Some(team_type), mut frame) = (notice.team_type(), None::<Frame>) else { return };
-        for conn in conns.into_iter().filter(|conn| self.accepts(*conn, team_type)) {
+        let (kind, mut frame) = (notice.kind(), None::<Frame>);
+        for conn in conns.into_iter().filter(|conn| self.accepts(*conn, kind)) {
             step.cm.send_to_conn(conn, frame.get_or_insert_with(|| notice.to_frame()));
         }
     }
 
-    /// Tells all clients that the answer to a question of `team_type` has changed.
-    pub(super) fn ask_all_again(&self, core: &Core, team_type: TeamType, step: &Step) {
-        self.send(
-            self.accepted.keys().copied(),
-            &Message::team(team_type, core.server_id.as_str()),
-            step,
-        );
+    /// Tells all clients that the answer to a question of `kind` has changed.
+    pub(super) fn ask_all_again(&self, core: &Core, kind: Kind, step: &Step) {
+        self.send(self.accepted.keys().copied(), &Message::of(kind, core.server_id.as_str()), step);
     }
 }
 
@@ -96,7 +92,7 @@ impl LogEngine {
     /// Tells the clients of accounts whose rooms or inbox the applied entries have changed.
     pub(super) fn tell_changed_accounts(&mut self, core: &Core, step: &Step) {
         for user in self.storage.take_changed_accounts() {
-            let notice = Message::team(TeamType::Rooms, core.server_id.as_str());
+            let notice = Message::of(Kind::Rooms, core.server_id.as_str());
             self.listeners.send(core.conns_of(core.presence.sessions_of(&user)), &notice, step);
         }
     }
@@ -109,7 +105,7 @@ impl LogEngine {
         messages: impl IntoIterator<Item = (&'a str, Index)>,
     ) -> Read<()> {
         let Request { conn, step, .. } = request;
-        let wanted = self.listeners.accepts(conn, TeamType::Update).then_some(messages);
+        let wanted = self.listeners.accepts(conn, Kind::Update).then_some(messages);
         let updates =
             wanted.into_iter().flatten().map(|(room_id, at)| self.storage.update_of(room_id, at));
         for update in updates.collect::<Read<Vec<_>>>()?.into_iter().flatten() {

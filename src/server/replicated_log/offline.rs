@@ -10,8 +10,7 @@
 
 use crate::domain::content::MembersContent;
 use crate::domain::{
-    ChainHead, ClusterName, Entry, Incarnation, Index, Message, MessageType, NodeId, TeamType,
-    timestamp,
+    ChainHead, ClusterName, Entry, Incarnation, Index, Kind, Message, NodeId, timestamp,
 };
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::founding::disks::Disks;
@@ -181,7 +180,7 @@ fn check_snapshot(stored: &Stored, state: &ReplicatedStorage) -> Result<(), Stri
 
 /// The head in `record`, if that is a note of its server.
 fn signed_head(record: &Message) -> Option<ChainHead> {
-    let is_note = record.message_type == MessageType::Members && record.seq.is_none();
+    let is_note = record.kind() == Kind::Members && record.seq.is_none();
     match is_note.then(|| record.content.parse())? {
         Ok(MembersContent::Disks { head, .. }) => head,
         _ => None,
@@ -256,7 +255,7 @@ impl OfflineLog {
             let entry = self.entries.iter_mut().find(|entry| entry.seq == Some(*seq));
             let entry = entry.ok_or_else(|| format!("it has no entry {seq}"))?;
             let (seq, term, timestamp) = (entry.seq, entry.term.clone(), entry.timestamp);
-            *entry = Message { seq, term, timestamp, ..Message::new(MessageType::Noop, "") }.into();
+            *entry = Message { seq, term, timestamp, ..Message::of(Kind::Noop, "") }.into();
         }
         Ok(self)
     }
@@ -269,12 +268,12 @@ impl OfflineLog {
     /// The contents of a data folder that has this log instead of the one in `stored`.
     pub fn replace_log_of(self, stored: Stored) -> Stored {
         // The term, the vote and the first members stay. The notes about the disks of the old cluster do not.
-        let stays = |record: &Message| match record.message_type {
-            MessageType::RequestVote => true,
-            MessageType::Members if record.seq.is_none() => {
+        let stays = |record: &Message| match record.kind() {
+            Kind::RequestVote => true,
+            Kind::Members if record.seq.is_none() => {
                 !matches!(record.content.parse(), Ok(MembersContent::Disks { .. }))
             }
-            _ => record.seq.is_none() && record.team_type() == Some(TeamType::Upgrade),
+            _ => record.seq.is_none() && record.kind() == Kind::Upgrade,
         };
         let entries = self.entries.iter().map(|entry| Message::clone(entry));
         let records = stored.records.into_iter().filter(stays).chain(entries).collect();

@@ -15,7 +15,7 @@ use super::LogEngine;
 use super::commands::handler_of;
 use super::forwarding::{ForwardReceiver, Outgoing};
 use crate::domain::message::ENVELOPE_BYTES;
-use crate::domain::message::rules::Forwarded;
+use crate::domain::message::kind::Forwarded;
 use crate::domain::timestamp::not_before;
 use crate::domain::{Entry, Index, Message, NodeId, RequestError};
 use crate::network::{ConnId, Frames};

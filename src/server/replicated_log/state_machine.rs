@@ -2,8 +2,8 @@
 
 use crate::domain::content::TermStart;
 use crate::domain::ids::partners;
-use crate::domain::message::rules::EFFORT_MAX;
-use crate::domain::{Entry, Incarnation, Message, MessageType, NodeId};
+use crate::domain::message::kind::EFFORT_MAX;
+use crate::domain::{Entry, Incarnation, Kind, Message, NodeId};
 use crate::server::chat_state::{KEEPS_APART, ReplicatedStorage};
 use crate::server::consensus::StateMachine;
 use crate::server::consensus::raft::{RaftNode, RaftTiming};
@@ -19,7 +19,7 @@ pub(super) const CHAT: StateMachine = StateMachine {
 
 /// The first entry of the term of `leader`: a no-op for the chat, which also converts old names.
 pub(in crate::server) fn first_of_term(leader: &NodeId, wall_ms: u64) -> Message {
-    let noop = Message::new(MessageType::Noop, leader.as_str()).with_id(KEEPS_APART);
+    let noop = Message::of(Kind::Noop, leader.as_str()).with_id(KEEPS_APART);
     // The first log time of a cluster is its first leader's.
     Message { timestamp: Some(wall_ms), ..noop }
         .with_content(&TermStart { converts_names: true, ..TermStart::default() })
@@ -36,7 +36,7 @@ fn count_for_step(entries: &[Entry]) -> usize {
 
 /// The sender of a message, unless it is private.
 fn public_author(entry: &Message) -> Option<String> {
-    let in_room = entry.message_type == MessageType::Chat && partners(&entry.room_id).is_none();
+    let in_room = entry.kind() == Kind::Chat && partners(&entry.room_id).is_none();
     in_room.then(|| entry.sender_id.clone())
 }
 
@@ -65,9 +65,9 @@ mod tests {
 
     #[test]
     fn few_entries_that_notify_many_are_applied_in_one_step() {
-        use MessageType::{Away, Chat, Delete, JoinRoom, Rename};
-        let entry = |message_type| Entry::from(Message::new(message_type, "alice"));
-        let count = |types: &[MessageType]| {
+        use Kind::{Away, Chat, Delete, JoinRoom, Rename};
+        let entry = |message_type| Entry::from(Message::of(message_type, "alice"));
+        let count = |types: &[Kind]| {
             count_for_step(&types.repeat(500).into_iter().map(entry).collect::<Vec<_>>())
         };
         for heavy in [Away, Delete, Rename] {

@@ -18,7 +18,7 @@ use super::replication::{PendingAck, Settled};
 use super::rooms::{count_shown, is_hidden};
 use crate::domain::stamped_chat::{push_delivered, push_json, push_text};
 use crate::domain::timestamp::not_before;
-use crate::domain::{Chat, MessageType, NodeId, Room, VectorClock};
+use crate::domain::{Chat, Kind, NodeId, Room, VectorClock};
 use crate::network::{ConnId, Frames};
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
 use crate::server::core::limits::REQUEST_WORK;
@@ -203,7 +203,7 @@ impl Ring {
             let position = shown.map(|shown| with_gap(shown, client.gaps.get(room_id)));
             // All ACKs of this client share these fields.
             let (sender_id, position) = (core.server_id.as_str(), position.as_deref());
-            let ack = Acknowledged { message_type: MessageType::Ack, sender_id, room_id, position };
+            let ack = Acknowledged { message_type: Kind::Ack, sender_id, room_id, position };
             let mut frames = Frames::with_capacity(acks.len(), FRAME_BYTES);
             let mut rest = Vec::new();
             push_json(&ack, &mut rest);
@@ -254,7 +254,7 @@ fn with_gap<'a>(position: &'a VectorClock, gap: Option<&VectorClock>) -> Cow<'a,
 #[derive(Serialize)]
 struct Acknowledged<'a> {
     #[serde(rename = "type")]
-    message_type: MessageType,
+    message_type: Kind,
     sender_id: &'a str,
     room_id: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]

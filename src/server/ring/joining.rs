@@ -3,7 +3,7 @@
 
 use crate::domain::content::{JoinRoom, Joined, Position};
 use crate::domain::request_checks::invalid;
-use crate::domain::{MessageType, NodeId, RequestError, VectorClock};
+use crate::domain::{Kind, NodeId, RequestError, VectorClock};
 use crate::server::core::clients::HISTORY_DEFAULT;
 use crate::server::core::neighbours::ServerInfo;
 use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
@@ -64,7 +64,7 @@ impl Ring {
         ack.position = self.position_of(session, room_id).map(Position::Clock);
         request.send(&ack);
         if newly {
-            core.announce(MessageType::JoinRoom, session, room_id, step);
+            core.announce(Kind::JoinRoom, session, room_id, step);
         }
         if entered {
             core.tell_entered(request.user, session, room_id, step);

@@ -27,7 +27,7 @@ use indexmap::IndexMap;
 
 use crate::domain::content::{MetadataContent, MetadataVersion};
 use crate::domain::ids::Name;
-use crate::domain::{Message, MessageType, NodeId, Room, Term};
+use crate::domain::{Kind, Message, NodeId, Room, Term};
 use crate::network::Transport;
 
 /// The state of the rest of the server at the time of a call.
@@ -209,7 +209,7 @@ impl MetadataStore {
     /// Handles a METADATA_UPDATE from another server. Ignores malformed content.
     pub fn handle_message(&mut self, msg: &Message, view: View, cm: &dyn Transport) -> Vec<String> {
         let Ok(from) = msg.sender_id.parse::<NodeId>() else { return Vec::new() };
-        if msg.message_type != MessageType::MetadataUpdate || from == self.node {
+        if msg.kind() != Kind::MetadataUpdate || from == self.node {
             return Vec::new();
         }
         match msg.content.parse() {
@@ -425,7 +425,7 @@ impl MetadataStore {
     }
 
     fn message(&self, content: &MetadataContent) -> Message {
-        Message::new(MessageType::MetadataUpdate, self.node.as_str()).with_content(content)
+        Message::of(Kind::MetadataUpdate, self.node.as_str()).with_content(content)
     }
 }
 

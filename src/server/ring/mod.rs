@@ -17,7 +17,7 @@ use crate::domain::content::{ClusterIds, Held, JoinRoom, Status, SyncContent};
 use crate::domain::history::INDEX_BYTES;
 use crate::domain::ids::partners;
 use crate::domain::request_checks::parse;
-use crate::domain::{MessageType, NodeId, RequestError, Room, Term, VectorClock};
+use crate::domain::{Kind, NodeId, RequestError, Room, Term, VectorClock};
 use crate::server::core::replays::{ReplayKey, RoundRobin, count_of};
 use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
@@ -44,7 +44,7 @@ pub(crate) mod replay;
 pub mod replication;
 
 #[doc(hidden)]
-pub use crate::old_paths::ring::*;
+pub use crate::compat::paths::ring::*;
 pub(crate) mod rooms;
 pub(crate) mod sync;
 pub(crate) mod tampered;
@@ -145,13 +145,13 @@ impl Engine for Ring {
 
     fn peer_message(&mut self, core: &mut Core, peer: PeerMessage) -> Result<bool, RequestError> {
         let PeerMessage { from, msg, step } = peer;
-        match msg.message_type {
+        match msg.kind() {
             // Only the leader changes the map, and no server forwards an update.
-            MessageType::MetadataUpdate if msg.sender_id != from.as_str() => {}
-            MessageType::MetadataUpdate if self.candidates.is_on_its_own() => {}
-            MessageType::MetadataUpdate => self.handle_metadata(core, msg, step),
-            MessageType::Chat => self.handle_peer_chat(core, peer),
-            MessageType::Sync => match parse(msg)? {
+            Kind::MetadataUpdate if msg.sender_id != from.as_str() => {}
+            Kind::MetadataUpdate if self.candidates.is_on_its_own() => {}
+            Kind::MetadataUpdate => self.handle_metadata(core, msg, step),
+            Kind::Chat => self.handle_peer_chat(core, peer),
+            Kind::Sync => match parse(msg)? {
                 SyncContent::Presence { after, sessions, more } => {
                     core.handle_presence_snapshot(from, &after, sessions, more, step);
                 }
@@ -162,23 +162,22 @@ impl Engine for Ring {
                     self.take_batch(core, from, &msg.room_id, (messages, clock, more), step);
                 }
             },
-            MessageType::ClientJoin
-            | MessageType::ClientLeave
-            | MessageType::JoinRoom
-            | MessageType::LeaveRoom => core.handle_presence(peer, &parse(msg)?),
-            MessageType::Ack => {
+            Kind::ClientJoin | Kind::ClientLeave | Kind::JoinRoom | Kind::LeaveRoom => {
+                core.handle_presence(peer, &parse(msg)?)
+            }
+            Kind::Ack => {
                 self.causal_multicast_handler.handle_held(from, &parse::<Held>(msg)?);
             }
-            MessageType::Members => {
+            Kind::Members => {
                 core.merge_clusters(&parse::<ClusterIds>(msg)?.cluster_ids, step);
             }
-            MessageType::Heartbeat => {
+            Kind::Heartbeat => {
                 self.candidates.note(from, parse(msg)?);
                 self.follow_heartbeat(core, from, &parse(msg)?, step);
                 return Ok(false);
             }
             // An election is among the candidates. Its other messages are dropped.
-            MessageType::Election | MessageType::ElectionOk | MessageType::Coordinator => {
+            Kind::Election | Kind::ElectionOk | Kind::Coordinator => {
                 let ids = self.candidates.ids();
                 return Ok(!ids.contains(from) || !ids.contains(&core.server_id));
             }

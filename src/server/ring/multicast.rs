@@ -36,7 +36,7 @@ use indexmap::IndexMap;
 use crate::domain::content::{Held, HeldCount};
 use crate::domain::stamped_chat::ChatBody;
 use crate::domain::{
-    Chat, Frame, Incarnation, Message, MessageType, NodeId, Room, StampedChat, VectorClock,
+    Chat, Frame, Incarnation, Kind, Message, NodeId, Room, StampedChat, VectorClock,
 };
 use crate::network::Transport;
 use crate::server::planted;
@@ -403,7 +403,7 @@ impl CausalMulticastHandler {
                     break;
                 }
                 let held = Held { origin: origin.clone(), rooms };
-                let msg = Message::new(MessageType::Ack, me.as_str()).with_content(&held);
+                let msg = Message::of(Kind::Ack, me.as_str()).with_content(&held);
                 step.cm.send_to_node(&origin.node_id(), &msg);
             }
         }
@@ -440,7 +440,7 @@ mod tests {
 
     /// The first message of `n2` in `room_id`.
     fn chat(room_id: &str) -> Message {
-        let mut msg = Message::new(MessageType::Chat, "alice").with_id("a-1").in_room(room_id);
+        let mut msg = Message::of(Kind::Chat, "alice").with_id("a-1").in_room(room_id);
         msg.content = "hello".into();
         msg.session = Some("s".into());
         msg.origin = Some("n2.1-0000".into());

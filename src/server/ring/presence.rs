@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use crate::domain::content::{Presence, SessionPresence, SyncContent};
-use crate::domain::{Message, MessageType, NodeId, RequestError};
+use crate::domain::{Kind, Message, NodeId, RequestError};
 use crate::server::core::{Core, PeerMessage};
 use crate::server::step::Step;
 
@@ -22,16 +22,16 @@ impl Core {
     pub(crate) fn handle_presence(&mut self, peer: PeerMessage, presence: &Presence) {
         let PeerMessage { from, msg, step } = peer;
         let Presence { session, epoch, logged_in, away, doubted, reason, profile, .. } = presence;
-        if matches!(msg.message_type, MessageType::ClientLeave | MessageType::LeaveRoom) {
+        if matches!(msg.kind(), Kind::ClientLeave | Kind::LeaveRoom) {
             self.presence.set_reason(session, reason.clone());
         }
-        match msg.message_type {
-            MessageType::ClientJoin => {
+        match msg.kind() {
+            Kind::ClientJoin => {
                 self.joined_elsewhere(from, session, (&msg.sender_id, *logged_in), *epoch, step);
                 self.note_profile(session, profile.clone(), step);
             }
-            MessageType::ClientLeave if *doubted => self.doubt_client(session, step),
-            MessageType::ClientLeave => {
+            Kind::ClientLeave if *doubted => self.doubt_client(session, step),
+            Kind::ClientLeave => {
                 let known = self.presence.get(session);
                 let stale = known.is_none_or(|info| {
                     info.epoch > *epoch || info.epoch == *epoch && info.node != *from
@@ -46,7 +46,7 @@ impl Core {
                 }
             }
             _ if self.presence.get(session).is_none_or(|info| info.node != *from) => {}
-            MessageType::JoinRoom => self.entered(session, &msg.room_id, step),
+            Kind::JoinRoom => self.entered(session, &msg.room_id, step),
             _ => self.left_room(session, &msg.room_id, step),
         }
     }
@@ -63,7 +63,7 @@ impl Core {
         let here = self.presence.get(session).filter(|info| info.node == self.server_id);
         let farewell = here.map(|info| {
             let presence = Presence { away: true, ..info.announced(session) };
-            Message::new(MessageType::ClientLeave, &*info.user).with_content(&presence)
+            Message::of(Kind::ClientLeave, &*info.user).with_content(&presence)
         });
         if !self.joined(node, session, (user, logged_in), epoch, step) {
             return;
@@ -107,7 +107,7 @@ impl Core {
             let last = rest.keys().next_back().cloned().unwrap_or_default();
             let more = !later.is_empty();
             let part = SyncContent::Presence { after, sessions: rest, more };
-            let msg = Message::new(MessageType::Sync, self.server_id.as_str()).with_content(&part);
+            let msg = Message::of(Kind::Sync, self.server_id.as_str()).with_content(&part);
             step.cm.send_to_node(to, &msg);
             if !more {
                 return;

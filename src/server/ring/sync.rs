@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use crate::domain::content::{RoomClock, SyncContent};
 use crate::domain::ids::Name;
-use crate::domain::{Message, MessageType, NodeId, VectorClock};
+use crate::domain::{Kind, Message, NodeId, VectorClock};
 use crate::server::core::Core;
 use crate::server::core::peers::has_valid_names;
 use crate::server::planted;
@@ -62,7 +62,7 @@ impl Core {
 }
 
 fn sync(core: &Core, content: &SyncContent) -> Message {
-    Message::new(MessageType::Sync, core.server_id.as_str()).with_content(content)
+    Message::of(Kind::Sync, core.server_id.as_str()).with_content(content)
 }
 
 impl Ring {

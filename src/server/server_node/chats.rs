@@ -10,7 +10,7 @@
 use super::inbound::{has_capitals, log_message};
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_name, invalid};
-use crate::domain::{Chat, ChatText, MessageType, RequestError, TextKind};
+use crate::domain::{Chat, ChatText, Kind, RequestError, TextKind};
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::connections::Role;
@@ -34,7 +34,7 @@ impl ServerNode {
         }
         let (count, flow) = self.handle_chats(ChatRequest { conn, session: &session, chats, step });
         for chat in &chats[..count] {
-            log_message(&conn, MessageType::Chat.as_str(), chat.room_id, chat.message_id);
+            log_message(&conn, Kind::Chat.as_str(), chat.room_id, chat.message_id);
         }
         if let Some(trace) = step.trace {
             trace.received_with_it(conn, &chats[1..count]);

@@ -4,9 +4,9 @@
 //! later. So each handler checks everything before it changes anything.
 
 use crate::domain::content::{ClientHeartbeat, ClientJoin, Leave, Welcome};
-use crate::domain::message::rules::Handling;
+use crate::domain::message::kind::Handling;
 use crate::domain::request_checks::{check_name, missing, parse};
-use crate::domain::{Content, MessageType, RequestError, Secret};
+use crate::domain::{Content, Kind, RequestError, Secret};
 use crate::server::ServerNode;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
@@ -68,8 +68,8 @@ impl ServerNode {
     pub(super) fn process_client_message(&mut self, request: Request) -> Handled {
         let Request { conn, session, msg, step, .. } = request;
         let has_session = self.core.is_connection_of(conn, session);
-        match msg.message_type {
-            MessageType::ClientLeave => {
+        match msg.kind() {
+            Kind::ClientLeave => {
                 // It is not charged, so it must end the connection whatever its content is.
                 let leave: Leave = msg.content.parse().unwrap_or_default();
                 if has_session {
@@ -85,19 +85,19 @@ impl ServerNode {
             // Its CLIENT_LEAVE got an error. Another connection may have the session by now.
             _ if !has_session => self.core.close(conn, "the client left", step),
             // A complete CHAT does not get here.
-            MessageType::Chat => {
+            Kind::Chat => {
                 let field = if msg.message_id.is_empty() { "message_id" } else { "content" };
                 return Err(missing(msg, field).into());
             }
-            MessageType::JoinRoom => self.handle_join_room(request)?,
-            MessageType::LeaveRoom => self.handle_leave_room(request)?,
-            MessageType::Status => {
+            Kind::JoinRoom => self.handle_join_room(request)?,
+            Kind::LeaveRoom => self.handle_leave_room(request)?,
+            Kind::Status => {
                 self.answer_status(request, Some(Reader::Session(session)))?;
             }
-            MessageType::Discovery => {
+            Kind::Discovery => {
                 self.answer_discovery(request, Some(Reader::Session(session)));
             }
-            MessageType::Heartbeat => {
+            Kind::Heartbeat => {
                 if msg.content != Content::Empty && parse::<ClientHeartbeat>(msg)?.latest {
                     self.engine.request(&mut self.core, request)?;
                 }
@@ -107,14 +107,11 @@ impl ServerNode {
                 }
                 self.core.charge(conn, REQUEST_WORK, step);
             }
-            message_type => match msg.rules().request {
+            kind => match kind.rules().request {
                 Handling::Question | Handling::Command => {
                     self.engine.request(&mut self.core, request)?;
                 }
-                Handling::Never | Handling::Basic => {
-                    let message_id = msg.message_id.clone();
-                    return Err(RequestError::UnexpectedType { message_id, message_type }.into());
-                }
+                Handling::Never | Handling::Basic => return Err(request.out_of_place()),
             },
         }
         Ok(())
@@ -144,7 +141,7 @@ impl ServerNode {
         let reason = if may_write { leave.told() } else { String::new() };
         self.core.note_written(session, 0, reason.len(), step);
         self.core.presence.set_reason(session, reason);
-        if self.core.announce(MessageType::LeaveRoom, session, &msg.room_id, step) {
+        if self.core.announce(Kind::LeaveRoom, session, &msg.room_id, step) {
             self.core.left_room(session, &msg.room_id, step);
         }
         Ok(())

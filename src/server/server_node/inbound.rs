@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::fmt::Display;
 
 use crate::domain::ids::partners;
-use crate::domain::{Message, MessageType, RequestError, TeamType};
+use crate::domain::{Kind, Message, RequestError};
 use crate::network::{Batch, ConnId, Inbound};
 use crate::server::ServerNode;
 use crate::server::core::{Blocked, Handled, Request};
@@ -87,24 +87,18 @@ impl ServerNode {
             Some(_) => trusted.then_some(Reader::Operator),
             None => Some(Reader::Stranger),
         };
-        match msg.message_type {
-            MessageType::Hello if !trusted => return Err(RequestError::KeyNeeded.into()),
-            MessageType::Hello => self.handle_hello(request)?,
-            MessageType::ClientJoin => return self.handle_client_join(request),
-            MessageType::Status => self.answer_status(request, reader)?,
-            MessageType::Member | MessageType::Account => {
+        match msg.kind() {
+            Kind::Hello if !trusted => return Err(RequestError::KeyNeeded.into()),
+            Kind::Hello => self.handle_hello(request)?,
+            Kind::ClientJoin => return self.handle_client_join(request),
+            Kind::Status => self.answer_status(request, reader)?,
+            Kind::Member | Kind::Account | Kind::Person | Kind::Import => {
                 return self.engine.request(&mut self.core, request);
             }
-            _ if matches!(msg.team_type(), Some(TeamType::Person | TeamType::Import)) => {
-                return self.engine.request(&mut self.core, request);
-            }
-            MessageType::Discovery => self.answer_discovery(request, reader),
+            Kind::Discovery => self.answer_discovery(request, reader),
             // The other side of a dialled connection explains why it refuses it.
-            MessageType::Error => self.core.handle_refusal(request),
-            message_type => {
-                let message_id = msg.message_id.clone();
-                return Err(RequestError::JoinFirst { message_id, message_type }.into());
-            }
+            Kind::Error => self.core.handle_refusal(request),
+            _ => return Err(request.out_of_place()),
         }
         Ok(())
     }
@@ -119,7 +113,7 @@ pub(super) fn has_capitals(name: &str) -> bool {
 /// bytes.
 fn with_small_names(msg: &Message) -> Cow<'_, Message> {
     // Other messages also contain the user's name, but it is not used there.
-    let names_user = msg.message_type == MessageType::ClientJoin && has_capitals(&msg.sender_id);
+    let names_user = msg.kind() == Kind::ClientJoin && has_capitals(&msg.sender_id);
     if !names_user && !has_capitals(&msg.room_id) {
         return Cow::Borrowed(msg);
     }

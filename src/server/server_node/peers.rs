@@ -4,7 +4,7 @@
 
 use crate::domain::content::{ErrorContent, Heartbeat, Hello, Liveness};
 use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{MessageType, NodeId, RequestError};
+use crate::domain::{Kind, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::connections::Role;
@@ -128,7 +128,7 @@ impl ServerNode {
             self.core.set_liveness(node_id, Liveness::Alive);
         }
         if let Err(error) = self.dispatch_peer_message(peer) {
-            log::warn!("{node_id} sent a {} that is ignored: {error}", msg.message_type);
+            log::warn!("{node_id} sent a {} that is ignored: {error}", msg.kind());
         }
         let flow = if self.core.conns.contains_key(&conn) { Flow::Done } else { Flow::Close };
         self.handle_events(step);
@@ -144,13 +144,13 @@ impl ServerNode {
         if self.engine.peer_message(&mut self.core, peer)? {
             return Ok(());
         }
-        match msg.message_type {
-            MessageType::Heartbeat => self.handle_heartbeat(from, &parse(msg)?, step),
-            MessageType::Election | MessageType::ElectionOk => {
+        match msg.kind() {
+            Kind::Heartbeat => self.handle_heartbeat(from, &parse(msg)?, step),
+            Kind::Election | Kind::ElectionOk => {
                 self.core.election_module.handle_message(msg, step.now, step.cm);
             }
-            MessageType::Coordinator => self.core.handle_coordinator(msg, &parse(msg)?, step),
-            MessageType::Error => {
+            Kind::Coordinator => self.core.handle_coordinator(msg, &parse(msg)?, step),
+            Kind::Error => {
                 let error: ErrorContent = parse(msg)?;
                 if error.code == RequestError::ServerStopping.code() {
                     self.server_failed(from, "it stopped", step);
@@ -161,7 +161,7 @@ impl ServerNode {
                 log::log!(level, "{from} reports {}: {}", error.code, error.reason);
                 self.core.heed_refusal(&error, None);
             }
-            MessageType::Discovery => {
+            Kind::Discovery => {
                 self.core.handle_server_discovery(&parse(msg)?, Some(from), step);
             }
             // Messages of an earlier incarnation or another design, and requests that need no answer here.

@@ -6,15 +6,15 @@ use crate::server::replicated_log::login::password::verifier_of;
 
 /// A short form of each message, such as its type, `CHAT m1`, `ERROR NOT_A_MEMBER` or `JOIN_ROOM bob`.
 pub(in crate::server) fn codes(messages: &[Message]) -> Vec<String> {
-    let tell = |msg: &Message| match msg.message_type {
-        MessageType::Chat => format!("CHAT {}", msg.message_id),
-        MessageType::Error => {
+    let tell = |msg: &Message| match msg.kind() {
+        Kind::Chat => format!("CHAT {}", msg.message_id),
+        Kind::Error => {
             format!("ERROR {}", msg.content.parse::<ErrorContent>().unwrap().code)
         }
-        MessageType::JoinRoom | MessageType::LeaveRoom => {
-            format!("{} {}", msg.message_type, msg.sender_id)
+        Kind::JoinRoom | Kind::LeaveRoom => {
+            format!("{} {}", msg.kind(), msg.sender_id)
         }
-        MessageType::Ack if !["hello", "join"].contains(&msg.message_id.as_str()) => {
+        Kind::Ack if !["hello", "join"].contains(&msg.message_id.as_str()) => {
             format!("ACK {}", msg.message_id)
         }
         other => other.to_string(),
@@ -38,7 +38,7 @@ impl TestCluster {
     /// Sends a request of an operator to the server `id`, and returns the answer in the form of [`codes`].
     pub(in crate::server) fn manage(&mut self, id: &str, request: &AccountContent) -> Vec<String> {
         let operator = self.connect(id);
-        let msg = Message::new(MessageType::Account, "").with_id("account").with_content(request);
+        let msg = Message::of(Kind::Account, "").with_id("account").with_content(request);
         self.say(&operator, msg);
         self.advance(300);
         got(self, &operator)
@@ -74,10 +74,7 @@ impl TestCluster {
     pub(in crate::server) fn client(&mut self, id: &str, name: &str) -> End {
         let client = self.connect(id);
         let join = ClientJoin { secret: Some(Secret::named(name)), ..ClientJoin::default() };
-        self.say(
-            &client,
-            Message::new(MessageType::ClientJoin, name).with_id("hello").with_content(&join),
-        );
+        self.say(&client, Message::of(Kind::ClientJoin, name).with_id("hello").with_content(&join));
         client
     }
 
@@ -92,12 +89,12 @@ impl TestCluster {
     }
 
     pub(in crate::server) fn join(&mut self, client: &End, room_id: &str, join: JoinRoom) {
-        let msg = Message::new(MessageType::JoinRoom, "").with_id("join").in_room(room_id);
+        let msg = Message::of(Kind::JoinRoom, "").with_id("join").in_room(room_id);
         self.say(client, msg.with_content(&join));
     }
 
     pub(in crate::server) fn chat(&mut self, client: &End, room_id: &str, id: &str) {
-        let mut msg = Message::new(MessageType::Chat, "").with_id(id).in_room(room_id);
+        let mut msg = Message::of(Kind::Chat, "").with_id(id).in_room(room_id);
         msg.content = Content::Text(format!("text of {id}"));
         self.say(client, msg);
     }

@@ -7,7 +7,7 @@ use std::{fs, io};
 use serde_json::Value;
 
 use crate::domain::content::Deletion;
-use crate::domain::{Incarnation, Key, Message, MessageType, NodeId};
+use crate::domain::{Incarnation, Key, Kind, Message, NodeId};
 use crate::fuzzing::memory;
 use crate::network::transport::Outbox;
 use crate::server::election::ElectionKind;
@@ -118,7 +118,7 @@ impl Play {
             if number % 7 == 6 {
                 let deletion =
                     Deletion { target: format!("m{}", number - 5), ..Deletion::default() };
-                let delete = Message::new(MessageType::Delete, "").with_id(format!("d{number}"));
+                let delete = Message::of(Kind::Delete, "").with_id(format!("d{number}"));
                 cluster.say(&bob, delete.in_room("lobby").with_content(&deletion));
             }
             cluster.advance(200);
@@ -208,8 +208,7 @@ impl Play {
         self.cluster.chat(&zoe, "zoes-room", "last");
         self.cluster.advance(500);
         let got = self.cluster.take(&zoe);
-        let is_answer =
-            |msg: &Message| msg.message_type == MessageType::Ack && msg.message_id == "last";
+        let is_answer = |msg: &Message| msg.kind() == Kind::Ack && msg.message_id == "last";
         assert!(got.iter().any(is_answer), "zoe got {got:?}");
     }
 }

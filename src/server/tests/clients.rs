@@ -5,13 +5,13 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
     ClientJoin, ErrorContent, JoinRoom, Position, Presence, Status, Welcome,
 };
-use crate::domain::{Content, Message, MessageType, Secret, VectorClock};
+use crate::domain::{Content, Kind, Message, Secret, VectorClock};
 use crate::error::RequestError;
 use crate::server::core::PeerMessage;
 use crate::server::test_cluster::{End, TestCluster, codes, config, got};
 
 fn chat(id: &str, room_id: &str) -> Message {
-    let mut msg = Message::new(MessageType::Chat, "").with_id(id).in_room(room_id);
+    let mut msg = Message::of(Kind::Chat, "").with_id(id).in_room(room_id);
     msg.content = "text".into();
     msg
 }
@@ -48,10 +48,10 @@ fn each_wrong_request_has_its_code_and_the_connection_stays() {
         (chat("", "lobby"), "MISSING_FIELD"),
         (chat("m", "a\tb"), "INVALID_NAME"),
         (object, "MISSING_FIELD"),
-        (Message::new(MessageType::JoinRoom, "").in_room("x".repeat(65)), "INVALID_NAME"),
-        (Message::new(MessageType::JoinRoom, ""), "MISSING_FIELD"),
-        (Message::new(MessageType::LeaveRoom, "").in_room("elsewhere"), "NOT_A_MEMBER"),
-        (Message::new(MessageType::Election, ""), "UNEXPECTED_TYPE"),
+        (Message::of(Kind::JoinRoom, "").in_room("x".repeat(65)), "INVALID_NAME"),
+        (Message::of(Kind::JoinRoom, ""), "MISSING_FIELD"),
+        (Message::of(Kind::LeaveRoom, "").in_room("elsewhere"), "NOT_A_MEMBER"),
+        (Message::of(Kind::Election, ""), "UNEXPECTED_TYPE"),
     ];
     for (msg, code) in table {
         cluster.say(&alice, msg.clone());
@@ -67,7 +67,7 @@ fn before_client_join_only_questions_are_answered() {
     let stranger = cluster.connect("n1");
     cluster.say(&stranger, chat("m", "lobby"));
     assert_eq!(got(&mut cluster, &stranger), ["ERROR JOIN_FIRST"]);
-    cluster.say(&stranger, Message::new(MessageType::Status, "").with_id("s"));
+    cluster.say(&stranger, Message::of(Kind::Status, "").with_id("s"));
     assert_eq!(got(&mut cluster, &stranger), ["STATUS"]);
     cluster.advance(11_000);
     assert_eq!(got(&mut cluster, &stranger), ["ERROR HELLO_TIMEOUT"]);
@@ -120,11 +120,11 @@ fn a_name_in_use_is_refused_on_every_server() {
     for id in ["n1", "n2"] {
         let other = cluster.connect(id);
         let join = ClientJoin::default();
-        cluster.say(&other, Message::new(MessageType::ClientJoin, "alice").with_content(&join));
+        cluster.say(&other, Message::of(Kind::ClientJoin, "alice").with_content(&join));
         // She confirms that she is still connected.
         cluster.advance(100);
         assert!(got(&mut cluster, &alice).contains(&"HEARTBEAT".to_string()), "over {id}");
-        cluster.say(&alice, Message::new(MessageType::Heartbeat, ""));
+        cluster.say(&alice, Message::of(Kind::Heartbeat, ""));
         cluster.advance(1800);
         assert!(!cluster.is_closed(&other), "{id}");
         cluster.advance(300);
@@ -140,7 +140,7 @@ fn a_silent_client_loses_its_name_to_one_who_wants_it_and_one_who_leaves_gives_i
         let hangs = cluster.member("n1", "alice", "lobby");
         let wants = |cluster: &mut TestCluster| {
             let other = cluster.connect(id);
-            let join = Message::new(MessageType::ClientJoin, "alice").with_id("hello");
+            let join = Message::of(Kind::ClientJoin, "alice").with_id("hello");
             cluster.say(&other, join);
             other
         };
@@ -153,7 +153,7 @@ fn a_silent_client_loses_its_name_to_one_who_wants_it_and_one_who_leaves_gives_i
         assert_eq!(got(&mut cluster, &second).last().unwrap(), "ACK", "on {id}");
         let third = wants(&mut cluster);
         cluster.advance(200);
-        cluster.say(&second, Message::new(MessageType::ClientLeave, ""));
+        cluster.say(&second, Message::of(Kind::ClientLeave, ""));
         cluster.advance(200);
         assert_eq!(got(&mut cluster, &third), ["ACK"], "on {id}");
     }
@@ -169,7 +169,7 @@ fn what_others_say_wakes_few_of_those_who_wait() {
     let crowd: Vec<End> = (0..50)
         .map(|number| {
             let other = cluster.connect("n1");
-            cluster.say(&other, Message::new(MessageType::ClientJoin, "alice"));
+            cluster.say(&other, Message::of(Kind::ClientJoin, "alice"));
             let behind = cluster.client("n1", &format!("user{number}"));
             let after = Some(Position::Clock(unknown.clone()));
             cluster.join(&behind, "lobby", JoinRoom { after, ..JoinRoom::default() });
@@ -177,7 +177,7 @@ fn what_others_say_wakes_few_of_those_who_wait() {
         })
         .collect();
     cluster.advance(100);
-    cluster.say(&alice, Message::new(MessageType::Heartbeat, ""));
+    cluster.say(&alice, Message::of(Kind::Heartbeat, ""));
     cluster.advance(900);
     let before = cluster.resumes;
     for number in 0..100 {
@@ -203,7 +203,7 @@ fn nothing_that_others_are_shown_makes_them_the_session() {
     let session = Secret::named("alice").session_id();
     let bob = cluster.member("n2", "bob", "lobby");
     cluster.chat(&alice, "lobby", &format!("{session}-1"));
-    cluster.say(&bob, Message::new(MessageType::Status, ""));
+    cluster.say(&bob, Message::of(Kind::Status, ""));
     cluster.hang_up(&alice);
     cluster.advance(5000);
     let mut shown: String = cluster.take(&bob).iter().map(Message::serialize).collect();
@@ -221,7 +221,7 @@ fn nothing_that_others_are_shown_makes_them_the_session() {
             cluster.say(&eve, Message::deserialize(&join).unwrap());
             let welcome: Welcome = cluster.take(&eve)[0].content.parse().unwrap();
             assert!(!shown.contains(&welcome.session), "{field} {id}");
-            cluster.say(&eve, Message::new(MessageType::ClientLeave, ""));
+            cluster.say(&eve, Message::of(Kind::ClientLeave, ""));
         }
     }
     let alice = cluster.client("n1", "alice");
@@ -247,7 +247,7 @@ fn others_see_who_comes_and_goes_on_whichever_server() {
     let alice = cluster.member("n1", "alice", "lobby");
     let bob = cluster.member("n2", "bob", "lobby");
     assert_eq!(got(&mut cluster, &alice), ["JOIN_ROOM bob"]);
-    cluster.say(&bob, Message::new(MessageType::LeaveRoom, "").with_id("l").in_room("lobby"));
+    cluster.say(&bob, Message::of(Kind::LeaveRoom, "").with_id("l").in_room("lobby"));
     assert_eq!(got(&mut cluster, &bob), ["ACK l"]);
     assert_eq!(got(&mut cluster, &alice), ["LEAVE_ROOM bob"]);
 }
@@ -277,7 +277,7 @@ fn a_client_that_leaves_says_so_and_is_gone_at_once() {
     let alice = cluster.member("n1", "alice", "lobby");
     let bob = cluster.member("n2", "bob", "lobby");
     cluster.take(&alice);
-    cluster.say(&bob, Message::new(MessageType::ClientLeave, "").with_id("bye"));
+    cluster.say(&bob, Message::of(Kind::ClientLeave, "").with_id("bye"));
     assert_eq!(got(&mut cluster, &bob), ["ACK bye"]);
     assert_eq!(got(&mut cluster, &alice), ["LEAVE_ROOM bob"]);
     let again = cluster.member("n1", "bob", "lobby");
@@ -290,7 +290,7 @@ fn a_silent_client_is_asked_and_then_closed() {
     let alice = cluster.member("n1", "alice", "lobby");
     cluster.advance(11_000);
     assert_eq!(got(&mut cluster, &alice), ["HEARTBEAT"]);
-    cluster.say(&alice, Message::new(MessageType::Heartbeat, ""));
+    cluster.say(&alice, Message::of(Kind::Heartbeat, ""));
     cluster.advance(25_000);
     assert_eq!(got(&mut cluster, &alice), ["HEARTBEAT"]);
     cluster.advance(10_000);
@@ -303,7 +303,7 @@ fn a_heartbeat_with_an_id_is_a_question_and_one_without_an_answer() {
     let mut cluster = TestCluster::of(&["n1"]);
     let alice = cluster.member("n1", "alice", "lobby");
     for (id, answers) in [("there?", &["ACK there?"][..]), ("", &[])] {
-        cluster.say(&alice, Message::new(MessageType::Heartbeat, "").with_id(id));
+        cluster.say(&alice, Message::of(Kind::Heartbeat, "").with_id(id));
         assert_eq!(got(&mut cluster, &alice), answers, "{id:?}");
     }
 }
@@ -345,7 +345,7 @@ fn without_a_leader_a_new_room_is_waited_for_and_then_refused_as_retryable() {
 fn a_name_clash_after_a_partition_is_settled_for_the_lower_server() {
     let mut cluster = TestCluster::of(&["n1", "n2"]);
     let alice = cluster.member("n2", "alice", "lobby");
-    let mut join = Message::new(MessageType::ClientJoin, "alice");
+    let mut join = Message::of(Kind::ClientJoin, "alice");
     join = join.with_content(&Presence {
         session: "other".into(),
         logged_in: false,
@@ -370,7 +370,7 @@ fn status_tells_the_cluster_and_one_room_when_asked() {
     let alice = cluster.member("n1", "alice", "lobby");
     cluster.chat(&alice, "lobby", "m1");
     cluster.take(&alice);
-    cluster.say(&alice, Message::new(MessageType::Status, "").in_room("lobby"));
+    cluster.say(&alice, Message::of(Kind::Status, "").in_room("lobby"));
     let told = cluster.take(&alice);
     assert_eq!(codes(&told), ["STATUS"]);
     let status: Status = told[0].content.parse().unwrap();
@@ -382,7 +382,7 @@ fn status_tells_the_cluster_and_one_room_when_asked() {
         (&["alice".into()][..], 1)
     );
     assert!(status.rooms[0].replicas.len() >= 2);
-    cluster.say(&alice, Message::new(MessageType::Status, "").in_room("nowhere"));
+    cluster.say(&alice, Message::of(Kind::Status, "").in_room("nowhere"));
     let none: Status = cluster.take(&alice)[0].content.parse().unwrap();
     assert!(none.rooms.is_empty());
 }
@@ -421,7 +421,7 @@ fn the_name_of_a_lost_client_is_kept_for_its_secret_on_every_server() {
         let mut cluster = TestCluster::of(&["n1", "n2"]);
         let wants = |cluster: &mut TestCluster| {
             let other = cluster.connect(id);
-            cluster.say(&other, Message::new(MessageType::ClientJoin, "alice").with_id("hello"));
+            cluster.say(&other, Message::of(Kind::ClientJoin, "alice").with_id("hello"));
             other
         };
         let alice = cluster.member("n1", "alice", "lobby");
@@ -470,7 +470,7 @@ fn a_connection_that_was_given_up_does_not_replace_a_later_one() {
             connection: Some(connection),
             ..ClientJoin::default()
         };
-        Message::new(MessageType::ClientJoin, "alice").with_id("hello").with_content(&join)
+        Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(&join)
     };
     let (early, late) = (cluster.connect("n1"), cluster.connect("n2"));
     cluster.say(&late, join(2));
@@ -489,7 +489,7 @@ fn a_session_lives_on_one_server_however_far_its_client_counts() {
         connection: Some(NUMBER_MAX),
         ..ClientJoin::default()
     };
-    let join = Message::new(MessageType::ClientJoin, "alice").with_id("hello").with_content(&join);
+    let join = Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(&join);
     let (one, other) = (cluster.connect("n1"), cluster.connect("n2"));
     cluster.say(&one, join.clone());
     cluster.say(&other, join);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::domain::content::DiscoveryContent;
-use crate::domain::{ClusterId, Incarnation, Message, MessageType};
+use crate::domain::{ClusterId, Incarnation, Kind, Message};
 use crate::network::ConnId;
 use crate::server::settings::NodeConfig;
 use crate::server::test_cluster::{TestCluster, config, got};
@@ -24,7 +24,7 @@ fn ring_of(cluster: &TestCluster, id: &str) -> Vec<String> {
 
 /// A server announces itself over UDP.
 fn datagram(incarnation: &str, cluster_id: Option<ClusterId>, address: &str) -> Message {
-    Message::new(MessageType::Discovery, "x").with_content(&DiscoveryContent::Server {
+    Message::of(Kind::Discovery, "x").with_content(&DiscoveryContent::Server {
         cluster: "test".into(),
         cluster_id,
         design: "ring".into(),
@@ -134,9 +134,9 @@ fn the_id_is_on_disk_before_any_message_of_the_cluster() {
     cluster.advance(300);
     let id = cluster.node("n1").cluster_id();
     for server in ["n1", "n2"] {
-        let types: Vec<MessageType> =
-            cluster.log_of(server).records().iter().map(|record| record.message_type).collect();
-        assert_eq!(types, [MessageType::Members, MessageType::Chat], "{server}");
+        let types: Vec<Kind> =
+            cluster.log_of(server).records().iter().map(|record| record.kind()).collect();
+        assert_eq!(types, [Kind::Members, Kind::Chat], "{server}");
         // Whatever part of the log survives a crash, the server belongs to this cluster or has none of its messages.
         cluster.restart(server);
         assert_eq!(cluster.node(server).cluster_id(), id, "{server}");
@@ -230,7 +230,7 @@ fn an_answer_over_udp_is_no_longer_than_the_question_and_few_are_given() {
     let mut cluster = TestCluster::of(&["n1", "n2"]);
     let mut answers = |padding: usize| {
         let ask = DiscoveryContent::Client { cluster: "test".into(), padding: "-".repeat(padding) };
-        let ask = Message::new(MessageType::Discovery, "").with_id("q").with_content(&ask);
+        let ask = Message::of(Kind::Discovery, "").with_id("q").with_content(&ask);
         receive(&mut cluster, "n1", &ask);
         let answers = cluster.take(&("n1".into(), ConnId(0)));
         let long = answers.iter().find(|answer| answer.to_frame().len() > ask.to_frame().len());

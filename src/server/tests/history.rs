@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::domain::content::{JoinRoom, Joined, Position};
-use crate::domain::{Message, MessageType, NodeId, VectorClock};
+use crate::domain::{Kind, Message, NodeId, VectorClock};
 use crate::server::ring::Ring;
 use crate::server::test_cluster::{TestCluster, codes, config, got};
 
@@ -39,7 +39,7 @@ fn read(cluster: &mut TestCluster, id: &str, name: &str, join: JoinRoom) -> Vec<
     cluster.join(&reader, "lobby", join);
     cluster.advance(500);
     let mut told = cluster.take(&reader);
-    told.retain(|msg| msg.message_type != MessageType::Heartbeat);
+    told.retain(|msg| msg.kind() != Kind::Heartbeat);
     let joined: Joined = told.remove(0).content.parse().unwrap();
     assert_eq!(joined.history as usize, told.len());
     told
@@ -102,7 +102,7 @@ fn what_a_session_says_twice_under_one_id_reads_alike_on_all_servers() {
         cluster.join(&alice, "lobby", last(0));
         cluster.advance(500);
         for message_id in ids {
-            let chat = Message::new(MessageType::Chat, "").with_id(message_id).in_room("lobby");
+            let chat = Message::of(Kind::Chat, "").with_id(message_id).in_room("lobby");
             cluster.say(&alice, Message { content: id.into(), ..chat });
         }
     };
@@ -144,7 +144,7 @@ fn members_are_shown_what_a_start_found_before_anything_new_and_before_acks() {
     let alice = cluster.client("n1", "alice");
     cluster.join(&alice, "lobby", last(0));
     cluster.take(&alice);
-    let mut chat = Message::new(MessageType::Chat, "alice").with_id("m5").in_room("lobby");
+    let mut chat = Message::of(Kind::Chat, "alice").with_id("m5").in_room("lobby");
     chat.content = "at last".into();
     cluster.step(&alice.0, |node, step| {
         // Simulate that another server confirms only now that it holds the history.

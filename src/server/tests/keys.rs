@@ -2,7 +2,7 @@
 //! ([`network::tls`](crate::network::tls)).
 
 use crate::domain::content::{DiscoveryContent, MemberContent, Status};
-use crate::domain::{Key, Message, MessageType};
+use crate::domain::{Key, Kind, Message};
 use crate::error::RequestError;
 use crate::network::ConnId;
 use crate::server::settings::NodeConfig;
@@ -65,19 +65,19 @@ fn servers_with_the_same_key_find_each_other_and_those_with_another_or_none_stay
 #[test]
 fn a_stranger_is_refused_before_it_is_told_anything_and_may_read_what_everyone_may() {
     let mut cluster = cluster("raft", &["n1", "n2", "n3"]);
-    let remove = Message::new(MessageType::Member, "")
-        .with_content(&MemberContent::Remove { id: "n2".into() });
+    let remove =
+        Message::of(Kind::Member, "").with_content(&MemberContent::Remove { id: "n2".into() });
     for claim in [hello_of(&cluster, "n9"), remove] {
         let stranger = cluster.connect("n1");
         cluster.say(&stranger, claim);
         assert_eq!(got(&mut cluster, &stranger), ["ERROR KEY_NEEDED"]);
         assert!(cluster.is_closed(&stranger));
     }
-    let list = Message::new(MessageType::Member, "").with_content(&MemberContent::List);
-    for question in [list, Message::new(MessageType::Status, "")] {
+    let list = Message::of(Kind::Member, "").with_content(&MemberContent::List);
+    for question in [list, Message::of(Kind::Status, "")] {
         let stranger = cluster.connect("n1");
         cluster.say(&stranger, question.clone());
-        assert_eq!(got(&mut cluster, &stranger), [question.message_type.as_str()]);
+        assert_eq!(got(&mut cluster, &stranger), [question.kind().as_str()]);
     }
     assert!(!cluster.node("n1").servers.contains_key(&"n9".into()));
 }
@@ -114,7 +114,7 @@ fn an_operator_with_the_key_changes_the_members() {
     for (id, wanted) in [("n9", "ERROR CHANGE_REFUSED"), ("n1", "MEMBER")] {
         let end = operator(&mut cluster, "n2");
         let remove = MemberContent::Remove { id: id.into() };
-        cluster.say(&end, Message::new(MessageType::Member, "").with_id("m").with_content(&remove));
+        cluster.say(&end, Message::of(Kind::Member, "").with_id("m").with_content(&remove));
         cluster.advance(1000);
         assert!(got(&mut cluster, &end).contains(&wanted.to_string()), "{id}");
     }
@@ -129,9 +129,9 @@ fn where_there_is_a_key_only_clients_and_its_holders_hear_of_rooms() {
         let alice = cluster.member("n1", "alice", "plans");
         cluster.take(&alice);
         let questions = [
-            Message::new(MessageType::Status, ""),
-            Message::new(MessageType::Status, "").in_room("plans"),
-            Message::new(MessageType::Discovery, "").with_content(&DiscoveryContent::Client {
+            Message::of(Kind::Status, ""),
+            Message::of(Kind::Status, "").in_room("plans"),
+            Message::of(Kind::Discovery, "").with_content(&DiscoveryContent::Client {
                 cluster: "test".into(),
                 padding: String::new(),
             }),
@@ -141,7 +141,7 @@ fn where_there_is_a_key_only_clients_and_its_holders_hear_of_rooms() {
             for (end, is_told) in [(&stranger, is_told), (&alice, true)] {
                 cluster.say(end, question.clone());
                 let answer = cluster.take(end).pop().unwrap();
-                assert_eq!(answer.message_type, question.message_type);
+                assert_eq!(answer.kind(), question.kind());
                 let text = format!("{:?}", answer.content);
                 assert_eq!(text.contains("plans"), is_told, "{text}");
             }
@@ -151,7 +151,7 @@ fn where_there_is_a_key_only_clients_and_its_holders_hear_of_rooms() {
     let alice = cluster.member("n1", "alice", "plans");
     cluster.take(&alice);
     let end = operator(&mut cluster, "n1");
-    cluster.say(&end, Message::new(MessageType::Status, ""));
+    cluster.say(&end, Message::of(Kind::Status, ""));
     let status: Status = cluster.take(&end)[0].content.parse().unwrap();
     assert_eq!((status.rooms[0].members.len(), status.hidden_rooms), (1, None));
 }

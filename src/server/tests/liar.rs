@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 use crate::server::terms::term_limit;
 use crate::server::test_cluster::{End, TestCluster, config, got};
 use crate::threads::Threads;
@@ -138,7 +138,7 @@ fn a_reader_has_stack_for_whatever_is_nested() {
         let mut cluster = TestCluster::of(&["n1"]);
         for (open, close) in [("{\"version\":", "}"), ("{\"metadata\":", "}"), ("[", "]")] {
             let nested = format!("{}null{}", open.repeat(120), close.repeat(120));
-            for kind in MessageType::ALL {
+            for kind in Kind::ALL {
                 for content in [&nested, &format!(r#"{{"x":{nested},"kind":"list"}}"#)] {
                     let line =
                         format!(r#"{{"type":"{kind}","sender_id":"n9","content":{content}}}"#);

@@ -1,7 +1,7 @@
 //! MEMBER: operators can ask any server, the leader adds and removes servers, and a removed server knows it.
 
 use crate::domain::content::{ErrorContent, MemberContent, MemberList, MemberRole};
-use crate::domain::{Message, MessageType, NodeId};
+use crate::domain::{Kind, Message, NodeId};
 use crate::server::test_cluster::{End, TestCluster, config, got};
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
@@ -53,11 +53,11 @@ fn remove(id: &str) -> MemberContent {
 /// Sends a request to `id`, waits for `ms`, and takes the answer.
 fn ask(cluster: &mut TestCluster, id: &str, request: &MemberContent, ms: u64) -> Option<Message> {
     let operator = cluster.connect(id);
-    let msg = Message::new(MessageType::Member, "").with_id("m").with_content(request);
+    let msg = Message::of(Kind::Member, "").with_id("m").with_content(request);
     cluster.say(&operator, msg);
     cluster.advance(ms);
     let answers = cluster.take(&operator);
-    let answer = answers.into_iter().find(|msg| msg.message_type != MessageType::Heartbeat);
+    let answer = answers.into_iter().find(|msg| msg.kind() != Kind::Heartbeat);
     if let Some(answer) = &answer {
         assert_eq!((answer.message_id.as_str(), answer.sender_id.as_str()), ("m", id));
     }
@@ -113,7 +113,7 @@ fn a_learner_is_added_through_any_server() {
     let mut cluster = with_a_learner();
     let asked = follower(&cluster);
     let answer = ask(&mut cluster, &asked, &add("n4"), 0).expect("an answer");
-    assert_eq!(answer.message_type, MessageType::Member);
+    assert_eq!(answer.kind(), Kind::Member);
     cluster.advance(1000);
     let list = list(&mut cluster, "n4");
     assert!(list.settled);
@@ -157,10 +157,7 @@ fn a_server_that_nobody_knows_is_refused_or_dialled() {
     let refused: ErrorContent = answer.content.parse().expect("an error");
     assert!(refused.retryable && refused.reason.contains("n4:1 is dialled now"), "{refused:?}");
     cluster.advance(1000);
-    assert_eq!(
-        ask(&mut cluster, &asked, &request, 0).expect("an answer").message_type,
-        MessageType::Member
-    );
+    assert_eq!(ask(&mut cluster, &asked, &request, 0).expect("an answer").kind(), Kind::Member);
     cluster.advance(1000);
     assert_eq!(voters(&list(&mut cluster, &asked)), ["n1", "n2", "n3", "n4"]);
     let elsewhere = MemberContent::Add { id: "n4".into(), address: Some("n9:1".into()) };
@@ -252,12 +249,12 @@ fn a_leader_that_dies_with_the_question_is_not_waited_for() {
     let (asked, leader) = (follower(&cluster), leader(&cluster));
     cluster.stall(&asked, &leader, true);
     let operator = cluster.connect(&asked);
-    let msg = Message::new(MessageType::Member, "").with_id("m").with_content(&remove(&leader));
+    let msg = Message::of(Kind::Member, "").with_id("m").with_content(&remove(&leader));
     cluster.say(&operator, msg);
     cluster.crash(&leader);
     cluster.advance(4000);
     let mut told = cluster.take(&operator);
-    told.retain(|msg| msg.message_type != MessageType::Heartbeat);
+    told.retain(|msg| msg.kind() != Kind::Heartbeat);
     let refused: ErrorContent = told[0].content.parse().unwrap();
     assert_eq!((refused.code.as_str(), refused.retryable), ("CHANGE_REFUSED", true));
     assert!(refused.reason.starts_with("the leader changed"), "{}", refused.reason);
@@ -317,7 +314,7 @@ fn what_is_no_request_is_refused() {
     assert_eq!(say(refused), ["ERROR INVALID_FIELD"]);
     // Clients that have joined a room may not use MEMBER.
     let alice = cluster.member("n1", "alice", "lobby");
-    cluster.say(&alice, Message::new(MessageType::Member, "").with_content(&MemberContent::List));
+    cluster.say(&alice, Message::of(Kind::Member, "").with_content(&MemberContent::List));
     assert_eq!(got(&mut cluster, &alice), ["ERROR UNEXPECTED_TYPE"]);
 }
 
@@ -329,7 +326,7 @@ fn the_answer_of_the_leader_wakes_who_asked_and_nobody_else() {
     let operators: Vec<End> = (0..50)
         .map(|_| {
             let operator = cluster.connect(&follower);
-            let list = Message::new(MessageType::Member, "").with_content(&MemberContent::List);
+            let list = Message::of(Kind::Member, "").with_content(&MemberContent::List);
             cluster.say(&operator, list);
             operator
         })

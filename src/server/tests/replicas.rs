@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::domain::content::{JoinRoom, RoomClock, SyncContent};
-use crate::domain::{Incarnation, Message, MessageType, VectorClock};
+use crate::domain::{Incarnation, Kind, Message, VectorClock};
 use crate::network::transport::Outbox;
 use crate::server::ring::Ring;
 use crate::server::ring::presence::PART_BYTES;
@@ -40,7 +40,7 @@ fn what_servers_tell_each_other_when_they_meet_comes_in_small_messages() {
         for gone in ["session-00500-gone", "z"] {
             node.presence.join(gone, gone, &n1, 1);
         }
-        for (_, msg) in sent.iter().filter(|(_, msg)| msg.message_type == MessageType::Sync) {
+        for (_, msg) in sent.iter().filter(|(_, msg)| msg.kind() == Kind::Sync) {
             let content: SyncContent = msg.content.parse().unwrap();
             if let SyncContent::Presence { after, sessions, more } = content {
                 node.handle_presence_snapshot(&n1, &after, sessions, more, step);

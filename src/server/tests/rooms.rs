@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::domain::content::{JoinRoom, Joined, Position, RoomClock, SyncContent};
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 use crate::network::ConnId;
 use crate::server::core::PeerMessage;
 use crate::server::ring::Ring;
@@ -232,7 +232,7 @@ fn a_copy_is_compared_again_before_a_join_when_its_link_was_down() {
     let clock = RoomClock { synced: held.clone(), held, want: true, ..RoomClock::default() };
     let rooms = BTreeMap::from([("lobby".to_string(), clock)]);
     let clocks = SyncContent::Clocks { rooms, reply: false };
-    cluster.say(&link, Message::new(MessageType::Sync, "n1").with_content(&clocks));
+    cluster.say(&link, Message::of(Kind::Sync, "n1").with_content(&clocks));
     assert_eq!(got(&mut cluster, &carol), ["ACK", "CHAT m1"]);
 }
 
@@ -373,7 +373,7 @@ fn a_quiet_cluster_is_quiet() {
 #[test]
 fn a_chat_from_a_stranger_in_peers_clothes_is_ignored() {
     let (mut cluster, _alice, bob) = alice_and_bob();
-    let mut forged = Message::new(MessageType::Chat, "mallory").with_id("x").in_room("lobby");
+    let mut forged = Message::of(Kind::Chat, "mallory").with_id("x").in_room("lobby");
     forged.content = "boo".into();
     cluster.step(&"n2".into(), |node, step| {
         let (ring, core) = node.parts::<Ring>().unwrap();

@@ -5,11 +5,12 @@
 
 use std::time::Duration;
 
+use crate::domain::message::kind::Handling;
 use crate::domain::content::{
     AccountContent, ClientJoin, Deletion, DiscoveryContent, HistoryRequest, JoinRoom, Kick,
     MemberContent, Mode, ModeChange, Position, ReadMarker, TopicChange,
 };
-use crate::domain::{Message, MessageType, Secret, VectorClock};
+use crate::domain::{Kind, Message, Secret, VectorClock};
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::settings::ClientLimits;
@@ -54,7 +55,7 @@ fn server(design: &str, count: usize) -> (TestCluster, End) {
     }
     for first in (0..count).step_by(FEW) {
         for number in first..first + FEW {
-            cluster.say(&alice, to_room(MessageType::JoinRoom, number));
+            cluster.say(&alice, to_room(Kind::JoinRoom, number));
         }
         // Let the client pay off its work.
         cluster.advance(500);
@@ -64,20 +65,20 @@ fn server(design: &str, count: usize) -> (TestCluster, End) {
     (cluster, alice)
 }
 
-fn to_room(message_type: MessageType, number: usize) -> Message {
-    let msg = Message::new(message_type, "").with_id(format!("{message_type}{number}"));
+fn to_room(message_type: Kind, number: usize) -> Message {
+    let msg = Message::of(message_type, "").with_id(format!("{message_type}{number}"));
     msg.in_room(format!("room{number}"))
 }
 
 /// The request `msg`, which changes the rules of its room, or says what the user has read there.
 fn note(msg: Message, number: usize) -> Message {
-    match msg.message_type {
-        MessageType::Topic => msg.with_content(&TopicChange { text: format!("topic {number}") }),
-        MessageType::Mode => {
+    match msg.kind() {
+        Kind::Topic => msg.with_content(&TopicChange { text: format!("topic {number}") }),
+        Kind::Mode => {
             let change = [ModeChange::FixedTopic, ModeChange::OpenTopic][number % 2].clone();
             msg.with_content(&Mode { change })
         }
-        MessageType::Kick => {
+        Kind::Kick => {
             let (user, reason) = ("nobody".parse().unwrap(), String::new());
             msg.with_content(&Kick { user, reason })
         }
@@ -85,84 +86,65 @@ fn note(msg: Message, number: usize) -> Message {
     }
 }
 
-/// The requests that a client can send; `number` makes them unique. A new type must be added here.
-fn requests(message_type: MessageType, number: usize, is_ring: bool) -> Vec<Message> {
-    let plain = Message::new(message_type, "").with_id(format!("{message_type}{number}"));
+/// The requests that a client can send; `number` makes them unique.
+fn requests(message_type: Kind, number: usize, is_ring: bool) -> Vec<Message> {
+    let plain = Message::of(message_type, "").with_id(format!("{message_type}{number}"));
     let big = plain.clone().in_room("big");
     let start = if is_ring { Position::Clock(VectorClock::new()) } else { Position::Sequence(0) };
     match message_type {
-        MessageType::ClientJoin => {
+        Kind::ClientJoin => {
             let secret = Some(Secret::named(&format!("u{number}")));
             let join = ClientJoin { secret, ..ClientJoin::default() };
-            let hello = Message::new(message_type, format!("u{number}")).with_id("hello");
+            let hello = Message::of(message_type, format!("u{number}")).with_id("hello");
             vec![hello.with_content(&join)]
         }
-        MessageType::JoinRoom => {
+        Kind::JoinRoom => {
             let whole = JoinRoom { history: Some(u32::MAX), ..JoinRoom::default() };
             let later = JoinRoom { after: Some(start), accept_gap: true, ..JoinRoom::default() };
             let new = plain.in_room(format!("new{number}")).with_content(&JoinRoom::default());
             vec![big.clone().with_content(&whole), big.with_content(&later), new]
         }
-        MessageType::LeaveRoom => vec![to_room(message_type, number)],
-        MessageType::Chat => {
+        Kind::LeaveRoom => vec![to_room(message_type, number)],
+        Kind::Chat => {
             let mut chat = to_room(message_type, TIMES + number);
             chat.content = "hello".into();
             vec![chat]
         }
-        MessageType::Delete => {
+        Kind::Delete => {
             // Four entries precede the messages. Without an index the room is searched from its end, at the sender's expense.
             let (target, index) = (format!("m{number}"), Some(number as u64 + 5));
             vec![big.with_content(&Deletion { target, index, session: None })]
         }
-        MessageType::History => vec![big.with_content(&HistoryRequest::default())],
-        MessageType::Status => vec![plain, big],
-        MessageType::Stats | MessageType::Heartbeat | MessageType::Users => vec![plain],
-        MessageType::Discovery => {
+        Kind::History => vec![big.with_content(&HistoryRequest::default())],
+        Kind::Status => vec![plain, big],
+        Kind::Stats | Kind::Heartbeat | Kind::Users => vec![plain],
+        Kind::Discovery => {
             let (cluster, padding) = ("test".into(), String::new());
             vec![plain.with_content(&DiscoveryContent::Client { cluster, padding })]
         }
-        MessageType::Topic | MessageType::Mode | MessageType::Kick | MessageType::Read => {
+        Kind::Topic | Kind::Mode | Kind::Kick | Kind::Read => {
             vec![note(big, number)]
         }
-        MessageType::Member => vec![plain.with_content(&MemberContent::List)],
-        MessageType::Account => vec![plain.with_content(&AccountContent::List { after: None })],
-        // These concern all rooms of the user, end the session, or are not for clients, so they are not measured.
-        MessageType::Away
-        | MessageType::Rename
-        | MessageType::ClientLeave
-        | MessageType::Election
-        | MessageType::ElectionOk
-        | MessageType::Coordinator
-        | MessageType::Sync
-        | MessageType::MetadataUpdate
-        | MessageType::Hello
-        | MessageType::Ack
-        | MessageType::Error
-        | MessageType::Join
-        | MessageType::Members
-        | MessageType::Forget
-        | MessageType::Erase
-        | MessageType::Noop
-        | MessageType::RequestVote
-        | MessageType::AppendEntries
-        | MessageType::InstallSnapshot
-        | MessageType::TimeoutNow
-        | MessageType::ReadIndex => Vec::new(),
+        Kind::Member => vec![plain.with_content(&MemberContent::List)],
+        Kind::Account => vec![plain.with_content(&AccountContent::List { after: None })],
+        // These concern all rooms of the user, end the session, or run in another thread, so they are not measured.
+        Kind::Away | Kind::Rename | Kind::ClientLeave | Kind::Search => Vec::new(),
+        // These are not for clients, or not in every design.
+        kind if kind.rules().request == Handling::Never || kind.rules().since.is_some() => Vec::new(),
+        kind => panic!("add an example of {kind}"),
     }
 }
 
 /// The lowest cost of each request.
 fn costs(cluster: &mut TestCluster, client: &End, is_ring: bool) -> Vec<(String, Duration)> {
     let mut costs = Vec::new();
-    for &message_type in MessageType::ALL {
+    for &message_type in Kind::ALL {
         for which in 0..requests(message_type, 0, is_ring).len() {
             let mut quickest = Duration::MAX;
             for number in 0..TIMES {
                 let msg = requests(message_type, number, is_ring).swap_remove(which);
-                let is_first = matches!(
-                    message_type,
-                    MessageType::ClientJoin | MessageType::Member | MessageType::Account
-                );
+                let is_first =
+                    matches!(message_type, Kind::ClientJoin | Kind::Member | Kind::Account);
                 let (id, conn) = if is_first { cluster.connect("n1") } else { client.clone() };
                 let taken = cluster.step(&id, |node, step| {
                     let before = processor_time();

@@ -3,17 +3,14 @@
 use std::sync::Arc;
 
 use super::{ELECTION_BYTES_MAX, Shell};
-use crate::domain::MessageType;
+use crate::domain::Kind;
 use crate::network::{ConnId, Inbound};
 use crate::server::server_node::ServerNode;
 
 /// Whether messages of this type are handled by the `election` thread. All election messages are, so that they keep
 /// their order.
-pub(super) fn is_of_election(message_type: MessageType) -> bool {
-    matches!(
-        message_type,
-        MessageType::Election | MessageType::ElectionOk | MessageType::Coordinator
-    )
+pub(super) fn is_of_election(message_type: Kind) -> bool {
+    matches!(message_type, Kind::Election | Kind::ElectionOk | Kind::Coordinator)
 }
 
 impl Shell {
@@ -26,7 +23,7 @@ impl Shell {
         frame: &Inbound,
     ) -> bool {
         match frame {
-            Inbound::Message(msg) if is_of_election(msg.message_type) && node.is_peer(conn) => {
+            Inbound::Message(msg) if is_of_election(msg.kind()) && node.is_peer(conn) => {
                 if msg.content.text_or_json().len() <= ELECTION_BYTES_MAX {
                     let _ = self.elections.0.try_send((conn, (*msg).clone()));
                 }

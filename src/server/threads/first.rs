@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::Shell;
-use crate::domain::MessageType;
+use crate::domain::Kind;
 use crate::domain::ids::{Name, Named};
 use crate::gateway::first::{Directory, FirstClient};
 use crate::network::{Batch, ConnId, Inbound};
@@ -22,7 +22,8 @@ impl Shell {
         let known = node.core.conns.get(&conn);
         let is_new = known.is_some_and(|known| known.role == Role::New);
         let is_client = known.is_some_and(|known| matches!(known.role, Role::Client(_)));
-        let joins_room = matches!(batch.get(index), Some(Inbound::Message(msg)) if msg.message_type == MessageType::JoinRoom);
+        let joins_room =
+            matches!(batch.get(index), Some(Inbound::Message(msg)) if msg.kind() == Kind::JoinRoom);
         let gateway = match known.and_then(|known| known.first.clone()) {
             None if is_new || is_client && joins_room => {
                 self.open_gateway(node, conn, (batch, index))

@@ -22,7 +22,7 @@ use parking_lot::MutexGuard;
 
 use super::{Queue, Shell};
 use crate::domain::content::Notification;
-use crate::domain::{Index, Message, TeamType, Term};
+use crate::domain::{Index, Kind, Message, Term};
 use crate::network::push::{LASTS_MS, Outcome, PushClient, draw_key};
 use crate::server::ServerState;
 use crate::server::chat_state::messages::Cache;
@@ -215,7 +215,7 @@ impl Leader<'_> {
         let appended = self.shell.step(|node, step| {
             let (engine, core) = node.parts::<LogEngine>()?;
             term_led_by(engine).filter(|term| **term == self.term && step.log.takes_more())?;
-            let entry = Message::team(TeamType::Push, core.server_id.as_str());
+            let entry = Message::of(Kind::Push, core.server_id.as_str());
             engine.log.propose(entry.with_content(&content), step)
         });
         appended.is_some()

@@ -18,7 +18,7 @@ use parking_lot::{Mutex, MutexGuard};
 use super::{Queue, Shell};
 use crate::domain::content::SearchPage;
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Index, MessageType};
+use crate::domain::{Index, Kind};
 use crate::search::index::{Loaded, Reader};
 use crate::server::chat_state::messages::Cache;
 use crate::server::chat_state::store::Read;
@@ -155,7 +155,7 @@ impl Search {
                 return Ok(Loaded::Closed);
             }
             let found = engine.storage.message(room_id, seq)?;
-            let chat = found.filter(|msg| msg.message_type == MessageType::Chat);
+            let chat = found.filter(|msg| msg.kind() == Kind::Chat);
             Ok(chat.map_or(Loaded::Gone, |chat| Loaded::Message(as_shown(&chat).into())))
         })
     }

@@ -19,13 +19,13 @@ use serde_json::json;
 
 use crate::domain::content::{Members, MembersContent};
 use crate::domain::raft_content::{RequestVote, SnapshotHead};
-use crate::domain::{Message, MessageType, Term};
+use crate::domain::{Kind, Message, Term};
 use crate::storage::Stored;
 use crate::storage::snapshot::{Contents, Snapshot};
 
 /// The types that only this format has, and those under which they are read.
-const TYPES: [(&str, MessageType); 2] =
-    [("PROMISE", MessageType::RequestVote), ("SEQ_CHAT", MessageType::InstallSnapshot)];
+const TYPES: [(&str, Kind); 2] =
+    [("PROMISE", Kind::RequestVote), ("SEQ_CHAT", Kind::InstallSnapshot)];
 
 /// The record with these JSON `fields`, which lack the opening brace, if its type exists only in this format.
 pub(in crate::storage) fn record(fields: &[u8]) -> Option<Message> {
@@ -130,13 +130,13 @@ impl OldLog {
             return Some((base.prev, base.state.text));
         }
         // A leader appended other entries only after its NOOP was committed.
-        if self.entries.values().all(|entry| entry.message_type == MessageType::Noop) {
+        if self.entries.values().all(|entry| entry.kind() == Kind::Noop) {
             self.entries.clear();
         }
         let first = self.entries.remove(&1)?;
         let ms = first.timestamp.unwrap_or_default();
         // As the first release computed it. Servers compare it until the hash chain starts.
-        let fields = format!("{}\0\0\0{}\0\0\0", first.message_type, first.sender_id);
+        let fields = format!("{}\0\0\0{}\0\0\0", first.kind(), first.sender_id);
         let digest =
             crc32fast::hash(&[&1u64.to_le_bytes(), &ms.to_le_bytes(), fields.as_bytes()].concat());
         let state = json!({"version": 1, "applied": 1, "log_time_ms": ms, "digest": digest, "accounts": {}, "lines": 0});
@@ -185,7 +185,7 @@ pub(super) fn convert(stored: &mut Stored) -> Result<(), String> {
         term: promised.as_ref().map_or(0, |term| term.counter),
         voted_for: promised.map(|term| term.leader.node_id()),
     };
-    let vote = Message::new(MessageType::RequestVote, stored.node_id.as_str()).with_content(&voted);
+    let vote = Message::of(Kind::RequestVote, stored.node_id.as_str()).with_content(&voted);
     let entries = log.entries.into_values().map(|it| Message { term: it.term.map(renewed), ..it });
     stored.records = log.founding.into_iter().chain([vote]).chain(entries).collect();
     Ok(())

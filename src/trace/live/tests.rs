@@ -100,7 +100,7 @@ fn strangers_are_few_and_share_one_copy_without_what_clients_are_sent() {
     assert!(watch(true).is_none());
     assert!(!tracer.shows_texts());
     strangers.iter().for_each(|stranger| drop(stranger.next(SOON)));
-    let frame = Message::new(MessageType::Heartbeat, "n1").to_frame();
+    let frame = Message::of(domain::Kind::Heartbeat, "n1").to_frame();
     let sent = |name| What::Sent { to: vec![], name, frame: frame.clone() };
     outputs.put(vec![
         Entry { what: sent(None), ..timer(1) },

@@ -74,7 +74,7 @@ fn a_deletion_among_what_was_missed_is_told_and_counted() {
     play.session.lost("cut");
     let join = play.online("b:1").send.remove(0);
     play.ack_join(&join, 2);
-    let mut gone = Message::new(MessageType::Delete, "bob").with_id("b-1").in_room("lobby");
+    let mut gone = Message::of(Kind::Delete, "bob").with_id("b-1").in_room("lobby");
     (gone.seq, gone.position) = (Some(5), Some(Position::Sequence(8)));
     let told = play.receive(&gone).events;
     let (room, message_id, name) = ("lobby".into(), "b-1".into(), "bob".into());
@@ -90,10 +90,10 @@ fn a_deletion_among_what_was_missed_is_told_and_counted() {
 fn a_deletion_that_was_not_answered_is_asked_again_and_a_refusal_is_told() {
     let mut play = Play::in_lobby();
     let first = play.session.ask(Question::Delete("lobby".into(), own(1))).send.remove(0);
-    assert_eq!(first.message_type, MessageType::Delete);
+    assert_eq!(first.kind(), Kind::Delete);
     play.session.lost("cut");
     let again = play.online("b:1").send.pop().unwrap();
-    assert_eq!((again.message_type, &again.content), (MessageType::Delete, &first.content));
+    assert_eq!((again.kind(), &again.content), (Kind::Delete, &first.content));
     let told = play.refuse(&again.message_id, "NOT_YOURS", false).events;
     assert!(matches!(&told[..], [Event::Refused { code, .. }] if code == "NOT_YOURS"));
 }

@@ -19,7 +19,7 @@ fn a_silent_server_is_asked_and_then_given_up() {
     let mut play = Play::in_lobby();
     play.say("are you there?");
     let probe = tick_until_news(&mut play).send.remove(0);
-    assert_eq!(probe.message_type, MessageType::Heartbeat);
+    assert_eq!(probe.kind(), Kind::Heartbeat);
     assert_eq!(play.receive(&ack(&probe.message_id)), Step::default());
     assert_eq!(tick_until_news(&mut play).send.len(), 1, "it is there, and silent again");
     let lost = tick_until_news(&mut play);

@@ -8,7 +8,7 @@ fn query(text: &str) -> SearchRequest {
 }
 
 fn page_for(request: &Message) -> Message {
-    let answer = Message::new(MessageType::History, "n1").with_id(&request.message_id);
+    let answer = Message::of(Kind::History, "n1").with_id(&request.message_id);
     answer.with_content(&SearchPage::default())
 }
 

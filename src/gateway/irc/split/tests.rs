@@ -1,5 +1,5 @@
 use super::*;
-use crate::domain::{Content, Message, MessageType, TextKind};
+use crate::domain::{Content, Kind, Message, TextKind};
 use crate::gateway::irc::Line;
 use crate::gateway::irc::capabilities::Capabilities;
 use crate::gateway::irc::render::Names;
@@ -63,7 +63,7 @@ fn the_lines_of_any_text_are_valid_alone_and_show_the_text_together() {
         let [network, sender, room] = [64, 32, 32].map(|most| "n".repeat(rng.usize(1..=most)));
         let kind = rng.choice([TextKind::Words, TextKind::Action, TextKind::Notice]).unwrap();
         let text = random_text(&mut rng);
-        let mut msg = Message::new(MessageType::Chat, sender).in_room(room);
+        let mut msg = Message::of(Kind::Chat, sender).in_room(room);
         msg.content = Content::Text(ChatText::new(kind, &text).to_string());
         (msg.seq, msg.timestamp) = (Some(7), Some(0));
 

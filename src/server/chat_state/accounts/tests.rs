@@ -1,7 +1,7 @@
 //! Tests which logins an account accepts, and who may change it.
 
 use super::*;
-use crate::domain::{MessageType, Token};
+use crate::domain::{Kind, Token};
 use crate::server::chat_state::SESSION_KEPT_MS;
 
 const NOW_MS: u64 = 1000;
@@ -9,18 +9,18 @@ const NOW_MS: u64 = 1000;
 /// Applies the next entry: `content` by `session` of `user`.
 fn apply(
     storage: &mut ReplicatedStorage,
-    message_type: MessageType,
+    message_type: Kind,
     (user, session): (&str, &str),
     content: &impl Serialize,
 ) -> Applied {
-    let mut msg = Message::new(message_type, user).with_content(content);
+    let mut msg = Message::of(message_type, user).with_content(content);
     msg.session = Some(session.into());
     (msg.seq, msg.timestamp) = (Some(storage.applied() + 1), Some(NOW_MS));
     storage.apply(&msg.into())
 }
 
 fn by_operator(storage: &mut ReplicatedStorage, change: &AccountContent) -> Applied {
-    apply(storage, MessageType::Account, ("", "operator"), change)
+    apply(storage, Kind::Account, ("", "operator"), change)
 }
 
 fn add(name: &str, role: Role) -> AccountContent {
@@ -39,18 +39,18 @@ fn a_login_counts_only_if_the_password_has_not_changed_since_it_was_checked() {
     let alice = ("alice", "s");
     assert_eq!(by_operator(&mut storage, &add("alice", Role::Member)), Applied::Managed);
     let refused = Applied::Refused(Refusal::NotAuthenticated);
-    let early = apply(&mut storage, MessageType::ClientJoin, alice, &login(0, None));
+    let early = apply(&mut storage, Kind::ClientJoin, alice, &login(0, None));
     assert_eq!(early, refused, "checked before the account had this password");
-    let applied = apply(&mut storage, MessageType::ClientJoin, alice, &login(1, None));
+    let applied = apply(&mut storage, Kind::ClientJoin, alice, &login(1, None));
     assert_eq!((applied, storage.is_logged_in("s", "alice")), (Applied::Registered, true));
     let renewal = Registration { since: NOW_MS, ..Registration::default() };
-    let renewed = apply(&mut storage, MessageType::ClientJoin, alice, &renewal);
+    let renewed = apply(&mut storage, Kind::ClientJoin, alice, &renewal);
     assert_eq!((renewed, storage.is_logged_in("s", "alice")), (Applied::Registered, true));
     let login = NewLogin::Verifier("w".into());
     let reset = AccountContent::Reset { name: "alice".parse().unwrap(), login };
     by_operator(&mut storage, &reset);
     assert!(!storage.is_logged_in("s", "alice") && !storage.may_stay("s", "alice"));
-    let renewed = apply(&mut storage, MessageType::ClientJoin, alice, &renewal);
+    let renewed = apply(&mut storage, Kind::ClientJoin, alice, &renewal);
     assert_eq!(renewed, refused);
 }
 
@@ -61,9 +61,9 @@ fn a_token_expires_by_log_time() {
     let id = Token::new([1; 16]).id();
     let token = NewToken { id, lasts_ms: Some(SESSION_KEPT_MS / 2) };
     by_operator(&mut storage, &AccountContent::Token { name: "bot".parse().unwrap(), token });
-    apply(&mut storage, MessageType::ClientJoin, ("bot", "s"), &login(2, Some(id)));
+    apply(&mut storage, Kind::ClientJoin, ("bot", "s"), &login(2, Some(id)));
     assert!(storage.is_logged_in("s", "bot"));
-    let mut later = Message::new(MessageType::Noop, "n1");
+    let mut later = Message::of(Kind::Noop, "n1");
     (later.seq, later.timestamp) = (Some(4), Some(NOW_MS + SESSION_KEPT_MS / 2));
     storage.apply(&later.into());
     assert!(!storage.is_logged_in("s", "bot") && storage.session("s").is_some());
@@ -87,9 +87,9 @@ fn an_account_of_version_0_1_is_a_member_with_its_password() {
 fn an_admin_who_was_demoted_changes_nothing_more() {
     let mut storage = ReplicatedStorage::new();
     by_operator(&mut storage, &add("root", Role::Admin));
-    apply(&mut storage, MessageType::ClientJoin, ("root", "s"), &login(1, None));
+    apply(&mut storage, Kind::ClientJoin, ("root", "s"), &login(1, None));
     let adds = |storage: &mut ReplicatedStorage, name| {
-        apply(storage, MessageType::Account, ("root", "s"), &add(name, Role::Admin))
+        apply(storage, Kind::Account, ("root", "s"), &add(name, Role::Admin))
     };
     assert_eq!(adds(&mut storage, "eve"), Applied::Managed);
     let role = Role::Moderator;

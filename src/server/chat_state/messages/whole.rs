@@ -10,7 +10,7 @@ use super::room::RoomNotes;
 use super::times::Times;
 use super::{BLOCK_BYTES, BLOCK_BYTES_LEAST, Cache, Details, Item, MessageStorage, Room, size_of};
 use crate::domain::ids::Name;
-use crate::domain::{Entry, Index, Message, MessageType};
+use crate::domain::{Entry, Index, Kind, Message};
 use crate::server::packed::{Row, Rows};
 use crate::storage::history::{BlockId, BlockIds};
 
@@ -172,12 +172,12 @@ impl Loader {
             return Err(format!("the place {seq} of {room_id} stands behind {last}"));
         }
         let has_blocks = self.messages.block_bytes.is_some();
-        let is_a = |kind| msg.is_some_and(|it| it.message_type == kind && it.room_id == room_id);
+        let is_a = |kind| msg.is_some_and(|it| it.kind() == kind && it.room_id == room_id);
         let is_valid = match entry {
-            Item::Message(_) => is_a(MessageType::Chat),
+            Item::Message(_) => is_a(Kind::Chat),
             Item::Tombstone { by, .. } => {
                 self.gone.extend((!has_blocks).then(|| (seq, (room_id.into(), by))));
-                is_a(MessageType::Delete)
+                is_a(Kind::Delete)
             }
             Item::Change { of, .. } => {
                 (details.cause.is_some() || details.is_erased) && (1..seq).contains(&of)

@@ -14,16 +14,16 @@ fn arbitrary_entry() -> impl proptest::strategy::Strategy<Value = Message> {
     let kind = prop_oneof![20 => 0..10u8, 1 => Just(10), 8 => 11..17u8];
     (kind, session, id, room, step_ms).prop_map(|(kind, session, id, room, step_ms)| {
         let message_type = match kind {
-            0..6 => MessageType::Chat,
-            6..8 => MessageType::Delete,
+            0..6 => Kind::Chat,
+            6..8 => Kind::Delete,
             10 => return first_of_term(step_ms),
-            11 => MessageType::Topic,
-            12 => MessageType::Away,
-            13 => MessageType::Read,
-            14 => MessageType::Rename,
-            15 => MessageType::Kick,
-            16 => MessageType::JoinRoom,
-            _ => MessageType::ClientJoin,
+            11 => Kind::Topic,
+            12 => Kind::Away,
+            13 => Kind::Read,
+            14 => Kind::Rename,
+            15 => Kind::Kick,
+            16 => Kind::JoinRoom,
+            _ => Kind::ClientJoin,
         };
         // The step of time; the test adds them up.
         let mut msg = entry(0, message_type, session, &id, step_ms).in_room(room);
@@ -34,22 +34,20 @@ fn arbitrary_entry() -> impl proptest::strategy::Strategy<Value = Message> {
         }
         .into();
         msg.content = match (message_type, kind) {
-            (MessageType::Chat, _) => id.as_str().into(),
-            (MessageType::Delete, _) => {
-                Content::object(&Deletion { target: id, ..Deletion::default() })
-            }
-            (MessageType::Topic, _) => Content::object(&TopicChange { text: id }),
-            (MessageType::Away, _) => Content::object(&Away { text: id }),
-            (MessageType::Read, _) => Content::object(&ReadMarker { until: 4 }),
-            (MessageType::Rename, _) => {
+            (Kind::Chat, _) => id.as_str().into(),
+            (Kind::Delete, _) => Content::object(&Deletion { target: id, ..Deletion::default() }),
+            (Kind::Topic, _) => Content::object(&TopicChange { text: id }),
+            (Kind::Away, _) => Content::object(&Away { text: id }),
+            (Kind::Read, _) => Content::object(&ReadMarker { until: 4 }),
+            (Kind::Rename, _) => {
                 let name = if id.len() > 3 { "ann" } else { "bob" }.parse().unwrap();
                 Content::object(&NewName { name, free_at: step_ms * 40 })
             }
-            (MessageType::Kick, _) => {
+            (Kind::Kick, _) => {
                 let user = "ann".parse().unwrap();
                 Content::object(&Kick { user, reason: String::new() })
             }
-            (MessageType::JoinRoom, _) => {
+            (Kind::JoinRoom, _) => {
                 let unused_at = Some(step_ms * 40);
                 Content::object(&Entrance { unused_at, key: None })
             }
@@ -77,8 +75,8 @@ proptest::proptest! {
         let (mut original, mut at_ms) = (ReplicatedStorage::new(), 0);
         let (mut copy, mut has_grammar) = (None, false);
         for (place, mut msg) in entries.into_iter().enumerate() {
-            has_grammar |= msg.message_type == MessageType::Noop;
-            if has_grammar && msg.message_type != MessageType::Noop {
+            has_grammar |= msg.kind() == Kind::Noop;
+            if has_grammar && msg.kind() != Kind::Noop {
                 msg.sender_id = Name::of_old(&msg.sender_id).into();
                 msg.room_id = Name::of_old(&msg.room_id).into();
             }

@@ -32,7 +32,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use crate::domain::content::{DiskMark, MembersContent, Release};
-use crate::domain::{ChainHead, Index, Message, MessageType, NodeId};
+use crate::domain::{ChainHead, Index, Kind, Message, NodeId};
 use crate::server::consensus::majority_of;
 use crate::server::consensus::raft::RaftNode;
 use crate::server::planted;
@@ -78,10 +78,10 @@ impl Disks {
     /// Replays the next record of this server's journal.
     pub(in crate::server) fn recover(&mut self, record: &Message) {
         let index = self.synced + 1;
-        if record.seq.is_some() || record.message_type == MessageType::InstallSnapshot {
+        if record.seq.is_some() || record.kind() == Kind::InstallSnapshot {
             self.log_end.0 = 0;
         }
-        if record.message_type == MessageType::Members
+        if record.kind() == Kind::Members
             && record.seq.is_none()
             && let Ok(MembersContent::Disks { number, known, committed, last, term, head }) =
                 record.content.parse()
@@ -256,7 +256,7 @@ impl Disks {
         let (number, known) = (self.before.saturating_add(index), self.known.clone());
         let ((last, term), committed, head) = (self.log_end, self.committed, self.head);
         let note = MembersContent::Disks { number, known, committed, last, term, head };
-        step.log.append(&Message::new(MessageType::Members, "").with_content(&note));
+        step.log.append(&Message::of(Kind::Members, "").with_content(&note));
         self.note_at(index);
     }
 
@@ -348,7 +348,7 @@ mod tests {
         let step = Step { now: start(), wall_ms: 0, cm: &cm, log: &log, trace: None };
         let mut disks = Disks::default();
         let say = |disks: &mut Disks| {
-            disks.on_synced(log.append(&Message::new(MessageType::Noop, "n1")));
+            disks.on_synced(log.append(&Message::of(Kind::Noop, "n1")));
             disks.synced()
         };
         let note = |disks: &mut Disks| {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::MembershipManager;
 use crate::domain::content::{Join, JoinAck, Members, MembersContent, ServerAddress};
 use crate::domain::request_checks::parse;
-use crate::domain::{ClusterId, Message, MessageType, NodeId};
+use crate::domain::{ClusterId, Kind, Message, NodeId};
 use crate::error::RequestError;
 use crate::server::step::Step;
 use crate::server::terms::check_term;
@@ -28,7 +28,7 @@ impl MembershipManager {
         self.add_peer(from, join.member);
         let members = self.members().cloned();
         let joined = JoinAck::Joined { members, leader, removed };
-        let answer = Message::new(MessageType::Ack, self.node_id.as_str()).with_id(&msg.message_id);
+        let answer = Message::of(Kind::Ack, self.node_id.as_str()).with_id(&msg.message_id);
         step.cm.send_to_node(from, &answer.with_content(&joined));
         self.propose(step);
         Ok(())

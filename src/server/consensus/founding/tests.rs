@@ -30,8 +30,8 @@ impl Stage {
 
     fn hear(&mut self, from: &str, msg: &Message) -> Result<(), RequestError> {
         let from = from.into();
-        self.step(|manager, step| match msg.message_type {
-            MessageType::Join => manager.handle_join(&from, msg, None, false, step),
+        self.step(|manager, step| match msg.kind() {
+            Kind::Join => manager.handle_join(&from, msg, None, false, step),
             _ => manager.handle_members(&from, msg, step),
         })
     }
@@ -58,7 +58,7 @@ fn member(id: &str, disk: u32) -> Member {
 
 fn join(id: &str, disk: u32, cluster_id: Option<&str>) -> Message {
     let cluster_id = cluster_id.map(cluster);
-    Message::new(MessageType::Join, id).with_content(&Join { member: member(id, disk), cluster_id })
+    Message::of(Kind::Join, id).with_content(&Join { member: member(id, disk), cluster_id })
 }
 
 fn members(cluster_id: &str, voters: &[&str]) -> Members {
@@ -69,13 +69,13 @@ fn members(cluster_id: &str, voters: &[&str]) -> Members {
 
 fn proposed(proposer: &str, cluster_id: &str, voters: &[&str]) -> Message {
     let members = members(cluster_id, voters);
-    Message::new(MessageType::Members, proposer)
+    Message::of(Kind::Members, proposer)
         .with_content(&MembersContent::Proposed { proposer: proposer.into(), members })
 }
 
 fn valid(cluster_id: &str, voters: &[&str]) -> Message {
     let members = members(cluster_id, voters);
-    Message::new(MessageType::Members, "").with_content(&MembersContent::Valid { members })
+    Message::of(Kind::Members, "").with_content(&MembersContent::Valid { members })
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn the_lowest_id_proposes_when_all_were_heard_and_waits_for_every_disk() {
     };
     let cluster_id = members.cluster_id;
     let taken = MembersContent::Taken { cluster_id };
-    let taken = Message::new(MessageType::Members, "").with_content(&taken);
+    let taken = Message::of(Kind::Members, "").with_content(&taken);
     n1.hear("n2", &taken).unwrap();
     assert_eq!(n1.manager.members(), None, "n10 has not said that it has it");
     n1.hear("n10", &taken).unwrap();

@@ -11,7 +11,7 @@ use std::cmp::Ordering;
 
 use super::{RaftNode, Role, Step};
 use crate::domain::raft_content::AppendEntries;
-use crate::domain::{Entry, Incarnation, Index, MessageType, NodeId, Term};
+use crate::domain::{Entry, Incarnation, Index, Kind, NodeId, Term};
 use crate::error::RequestError;
 use crate::server::planted;
 
@@ -156,7 +156,7 @@ impl RaftNode {
             round: self.following.round,
             disk: self.disk.clone(),
         };
-        self.send_when_durable(to, MessageType::AppendEntries, &content);
+        self.send_when_durable(to, Kind::AppendEntries, &content);
     }
 
     /// Tells the leader up to which index this log matches its own and is on disk, in one answer for all requests since
@@ -181,7 +181,7 @@ impl RaftNode {
             round: self.following.round,
             disk: self.disk.clone(),
         };
-        step.cm.send_to_node(&leader, &self.message(MessageType::AppendEntries, &content));
+        step.cm.send_to_node(&leader, &self.message(Kind::AppendEntries, &content));
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::domain::content::MembersContent;
 use crate::domain::raft_content::Configuration;
-use crate::domain::{Index, Message, MessageType};
+use crate::domain::{Index, Kind, Message};
 
 /// The configurations in the log, each with the index of its entry.
 #[derive(Debug, Default)]
@@ -38,7 +38,7 @@ impl Configurations {
     pub(super) fn appended(&mut self, entry: &Message) {
         let Some(seq) = entry.seq else { return };
         self.cut_after(seq - 1);
-        if entry.message_type != MessageType::Members {
+        if entry.kind() != Kind::Members {
             return;
         }
         if let Ok(configuration) = entry.content.parse() {

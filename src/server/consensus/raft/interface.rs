@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::{RaftNode, Role};
 use crate::domain::request_checks::parse;
-use crate::domain::{Entry, Index, Message, MessageType, NodeId, Term};
+use crate::domain::{Entry, Index, Kind, Message, NodeId, Term};
 use crate::error::RequestError;
 use crate::server::ServerState;
 use crate::server::consensus::APPLIED_MAX;
@@ -26,15 +26,15 @@ impl RaftNode {
         step: &Step,
     ) -> Result<(), RequestError> {
         self.bully.heard(from);
-        match msg.message_type {
-            MessageType::RequestVote | MessageType::Election => {
+        match msg.kind() {
+            Kind::RequestVote | Kind::Election => {
                 self.handle_request_vote(from, parse(msg)?, step);
             }
-            MessageType::ElectionOk => self.handle_election_ok(&parse(msg)?, step),
-            MessageType::AppendEntries => self.handle_append_entries(from, parse(msg)?, step)?,
-            MessageType::InstallSnapshot => self.handle_install_snapshot(from, parse(msg)?, step),
-            MessageType::TimeoutNow => self.handle_timeout_now(&parse(msg)?, step),
-            MessageType::ReadIndex => self.handle_read_index(from, parse(msg)?, step),
+            Kind::ElectionOk => self.handle_election_ok(&parse(msg)?, step),
+            Kind::AppendEntries => self.handle_append_entries(from, parse(msg)?, step)?,
+            Kind::InstallSnapshot => self.handle_install_snapshot(from, parse(msg)?, step),
+            Kind::TimeoutNow => self.handle_timeout_now(&parse(msg)?, step),
+            Kind::ReadIndex => self.handle_read_index(from, parse(msg)?, step),
             // COORDINATOR only informs.
             _ => {}
         }

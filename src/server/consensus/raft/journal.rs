@@ -108,7 +108,7 @@ mod tests {
     #[test]
     fn a_promise_waits_for_its_record() {
         let mut journal = Journal::default();
-        let msg = Message::new(crate::domain::MessageType::RequestVote, "n1");
+        let msg = Message::of(crate::domain::Kind::RequestVote, "n1");
         journal.send_when_durable(&"n2".into(), msg.clone());
         assert_eq!(journal.pop_ready(), Some(("n2".into(), msg.clone())), "nothing was promised");
         journal.vote = 1;

@@ -17,7 +17,7 @@ use super::{RaftNode, Role, Step};
 use crate::domain::checked::check_numbers;
 use crate::domain::content::TermStart;
 use crate::domain::raft_content::{AppendEntries, Configuration};
-use crate::domain::{Content, Frame, Index, Message, MessageType, NodeId, Term};
+use crate::domain::{Content, Frame, Index, Kind, Message, NodeId, Term};
 use crate::server::consensus::size_of_entry;
 use crate::server::planted;
 use crate::server::settings::AckRule;
@@ -85,7 +85,7 @@ impl RaftNode {
     /// Appends `msg` as the next entry of the current term. The leader's disk writes it while it is sent to the
     /// followers (thesis 10.2.1).
     pub(super) fn append_own(&mut self, mut msg: Message, step: &Step) -> Index {
-        if msg.message_type == MessageType::Noop {
+        if msg.kind() == Kind::Noop {
             let (start, previous_term) = (msg.content.parse(), self.log.last_term().cloned());
             msg = msg.with_content(&TermStart { previous_term, ..start.unwrap_or_default() });
         }
@@ -93,7 +93,7 @@ impl RaftNode {
         if let Content::Object(json) = &msg.content
             && let Err(fault) = check_numbers(json.get().as_bytes())
         {
-            log::error!("a {} is left empty: {fault}; please report this", msg.message_type);
+            log::error!("a {} is left empty: {fault}; please report this", msg.kind());
             msg.content = Content::Empty;
         }
         let term = Term { counter: self.current_term, leader: self.incarnation.clone() };
@@ -293,7 +293,7 @@ impl RaftNode {
             holders: if let Role::Leader(leading) = &self.role { leading.holders } else { 0 },
             leader_synced,
         };
-        let frame = self.message(MessageType::AppendEntries, &content).to_frame();
+        let frame = self.message(Kind::AppendEntries, &content).to_frame();
         Some(Request { prev, full, end, bytes, frame })
     }
 

@@ -17,7 +17,7 @@ use super::{RaftNode, Snapshot};
 use crate::domain::content::MembersContent;
 use crate::domain::ids::renewed_id;
 use crate::domain::raft_content::{InstallSnapshot, RequestVote, SnapshotHead};
-use crate::domain::{Entry, Index, Message, MessageType};
+use crate::domain::{Entry, Index, Kind, Message};
 use crate::storage::LogIndex;
 use crate::storage::snapshot::Contents;
 
@@ -36,8 +36,8 @@ impl RaftNode {
     /// Replays the next record of the journal, before the server starts. All replayed records are on disk.
     pub fn recover(&mut self, record: Message) {
         let index = self.journal.replay();
-        match record.message_type {
-            MessageType::RequestVote => {
+        match record.kind() {
+            Kind::RequestVote => {
                 let is_own = |id: &str| id == self.id.as_str();
                 if !is_own(&record.sender_id)
                     && !renewed_id(&record.sender_id).is_some_and(|id| is_own(&id))
@@ -48,12 +48,12 @@ impl RaftNode {
                     (self.current_term, self.voted_for) = (term, voted_for);
                 }
             }
-            MessageType::InstallSnapshot => {
+            Kind::InstallSnapshot => {
                 if let Ok(InstallSnapshot::Installed { head }) = record.content.parse() {
                     self.recover_installed(head, index);
                 }
             }
-            MessageType::Members if record.seq.is_none() => {
+            Kind::Members if record.seq.is_none() => {
                 if let Ok(MembersContent::Valid { members }) = record.content.parse() {
                     self.origins.set_own(Some(&members));
                 }

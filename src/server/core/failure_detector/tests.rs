@@ -222,7 +222,7 @@ fn a_heartbeat_carries_the_term_and_the_version_of_the_map() {
     detector().send_heartbeat(&outbox, None, Some(&term));
     for sent in outbox.take() {
         let Sent::ToNode(_, msg) = sent else { panic!("{sent:?}") };
-        assert_eq!((msg.message_type, msg.sender_id.as_str()), (MessageType::Heartbeat, "n1"));
+        assert_eq!((msg.kind(), msg.sender_id.as_str()), (Kind::Heartbeat, "n1"));
         let expected = Heartbeat {
             clock_ms: None,
             term: Some(term.clone()),

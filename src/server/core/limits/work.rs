@@ -29,7 +29,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::domain::request_checks::invalid;
-use crate::domain::{Chat, Content, MessageType};
+use crate::domain::{Chat, Content, Kind};
 use crate::fairness::{Bucket, Buckets, Drain, remote_source};
 use crate::network::ConnId;
 use crate::server::core::connections::{Conn, Role};
@@ -192,7 +192,7 @@ impl Core {
     pub(crate) fn may_ask(&mut self, request: Request) -> Handled {
         let Request { conn, session, msg, step, .. } = request;
         let bytes = if let Content::Object(raw) = &msg.content { raw.get().len() } else { 0 };
-        let is_goodbye = msg.message_type == MessageType::ClientLeave && bytes <= SHORT_BYTES;
+        let is_goodbye = msg.kind() == Kind::ClientLeave && bytes <= SHORT_BYTES;
         if is_goodbye || self.conns.get(&conn).is_some_and(|conn| conn.is_operator) {
             return Ok(());
         }

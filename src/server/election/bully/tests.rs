@@ -13,7 +13,7 @@ struct Cluster {
     links: BTreeMap<(NodeId, NodeId), VecDeque<Message>>,
     rng: fastrand::Rng,
     now: Instant,
-    sent: BTreeMap<MessageType, u64>,
+    sent: BTreeMap<Kind, u64>,
 }
 
 impl Cluster {
@@ -42,7 +42,7 @@ impl Cluster {
         let Some(node) = self.nodes.get_mut(id) else { return };
         act(node, self.now, &outbox);
         for (to, msg) in outbox.take_to_nodes() {
-            *self.sent.entry(msg.message_type).or_default() += 1;
+            *self.sent.entry(msg.kind()).or_default() += 1;
             let to = to.expect("each message has one receiver");
             self.links.entry((id.clone(), to)).or_default().push_back(msg);
         }
@@ -137,16 +137,16 @@ fn term(counter: u64, leader: &str) -> Term {
 
 fn question(candidate: &str, counter: u64) -> Message {
     let question = Question { candidate: candidate.into(), counter };
-    Message::new(MessageType::Election, candidate).with_content(&question)
+    Message::of(Kind::Election, candidate).with_content(&question)
 }
 
 fn ok(id: &str, counter: u64) -> Message {
-    Message::new(MessageType::ElectionOk, id).with_content(&ElectionOk { id: id.into(), counter })
+    Message::of(Kind::ElectionOk, id).with_content(&ElectionOk { id: id.into(), counter })
 }
 
 fn coordinator(counter: u64, leader: &str) -> Message {
     let news = Coordinator { term: term(counter, leader), address: format!("{leader}:1").into() };
-    Message::new(MessageType::Coordinator, leader).with_content(&news)
+    Message::of(Kind::Coordinator, leader).with_content(&news)
 }
 
 /// Lets `node` act after `ms` milliseconds, and returns the messages it sent, as `n3 ELECTION`.
@@ -158,7 +158,7 @@ fn sent(
     let outbox = Outbox::new();
     act(node, start() + Duration::from_millis(ms), &outbox);
     let sent = outbox.take_to_nodes().into_iter();
-    sent.map(|(to, msg)| format!("{} {}", to.unwrap(), msg.message_type)).collect()
+    sent.map(|(to, msg)| format!("{} {}", to.unwrap(), msg.kind())).collect()
 }
 
 fn hand(node: &mut BullyElection, msg: &Message) -> Vec<String> {
@@ -219,8 +219,8 @@ fn the_counts_of_the_paper() {
             worst.start(id); // At the same time: the questions cross.
         }
         worst.deliver_all();
-        assert_eq!(worst.sent[&MessageType::Election], n * (n - 1) / 2);
-        assert_eq!(worst.sent[&MessageType::ElectionOk], n * (n - 1) / 2);
+        assert_eq!(worst.sent[&Kind::Election], n * (n - 1) / 2);
+        assert_eq!(worst.sent[&Kind::ElectionOk], n * (n - 1) / 2);
         assert_eq!(worst.sent(), n * n - 1);
     }
 }
@@ -460,7 +460,7 @@ fn malformed_contents_are_ignored() {
         assert_eq!(hand(&mut n2, &bad), [""; 0], "{new}");
         assert_eq!((n2.counter(), n2.state()), (0, ServerState::Looking), "{new}");
     }
-    assert_eq!(hand(&mut node("n2"), &Message::new(MessageType::ElectionOk, "n9")), [""; 0]);
+    assert_eq!(hand(&mut node("n2"), &Message::of(Kind::ElectionOk, "n9")), [""; 0]);
 }
 
 #[test]
@@ -469,7 +469,7 @@ fn the_elections_do_not_take_each_others_messages() {
     use crate::server::ElectionModule;
     let probe =
         ElectionContent::Probe { id: "n3".into(), counter: 1, k: 0, d: 1, toward: Side::Left };
-    let probe = Message::new(MessageType::Election, "n3").with_content(&probe);
+    let probe = Message::of(Kind::Election, "n3").with_content(&probe);
     assert!(ElectionModule::parse_message(&probe).is_some());
     assert!(BullyElection::parse_message(&probe).is_none());
     assert!(ElectionModule::parse_message(&question("n3", 1)).is_none());

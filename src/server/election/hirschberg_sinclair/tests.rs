@@ -145,7 +145,7 @@ fn term(counter: u64, leader: &str) -> Term {
 }
 
 fn from(sender: &str, content: &ElectionContent) -> Message {
-    Message::new(MessageType::Election, sender).with_content(content)
+    Message::of(Kind::Election, sender).with_content(content)
 }
 
 fn probe(id: &str, counter: u64, k: u32, d: u64) -> Message {

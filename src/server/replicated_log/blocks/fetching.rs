@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::{Core, LogEngine, Purpose, Step};
 use crate::domain::raft_content::{HexBytes, SnapshotHead};
 use crate::domain::request_checks::parse;
-use crate::domain::{Index, Message, MessageType, NodeId, RequestError};
+use crate::domain::{Index, Kind, Message, NodeId, RequestError};
 use crate::server::core::PeerMessage;
 use crate::storage::history::{BLOCK_BYTES_MAX, Block, BlockId};
 
@@ -356,6 +356,6 @@ impl LogEngine {
 }
 
 pub(super) fn send(core: &Core, peer: &NodeId, transfer: &Transfer, step: &Step) {
-    let msg = Message::new(MessageType::Sync, core.server_id.as_str()).with_content(transfer);
+    let msg = Message::of(Kind::Sync, core.server_id.as_str()).with_content(transfer);
     step.cm.send_to_node(peer, &msg);
 }

@@ -19,7 +19,7 @@ use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::timestamp::not_before;
 use crate::domain::webhook::{Listed, OfWebhook, Webhook, WebhookStatus};
-use crate::domain::{Content, Entry, Message, MessageType, RequestError, Secret, TeamType};
+use crate::domain::{Content, Entry, Kind, Message, RequestError, Secret};
 use crate::network::ConnId;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
@@ -60,7 +60,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         core.may_write(session, &msg.message_id, step)?;
     }
     let content = AccountEntry { change: asked, device: String::new(), webhook };
-    let mut entry = Message::new(MessageType::Account, user).with_content(&content);
+    let mut entry = Message::of(Kind::Account, user).with_content(&content);
     entry.position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
     engine.submit_change(core, Request { session, ..request }, session, entry)
 }
@@ -83,7 +83,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
             entry,
             Ok(AccountEntry { change: AccountContent::Token { .. }, webhook: None, .. })
         ) {
-            engine.listeners.ask_all_again(core, TeamType::People, done.step);
+            engine.listeners.ask_all_again(core, Kind::People, done.step);
         }
     }
 }
@@ -98,7 +98,7 @@ fn answer(_: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
     if *applied == Applied::Nothing {
         core.refuse(*conn, &RequestError::NotReady { message_id, reason: OUTDATED.into() }, step);
     } else {
-        let done = Message::new(MessageType::Account, core.server_id.as_str()).with_id(message_id);
+        let done = Message::of(Kind::Account, core.server_id.as_str()).with_id(message_id);
         step.cm.send_to_conn(*conn, &done.with_content(&AccountContent::Done).to_frame());
     }
 }
@@ -125,8 +125,7 @@ impl LogEngine {
     /// encrypted request can hold it back, and deliver it after the operator has repeated it and has changed the account again.
     pub(crate) fn is_outdated(&self, entry: &Message) -> bool {
         let Some(Position::Sequence(known)) = entry.position else { return false };
-        let is_change =
-            |it: &Entry| it.message_type == MessageType::Account && !it.content.is_empty();
+        let is_change = |it: &Entry| it.kind() == Kind::Account && !it.content.is_empty();
         let mut waiting = self.storage.applied().max(known) + 1..=self.log.last();
         self.managed_at > known
             || waiting.any(|seq| self.log.log().read(seq).is_none_or(|it| is_change(&it)))
@@ -134,7 +133,7 @@ impl LogEngine {
 
     /// Leader: appends a change of an operator. If the log cannot take it now, it is lost.
     pub(crate) fn change_accounts(&mut self, change: &AccountContent, step: &Step) {
-        let mut entry = Message::new(MessageType::Account, "").with_content(change);
+        let mut entry = Message::of(Kind::Account, "").with_content(change);
         entry.session = Some("operator".into());
         entry.timestamp =
             Some(not_before(self.storage.log_time_ms(), self.clocks.corrected(step).wall_ms));

@@ -3,7 +3,7 @@
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step};
 use crate::domain::content::Away;
 use crate::domain::request_checks::check_id;
-use crate::domain::{Message, MessageType};
+use crate::domain::{Kind, Message};
 use crate::server::core::Request;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
@@ -28,7 +28,7 @@ impl LogEngine {
         let notes = self.storage.user_notes(&info.user).filter(|notes| !notes.away.is_empty());
         if let Some(notes) = notes {
             let away = Away { text: notes.away.clone() };
-            let notice = Message::new(MessageType::Away, &*info.user).in_room(room_id);
+            let notice = Message::of(Kind::Away, &*info.user).in_room(room_id);
             core.notify_members(&notice.with_content(&away), session, step);
         }
     }

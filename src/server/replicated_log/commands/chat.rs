@@ -5,7 +5,7 @@ use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::mentions::HERE;
 use crate::domain::stamped_chat::push_entry;
-use crate::domain::{Chat, ChatText, Content, Message, MessageType, RequestError};
+use crate::domain::{Chat, ChatText, Content, Kind, Message, RequestError};
 use crate::server::chat_state::{Applied, mentioned_in};
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
@@ -26,8 +26,7 @@ impl LogEngine {
         let Chat { message_id, room_id, .. } = *chat;
         let Some(client) = core.clients.get(session) else { return Ok(()) };
         let conn = client.conn;
-        let mut entry =
-            Message::new(MessageType::Chat, &*client.user).with_id(message_id).in_room(room_id);
+        let mut entry = Message::of(Kind::Chat, &*client.user).with_id(message_id).in_room(room_id);
         entry.session = Some(session.into());
         if self.has_stored(&entry) || self.has_stored_key(&entry, step)? {
             self.send_ack(core, conn, &entry, step);
@@ -58,7 +57,7 @@ impl LogEngine {
     /// Whether `msg` is a CHAT that was applied before.
     pub(crate) fn has_stored(&self, msg: &Message) -> bool {
         let is_known = |(session, message_id)| self.storage.contains(session, message_id);
-        msg.message_type == MessageType::Chat && msg.duplicate_key().is_some_and(is_known)
+        msg.kind() == Kind::Chat && msg.duplicate_key().is_some_and(is_known)
     }
 
     /// Whether the CHAT `msg` repeats one with the same [key](crate::domain::keyed_id).

@@ -18,7 +18,7 @@ use crate::domain::content::import::{Fact, Import, ImportItem, Readers, Survey};
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
-use crate::domain::{Message, RequestError, TeamType};
+use crate::domain::{Kind, Message, RequestError};
 use crate::server::chat_state::Refusal;
 use crate::server::chat_state::imports::item_of;
 use crate::server::chat_state::store::{MessageStore, Rooms};
@@ -56,7 +56,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         let id = &msg.message_id;
         let id = if at == last { id.clone() } else { format!("{id}.{at}") };
         let one = Import { items: vec![item], ..Import::default() };
-        let entry = Message::team(TeamType::Import, "").with_id(id).with_content(&one);
+        let entry = Message::of(Kind::Import, "").with_id(id).with_content(&one);
         engine.forward(conn, session, entry, step);
     }
     Ok(())

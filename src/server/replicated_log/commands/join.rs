@@ -12,7 +12,7 @@
 use super::{Answer, Applied, Blocked, Core, Handled, Handler, LogEngine, Step, presence};
 use crate::domain::content::{Entrance, JoinRoom, Joined, Position, RULE_BYTES_MAX};
 use crate::domain::request_checks::invalid;
-use crate::domain::{Index, Message, MessageType, RequestError};
+use crate::domain::{Index, Kind, Message, RequestError};
 use crate::server::chat_state::Refusal;
 use crate::server::chat_state::store::{MessageStore, Seek};
 use crate::server::core::clients::HISTORY_DEFAULT;
@@ -106,7 +106,7 @@ impl LogEngine {
                 // A longer key opens no room, and would only fill the log.
                 let key_given = join.key.clone().filter(|key| key.len() <= RULE_BYTES_MAX);
                 let entrance = Entrance { unused_at, key: key_given };
-                let entry = Message::new(MessageType::JoinRoom, user).in_room(&**room_id);
+                let entry = Message::of(Kind::JoinRoom, user).in_room(&**room_id);
                 self.change_presence(core, conn, session, entry.with_content(&entrance), step);
                 self.own_entries.insert(key, None);
             }

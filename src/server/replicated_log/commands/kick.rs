@@ -2,7 +2,7 @@
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step};
 use crate::domain::content::Kick;
-use crate::domain::{Index, Message, MessageType, RequestError};
+use crate::domain::{Index, Kind, Message, RequestError};
 use crate::server::core::Request;
 use crate::server::engine::CoreEvent;
 use crate::server::replicated_log::pipeline::not_allowed;
@@ -64,7 +64,7 @@ impl LogEngine {
         for (session, user, room_id, by) in removed {
             if let Ok(user) = user.parse() {
                 let kick = Kick { user, reason: String::new() };
-                let notice = Message::new(MessageType::Kick, by).in_room(&room_id);
+                let notice = Message::of(Kind::Kick, by).in_room(&room_id);
                 core.show(&room_id, &notice.with_content(&kick).to_frame(), step);
             }
             self.remove_from_room(core, &session, &room_id);

@@ -15,7 +15,7 @@ use crate::domain::content::{
     Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, Position, UNANSWERED,
 };
 use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Address, Message, MessageType, NodeId, RequestError};
+use crate::domain::{Address, Kind, Message, NodeId, RequestError};
 use crate::network::ConnId;
 use crate::server::consensus::MemberView;
 use crate::server::consensus::raft::{ChangeRefused, MembershipChange};
@@ -180,7 +180,7 @@ impl LogEngine {
             return Ok(());
         }
         let answer = self.do_if_current(core, &content, msg, step);
-        let answer = Message::new(MessageType::Member, core.server_id.as_str())
+        let answer = Message::of(Kind::Member, core.server_id.as_str())
             .with_id(&msg.message_id)
             .with_content(&answer);
         step.cm.send_to_node(from, &answer);
@@ -283,7 +283,7 @@ impl LogEngine {
             return Some(MemberContent::Refused { reason: UNANSWERED.into(), retryable: true });
         }
         self.passed_on.insert(conn, PassedOn { leader: leader.clone(), answer: None });
-        let request = Message::new(MessageType::Member, me.as_str()).with_id(conn.0.to_string());
+        let request = Message::of(Kind::Member, me.as_str()).with_id(conn.0.to_string());
         let position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
         let arrival =
             Arrival { applied: self.storage.applied(), clock_ms: self.clocks.of(leader, step) };

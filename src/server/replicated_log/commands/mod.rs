@@ -13,7 +13,7 @@ use super::upkeep::retention;
 use super::{LogEngine, queries};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Entry, Message, MessageType, RequestError, TeamType};
+use crate::domain::{Entry, Kind, Message, RequestError};
 use crate::server::chat_state::Applied;
 use crate::server::chat_state::rooms::RoomRules;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
@@ -65,10 +65,7 @@ pub(super) struct Handler {
 
 /// No client may request it. Its entry is appended as it is, is told to nobody, and is acknowledged or refused.
 const PLAIN: Handler = Handler {
-    request: |_, _, Request { msg, .. }| {
-        let (message_id, message_type) = (msg.message_id.clone(), msg.message_type);
-        Err(RequestError::UnexpectedType { message_id, message_type }.into())
-    },
+    request: |_, _, request| Err(request.out_of_place()),
     append: |_, _| true,
     is_certain: false,
     prepare: |_, _, _, _| {},
@@ -76,46 +73,35 @@ const PLAIN: Handler = Handler {
     answer: LogEngine::acknowledge,
 };
 
-/// The handler of a message.
-pub(super) fn handler_of(msg: &Message) -> &'static Handler {
-    use TeamType as T;
-    match msg.team_type() {
-        None => handler_of_released(msg.message_type),
-        Some(T::Edit) => &edit::HANDLER,
-        Some(T::React) => &react::HANDLER,
-        Some(T::Follow) => &follow::HANDLER,
-        Some(T::ReadThread) => &follow::READ_THREAD,
-        Some(T::Create) => &create::HANDLER,
-        Some(T::Import) => &import::HANDLER,
-        Some(T::Invite) => &invite::HANDLER,
-        Some(T::Person) => &person::HANDLER,
-        Some(T::Push) => &push::HANDLER,
-        Some(T::Typing) => &typing::HANDLER,
-        Some(T::Upload) => &upload::HANDLER,
-        Some(T::CancelUpload) => &upload::CANCEL,
-        Some(T::Download) => &upload::DOWNLOAD,
-        Some(T::FileSynced) => &upload::SYNCED,
-
-        Some(T::Thread) => &Handler { request: queries::thread::request, ..PLAIN },
-        Some(T::Rooms) => &Handler { request: queries::account_rooms::rooms, ..PLAIN },
-        Some(T::Inbox) => &Handler { request: queries::account_rooms::inbox, ..PLAIN },
-        Some(T::People) => &Handler { request: queries::people::request, ..PLAIN },
-        Some(T::Update | T::Upgrade) => &PLAIN,
-    }
-}
-
-/// The handler of a type. There is no default, so a new type does not compile without one.
+/// The handler of a message. There is no default, so a new type does not compile without one.
 #[expect(clippy::match_same_arms, reason = "the rows are grouped by topic")]
-fn handler_of_released(message_type: MessageType) -> &'static Handler {
-    use MessageType as T;
-    match message_type {
+pub(super) fn handler_of(msg: &Message) -> &'static Handler {
+    use Kind as T;
+    match msg.kind() {
         T::Chat => &chat::HANDLER,
         T::Delete => &delete::HANDLER,
+        T::Edit => &edit::HANDLER,
+        T::React => &react::HANDLER,
+        T::Typing => &typing::HANDLER,
+        T::Import => &import::HANDLER,
+
+        T::Upload => &upload::HANDLER,
+        T::CancelUpload => &upload::CANCEL,
+        T::Download => &upload::DOWNLOAD,
+        T::FileSynced => &upload::SYNCED,
+
+        T::Create => &create::HANDLER,
+        T::Invite => &invite::HANDLER,
+        T::Follow => &follow::HANDLER,
         T::Topic => &topic::HANDLER,
         T::Mode => &mode::HANDLER,
         T::Kick => &kick::HANDLER,
         T::Away => &away::HANDLER,
         T::Read => &read::HANDLER,
+        T::ReadThread => &follow::READ_THREAD,
+
+        T::Person => &person::HANDLER,
+        T::Push => &push::HANDLER,
         T::Rename => &rename::HANDLER,
         T::Account => &account::HANDLER,
         T::JoinRoom => &join::HANDLER,
@@ -124,6 +110,11 @@ fn handler_of_released(message_type: MessageType) -> &'static Handler {
         T::Member => &Handler { request: member::request, ..PLAIN },
 
         T::History => &Handler { request: queries::history::request, ..PLAIN },
+        T::Search => &Handler { request: queries::search::request, ..PLAIN },
+        T::Thread => &Handler { request: queries::thread::request, ..PLAIN },
+        T::Rooms => &Handler { request: queries::account_rooms::rooms, ..PLAIN },
+        T::Inbox => &Handler { request: queries::account_rooms::inbox, ..PLAIN },
+        T::People => &Handler { request: queries::people::request, ..PLAIN },
         T::Stats => &Handler { request: queries::stats::request, ..PLAIN },
         T::Users => &Handler { request: queries::users, ..PLAIN },
         T::Heartbeat => &Handler { request: queries::latest, ..PLAIN },
@@ -136,14 +127,14 @@ fn handler_of_released(message_type: MessageType) -> &'static Handler {
         T::Status | T::Discovery | T::Hello | T::Ack | T::Error | T::Sync => &PLAIN,
         T::Join | T::Members | T::Election | T::ElectionOk | T::Coordinator => &PLAIN,
         T::MetadataUpdate | T::RequestVote | T::AppendEntries | T::InstallSnapshot => &PLAIN,
-        T::TimeoutNow | T::ReadIndex => &PLAIN,
+        T::TimeoutNow | T::ReadIndex | T::Update | T::Upgrade => &PLAIN,
     }
 }
 
 impl Request<'_> {
     /// The entry for this request, with `content` and without a room.
     fn entry(&self, content: &impl Serialize) -> Message {
-        let entry = self.msg.of_same_type(self.user).with_id(&self.msg.message_id);
+        let entry = Message::of(self.msg.kind(), self.user).with_id(&self.msg.message_id);
         Message { session: Some(self.session.into()), ..entry.with_content(content) }
     }
 

@@ -21,7 +21,7 @@ use crate::domain::content::{
 };
 use crate::domain::ids::Name;
 use crate::domain::request_checks::check_id;
-use crate::domain::{Message, MessageType, RequestError, TokenId};
+use crate::domain::{Kind, Message, RequestError, TokenId};
 use crate::server::chat_state::Account;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::core::{Core, Handled, Request};
@@ -97,7 +97,7 @@ impl LogEngine {
             _ => return Err(refused().into()),
         };
         core.may_write(session, &msg.message_id, step)?;
-        let mut entry = Message::new(MessageType::Account, "").with_content(&AccountEntry {
+        let mut entry = Message::of(Kind::Account, "").with_content(&AccountEntry {
             change,
             device,
             webhook: None,

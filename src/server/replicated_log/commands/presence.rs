@@ -41,7 +41,7 @@ use std::mem;
 
 use super::{Committed, Handler, LogEngine, PLAIN};
 use crate::domain::content::{Connection, Entrance, Presence, Registration, SessionPresence};
-use crate::domain::{Entry, Incarnation, Message, MessageType, NodeId};
+use crate::domain::{Entry, Incarnation, Kind, Message, NodeId};
 use crate::network::ConnId;
 use crate::server::ServerState;
 use crate::server::chat_state::{Applied, Online, Refusal};
@@ -98,7 +98,7 @@ impl LogEngine {
     pub(crate) fn write_presence(&mut self, core: &mut Core, step: &Step) {
         for mut msg in core.presence.entries.replace(Vec::new()).unwrap_or_default() {
             let session = msg.session.take().unwrap_or_default();
-            if msg.message_type == MessageType::ClientLeave
+            if msg.kind() == Kind::ClientLeave
                 && let Some(info) = core.presence.get(&session).filter(|info| info.wants_missed())
                 && let Ok(presence) = msg.content.parse::<Presence>()
             {
@@ -116,7 +116,7 @@ impl LogEngine {
         if matches!(applied, Applied::Refused(_)) {
             return applied;
         }
-        if entry.message_type == MessageType::ClientJoin
+        if entry.kind() == Kind::ClientJoin
             && let Ok(Registration { connection: Some(connection), verifier, .. }) =
                 entry.content.parse()
         {
@@ -132,18 +132,18 @@ impl LogEngine {
         let Some(known) = known else { return Applied::Refused(Refusal::Expired) };
         let epoch = known.epoch;
         // The end of a session has no number, since the leader may request it. It names the connection.
-        if entry.message_type != MessageType::ClientLeave
+        if entry.kind() != Kind::ClientLeave
             && !core.presence.take_change(session, number_of(entry))
         {
             return Applied::Duplicate;
         }
-        if entry.message_type == MessageType::JoinRoom {
+        if entry.kind() == Kind::JoinRoom {
             return self.entered(core, session, entry, step);
         }
         let Ok(said) = entry.content.parse::<Presence>() else { return applied };
-        match entry.message_type {
-            MessageType::ClientJoin => core.note_profile(session, said.profile, step),
-            MessageType::LeaveRoom => {
+        match entry.kind() {
+            Kind::ClientJoin => core.note_profile(session, said.profile, step),
+            Kind::LeaveRoom => {
                 core.presence.set_reason(session, said.reason);
                 core.left_room(session, &entry.room_id, step);
                 if core.is_member_here(session, &entry.room_id)
@@ -157,9 +157,9 @@ impl LogEngine {
                 }
             }
             // The session has connected again since.
-            MessageType::ClientLeave if said.epoch < epoch => {}
-            MessageType::ClientLeave if said.away => core.presence.set_away(session, step.now),
-            MessageType::ClientLeave => {
+            Kind::ClientLeave if said.epoch < epoch => {}
+            Kind::ClientLeave if said.away => core.presence.set_away(session, step.now),
+            Kind::ClientLeave => {
                 self.storage.note_received(session, said.received);
                 core.presence.set_reason(session, said.reason);
                 Self::end_session(core, session, step);
@@ -200,7 +200,7 @@ impl LogEngine {
             core.presence.set_lost(session, step.now);
         } else if is_here && !is_awaited && !core.clients.contains_key(session) {
             // The client has gone since.
-            core.announce_as(MessageType::ClientLeave, session, "", true, step);
+            core.announce_as(Kind::ClientLeave, session, "", true, step);
         }
         Applied::Registered
     }
@@ -227,7 +227,7 @@ impl LogEngine {
             && !self.own_entries.contains_key(&(session.to_string(), room_id.clone()))
         {
             // Its client does not know.
-            core.announce(MessageType::LeaveRoom, session, room_id, step);
+            core.announce(Kind::LeaveRoom, session, room_id, step);
         }
         Applied::Registered
     }
@@ -252,7 +252,7 @@ impl LogEngine {
         let gone: Vec<String> =
             core.presence.all().filter(is_gone).map(|it| it.0.clone()).collect();
         for session in gone {
-            core.announce_as(MessageType::ClientLeave, &session, "", true, step);
+            core.announce_as(Kind::ClientLeave, &session, "", true, step);
         }
     }
 
@@ -272,7 +272,7 @@ impl LogEngine {
             let received =
                 Some(info).filter(|it| it.wants_missed()).and_then(|it| self.lost_at(it));
             let presence = Presence { received, ..info.announced(&session) };
-            let mut entry = Message::new(MessageType::ClientLeave, &*info.user);
+            let mut entry = Message::of(Kind::ClientLeave, &*info.user);
             entry.origin.clone_from(&info.server);
             self.change_presence(core, NOBODY, &session, entry.with_content(&presence), step);
         }

@@ -5,7 +5,7 @@
 use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step};
 use crate::domain::content::{Limit, Push};
 use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::{Message, RequestError, TeamType};
+use crate::domain::{Kind, Message, RequestError};
 use crate::server::chat_state::push::{PushEntry, PushKey};
 use crate::server::core::Request;
 use crate::server::core::limits::REQUEST_WORK;
@@ -74,7 +74,7 @@ impl LogEngine {
     /// The answer to the `question` for the key, if there is one.
     fn public_key(&self, core: &Core, question: &Message) -> Option<Message> {
         let key = self.storage.pushes().key.as_ref()?.public.clone();
-        let answer = Message::team(TeamType::Push, core.server_id.as_str());
+        let answer = Message::of(Kind::Push, core.server_id.as_str());
         Some(answer.with_id(&question.message_id).with_content(&Push::Key { key }))
     }
 

@@ -16,7 +16,7 @@ use super::{Committed, Handler, LogEngine, PLAIN};
 use crate::domain::content::{NewName, Rename};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, parse};
-use crate::domain::{Message, MessageType, RequestError};
+use crate::domain::{Kind, Message, RequestError};
 use crate::server::chat_state::Applied;
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
@@ -91,7 +91,7 @@ impl LogEngine {
         };
         let renamed: Vec<_> = core.presence.all().filter_map(new_name).collect();
         for (session, former, name) in renamed {
-            let notice = Message::new(MessageType::Rename, former);
+            let notice = Message::of(Kind::Rename, former);
             let notice = notice.with_content(&Rename { name: name.clone() });
             core.rename(&session, &notice, &name, step);
         }

@@ -3,7 +3,7 @@
 use super::{Core, Handled, Handler, LogEngine, PLAIN, Step};
 use crate::domain::content::Typing;
 use crate::domain::request_checks::parse;
-use crate::domain::{Message, TeamType};
+use crate::domain::{Kind, Message};
 use crate::server::core::Request;
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::replicated_log::pipeline::not_allowed;
@@ -16,7 +16,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if !engine.storage.may_speak(session, user, &msg.room_id) {
         return Err(not_allowed(msg.message_id.clone()).into());
     }
-    let notice = Message::team(TeamType::Typing, user).in_room(&msg.room_id);
+    let notice = Message::of(Kind::Typing, user).in_room(&msg.room_id);
     let notice = notice.with_content(&parse::<Typing>(msg)?);
     step.cm.broadcast_to_all(&notice);
     engine.show_typing(core, &notice, step);

@@ -9,7 +9,7 @@ use super::{Answer, Committed, Core, Handled, Handler, LogEngine, PLAIN, Step};
 use crate::domain::content::{FileNumber, FilePath, FileSynced, Limit, MISSING_FILES, Upload};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::Ticket;
-use crate::domain::{Index, Key, Message, RequestError, TeamType};
+use crate::domain::{Index, Key, Kind, Message, RequestError};
 use crate::input::quantity::size_text;
 use crate::server::chat_state::Refusal;
 use crate::server::chat_state::files::{NAME_BYTES_MAX, Reservation, Waiting};
@@ -74,7 +74,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
         return;
     };
     let path = engine.file_path(core, answer.session(), shared.file, &shared.upload.name);
-    let told = entry.of_same_type(core.server_id.as_str()).with_id(&entry.message_id);
+    let told = Message::of(entry.kind(), core.server_id.as_str()).with_id(&entry.message_id);
     step.cm.send_to_conn(answer.conn, &told.with_content(&path).to_frame());
 }
 
@@ -135,8 +135,7 @@ impl LogEngine {
 
     /// Tells all servers that this one has synced an upload.
     pub(crate) fn report_synced(&mut self, core: &Core, synced: &FileSynced, step: &Step) {
-        let entry =
-            Message::team(TeamType::FileSynced, "").with_id(format!("file-{}", synced.file));
+        let entry = Message::of(Kind::FileSynced, "").with_id(format!("file-{}", synced.file));
         self.forward(NOBODY, &operator_session(core, NOBODY), entry.with_content(synced), step);
     }
 

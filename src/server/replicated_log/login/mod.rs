@@ -34,7 +34,7 @@ use super::LogEngine;
 use crate::domain::content::{ClientJoin, LoginStatus, Profile};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
-use crate::domain::{Message, MessageType, RequestError, Token, TokenId};
+use crate::domain::{Kind, Message, RequestError, Token, TokenId};
 use crate::fairness::source_of;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
@@ -446,7 +446,7 @@ impl LogEngine {
             Login::Placed { id, .. } => _ = self.forwards.done(&session, &id),
             // All servers believe that the client is here.
             Login::Applied { outcome: Ok(()), .. } if !core.clients.contains_key(&session) => {
-                core.announce_as(MessageType::ClientLeave, &session, "", true, step);
+                core.announce_as(Kind::ClientLeave, &session, "", true, step);
             }
             _ => {}
         }

@@ -8,7 +8,7 @@ use crate::domain::content::{ClientJoin, Connection, Registration};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
 use crate::domain::timestamp::not_before;
-use crate::domain::{Message, MessageType, RequestError};
+use crate::domain::{Kind, Message, RequestError};
 use crate::server::chat_state::SESSION_KEPT_MS;
 use crate::server::core::limits::Writer;
 use crate::server::core::{Core, Request};
@@ -48,7 +48,7 @@ impl LogEngine {
             free_at: if authenticated { 0 } else { self.storage.applied() },
             connection: Some(Connection { epoch, profile: profile.map(Arc::new) }),
         };
-        let entry = Message::new(MessageType::ClientJoin, user).with_content(&content);
+        let entry = Message::of(Kind::ClientJoin, user).with_content(&content);
         let id = self.change_presence(core, conn, session, entry, step);
         self.logins.set(conn, Login::Placed { id, epoch });
     }
@@ -133,7 +133,7 @@ impl LogEngine {
             }
             // If it takes a day to commit this, the session counts as used until then, and may expire.
             let renewal = Registration { since: known.used_ms, ..Registration::default() };
-            let msg = Message::new(MessageType::ClientJoin, &*client.user).with_content(&renewal);
+            let msg = Message::of(Kind::ClientJoin, &*client.user).with_content(&renewal);
             let msg = Message { session: Some(session.clone()), ..msg };
             self.forwards.push(session, Outgoing { conn: client.conn, since: step.now, msg });
         }

@@ -3,7 +3,7 @@
 use super::{LogEngine, handler_of};
 use crate::domain::content::{Deletion, FileNumber, Position};
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::{Entry, Message, MessageType, RequestError, TeamType};
+use crate::domain::{Entry, Kind, Message, RequestError};
 use crate::input::quantity::size_text;
 use crate::network::ConnId;
 use crate::server::chat_state::files::Reservation;
@@ -91,9 +91,9 @@ pub(crate) fn refused(refusal: Refusal, message_id: &str, entry: &Message) -> Re
         Some(index) => index.to_string(),
         None => entry.content.parse::<Deletion>().unwrap_or_default().target,
     };
-    let is_about_file = entry.message_type == MessageType::Chat
+    let is_about_file = entry.kind() == Kind::Chat
         || entry.content.parse::<FileNumber>().is_ok()
-        || entry.team_type() == Some(TeamType::Upload);
+        || entry.kind() == Kind::Upload;
     let limit = |message_id, reason| RequestError::LimitReached { message_id, reason };
     match refusal {
         Refusal::Expired => RequestError::SessionExpired { message_id },
@@ -110,7 +110,7 @@ pub(crate) fn refused(refusal: Refusal, message_id: &str, entry: &Message) -> Re
             )
         }
         Refusal::NotFound => RequestError::NotFound { message_id, target: target() },
-        Refusal::NotYours if entry.team_type().is_some() => RequestError::NotAllowed {
+        Refusal::NotYours if entry.rules().since.is_some() => RequestError::NotAllowed {
             message_id,
             reason: "only its sender edits a message".into(),
         },
@@ -128,18 +128,18 @@ pub(crate) fn refused(refusal: Refusal, message_id: &str, entry: &Message) -> Re
         Refusal::TooManyTokens => {
             no_change(message_id, "the account has too many tokens; revoke some of them first")
         }
-        Refusal::TooManyRules if entry.team_type() == Some(TeamType::React) => limit(
+        Refusal::TooManyRules if entry.kind() == Kind::React => limit(
             message_id,
             format!("a message takes {EMOJI_MAX} different emoji, and {REACTIONS_MAX} reactions"),
         ),
-        Refusal::TooManyRules if entry.team_type() == Some(TeamType::Follow) => {
+        Refusal::TooManyRules if entry.kind() == Kind::Follow => {
             limit(message_id, format!("an account follows at most {FOLLOWED_MAX} rooms"))
         }
-        Refusal::TooManyRules if entry.team_type() == Some(TeamType::Push) => limit(
+        Refusal::TooManyRules if entry.kind() == Kind::Push => limit(
             message_id,
             format!("at most {SUBSCRIPTIONS_MAX} devices of an account get pushes"),
         ),
-        Refusal::NameInUse if entry.team_type() == Some(TeamType::Create) => {
+        Refusal::NameInUse if entry.kind() == Kind::Create => {
             no_change(message_id, "there is a room with this name already")
         }
         Refusal::TooManyRules => {

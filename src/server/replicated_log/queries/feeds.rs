@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::private::{PRIVATE, replay_of};
 use super::replay::{Entries, OrderedReplay};
 use super::{Core, LogEngine};
-use crate::domain::{Index, Message, TeamType};
+use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::Applied;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::connections::WAIT_MAX;
@@ -120,7 +120,7 @@ impl LogEngine {
                 continue;
             }
             let rooms = self.rooms_to_replay(&session, &room_id, replay.read);
-            let has_updates = self.listeners.accepts(conn, TeamType::Update);
+            let has_updates = self.listeners.accepts(conn, Kind::Update);
             replay.has_all_changes = self.listeners.of_all_changes.contains(&conn);
             let mut rest = Entries::new(&self.storage, rooms, &replay, has_updates);
             // Each step looks at all conversations again, even if the client reads a single message at a time.
@@ -211,8 +211,8 @@ impl LogEngine {
             refuse_all(core, core.conns_of(core.clients.keys()), DROPPED, step);
         }
         self.ack_replaced();
-        for team_type in [TeamType::Rooms, TeamType::People] {
-            self.listeners.ask_all_again(core, team_type, step);
+        for kind in [Kind::Rooms, Kind::People] {
+            self.listeners.ask_all_again(core, kind, step);
         }
     }
 

@@ -22,9 +22,6 @@ const PAGE_ENTRY_BYTES: usize = 200;
 /// Waits like JOIN_ROOM, for the same reason.
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
-    if msg.is_search() {
-        return super::search::request(engine, core, request);
-    }
     // A member that is still sent the room's history is not in the list yet. This says nothing about conversations.
     let is_known = || {
         engine.feeds.is_replaying(session, &msg.room_id)

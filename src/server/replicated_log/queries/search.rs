@@ -19,10 +19,10 @@ use std::sync::Arc;
 use crossbeam_channel::Sender;
 
 use super::LogEngine;
-use crate::domain::content::{SearchPage, SearchRequest, search_frame};
+use crate::domain::content::{SearchPage, SearchRequest};
 use crate::domain::ids::{partner, partners};
 use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Index, Message, MessageType};
+use crate::domain::{Index, Kind, Message};
 use crate::error::RequestError;
 use crate::fairness::source_of;
 use crate::network::ConnId;
@@ -120,8 +120,8 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let found = page.messages.into_iter().zip(page.marks).zip(readable);
     (page.messages, page.marks) =
         found.filter_map(|(found, is_readable)| (is_readable == Ok(true)).then_some(found)).unzip();
-    let answer = Message::new(MessageType::History, core.server_id.as_str());
-    let frame = search_frame(&answer.with_id(&msg.message_id).with_content(&page));
+    let answer = Message::of(Kind::Search, core.server_id.as_str());
+    let frame = answer.with_id(&msg.message_id).with_content(&page).to_frame();
     let all = page.messages.iter().map(|it| (&*it.room_id, it.seq.unwrap_or(0)));
     if engine.send_with_details(request, &frame, all).is_err() {
         engine.searches.pages.insert(conn, Some(page));

@@ -7,7 +7,7 @@ use super::{Core, Handled, LogEngine, Request};
 use crate::domain::content::{HistoryPage, ThreadRequest};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Index, MessageType, RequestError};
+use crate::domain::{Index, Kind, RequestError};
 use crate::server::chat_state::store::{MessageStore, Read};
 
 /// The most messages of a page. Each may be in a block of its own.
@@ -53,7 +53,7 @@ impl LogEngine {
         // One block after the other, because the cache cannot hold many long messages.
         for seq in rest.iter().take(PAGE_MESSAGES) {
             let found = self.storage.message(room_id, *seq)?;
-            if let Some(said) = found.filter(|it| it.message_type == MessageType::Chat) {
+            if let Some(said) = found.filter(|it| it.kind() == Kind::Chat) {
                 bytes += said.content.text().len();
                 page.messages.push(as_shown(&said));
             }

@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 use super::LogEngine;
 use super::copies::Hashes;
 use super::erasure::period_of;
-use crate::domain::{Entry, Index, Message, NodeId, TeamType};
+use crate::domain::{Entry, Index, Kind, Message, NodeId};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::size_of_entry;
 use crate::server::core::Core;
@@ -196,7 +196,7 @@ impl LogEngine {
     /// makes version 0.3 refuse the folder before it changes anything.
     fn mark_if_upgraded(&self, step: &Step) {
         if self.storage.is_upgraded() {
-            step.log.append(&Message::team(TeamType::Upgrade, ""));
+            step.log.append(&Message::of(Kind::Upgrade, ""));
         }
     }
 

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::LogEngine;
 use crate::domain::content::{Release, StorageStatus, TermStart};
-use crate::domain::{Index, Message, MessageType, NodeId};
+use crate::domain::{Index, Kind, Message, NodeId};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -131,7 +131,7 @@ impl LogEngine {
             return;
         }
         let start = TermStart { starts_chain: true, ..TermStart::default() };
-        let entry = Message::new(MessageType::Noop, core.server_id.as_str()).with_content(&start);
+        let entry = Message::of(Kind::Noop, core.server_id.as_str()).with_content(&start);
         if let Some(index) = self.log.propose(entry, step) {
             self.copies.restarted = index;
             log::info!("the hash chain starts at entry {index}: all servers have it now");

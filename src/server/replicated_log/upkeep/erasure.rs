@@ -25,7 +25,7 @@ use serde::Serialize;
 use super::LogEngine;
 use crate::domain::content::Release;
 use crate::domain::raft_content::Erase;
-use crate::domain::{Index, Message, MessageType};
+use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::Erasure;
 use crate::server::chat_state::former::EraseReactions;
 use crate::server::chat_state::store::{MessageStore, Rooms};
@@ -89,7 +89,7 @@ impl LogEngine {
             }
             return None;
         }
-        let entry = Message::new(MessageType::Erase, core.server_id.as_str()).in_room(room_id);
+        let entry = Message::of(Kind::Erase, core.server_id.as_str()).in_room(room_id);
         let entry = Message { session: Some("operator".into()), ..entry.with_content(erase) };
         self.log.propose(entry, step)
     }

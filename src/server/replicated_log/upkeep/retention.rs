@@ -23,7 +23,7 @@ use super::LogEngine;
 use super::erasure::{period_ms, period_of};
 use crate::domain::content::HistoryStart;
 use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Entry, Index, Message, MessageType};
+use crate::domain::{Entry, Index, Kind, Message};
 use crate::server::chat_state::dropped_by;
 use crate::server::chat_state::store::{Count, End, MessageStore, Oldest};
 use crate::server::core::Core;
@@ -59,14 +59,14 @@ impl LogEngine {
         let must_compact = self.upkeep.compaction.needs_entry(&self.storage);
         if is_quiet && (is_new_period || must_compact || self.logins.expires_by(step.wall_ms)) {
             let timestamp = Some(step.wall_ms);
-            self.log.propose(Message { timestamp, ..Message::new(MessageType::Noop, me) }, step);
+            self.log.propose(Message { timestamp, ..Message::of(Kind::Noop, me) }, step);
         }
         // Applying the entry may need such a block, and would stop all later ones.
         if self.count_missing_blocks() > 0 {
             return;
         }
         if let Some(forget) = self.to_forget(config, step) {
-            self.log.propose(Message::new(MessageType::Forget, me).with_content(&forget), step);
+            self.log.propose(Message::of(Kind::Forget, me).with_content(&forget), step);
         }
         for RoomAge { room_id, age } in &config.retain_rooms {
             if let Some(forget) = self.to_forget_in(room_id, *age, config, step) {

@@ -103,7 +103,7 @@ impl Cluster {
     }
 
     fn hand(&mut self, to: &str, from: &str, content: &MetadataContent) -> Vec<String> {
-        let msg = Message::new(MessageType::MetadataUpdate, from).with_content(content);
+        let msg = Message::of(Kind::MetadataUpdate, from).with_content(content);
         self.step(to, |store, view, cm| store.handle_message(&msg, view, cm))
     }
 

@@ -1,7 +1,7 @@
 //! Long histories are sent in portions: no step is long, and every session gets a turn.
 
 use super::*;
-use crate::domain::{MessageType, NodeId, Secret};
+use crate::domain::{Kind, NodeId, Secret};
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::replays::{STEP_BYTES, STEP_MESSAGES};
@@ -21,7 +21,7 @@ fn play(count: usize, bytes: usize) -> (TestCluster, [(NodeId, ConnId); 2]) {
     let alice = cluster.member("n1", "alice", "lobby");
     for number in 0..count {
         let id = format!("m{number}");
-        let mut chat = Message::new(MessageType::Chat, "").with_id(id).in_room("lobby");
+        let mut chat = Message::of(Kind::Chat, "").with_id(id).in_room("lobby");
         chat.content = "x".repeat(bytes).as_str().into();
         cluster.say(&alice, chat);
     }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{EVENTS_MAX, Play, count_values, replace};
 use crate::domain::content::Deletion;
 use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Index, Message, MessageType};
+use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{End, Key, MessageStore, Seek};
 use crate::storage::PackedBytes;
@@ -41,18 +41,18 @@ pub fn history(data: &[u8]) {
     let _ = [End::BeforeMs(ms), End::BeforeBytes(500)].map(|end| storage.history().oldest(end));
     let mut changed = storage.clone();
     for seq in places {
-        let entry = |kind| Message::new(kind, "bob").in_room("lobby");
+        let entry = |kind| Message::of(kind, "bob").in_room("lobby");
         let forget = Forget { up_to: seq / 2, until_ms: 0 };
         for mut entry in [
-            entry(MessageType::Erase).with_content(&Erase::Message(seq)),
-            entry(MessageType::Forget).with_content(&forget),
-            entry(MessageType::Noop).with_id("blocks-100"),
+            entry(Kind::Erase).with_content(&Erase::Message(seq)),
+            entry(Kind::Forget).with_content(&forget),
+            entry(Kind::Noop).with_id("blocks-100"),
         ] {
             entry.seq = changed.applied().checked_add(1);
             changed.apply(&entry.into());
         }
     }
-    let said = Message::new(MessageType::Chat, "bob").in_room("lobby");
+    let said = Message::of(Kind::Chat, "bob").in_room("lobby");
     let seq = changed.applied().saturating_add(1);
     changed.blocks_mut().store(seq, &said, ms);
     let _ = (changed.statistics(), changed.to_snapshot());

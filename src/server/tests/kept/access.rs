@@ -40,7 +40,7 @@ fn enter(cluster: &mut TestCluster, client: &End) -> Vec<String> {
 /// `client` changes the access list of the room. Returns the answer.
 fn change(cluster: &mut TestCluster, client: &End, change: AccessChange) -> Vec<String> {
     let content = AccountContent::Access { room: "team".parse().unwrap(), change };
-    let msg = Message::new(MessageType::Account, "").with_id("m").with_content(&content);
+    let msg = Message::of(Kind::Account, "").with_id("m").with_content(&content);
     cluster.say(client, msg);
     cluster.advance(100);
     got(cluster, client)
@@ -48,18 +48,18 @@ fn change(cluster: &mut TestCluster, client: &End, change: AccessChange) -> Vec<
 
 /// Everything that the server tells `client` about rooms, as text.
 fn told_of_rooms(cluster: &mut TestCluster, client: &End, is_member: bool) -> String {
-    let ask = |message_type| Message::new(message_type, "").with_id("q");
+    let ask = |message_type| Message::of(message_type, "").with_id("q");
     let search = DiscoveryContent::Client { cluster: "test".into(), padding: String::new() };
     let mut questions = vec![
-        ask(MessageType::Status),
-        ask(MessageType::Status).in_room("team"),
-        ask(MessageType::Discovery).with_content(&search),
+        ask(Kind::Status),
+        ask(Kind::Status).in_room("team"),
+        ask(Kind::Discovery).with_content(&search),
     ];
     if is_member {
-        questions.push(ask(MessageType::Stats));
+        questions.push(ask(Kind::Stats));
         let names = Some(vec!["mona".into()]);
         let users = UsersRequest { names, ..UsersRequest::default() };
-        questions.push(ask(MessageType::Users).with_content(&users));
+        questions.push(ask(Kind::Users).with_content(&users));
     }
     let mut told = String::new();
     for question in questions {
@@ -160,7 +160,7 @@ fn who_is_kicked_out_of_a_private_room_needs_another_invitation() {
         change(&mut cluster, &mona, AccessChange::Invite("bob".parse().unwrap()));
         assert_eq!(enter(&mut cluster, &bob), ["ACK"]);
         let kick = Kick { user: "bob".parse().unwrap(), reason: String::new() };
-        let msg = Message::new(MessageType::Kick, "").with_id("k").in_room("team");
+        let msg = Message::of(Kind::Kick, "").with_id("k").in_room("team");
         cluster.say(&mona, msg.with_content(&kick));
         cluster.advance(100);
         assert_eq!(got(&mut cluster, &bob), ["KICK"]);
@@ -200,7 +200,7 @@ fn in_a_read_only_room_moderators_and_invited_accounts_write_and_in_an_archived_
 fn who_may_only_read_a_room_does_not_change_it() {
     let (mut cluster, [_, mona, _, eve]) = with_clients();
     let said = |cluster: &mut TestCluster, client: &End, message_type, content| {
-        let msg = Message::new(message_type, "").with_id("x").in_room("team");
+        let msg = Message::of(message_type, "").with_id("x").in_room("team");
         cluster.say(client, Message { content, ..msg });
         cluster.advance(100);
         got(cluster, client).pop().unwrap()
@@ -210,15 +210,15 @@ fn who_may_only_read_a_room_does_not_change_it() {
     change(&mut cluster, &mona, AccessChange::ReadOnly);
     assert_eq!(enter(&mut cluster, &eve), ["ACK"], "the first user in the room");
     let refused = "ERROR NOT_ALLOWED";
-    assert_eq!(said(&mut cluster, &eve, MessageType::Topic, topic.clone()), refused);
-    assert_eq!(said(&mut cluster, &eve, MessageType::Mode, rule(Rule::InviteOnly)), refused);
+    assert_eq!(said(&mut cluster, &eve, Kind::Topic, topic.clone()), refused);
+    assert_eq!(said(&mut cluster, &eve, Kind::Mode, rule(Rule::InviteOnly)), refused);
     change(&mut cluster, &mona, AccessChange::Open);
-    assert_eq!(said(&mut cluster, &eve, MessageType::Mode, rule(Rule::InviteOnly)), refused);
+    assert_eq!(said(&mut cluster, &eve, Kind::Mode, rule(Rule::InviteOnly)), refused);
     enter(&mut cluster, &mona);
     let ban = rule(Rule::Ban("eve".into()));
-    assert_eq!(said(&mut cluster, &mona, MessageType::Mode, ban), "ACK x");
-    assert_eq!(said(&mut cluster, &eve, MessageType::Topic, topic.clone()), refused);
-    assert_eq!(said(&mut cluster, &mona, MessageType::Topic, topic), "ACK x");
+    assert_eq!(said(&mut cluster, &mona, Kind::Mode, ban), "ACK x");
+    assert_eq!(said(&mut cluster, &eve, Kind::Topic, topic.clone()), refused);
+    assert_eq!(said(&mut cluster, &mona, Kind::Topic, topic), "ACK x");
 }
 
 #[test]
@@ -227,7 +227,7 @@ fn a_secret_room_is_hidden_from_everybody_who_is_not_in_it() {
     enter(&mut cluster, &mona);
     assert!(told_of_rooms(&mut cluster, &eve, true).contains("team"));
     let change = ModeChange::Rule(Rule::Secret);
-    let msg = Message::new(MessageType::Mode, "").with_id("x").in_room("team");
+    let msg = Message::of(Kind::Mode, "").with_id("x").in_room("team");
     cluster.say(&mona, msg.with_content(&Mode { change }));
     cluster.advance(100);
     let told = told_of_rooms(&mut cluster, &eve, true);
@@ -250,10 +250,7 @@ fn a_member_cannot_shut_a_moderator_out_of_a_private_room() {
     let eve = log_in(&mut cluster, "eve");
     enter(&mut cluster, &eve);
     let kick = Kick { user: "mona".parse().unwrap(), reason: String::new() };
-    cluster.say(
-        &eve,
-        Message::new(MessageType::Kick, "").with_id("k").in_room("team").with_content(&kick),
-    );
+    cluster.say(&eve, Message::of(Kind::Kick, "").with_id("k").in_room("team").with_content(&kick));
     cluster.advance(100);
     assert_eq!(got(&mut cluster, &eve), ["ERROR NOT_ALLOWED"]);
 }

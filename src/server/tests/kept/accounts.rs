@@ -34,7 +34,7 @@ pub(super) fn welcomed(cluster: &mut TestCluster, client: &End) -> String {
 
 fn answer_heartbeats(cluster: &mut TestCluster, client: &End) {
     if codes(&cluster.take(client)).iter().any(|code| code == "HEARTBEAT") {
-        cluster.say(client, Message::new(MessageType::Heartbeat, ""));
+        cluster.say(client, Message::of(Kind::Heartbeat, ""));
     }
 }
 
@@ -122,7 +122,7 @@ fn without_guests_the_pause_of_an_address_is_the_same_for_all_names() {
         let (id, conn) = cluster.connect("n1");
         let addr = ([192, 0, 2, 1], 1).into();
         cluster.step(&id, |node, step| node.handle_join(conn, addr, None, step));
-        let join = Message::new(MessageType::ClientJoin, name).with_id("hello");
+        let join = Message::of(Kind::ClientJoin, name).with_id("hello");
         cluster.say(&(id.clone(), conn), join.with_content(&with_password(session, password)));
         got(&mut cluster, &(id, conn))
     };
@@ -140,7 +140,7 @@ fn a_password_in_a_wrong_field_is_not_quoted() {
     let mut cluster = open();
     let client = cluster.connect("n1");
     let content = serde_json::json!({ "since": "sesame" });
-    cluster.say(&client, Message::new(MessageType::ClientJoin, "alice").with_content(&content));
+    cluster.say(&client, Message::of(Kind::ClientJoin, "alice").with_content(&content));
     let told = format!("{:?}", cluster.take(&client));
     assert!(told.contains("INVALID_FIELD") && !told.contains("sesame"), "{told}");
 }
@@ -350,7 +350,7 @@ fn a_password_counts_for_no_other_name_on_the_same_connection() {
     assert_eq!(got(&mut cluster, &eve).last().unwrap(), "ERROR TOO_MANY_LOGINS");
     cluster.open(&eve);
     let join = with_password("a", "a guess");
-    let join = Message::new(MessageType::ClientJoin, "alice").with_id("hello").with_content(&join);
+    let join = Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(&join);
     cluster.say(&eve, join);
     let hashed = job
         .run(&[1; 16], &mut crate::server::replicated_log::login::password::HashMemory::default());
@@ -369,7 +369,7 @@ fn only_admins_and_operators_manage_accounts() {
         ["ERROR CHANGE_REFUSED"]
     );
     let ask = |cluster: &mut TestCluster, client: &End, content: &AccountContent| {
-        let msg = Message::new(MessageType::Account, "").with_id("m").with_content(content);
+        let msg = Message::of(Kind::Account, "").with_id("m").with_content(content);
         cluster.say(client, msg);
         cluster.advance(100);
         cluster.take(client)
@@ -464,7 +464,7 @@ fn a_change_that_arrives_after_a_later_one_does_nothing() {
         |cluster: &TestCluster| cluster.node("n1").log_engine().unwrap().storage.applied();
     let set = |cluster: &mut TestCluster, role, known| {
         let change = AccountContent::Role { name: "alice".parse().unwrap(), role };
-        let mut msg = Message::new(MessageType::Account, "").with_id("a").with_content(&change);
+        let mut msg = Message::of(Kind::Account, "").with_id("a").with_content(&change);
         msg.position = Some(Position::Sequence(known));
         let operator = cluster.connect("n1");
         cluster.say(&operator, msg);

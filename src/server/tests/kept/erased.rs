@@ -64,7 +64,7 @@ fn the_messages_of_a_removed_account_are_deleted_although_the_leader_dies() {
     }
     cluster.chat(&alice, "alice+bob", "private");
     cluster.chat(&bob, "lobby", "of-bob");
-    let topic = Message::new(MessageType::Topic, "").with_id("t").in_room("zoo");
+    let topic = Message::of(Kind::Topic, "").with_id("t").in_room("zoo");
     cluster.say(&alice, topic.with_content(&TopicChange { text: "tea".into() }));
     cluster.advance(100);
     assert_eq!(
@@ -91,5 +91,5 @@ fn the_messages_of_a_removed_account_are_deleted_although_the_leader_dies() {
     assert_eq!(storage.conversations(&Secret::named("next").session_id(), 0).1.count(), 0);
     assert!(got(&mut cluster, &next_owner).iter().filter(|code| *code != "HEARTBEAT").eq(["ACK"]));
     let told = cluster.take(&bob);
-    assert_eq!(told.iter().filter(|msg| msg.message_type == MessageType::Delete).count(), 201);
+    assert_eq!(told.iter().filter(|msg| msg.kind() == Kind::Delete).count(), 201);
 }

@@ -2,15 +2,15 @@
 
 use super::*;
 use crate::domain::content::{HistoryPage, HistoryRequest, Role};
-use crate::domain::message::rules::{Forwarded, Handling};
+use crate::domain::message::kind::{Forwarded, Handling};
 use crate::server::planted::{Planted, plant};
 use crate::server::test_cluster::add_account;
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
 
 /// The room and the content of a request of this type that succeeds, and the type of its answer.
-fn example(kind: MessageType) -> (&'static str, serde_json::Value, MessageType) {
-    use MessageType::*;
+fn example(kind: Kind) -> (&'static str, serde_json::Value, Kind) {
+    use Kind::*;
     use serde_json::json;
     match kind {
         JoinRoom => ("den", json!({}), Ack),
@@ -29,7 +29,7 @@ fn example(kind: MessageType) -> (&'static str, serde_json::Value, MessageType) 
 }
 
 /// A cluster of `design`, its leader, and a client at a follower that may send `kind`. It made the room `lobby`, and wrote there.
-fn client_of_follower(design: &str, kind: MessageType) -> (TestCluster, String, End) {
+fn client_of_follower(design: &str, kind: Kind) -> (TestCluster, String, End) {
     let mut cluster = TestCluster::default();
     for id in IDS {
         let mut config = config(id, &IDS, 1);
@@ -40,13 +40,13 @@ fn client_of_follower(design: &str, kind: MessageType) -> (TestCluster, String, 
     let leader = cluster.node("n1").leader_id().unwrap().to_string();
     let follower = IDS.into_iter().find(|id| *id != leader).unwrap();
     let mut join = joining("alice");
-    if kind == MessageType::Account {
+    if kind == Kind::Account {
         cluster.manage(&leader, &add_account("alice", "sesame", Role::Admin));
         cluster.account(&leader, "carol", "sesame");
         join.password = Some("sesame".into());
     }
     let alice = cluster.connect(follower);
-    let hello = Message::new(MessageType::ClientJoin, "alice").with_id("hello");
+    let hello = Message::of(Kind::ClientJoin, "alice").with_id("hello");
     cluster.say(&alice, hello.with_content(&join));
     cluster.advance(300);
     cluster.join(&alice, "lobby", JoinRoom::default());
@@ -60,7 +60,9 @@ fn client_of_follower(design: &str, kind: MessageType) -> (TestCluster, String, 
 
 #[test]
 fn every_type_of_request_is_answered_and_its_entry_reaches_the_leader() {
-    let requests = MessageType::ALL.iter().filter(|kind| kind.rules().request != Handling::Never);
+    let requests = Kind::ALL.iter().filter(|kind| kind.rules().request != Handling::Never);
+    // `search` and `colleagues` try the others.
+    let requests = requests.filter(|kind| kind.rules().since.is_none() && **kind != Kind::Search);
     for (design, &kind) in requests.flat_map(|kind| [("sequencer", kind), ("raft", kind)]) {
         let (mut cluster, leader, alice) = client_of_follower(design, kind);
         let before = entries(&cluster, &leader).len();
@@ -72,9 +74,9 @@ fn every_type_of_request_is_answered_and_its_entry_reaches_the_leader() {
         cluster.advance(300);
         let told = cluster.take(&alice);
         let last = told.iter().rfind(|msg| msg.message_id == "x");
-        assert_eq!(last.map(|msg| msg.message_type), Some(answer), "{design} {kind}: {told:?}");
+        assert_eq!(last.map(|msg| msg.kind()), Some(answer), "{design} {kind}: {told:?}");
         let appended: Vec<_> =
-            entries(&cluster, &leader)[before..].iter().map(|it| it.message_type).collect();
+            entries(&cluster, &leader)[before..].iter().map(|it| it.kind()).collect();
         let is_entry = kind.rules().forwarded != Forwarded::Never;
         assert_eq!(appended, Vec::from_iter(is_entry.then_some(kind)), "{design} {kind}");
     }
@@ -83,7 +85,7 @@ fn every_type_of_request_is_answered_and_its_entry_reaches_the_leader() {
 /// Carol's message is committed while the link from the leader to Alice's server is slow. Then Alice reads the room. Returns the number of
 /// messages that she gets, and whether she had to wait for the link.
 fn read_behind_a_slow_link(fault: Option<Planted>) -> (usize, bool) {
-    let (mut cluster, leader, alice) = client_of_follower("raft", MessageType::History);
+    let (mut cluster, leader, alice) = client_of_follower("raft", Kind::History);
     let (follower, carol) = (alice.0.to_string(), cluster.client(&leader, "carol"));
     cluster.join(&carol, "lobby", JoinRoom::default());
     cluster.advance(300);
@@ -96,12 +98,12 @@ fn read_behind_a_slow_link(fault: Option<Planted>) -> (usize, bool) {
     cluster.advance(20);
     assert_eq!(got(&mut cluster, &carol).last().unwrap(), "ACK second");
     println!("  carol writes another one at {leader}, and gets the ACK.");
-    let request = Message::new(MessageType::History, "alice").with_id("read").in_room("lobby");
+    let request = Message::of(Kind::History, "alice").with_id("read").in_room("lobby");
     cluster.say(&alice, request.with_content(&HistoryRequest::default()));
     println!("  alice asks {follower} for the history.");
     let answer = |cluster: &mut TestCluster| {
         cluster.advance(20);
-        cluster.take(&alice).into_iter().find(|msg| msg.message_type == MessageType::History)
+        cluster.take(&alice).into_iter().find(|msg| msg.kind() == Kind::History)
     };
     let at_once = answer(&mut cluster);
     cluster.stall(&leader, &follower, false);

@@ -47,7 +47,7 @@ fn read(cluster: &mut TestCluster, id: &str, name: &str) -> (Vec<String>, Option
     cluster.advance(300);
     let told = cluster.take(&reader);
     let joined: Joined = told[0].content.parse().unwrap();
-    let chats = told.iter().filter(|msg| msg.message_type == MessageType::Chat);
+    let chats = told.iter().filter(|msg| msg.kind() == Kind::Chat);
     let ids: Vec<String> = chats.map(|msg| msg.message_id.clone()).collect();
     assert_eq!(joined.history as usize, ids.len());
     cluster.hang_up(&reader);
@@ -154,10 +154,10 @@ fn who_comes_back_is_told_if_it_misses_something_and_only_then() {
     }
     let since = |cluster: &mut TestCluster, since: u64| {
         let asks = HistoryRequest { since, ..HistoryRequest::default() };
-        let msg = Message::new(MessageType::History, "").with_id("h").in_room("lobby");
+        let msg = Message::of(Kind::History, "").with_id("h").in_room("lobby");
         cluster.say(&bob, msg.with_content(&asks));
         let told = cluster.take(&bob);
-        let page = told.iter().find(|msg| msg.message_type == MessageType::History);
+        let page = told.iter().find(|msg| msg.kind() == Kind::History);
         page.unwrap().content.parse::<HistoryPage>().unwrap()
     };
     let starts = since(&mut cluster, 0).starts.expect("older ones are gone");
@@ -182,7 +182,7 @@ fn who_comes_back_is_told_if_it_misses_private_messages() {
     cluster.hang_up(&bob);
     say(&mut cluster, 1, 10);
     let join = ClientJoin { after, ..joining("bob") };
-    let msg = Message::new(MessageType::ClientJoin, "bob").with_id("hello").with_content(&join);
+    let msg = Message::of(Kind::ClientJoin, "bob").with_id("hello").with_content(&join);
     let bob = cluster.connect("n1");
     cluster.fill(&bob);
     cluster.say(&bob, msg);
@@ -198,10 +198,10 @@ fn who_comes_back_is_told_if_it_misses_private_messages() {
     let Some(Position::Sequence(first)) = told[1].position else { panic!("{:?}", told[1]) };
     assert!(first > starts.after, "{first}, {starts:?}");
     // Another guest with the name does not learn that there was a conversation.
-    cluster.say(&bob, Message::new(MessageType::ClientLeave, ""));
+    cluster.say(&bob, Message::of(Kind::ClientLeave, ""));
     let other = hello(&mut cluster, "bob", &joining("another"));
     cluster.advance(100);
-    let ask = Message::new(MessageType::History, "").with_id("h").in_room("alice+bob");
+    let ask = Message::of(Kind::History, "").with_id("h").in_room("alice+bob");
     cluster.say(&other, ask.with_content(&HistoryRequest::default()));
     let page: HistoryPage = cluster.take(&other).pop().unwrap().content.parse().unwrap();
     assert_eq!(page, HistoryPage::default());

@@ -11,7 +11,7 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
 fn ask(cluster: &mut TestCluster, client: &End, content: Value) -> Vec<String> {
     let id = format!("m{}", entries(cluster, "n1").len());
-    cluster.say(client, Message::new(MessageType::Account, "").with_id(id).with_content(&content));
+    cluster.say(client, Message::of(Kind::Account, "").with_id(id).with_content(&content));
     cluster.advance(100);
     got(cluster, client)
 }

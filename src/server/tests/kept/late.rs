@@ -7,7 +7,7 @@ use crate::domain::Token;
 use crate::domain::content::{AccountContent, MemberContent, NewToken, Role, TopicChange};
 
 fn set_topic(cluster: &mut TestCluster, client: &End, text: &str) {
-    let msg = Message::new(MessageType::Topic, "").with_id("t").in_room("lobby");
+    let msg = Message::of(Kind::Topic, "").with_id("t").in_room("lobby");
     cluster.say(client, msg.with_content(&TopicChange { text: text.into() }));
 }
 
@@ -39,7 +39,7 @@ fn a_change_that_reaches_the_leader_late_is_dropped() {
             );
             let remove = MemberContent::Remove { id: "n2".into() };
             let operator = cluster.connect("n1");
-            cluster.say(&operator, Message::new(MessageType::Member, "").with_content(&remove));
+            cluster.say(&operator, Message::of(Kind::Member, "").with_content(&remove));
         });
         let engine = cluster.node("n3").log_engine().unwrap();
         let is_admin = engine.storage.account("bob").unwrap().role == Role::Admin;
@@ -77,7 +77,7 @@ fn a_change_does_not_follow_those_that_its_session_made_at_the_next_server() {
     delayed(&mut cluster, 0, |cluster| {
         set_topic(cluster, &alice, "old");
         let alice = cluster.member("n3", "alice", "lobby");
-        let msg = Message::new(MessageType::Topic, "").with_id("u").in_room("lobby");
+        let msg = Message::of(Kind::Topic, "").with_id("u").in_room("lobby");
         cluster.say(&alice, msg.with_content(&TopicChange { text: "new".into() }));
         assert_eq!(topic(cluster), "new");
     });

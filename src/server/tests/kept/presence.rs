@@ -16,7 +16,7 @@ fn online(cluster: &TestCluster, id: &str) -> BTreeMap<String, (Vec<String>, boo
 
 /// Asks for everything that is committed.
 fn ask(cluster: &mut TestCluster, client: &End) {
-    let ask = Message::new(MessageType::Heartbeat, "").with_id("latest");
+    let ask = Message::of(Kind::Heartbeat, "").with_id("latest");
     cluster.say(client, ask.with_content(&ClientHeartbeat { latest: true }));
 }
 
@@ -33,11 +33,11 @@ fn who_asks_after_a_join_was_answered_sees_it_on_any_server() {
     assert_eq!(got(&mut cluster, &bob), [""; 0], "its server does not know of her yet");
     cluster.stall("n3", "n2", false);
     assert_eq!(got(&mut cluster, &bob), ["JOIN_ROOM alice", "ACK latest"]);
-    for message_type in [MessageType::LeaveRoom, MessageType::ClientLeave] {
+    for message_type in [Kind::LeaveRoom, Kind::ClientLeave] {
         cluster.join(&alice, "lobby", JoinRoom::default());
         cluster.take(&bob);
-        cluster.say(&alice, Message::new(message_type, "").with_id("l").in_room("lobby"));
-        if message_type == MessageType::LeaveRoom {
+        cluster.say(&alice, Message::of(message_type, "").with_id("l").in_room("lobby"));
+        if message_type == Kind::LeaveRoom {
             ask(&mut cluster, &alice);
         }
         ask(&mut cluster, &bob);
@@ -141,7 +141,7 @@ fn a_client_reads_at_a_server_with_a_full_disk() {
     cluster.advance(100);
     assert_eq!(got(&mut cluster, &bob), ["ACK", "ACK", "CHAT a"]);
     assert_eq!(online(&cluster, "n1").len(), 1);
-    cluster.say(&bob, Message::new(MessageType::ClientLeave, "").with_id("bye"));
+    cluster.say(&bob, Message::of(Kind::ClientLeave, "").with_id("bye"));
     assert_eq!(got(&mut cluster, &bob), ["ACK bye"]);
 }
 
@@ -172,8 +172,7 @@ fn a_join_that_is_applied_again_after_a_removal_does_not_count() {
     cluster.advance(100);
     cluster.take(&mona);
     let kick = Kick { user: "eve".parse().unwrap(), reason: String::new() };
-    let kick =
-        Message::new(MessageType::Kick, "").with_id("k").in_room("lobby").with_content(&kick);
+    let kick = Message::of(Kind::Kick, "").with_id("k").in_room("lobby").with_content(&kick);
     cluster.say(&mona, kick);
     assert_eq!(got(&mut cluster, &mona), ["KICK", "ACK k"]);
     // The next leader gets the join from her server once more.

@@ -7,7 +7,7 @@ use crate::server::test_cluster::add_account;
 
 fn search(cluster: &mut TestCluster, client: &End, query: &str) {
     let asked = SearchRequest { query: query.into(), ..SearchRequest::default() };
-    cluster.say(client, Message::new(MessageType::History, "").with_id("s").with_content(&asked));
+    cluster.say(client, Message::of(Kind::History, "").with_id("s").with_content(&asked));
 }
 
 /// A server that queues searches.

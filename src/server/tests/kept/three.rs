@@ -52,8 +52,7 @@ fn a_secret_is_taken_by_every_server_and_a_registration_survives_its_leader() {
     let join = ClientJoin { password: Some("sesame".into()), ..joining("s") };
     let greet = |cluster: &mut TestCluster, id: &str, join: &ClientJoin| {
         let client = cluster.connect(id);
-        let msg =
-            Message::new(MessageType::ClientJoin, "alice").with_id("hello").with_content(join);
+        let msg = Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(join);
         cluster.say(&client, msg);
         cluster.advance(300);
         let told = cluster.take(&client);
@@ -117,7 +116,7 @@ fn a_client_that_leaves_while_its_password_is_checked_leaves_nothing_behind() {
     cluster.is_hashing_slow = true;
     let alice = cluster.connect(one);
     let join = ClientJoin { password: Some("sesame".into()), ..joining("s") };
-    let msg = Message::new(MessageType::ClientJoin, "alice").with_id("hello").with_content(&join);
+    let msg = Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(&join);
     cluster.say(&alice, msg);
     cluster.advance(300);
     stop_hearing_the_leader(&mut cluster);
@@ -138,7 +137,7 @@ fn a_request_that_waits_is_answered_after_an_earlier_one_was_refused() {
     cluster.advance(300);
     cluster.take(&alice);
     cluster.stall(&leader, one, true);
-    let msg = Message::new(MessageType::History, "").with_id("h").in_room("lobby");
+    let msg = Message::of(Kind::History, "").with_id("h").in_room("lobby");
     cluster.say(&alice, msg.with_content(&HistoryRequest::default()));
     cluster.advance(100);
     let error = RequestError::NotFound { message_id: "d".into(), target: "nothing".into() };
@@ -154,7 +153,7 @@ fn a_change_of_members_that_arrives_after_a_later_one_does_nothing() {
     let mut cluster = three();
     let known = storages(&mut cluster)[0].applied;
     let mut ask = |change: MemberContent, position| {
-        let msg = Message::new(MessageType::Member, "").with_id("m").with_content(&change);
+        let msg = Message::of(Kind::Member, "").with_id("m").with_content(&change);
         let operator = cluster.connect("n1");
         cluster.say(&operator, Message { position, ..msg });
         cluster.advance(2000);

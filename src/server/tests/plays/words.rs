@@ -13,7 +13,7 @@ use crate::domain::content::{
     ElectionContent, ErrorContent, Heartbeat, Held, Hello, Joined, MetadataContent, Position,
     SyncContent,
 };
-use crate::domain::{Incarnation, Message, MessageType, NodeId, VectorClock};
+use crate::domain::{Incarnation, Kind, Message, NodeId, VectorClock};
 use crate::network::ConnId;
 use crate::server::MetadataStore;
 use crate::server::election::BullyElection;
@@ -179,12 +179,12 @@ impl Play {
 
     fn told(&mut self, end: &(NodeId, ConnId), msg: &Message) -> Option<String> {
         let who = self.who(end)?;
-        let mut line = match msg.message_type {
-            MessageType::Chat => format!("{who} is shown {}", msg.message_id),
-            MessageType::Ack if msg.message_id == "hello" => {
+        let mut line = match msg.kind() {
+            Kind::Chat => format!("{who} is shown {}", msg.message_id),
+            Kind::Ack if msg.message_id == "hello" => {
                 format!("{who} is welcome at {}", end.0)
             }
-            MessageType::Ack if msg.message_id == "join" => {
+            Kind::Ack if msg.message_id == "join" => {
                 let joined: Joined = msg.content.parse().unwrap();
                 let mut line = format!("{who} joins {}", msg.room_id);
                 if let Some(Position::Clock(gap)) = &joined.gap {
@@ -192,14 +192,14 @@ impl Play {
                 }
                 line
             }
-            MessageType::Ack => format!("{who} gets ACK {}", msg.message_id),
-            MessageType::Heartbeat => {
-                self.cluster.say(end, Message::new(MessageType::Heartbeat, ""));
+            Kind::Ack => format!("{who} gets ACK {}", msg.message_id),
+            Kind::Heartbeat => {
+                self.cluster.say(end, Message::of(Kind::Heartbeat, ""));
                 return None;
             }
-            MessageType::JoinRoom => format!("{who} is told: {} joins", msg.sender_id),
-            MessageType::LeaveRoom => format!("{who} is told: {} leaves", msg.sender_id),
-            MessageType::Error => {
+            Kind::JoinRoom => format!("{who} is told: {} joins", msg.sender_id),
+            Kind::LeaveRoom => format!("{who} is told: {} leaves", msg.sender_id),
+            Kind::Error => {
                 let error: ErrorContent = msg.content.parse().unwrap();
                 let again = if error.retryable { " (retryable)" } else { "" };
                 let reason = self.lives.text(&error.reason);
@@ -223,13 +223,13 @@ impl Play {
 
     /// A message between servers: its kind, as used by `trace`, and its description.
     fn sent(&self, msg: &Message) -> Option<(String, String)> {
-        let kind = msg.message_type.as_str();
-        let words = match msg.message_type {
-            MessageType::Chat => {
+        let kind = msg.kind().as_str();
+        let words = match msg.kind() {
+            Kind::Chat => {
                 let stamp = msg.vector_clock.as_ref().map(|clock| self.lives.clock(clock));
                 format!("{kind} {} {}", msg.message_id, stamp.unwrap_or_default())
             }
-            MessageType::Ack => {
+            Kind::Ack => {
                 let held: Held = msg.content.parse().ok()?;
                 let life = self.lives.name(&held.origin);
                 let rooms = held.rooms.values();
@@ -238,8 +238,8 @@ impl Play {
                 });
                 rooms.collect::<Vec<_>>().join("; ")
             }
-            MessageType::Sync => return self.sync(msg),
-            MessageType::Hello => {
+            Kind::Sync => return self.sync(msg),
+            Kind::Hello => {
                 let hello: Hello = msg.content.parse().ok()?;
                 format!(
                     "{kind} {}{}",
@@ -247,21 +247,21 @@ impl Play {
                     self.in_term(hello.term)
                 )
             }
-            MessageType::Heartbeat => {
+            Kind::Heartbeat => {
                 let beat: Heartbeat = msg.content.parse().ok()?;
                 format!("{kind}{}", self.in_term(beat.term))
             }
-            MessageType::Election | MessageType::ElectionOk | MessageType::Coordinator => {
+            Kind::Election | Kind::ElectionOk | Kind::Coordinator => {
                 // In the design `sequencer` they speak of votes.
                 let of_log = || self.lives.text(&trace_words(msg, None).say);
                 let words = self.election(msg).unwrap_or_else(of_log);
                 return Some(("election".into(), format!("{kind} {words}")));
             }
-            MessageType::MetadataUpdate => format!("{kind} {}", metadata(msg)?),
-            MessageType::RequestVote | MessageType::AppendEntries => {
+            Kind::MetadataUpdate => format!("{kind} {}", metadata(msg)?),
+            Kind::RequestVote | Kind::AppendEntries => {
                 format!("{kind} {}", self.lives.text(&trace_words(msg, None).say))
             }
-            MessageType::Error => {
+            Kind::Error => {
                 let error: ErrorContent = msg.content.parse().ok()?;
                 format!("{kind} {}", error.code)
             }

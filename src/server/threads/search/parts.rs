@@ -1,7 +1,7 @@
 //! What the `indexer` reads from the store. Each function takes a bounded time, because the node is locked meanwhile.
 
 use crate::domain::content::Cause;
-use crate::domain::{Index, MessageType};
+use crate::domain::{Index, Kind};
 use crate::search::index::{Origin, Part, Progress};
 use crate::server::chat_state::store::{Item, Key, MessageStore, Read, Rooms, Seek};
 
@@ -50,7 +50,7 @@ pub(super) fn next_part(
             Item::Deletion { of, .. } => part.deleted.push(of),
             Item::Change { seq, of } if store.details(room_id, seq)?.cause == Some(Cause::Edit) => {
                 let found = store.find(room_id, Key::Index(of))?.pop();
-                let found = found.filter(|msg| msg.message_type == MessageType::Chat);
+                let found = found.filter(|msg| msg.kind() == Kind::Chat);
                 bytes += found.as_ref().map_or(0, |msg| msg.content.text().len());
                 part.edited.extend(found.map(|msg| (of, msg)));
             }
@@ -86,7 +86,7 @@ pub(super) fn origin_at(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::{Message, MessageType};
+    use crate::domain::{Kind, Message};
     use crate::server::chat_state::MessageStorage;
 
     #[test]
@@ -94,7 +94,7 @@ mod tests {
         let mut store = MessageStorage::default();
         for seq in 1..=600 {
             let room_id = if seq == 300 { "quiet" } else { "lobby" };
-            store.store(seq, &Message::new(MessageType::Chat, "bob").in_room(room_id), seq);
+            store.store(seq, &Message::of(Kind::Chat, "bob").in_room(room_id), seq);
         }
         let origin = |store: &MessageStorage, seq| origin_at(store, "lobby", seq).unwrap();
         let before = origin(&store, 20);
@@ -124,7 +124,7 @@ mod tests {
         let mut store = MessageStorage::default();
         let all = [1, WINDOW, WINDOW + 1, 9 * WINDOW];
         for seq in all {
-            store.store(seq, &Message::new(MessageType::Chat, "bob").in_room("lobby"), seq);
+            store.store(seq, &Message::of(Kind::Chat, "bob").in_room("lobby"), seq);
         }
         let (goal, mut after) = (Progress { up_to: all[3], forgotten: 0 }, 0);
         for expected in [&all[..2], &all[2..3], &all[3..]] {

@@ -70,7 +70,7 @@ impl Follower {
         let step = Step { now, wall_ms: 0, cm: &outbox, log, trace: None };
         act(node, &step);
         node.settle(&step);
-        let appended = log.append(&Message::new(MessageType::Status, ""));
+        let appended = log.append(&Message::of(Kind::Status, ""));
         node.on_synced(self.synced.unwrap_or(appended));
         node.settle(&step);
         self.waiting.extend(log.take_events());
@@ -82,7 +82,7 @@ impl Follower {
                 node.on_log_event(&event);
                 node.settle(&step);
             }
-            let appended = log.append(&Message::new(MessageType::Status, ""));
+            let appended = log.append(&Message::of(Kind::Status, ""));
             node.on_synced(self.synced.unwrap_or(appended));
             node.settle(&step);
         }
@@ -92,8 +92,8 @@ impl Follower {
         self.said.extend(outbox.take_to_nodes().into_iter().map(|(_, msg)| msg));
     }
 
-    fn hear(&mut self, message_type: MessageType, content: &impl Serialize) {
-        let msg = Message::new(message_type, "n1").with_content(content);
+    fn hear(&mut self, message_type: Kind, content: &impl Serialize) {
+        let msg = Message::of(message_type, "n1").with_content(content);
         self.step(|node, step| node.handle_message(&"n1".into(), &msg, step).unwrap());
     }
 
@@ -112,8 +112,7 @@ impl Follower {
         commit: Index,
     ) {
         let entries = (prev.0 + 1..).zip(terms).map(|(seq, counter)| {
-            let mut entry =
-                Message::new(MessageType::Chat, "alice").with_id(format!("{seq}@{counter}"));
+            let mut entry = Message::of(Kind::Chat, "alice").with_id(format!("{seq}@{counter}"));
             entry.seq = Some(seq);
             entry.term = Some(Term { counter: *counter, leader: leader(*counter) });
             Entry::from(entry)
@@ -130,7 +129,7 @@ impl Follower {
             holders: 3,
             leader_synced: 0,
         };
-        self.hear(MessageType::AppendEntries, &request);
+        self.hear(Kind::AppendEntries, &request);
     }
 
     /// The leader of `term` sends a piece of a snapshot.
@@ -143,9 +142,8 @@ impl Follower {
             offset: offset as u64,
             data: HexBytes(data.to_vec()),
         };
-        self.hear(MessageType::InstallSnapshot, &request);
-        let mut answers =
-            self.said.iter().filter(|m| m.message_type == MessageType::InstallSnapshot);
+        self.hear(Kind::InstallSnapshot, &request);
+        let mut answers = self.said.iter().filter(|m| m.kind() == Kind::InstallSnapshot);
         match answers.next_back().unwrap().content.parse().unwrap() {
             InstallSnapshot::Answer { offset, .. } => offset,
             other => panic!("{other:?}"),
@@ -226,7 +224,7 @@ fn what_a_start_finds_behind_the_snapshot_is_packed_and_applied_in_parts() {
     let text = "x".repeat(1024);
     let records: Vec<Message> = (1..=ENTRIES)
         .map(|seq| {
-            let mut entry = Message::new(MessageType::Chat, "alice").with_id(format!("{seq}"));
+            let mut entry = Message::of(Kind::Chat, "alice").with_id(format!("{seq}"));
             entry.content = text.as_str().into();
             entry.seq = Some(seq);
             entry.term = Some(Term { counter: 1, leader: leader(1) });

@@ -28,7 +28,7 @@ fn malformed_contents_are_ignored() {
     }
     let of_another = ElectionContent::Announcement { id: "n2".into(), term: term(1, "n3") };
     assert!(ElectionModule::parse_message(&from("n2", &of_another)).is_none());
-    assert_eq!(hand(&mut node("n2"), &Message::new(MessageType::Election, "n9")), []);
+    assert_eq!(hand(&mut node("n2"), &Message::of(Kind::Election, "n9")), []);
 }
 
 #[test]

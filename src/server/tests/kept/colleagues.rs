@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::domain::content::Role;
-use crate::domain::{Index, TeamType};
+use crate::domain::{Index, Kind};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::test_cluster::add_account;
 
@@ -49,7 +49,7 @@ impl Team {
 
     fn log_in(&mut self, user: &End, name: &str, mut join: Value) -> Vec<String> {
         join["accepts"] = json!(["UPDATE", "TYPING", "ROOMS", "PEOPLE", "LATER"]);
-        let hello = Message::new(MessageType::ClientJoin, name).with_id("hello");
+        let hello = Message::of(Kind::ClientJoin, name).with_id("hello");
         self.cluster.say(user, hello.with_content(&join));
         self.cluster.advance(300);
         got(&mut self.cluster, user)
@@ -138,14 +138,28 @@ fn updates_in(told: &[Value]) -> Vec<(Index, Value)> {
 fn a_ring_refuses_each_type_and_keeps_the_connection() {
     let mut cluster = TestCluster::of(&["n1"]);
     let alice = cluster.member("n1", "alice", "lobby");
-    for team_type in TeamType::ALL {
-        cluster.say(&alice, Message::team(*team_type, "").with_id("x").in_room("lobby"));
-        let code =
-            if matches!(team_type, TeamType::Update | TeamType::FileSynced | TeamType::Upgrade) {
-                "UNEXPECTED_TYPE"
-            } else {
-                "UNSUPPORTED"
-            };
-        assert_eq!(got(&mut cluster, &alice), [format!("ERROR {code}")], "{team_type}");
+    for kind in Kind::ALL.iter().filter(|kind| kind.rules().since.is_some()) {
+        cluster.say(&alice, Message::of(*kind, "").with_id("x").in_room("lobby"));
+        let code = if matches!(kind, Kind::Update | Kind::FileSynced | Kind::Upgrade) {
+            "UNEXPECTED_TYPE"
+        } else {
+            "UNSUPPORTED"
+        };
+        assert_eq!(got(&mut cluster, &alice), [format!("ERROR {code}")], "{kind}");
+    }
+}
+
+#[test]
+fn an_error_names_the_type_that_came_too_early_or_is_not_for_clients() {
+    let mut cluster = TestCluster::of(&["n1"]);
+    let (stranger, alice) = (cluster.connect("n1"), cluster.member("n1", "alice", "lobby"));
+    for (client, kind, reason) in [
+        (&stranger, Kind::Search, "SEARCH came before CLIENT_JOIN; send CLIENT_JOIN first"),
+        (&stranger, Kind::Edit, "EDIT came before CLIENT_JOIN; send CLIENT_JOIN first"),
+        (&alice, Kind::Update, "clients cannot send UPDATE"),
+    ] {
+        cluster.say(client, Message::of(kind, "").with_id("x"));
+        let error: Value = cluster.take(client).pop().unwrap().content.parse().unwrap();
+        assert_eq!(error["reason"], reason);
     }
 }

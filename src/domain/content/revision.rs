@@ -5,22 +5,6 @@ use serde::{Deserialize, Serialize};
 use super::{SharedFile, is_zero};
 use crate::domain::Index;
 
-/// CLIENT_JOIN, beside the fields of [`ClientJoin`](super::ClientJoin): the notices that the client wants.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Accepts {
-    /// Names of [types](crate::domain::TeamType). Unknown ones are ignored.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub accepts: Vec<String>,
-}
-
-/// CLIENT_JOIN, beside [`Accepts`]: whether the client is a *visitor*.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Visits {
-    /// With an account, it writes and reads without JOIN_ROOM in the existing rooms that it could join. The ACK of its CHAT has the `seq`.
-    #[serde(default)]
-    pub visits: bool,
-}
-
 /// EDIT.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Edit {

@@ -10,7 +10,7 @@
 
 use super::{Names, channel, tagged};
 use crate::domain::content::{Cause, Update};
-use crate::domain::{ChatText, Index, Message, MessageType, TeamType, TextKind};
+use crate::domain::{ChatText, Index, Kind, Message, TextKind};
 use crate::gateway::irc::capabilities::Capabilities;
 use crate::gateway::irc::reply::Reply;
 
@@ -18,31 +18,9 @@ use crate::gateway::irc::reply::Reply;
 const HISTORY_REACTIONS_MAX: usize = 20;
 
 impl Names {
-    /// The lines about `msg`, which has the type `team_type`.
-    pub(super) fn team(
-        &self,
-        team_type: TeamType,
-        msg: &Message,
-        capabilities: Capabilities,
-    ) -> Vec<Reply> {
-        match team_type {
-            TeamType::Update => self.update(msg, capabilities).unwrap_or_default(),
-            TeamType::Typing if capabilities.has("message-tags") => {
-                let line = format!(":{} TAGMSG {}", self.source(&msg.sender_id), channel(msg));
-                vec![Reply::new(line).tagged("+typing", "active")]
-            }
-            // The thread of the connection waits for a line. The client's PONG makes it ask what has changed.
-            TeamType::Rooms => vec![Reply::new(format_args!("PING :{team_type}"))],
-            TeamType::People if capabilities.has("setname") => {
-                vec![Reply::new(format_args!("PING :{team_type}"))]
-            }
-            _ => Vec::new(),
-        }
-    }
-
-    fn update(&self, msg: &Message, capabilities: Capabilities) -> Option<Vec<Reply>> {
+    pub(super) fn update(&self, msg: &Message, capabilities: Capabilities) -> Option<Vec<Reply>> {
         let (index, update) = (msg.seq?, msg.content.parse::<Update>().ok()?);
-        let by = |user: String| Message::new(MessageType::Chat, user).in_room(&msg.room_id);
+        let by = |user: String| Message::of(Kind::Chat, user).in_room(&msg.room_id);
         let has_tags = capabilities.has("message-tags");
         let mut chat;
         match update.cause? {
@@ -101,7 +79,7 @@ impl Names {
         let as_tags = capabilities.has("message-tags") && capabilities.has("draft/event-playback");
         let all = reactions.iter().flat_map(|it| it.by.iter().map(|user| (user, &*it.emoji)));
         let lines = all.take(HISTORY_REACTIONS_MAX).flat_map(|(user, emoji)| {
-            let chat = Message::new(MessageType::Chat, user).in_room(&details.room_id);
+            let chat = Message::of(Kind::Chat, user).in_room(&details.room_id);
             let chat = Message { timestamp: details.timestamp, ..chat };
             let chat = self.reaction(chat, details.seq.unwrap_or_default(), (emoji, true), as_tags);
             self.chat(&chat, capabilities, false)
