@@ -4,6 +4,8 @@
 //! works with types of its own, and this module converts where a released function is called. Other modules only re-export its items at
 //! their released paths. `tests/releases/` uses all of them.
 
+#[cfg(feature = "replicated-log")]
+pub(crate) mod effect;
 pub mod guide;
 pub(crate) mod message;
 pub(crate) mod paths;

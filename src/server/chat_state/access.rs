@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Refusal, ReplicatedStorage};
+use super::{Denial, ReplicatedStorage};
 use crate::domain::content::import::Readers;
 use crate::domain::content::{AccessChange, ListedRoom, Role};
 use crate::domain::ids::{partner, partners};
@@ -172,14 +172,14 @@ impl ReplicatedStorage {
         session: Option<&str>,
         room_id: &str,
         change: AccessChange,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Denial> {
         let (name, role) = session.map_or(("", None), |session| self.account_of(session));
         let name = name.to_string();
         let mut access = self.access.get(room_id).cloned().unwrap_or_default();
         if access.is_group
             || session.is_some() && !(role >= Some(Role::Moderator) && access.may_read(&name, role))
         {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         match change {
             AccessChange::Public => access.is_private = false,
@@ -192,7 +192,7 @@ impl ReplicatedStorage {
             AccessChange::ReadOnly => access.writers = Writers::Invited,
             AccessChange::Archived => access.writers = Writers::Nobody,
             AccessChange::Invite(guest) if !self.accounts.contains_key(&*guest) => {
-                return Err(Refusal::NoAccount);
+                return Err(Denial::NoAccount);
             }
             AccessChange::Invite(guest) => _ = access.invited.insert(guest.into()),
             AccessChange::Exclude(guest) => _ = access.invited.remove(&*guest),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::rooms::Noted;
 use super::store::{MessageStore, Read};
-use super::{Refusal, ReplicatedStorage};
+use super::{Denial, ReplicatedStorage};
 use crate::domain::content::{Follow, InboxItem, ListedRoom, Notify, Reason, UnreadThread};
 use crate::domain::ids::partners;
 use crate::domain::{Index, Message};
@@ -60,19 +60,19 @@ impl ReplicatedStorage {
         let Ok(Follow { notify, remove }) = entry.content.parse() else { return Ok(false) };
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
         if self.account_of(id).1.is_none() {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         if remove {
             self.unfollow(user, room_id);
             return Ok(true);
         }
         if !self.is_reader(user, room_id) {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         let was_there = partners(room_id).is_some() || self.read_until(user, room_id).is_some();
         self.add_to_list(user, room_id, if was_there { 0 } else { seq });
         let followed = self.account_rooms.change(user).followed.get_mut(room_id);
-        let followed = followed.ok_or(Refusal::TooManyRules)?;
+        let followed = followed.ok_or(Denial::TooManyRooms)?;
         followed.notify = notify.unwrap_or(followed.notify);
         Ok(true)
     }

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::keys::Keys;
 use super::sessions::Session;
-use super::{Applied, Refusal, ReplicatedStorage};
+use super::{Denial, Effect, ReplicatedStorage};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
     AccessChange, AccountContent, AccountStatus, Device, NewLogin, NewToken, Registration, Role,
@@ -272,7 +272,7 @@ impl ReplicatedStorage {
         user: &str,
         registration: Registration,
         seq: Index,
-    ) -> Result<Option<Login>, Refusal> {
+    ) -> Result<Option<Login>, Denial> {
         let Registration { authenticated, checked, token, .. } = registration;
         let login = authenticated.then_some(Login { checked, token });
         let Some(verifier) = registration.verifier else { return Ok(login) };
@@ -293,20 +293,20 @@ impl ReplicatedStorage {
                 account.set_login(&NewLogin::Verifier(verifier), seq, now_ms);
                 Ok(Some(Login { checked: seq, token: None }))
             }
-            _ => Err(Refusal::NotAuthenticated),
+            _ => Err(Denial::NotAuthenticated),
         }
     }
 
     /// Applies an ACCOUNT entry. One without a sender is an operator's.
-    pub(super) fn manage(&mut self, entry: &Message) -> Applied {
+    pub(super) fn manage(&mut self, entry: &Message) -> Effect {
         let (Some(seq), Ok(AccountEntry { change, device, webhook })) =
             (entry.seq, entry.content.parse())
         else {
-            return Applied::Nothing;
+            return Effect::Nothing;
         };
         let session = entry.session.as_deref().filter(|_| !entry.sender_id.is_empty());
         if session.is_some_and(|session| !self.may_request(session, &change)) {
-            return Applied::Refused(Refusal::NotAllowed);
+            return Effect::Refused(Denial::NotAllowed);
         }
         let changed = match change {
             AccountContent::Access { room, change } => {
@@ -321,7 +321,7 @@ impl ReplicatedStorage {
                 None => self.change_account(change, device, seq),
             },
         };
-        changed.map_or_else(Applied::Refused, |()| Applied::Managed)
+        changed.map_or_else(Effect::Refused, |()| Effect::Managed)
     }
 
     fn change_account(
@@ -329,11 +329,11 @@ impl ReplicatedStorage {
         change: AccountContent,
         device: String,
         seq: Index,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Denial> {
         let now_ms = self.log_time_ms;
         match change {
             AccountContent::Add { name, role, login } => match self.accounts.get(&*name) {
-                Some(account) if !account.was_made_with(&login) => Err(Refusal::AccountExists),
+                Some(account) if !account.was_made_with(&login) => Err(Denial::AccountExists),
                 Some(_) => Ok(()),
                 None => {
                     let mut account = Account::new(seq, role);
@@ -358,7 +358,7 @@ impl ReplicatedStorage {
                 let account = self.account_mut(&name)?;
                 account.tokens.retain(|_, known| !known.is_over(now_ms));
                 if account.tokens.len() >= TOKENS_MAX {
-                    return Err(Refusal::TooManyTokens);
+                    return Err(Denial::TooManyTokens);
                 }
                 let renewed = account.tokens.remove(&token.id).filter(|_| device.is_empty());
                 let device = renewed.map_or(device, |known| known.device);
@@ -376,7 +376,7 @@ impl ReplicatedStorage {
                 tokens.retain(|id, _| !id.to_string().starts_with(&digits));
                 let is_revoked = tokens.len() < before;
                 self.leave_rooms_of_webhooks(&name, &rooms);
-                if is_revoked { Ok(()) } else { Err(Refusal::NoToken) }
+                if is_revoked { Ok(()) } else { Err(Denial::NoToken) }
             }
             AccountContent::Access { .. }
             | AccountContent::List { .. }
@@ -392,8 +392,8 @@ impl ReplicatedStorage {
         self.accounts.insert(name.into(), account);
     }
 
-    fn account_mut(&mut self, name: &str) -> Result<&mut Account, Refusal> {
-        self.accounts.get_mut(name).ok_or(Refusal::NoAccount)
+    fn account_mut(&mut self, name: &str) -> Result<&mut Account, Denial> {
+        self.accounts.get_mut(name).ok_or(Denial::NoAccount)
     }
 
     /// The log time at which the next token expires, in milliseconds since 1970.

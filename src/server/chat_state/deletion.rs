@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 
 use super::store::{Key, MessageStore, Needs, Read};
-use super::{Applied, Refusal, ReplicatedStorage};
+use super::{Denial, Effect, ReplicatedStorage};
 use crate::domain::content::Deletion;
 use crate::domain::ids::partners;
 use crate::domain::{Index, Kind, Message};
@@ -30,11 +30,11 @@ impl ReplicatedStorage {
     }
 
     /// Applies the DELETE at `seq`, which the session `id` has sent.
-    pub(super) fn delete(&mut self, entry: &Message, seq: Index, id: &str) -> Applied {
-        let Ok(deletion) = entry.content.parse::<Deletion>() else { return Applied::Nothing };
+    pub(super) fn delete(&mut self, entry: &Message, seq: Index, id: &str) -> Effect {
+        let Ok(deletion) = entry.content.parse::<Deletion>() else { return Effect::Nothing };
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
         if !self.may_speak(id, user, room_id) {
-            return Applied::Refused(Refusal::NotAllowed);
+            return Effect::Refused(Denial::NotAllowed);
         }
         let find = |key| self.history().find(room_id, key).expect("the entry was prepared");
         let named = deletion.index.and_then(|at| find(Key::WithoutText(at)).pop());
@@ -52,12 +52,12 @@ impl ReplicatedStorage {
         let place = match (target, moderated) {
             (Some((true, said)), _) | (_, Some(said)) => said.seq.unwrap_or_default(),
             (Some((false, said)), None) if said.kind() == Kind::Chat => {
-                return Applied::Refused(Refusal::NotYours);
+                return Effect::Refused(Denial::NotYours);
             }
-            _ => return Applied::Refused(Refusal::NotFound),
+            _ => return Effect::Refused(Denial::NotFound),
         };
         let deleted = self.messages.delete(room_id, place, seq);
-        if deleted { Applied::Deleted(place) } else { Applied::Duplicate }
+        if deleted { Effect::Deleted(place) } else { Effect::Duplicate }
     }
 
     /// The message that `deletion` means among those `found` with its id, and whether it belongs to this session of this user.

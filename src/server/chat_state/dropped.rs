@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::store::{MessageStore, Needs};
-use super::{Applied, ReplicatedStorage};
+use super::{Effect, ReplicatedStorage};
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Kind, Message};
 
@@ -45,12 +45,12 @@ pub(super) fn needs(entry: &Message, seq: Index) -> Option<(Option<&str>, Needs)
 
 impl ReplicatedStorage {
     /// Applies the FORGET or ERASE at `seq`.
-    pub(super) fn drop_messages(&mut self, entry: &Message, seq: Index) -> Applied {
+    pub(super) fn drop_messages(&mut self, entry: &Message, seq: Index) -> Effect {
         if let Some((room_id, Forget { up_to, until_ms })) = dropped_by(entry) {
             self.messages.forget(room_id, up_to.min(seq));
             self.files.drop_messages(room_id, 0, up_to.min(seq));
             self.forgotten_ms = self.forgotten_ms.max(until_ms);
-            return Applied::Nothing;
+            return Effect::Nothing;
         }
         if let Ok(erase) = entry.content.parse()
             && self.is_upgraded
@@ -61,12 +61,12 @@ impl ReplicatedStorage {
         match entry.content.parse() {
             _ if entry.kind() != Kind::Erase => {}
             Ok(Erase::Message(index)) if self.messages.delete(&entry.room_id, index, seq) => {
-                return Applied::Deleted(index);
+                return Effect::Deleted(index);
             }
             Ok(Erase::Finished(removed)) => self.finish_erasure(removed),
             _ => {}
         }
-        Applied::Nothing
+        Effect::Nothing
     }
 
     /// All messages are deleted of the account that the entry `removed` has removed. Its topics go, too.

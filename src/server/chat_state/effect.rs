@@ -1,10 +1,15 @@
 //! What applying an entry has done, or why it was refused.
 
-use crate::domain::Index;
+use super::account_rooms::FOLLOWED_MAX;
+use super::push::SUBSCRIPTIONS_MAX;
+use super::revisions::{EMOJI_MAX, REACTIONS_MAX};
+use crate::domain::content::Deletion;
+use crate::domain::{Index, Message, RequestError};
+use crate::input::quantity::size_text;
 
 /// The effect of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Applied {
+pub(crate) enum Effect {
     /// A new message was stored, as the room's last one.
     Stored,
     /// The entry repeats an earlier one.
@@ -20,55 +25,130 @@ pub enum Applied {
     /// Users and rooms were renamed, because their old names do not follow the grammar of names.
     Renamed,
     /// The entry was refused, and did nothing.
-    Refused(Refusal),
+    Refused(Denial),
     /// The entry does not concern the chat.
     Nothing,
 }
 
-impl Applied {
+impl Effect {
     /// Why the entry was refused, if it was.
-    pub fn refusal(self) -> Option<Refusal> {
+    pub(crate) fn refusal(self) -> Option<Denial> {
         if let Self::Refused(refusal) = self { Some(refusal) } else { None }
     }
 }
 
-/// Why an entry was refused.
+/// Why an entry was refused. It is made where the rule is checked, and [`to_error`](Self::to_error) has its words.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub(crate) enum Denial {
     /// The session or the message id has expired: the message may have been applied before.
     Expired,
     /// The user name has an account, and the session has not logged in to it, or its login is over.
     NotAuthenticated,
+    /// The session has connected to another server since.
+    Moved,
+    NameInUse,
+    TooManySessions,
+    NotAllowed,
+
+    NoUser,
+    NoAccount,
+    AccountExists,
+    NoToken,
+    TooManyTokens,
+    TooManyDevices,
+
+    RoomExists,
+    TooManyRooms,
+    TooManyRules,
+    Banned,
+    InviteNeeded,
+    KeyNeeded,
+    RoomFull,
+
     /// The message to delete is not in the room.
     NotFound,
     /// The message to delete is another user's.
     NotYours,
-    /// The role of the account, the access list or the rules of the room do not allow this.
-    NotAllowed,
-    /// There is no account with this name.
-    NoAccount,
-    /// There is no user with this name.
-    NoUser,
-    /// There is an account with this name already.
-    AccountExists,
-    /// The account has no such token.
-    NoToken,
-    /// The account has as many tokens as it may have.
-    TooManyTokens,
-    /// The room has as many rules as it may have.
-    TooManyRules,
-    /// Another guest has the name.
-    NameInUse,
-    /// The session has connected to another server since.
-    Moved,
-    /// The account has as many sessions as it may have.
-    TooManySessions,
-    /// The user is banned from the room.
-    Banned,
-    /// The room admits only invited users.
-    InviteNeeded,
-    /// The room has another key.
-    KeyNeeded,
-    /// The room has as many members as it may have.
-    RoomFull,
+    /// The room has no message with this index.
+    NoMessage(Index),
+    NotSender,
+    KeyInUse,
+    TooManyReactions,
+
+    NoFile,
+    /// The files of the account would have more than these bytes.
+    QuotaExceeded(u64),
+}
+
+impl Denial {
+    /// The error for the request `id`. Its `entry` only supplies names.
+    pub(crate) fn to_error(self, id: &str, entry: &Message) -> RequestError {
+        use RequestError as E;
+        let (message_id, room_id) = (id.to_string(), entry.room_id.clone());
+        let target = || entry.content.parse::<Deletion>().unwrap_or_default().target;
+        let limit = |reason| E::LimitReached { message_id: id.into(), reason };
+        let no_change = |reason: &str| E::ChangeRefused {
+            message_id: id.into(),
+            reason: reason.into(),
+            later: false,
+        };
+        match self {
+            Self::Expired => E::SessionExpired { message_id },
+            Self::NotAuthenticated => {
+                E::PasswordNeeded { message_id, name: entry.sender_id.clone() }
+            }
+            Self::Moved => E::SessionMoved { node: String::new() },
+            Self::NameInUse => no_change("another guest has this name"),
+            Self::TooManySessions => no_change("the account has too many sessions"),
+            Self::NotAllowed => not_allowed(message_id),
+
+            Self::NoUser => {
+                E::UnknownUser { message_id, reason: "there is no user with this name".into() }
+            }
+            Self::NoAccount => no_change("there is no account with this name"),
+            Self::AccountExists => no_change("there is an account with this name already"),
+            Self::NoToken => no_change("the account has no such token"),
+            Self::TooManyTokens => {
+                no_change("the account has too many tokens; revoke some of them first")
+            }
+            Self::TooManyDevices => {
+                limit(format!("at most {SUBSCRIPTIONS_MAX} devices of an account get pushes"))
+            }
+
+            Self::RoomExists => no_change("there is a room with this name already"),
+            Self::TooManyRooms => limit(format!("an account follows at most {FOLLOWED_MAX} rooms")),
+            Self::TooManyRules => {
+                no_change("the room has too many rules; remove some of them first")
+            }
+            Self::Banned => E::Banned { message_id, room_id },
+            Self::InviteNeeded => E::InviteNeeded { message_id, room_id },
+            Self::KeyNeeded => E::RoomKeyNeeded { message_id, room_id },
+            Self::RoomFull => E::RoomFull { message_id, room_id },
+
+            Self::NotFound => E::NotFound { message_id, target: target() },
+            Self::NotYours => E::NotYours { message_id, target: target() },
+            Self::NoMessage(index) => E::NotFound { message_id, target: index.to_string() },
+            Self::NotSender => {
+                E::NotAllowed { message_id, reason: "only its sender edits a message".into() }
+            }
+            Self::KeyInUse => no_change("another message has this key"),
+            Self::TooManyReactions => limit(format!(
+                "a message takes {EMOJI_MAX} different emoji, and {REACTIONS_MAX} reactions"
+            )),
+
+            Self::NoFile => {
+                no_change("there is no such file, or it has expired; a message takes 10")
+            }
+            Self::QuotaExceeded(quota) => limit(format!(
+                "your files would exceed the quota of {} (--file-quota)",
+                size_text(quota)
+            )),
+        }
+    }
+}
+
+/// The error for a client whose role is too low, or that a room does not let in.
+pub(crate) fn not_allowed(message_id: String) -> RequestError {
+    let reason = "your role, the access list or the rules of the room do not allow this".into();
+    RequestError::NotAllowed { message_id, reason }
 }

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::rooms::Noted;
-use super::{Refusal, ReplicatedStorage};
+use super::{Denial, ReplicatedStorage};
 use crate::domain::content::{FileHash, FileNumber, FileSynced, SharedFile, Upload};
 use crate::domain::{ChatText, Index, Message, NodeId};
 use crate::storage::backup::NeededFiles;
@@ -148,7 +148,7 @@ impl ReplicatedStorage {
             self.files.by_number.values().filter(|file| file.payer == payer && !file.is_imported);
         let sizes = own.map(|file| file.size).chain([size]);
         if sizes.map(|size| size.max(COUNTED_BYTES_LEAST)).fold(0, u64::saturating_add) > quota {
-            return Err(Refusal::TooManyRules);
+            return Err(Denial::QuotaExceeded(quota));
         }
         let owner = self.waiting_for(entry, seq, (user, upload));
         self.files
@@ -183,7 +183,7 @@ impl ReplicatedStorage {
     /// Applies a CANCEL_UPLOAD.
     pub(super) fn cancel_upload(&mut self, entry: &Message) -> Noted {
         let Ok(FileNumber { file }) = entry.content.parse() else { return Ok(false) };
-        self.upload_of(&entry.sender_id, file).ok_or(Refusal::NotFound)?;
+        self.upload_of(&entry.sender_id, file).ok_or(Denial::NoFile)?;
         self.files.remove(file);
         Ok(true)
     }
@@ -217,15 +217,15 @@ impl ReplicatedStorage {
         &self,
         user: &str,
         text: &str,
-    ) -> Result<(Vec<&Waiting>, Vec<&Waiting>), Refusal> {
+    ) -> Result<(Vec<&Waiting>, Vec<&Waiting>), Denial> {
         let mut numbers = ChatText::parse(text).files();
         numbers.dedup();
         let find = |number| self.upload_of(user, number).filter(|it| !it.holders.is_empty());
         let named: Option<Vec<&Waiting>> = numbers.into_iter().map(find).collect();
-        let named = named.filter(|it| it.len() <= OF_MESSAGE_MAX).ok_or(Refusal::NotFound)?;
+        let named = named.filter(|it| it.len() <= OF_MESSAGE_MAX).ok_or(Denial::NoFile)?;
         let previews: Option<_> =
             named.iter().filter_map(|it| it.shared.upload.preview).map(find).collect();
-        Ok((named, previews.ok_or(Refusal::NotFound)?))
+        Ok((named, previews.ok_or(Denial::NoFile)?))
     }
 
     /// Gives the CHAT `entry` at `seq` the uploads that it names.
@@ -233,7 +233,7 @@ impl ReplicatedStorage {
         &mut self,
         entry: &Message,
         seq: Index,
-    ) -> Result<Vec<SharedFile>, Refusal> {
+    ) -> Result<Vec<SharedFile>, Denial> {
         let (named, previews) = self.uploads_named(&entry.sender_id, entry.content.text())?;
         let numbers: Vec<Index> = named.iter().chain(&previews).map(|it| it.shared.file).collect();
         let shared = named.iter().map(|it| it.shared.clone()).collect();

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::details::Details;
 use super::store::{MessageStore, Rooms};
-use super::{Applied, Erasure, Refusal, ReplicatedStorage};
+use super::{Denial, Effect, Erasure, ReplicatedStorage};
 use crate::domain::Index;
 
 /// The most removed accounts that are remembered. The one that was removed first makes room for another.
@@ -42,10 +42,10 @@ impl ReplicatedStorage {
     }
 
     /// Removes the account `name` by the entry `seq`. Returns the index of the entry that created it.
-    pub(super) fn remove_account(&mut self, name: &str, seq: Index) -> Result<Index, Refusal> {
+    pub(super) fn remove_account(&mut self, name: &str, seq: Index) -> Result<Index, Denial> {
         self.exclude(name);
         self.forget_notes(name);
-        let since = self.accounts.remove(name).ok_or(Refusal::NoAccount)?.since;
+        let since = self.accounts.remove(name).ok_or(Denial::NoAccount)?.since;
         if self.is_upgraded {
             self.drop_uploads_of(name);
             self.former.insert(name.into(), (since, seq));
@@ -58,9 +58,9 @@ impl ReplicatedStorage {
     }
 
     /// The same, unless it was removed before. The leader then deletes what it has written.
-    pub(super) fn erase_account(&mut self, name: &str, seq: Index) -> Result<(), Refusal> {
+    pub(super) fn erase_account(&mut self, name: &str, seq: Index) -> Result<(), Denial> {
         let (since, until) = if self.is_upgraded && !self.accounts.contains_key(name) {
-            let tenure = self.tenure_of(name).ok_or(Refusal::NoAccount)?;
+            let tenure = self.tenure_of(name).ok_or(Denial::NoAccount)?;
             // A guest loses the name: see `is_erasing`.
             self.sessions.free_name(name);
             self.forget_notes(name);
@@ -82,16 +82,16 @@ impl ReplicatedStorage {
         room_id: &str,
         erase: &EraseReactions,
         seq: Index,
-    ) -> Applied {
+    ) -> Effect {
         let (user, index) = (&erase.reactions_of, erase.index);
         let mut details = self.messages.details(room_id, index).expect("the entry was prepared");
         if !details.has_reaction_of(user) {
-            return Applied::Nothing;
+            return Effect::Nothing;
         }
         let anonymous = Details { is_erased: true, ..Details::default() };
         let Some(said) = self.message(room_id, index).expect("it is in the same row") else {
             self.messages.revise_change(room_id, index, &anonymous);
-            return Applied::Nothing;
+            return Effect::Nothing;
         };
         details.reactions.retain_mut(|reaction| {
             reaction.by.retain(|by| by != user);
@@ -99,6 +99,6 @@ impl ReplicatedStorage {
         });
         self.messages.revise(&said, &details);
         self.messages.append_change(room_id, index, seq, &anonymous);
-        Applied::Noted
+        Effect::Noted
     }
 }

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::details::Details;
 use super::rooms::Noted;
 use super::store::{MessageStore, Needs, Read};
-use super::{Access, Account, Applied, Refusal, ReplicatedStorage};
+use super::{Access, Account, Denial, Effect, ReplicatedStorage};
 use crate::domain::content::import::{
     Fact, Import, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, PostKey, Readers, Runs,
 };
@@ -92,27 +92,24 @@ impl ReplicatedStorage {
     }
 
     /// Applies an operator's IMPORT at `seq`.
-    pub(super) fn import(&mut self, entry: &Message, seq: Index) -> Applied {
+    pub(super) fn import(&mut self, entry: &Message, seq: Index) -> Effect {
         let (noted, news) = match item_of(entry) {
-            None => return Applied::Nothing,
-            Some(ImportItem::Person(it)) => (self.import_person(it, seq), Applied::Managed),
-            Some(ImportItem::Room(it)) => (self.import_room(it, seq), Applied::Managed),
+            None => return Effect::Nothing,
+            Some(ImportItem::Person(it)) => (self.import_person(it, seq), Effect::Managed),
+            Some(ImportItem::Room(it)) => (self.import_room(it, seq), Effect::Managed),
             Some(ImportItem::File(user, upload)) => {
                 self.reserve_imported(entry, seq, (&user, upload));
-                return Applied::Noted;
+                return Effect::Noted;
             }
-            Some(ImportItem::Post(it)) => (self.import_post(it, seq), Applied::Stored),
+            Some(ImportItem::Post(it)) => (self.import_post(it, seq), Effect::Stored),
         };
-        noted.map_or_else(
-            Applied::Refused,
-            |is_news| if is_news { news } else { Applied::Duplicate },
-        )
+        noted.map_or_else(Effect::Refused, |is_news| if is_news { news } else { Effect::Duplicate })
     }
 
     fn import_person(&mut self, person: ImportedPerson, seq: Index) -> Noted {
         let ImportedPerson { source, name, exists, display_name, role, disabled } = person;
         if let Some((known, _)) = self.imports.people.get(&source) {
-            return if **known == *name { Ok(false) } else { Err(Refusal::NameInUse) };
+            return if **known == *name { Ok(false) } else { Err(Denial::NameInUse) };
         }
         let since = match self.accounts.get(&*name) {
             Some(account) if exists => account.since,
@@ -122,7 +119,7 @@ impl ReplicatedStorage {
                 self.add_account(&name, account);
                 seq
             }
-            _ => return Err(Refusal::NameInUse),
+            _ => return Err(Denial::NameInUse),
         };
         self.imports.people.insert(source, (name.into(), since));
         Ok(true)
@@ -137,18 +134,18 @@ impl ReplicatedStorage {
     fn import_room(&mut self, room: ImportedRoom, seq: Index) -> Noted {
         let ImportedRoom { source, name, readers, members, topic, archived } = room;
         if let Some(known) = self.imports.rooms.get(&source) {
-            return if known.name == name { Ok(false) } else { Err(Refusal::NameInUse) };
+            return if known.name == name { Ok(false) } else { Err(Denial::NameInUse) };
         }
         let members: BTreeSet<String> =
             members.iter().filter_map(|it| self.imported_name(it)).cloned().collect();
         if readers == Readers::Partners {
-            let users = partners(&name).map(<[&str; 2]>::from).ok_or(Refusal::NotAllowed)?;
+            let users = partners(&name).map(<[&str; 2]>::from).ok_or(Denial::NotAllowed)?;
             if !users.iter().all(|user| members.contains(*user)) {
-                return Err(Refusal::NoAccount);
+                return Err(Denial::NoAccount);
             }
         } else {
             if !Name::is_valid(&name) || !self.is_unused(&name) {
-                return Err(Refusal::NameInUse);
+                return Err(Denial::NameInUse);
             }
             self.notes.rooms.remove(&name);
             let access = Access::imported(readers, &members, archived);
@@ -167,7 +164,7 @@ impl ReplicatedStorage {
     }
 
     fn import_post(&mut self, post: ImportedPost, seq: Index) -> Noted {
-        let room = self.imports.rooms.get(&post.room).ok_or(Refusal::NotFound)?;
+        let room = self.imports.rooms.get(&post.room).ok_or(Denial::NotFound)?;
         if room.runs.contain(post.key) {
             return Ok(false);
         }
@@ -175,11 +172,11 @@ impl ReplicatedStorage {
         if partners(&room.name).is_some_and(|(one, other)| !is_same(one) || !is_same(other))
             || !self.accounts.contains_key(&post.by)
         {
-            return Err(Refusal::NoAccount);
+            return Err(Denial::NoAccount);
         }
         let (mut runs, ms) = (room.runs.clone(), post.key.0.min(self.log_time_ms));
         if !runs.add(post.key, post.after) {
-            return Err(Refusal::NotFound);
+            return Err(Denial::NotFound);
         }
         // Only the block of the root is pinned.
         let root = self.messages.cache().patiently(|| self.root_of(&post)).unwrap_or_default();

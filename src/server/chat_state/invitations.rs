@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::rooms::Noted;
-use super::{Access, Refusal, ReplicatedStorage};
+use super::{Access, Denial, ReplicatedStorage};
 use crate::domain::content::{Create, InboxItem, Invite, Reason, Role};
 use crate::domain::{Index, Message};
 
@@ -20,7 +20,7 @@ impl ReplicatedStorage {
     /// Applies the CREATE at `seq`.
     pub(super) fn create(&mut self, entry: &Message, seq: Index, id: &str) -> Noted {
         if self.account_of(id).1 < Some(Role::Member) {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         let members = members_of(entry);
         members.iter().try_for_each(|user| self.must_be_invitable(user))?;
@@ -29,7 +29,7 @@ impl ReplicatedStorage {
             let known = self.group_of(&members).cloned();
             let room_id =
                 known.or_else(|| (seq..=Index::MAX).map(|it| format!("group-{it}")).find(is_free));
-            let room_id = room_id.ok_or(Refusal::NameInUse)?;
+            let room_id = room_id.ok_or(Denial::RoomExists)?;
             if !self.access.contains_key(&room_id) {
                 self.found_room(&room_id, Access::created(members, true), None);
             }
@@ -43,7 +43,7 @@ impl ReplicatedStorage {
             );
             members.iter().for_each(|user| self.tell_invited(user, &entry.room_id, entry));
         } else {
-            return Err(Refusal::NameInUse);
+            return Err(Denial::RoomExists);
         }
         Ok(true)
     }
@@ -66,12 +66,12 @@ impl ReplicatedStorage {
             && self.may_read(id, room_id)
             && (!is_private || self.moderates(id, room_id));
         if !may_invite || remove && !(is_private && self.may_shut_out(id, &user, room_id)) {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         if is_private && !remove {
             self.must_be_invitable(&user)?;
         } else if !self.accounts.contains_key(&*user) {
-            return Err(Refusal::NoAccount);
+            return Err(Denial::NoAccount);
         }
         if let Some(access) = self.access.get_mut(room_id).filter(|_| is_private) {
             access.shut_out(&user);
@@ -86,9 +86,9 @@ impl ReplicatedStorage {
     }
 
     /// Refuses a `user` that cannot be in a private room.
-    fn must_be_invitable(&self, user: &str) -> Result<(), Refusal> {
-        let role = self.accounts.get(user).ok_or(Refusal::NoAccount)?.role;
-        if role < Role::Member { Err(Refusal::NotAllowed) } else { Ok(()) }
+    fn must_be_invitable(&self, user: &str) -> Result<(), Denial> {
+        let role = self.accounts.get(user).ok_or(Denial::NoAccount)?.role;
+        if role < Role::Member { Err(Denial::NotAllowed) } else { Ok(()) }
     }
 
     /// Puts `room_id` on the list of `user`, and the invitation by `entry` into its inbox, unless it follows the room already.

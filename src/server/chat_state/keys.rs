@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Applied, Refusal, ReplicatedStorage, SESSION_KEPT_MS};
+use super::{Denial, Effect, ReplicatedStorage, SESSION_KEPT_MS};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Index, Message};
 
@@ -29,9 +29,9 @@ impl Keys {
     }
 
     /// The index of the message with the key of `id`. It is an error if that was another message.
-    fn find(&self, id: KeyedId, now_ms: u64) -> Option<Result<Index, Refusal>> {
+    fn find(&self, id: KeyedId, now_ms: u64) -> Option<Result<Index, Denial>> {
         let (known, index, used_ms) = self.0.iter().rfind(|(known, ..)| known.key == id.key)?;
-        let found = if *known == id { Ok(*index) } else { Err(Refusal::NameInUse) };
+        let found = if *known == id { Ok(*index) } else { Err(Denial::KeyInUse) };
         (!is_over(*used_ms, now_ms)).then_some(found)
     }
 
@@ -46,11 +46,7 @@ impl Keys {
 
 impl ReplicatedStorage {
     /// The index of the message that the sender of the CHAT `entry` has stored under its key, if there is one. `now_ms` is a log time.
-    pub(crate) fn find_keyed(
-        &self,
-        entry: &Message,
-        now_ms: u64,
-    ) -> Option<Result<Index, Refusal>> {
+    pub(crate) fn find_keyed(&self, entry: &Message, now_ms: u64) -> Option<Result<Index, Denial>> {
         let id = KeyedId::parse(&entry.message_id)?;
         self.accounts.get(&entry.sender_id)?.keys.find(id, now_ms)
     }
@@ -61,8 +57,8 @@ impl ReplicatedStorage {
         &mut self,
         entry: &Message,
         seq: Index,
-        apply: impl FnOnce(&mut Self) -> Applied,
-    ) -> Applied {
+        apply: impl FnOnce(&mut Self) -> Effect,
+    ) -> Effect {
         if !self.is_upgraded {
             return apply(self);
         }
@@ -76,9 +72,9 @@ impl ReplicatedStorage {
     }
 
     /// The effect of `entry`, unless its key is new.
-    pub(super) fn unless_new_key(&self, entry: &Message) -> Option<Applied> {
+    pub(super) fn unless_new_key(&self, entry: &Message) -> Option<Effect> {
         let found = self.find_keyed(entry, self.log_time_ms)?;
-        Some(found.map_or_else(Applied::Refused, |_| Applied::Duplicate))
+        Some(found.map_or_else(Effect::Refused, |_| Effect::Duplicate))
     }
 
     /// Notes the key of `entry`, which is applied at `seq`.
@@ -103,7 +99,7 @@ mod tests {
         let mut keys: Keys = serde_json::from_str(&serde_json::to_string(&keys).unwrap()).unwrap();
         assert_eq!([0, 1].map(|n| keys.find(id(n), 5 + SESSION_KEPT_MS)), [None, Some(Ok(1))]);
         let other = KeyedId { message: [2; 4], ..id(1) };
-        assert_eq!(keys.find(other, 5), Some(Err(Refusal::NameInUse)));
+        assert_eq!(keys.find(other, 5), Some(Err(Denial::KeyInUse)));
         assert_eq!(keys.find(other, 6 + SESSION_KEPT_MS), None);
         keys.push(other, 20_000, 6 + SESSION_KEPT_MS);
         assert_eq!(keys.0.len(), 1);

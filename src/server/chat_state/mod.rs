@@ -61,15 +61,15 @@ mod snapshot;
 pub(crate) mod store;
 pub(crate) mod upgrade;
 
+pub use crate::compat::effect::{Applied, Refusal};
 pub use access::Access;
 use access::AccessLists;
 use account_rooms::AllAccountRooms;
-pub(crate) use account_rooms::FOLLOWED_MAX;
 pub use accounts::{Account, Login};
 use chain::Chain;
 use details::Details;
 pub use dropped::{Erasure, dropped_by};
-pub use effect::{Applied, Refusal};
+pub(crate) use effect::{Denial, Effect, not_allowed};
 pub(crate) use inbox::mentioned_in;
 pub(crate) use invitations::members_of;
 #[doc(hidden)]
@@ -124,7 +124,7 @@ impl ReplicatedStorage {
         Self::default()
     }
 
-    /// Makes sure that [applying](Self::apply) `entry` next does not wait for the disk.
+    /// Makes sure that [applying](Self::apply_entry) `entry` next does not wait for the disk.
     pub(crate) fn prepare(&self, entry: &Entry) -> Read<()> {
         let seq = entry.seq.unwrap_or_default();
         let needs = self.needs_of_deletion(entry).or_else(|| dropped::needs(entry, seq));
@@ -143,24 +143,24 @@ impl ReplicatedStorage {
 
     /// Applies the next entry, and waits for the disk if that changes an old message. An entry that was applied before changes nothing, and
     /// neither does one that meets a [fault](Self::fault).
-    pub fn apply(&mut self, entry: &Entry) -> Applied {
+    pub(crate) fn apply_entry(&mut self, entry: &Entry) -> Effect {
         let Some(seq) = entry.seq.filter(|seq| *seq > self.applied) else {
-            return Applied::Nothing;
+            return Effect::Nothing;
         };
         if self.messages.cache().patiently(|| self.prepare(entry)).is_err() {
-            return Applied::Nothing;
+            return Effect::Nothing;
         }
         self.applied = seq;
         let before_ms = self.log_time_ms;
         self.log_time_ms = timestamp::after(self.log_time_ms, entry.timestamp);
         self.chain.add(seq, entry);
-        let applied = self.dispatch(entry, seq, before_ms).unwrap_or(Applied::Nothing);
-        if let Applied::Deleted(index) = applied {
+        let applied = self.dispatch(entry, seq, before_ms).unwrap_or(Effect::Nothing);
+        if let Effect::Deleted(index) = applied {
             self.remove_from_inboxes(index);
             self.files.drop_messages(None, index, index);
         }
         self.files.expire(self.log_time_ms);
-        if applied == Applied::Managed {
+        if applied == Effect::Managed {
             self.end_subscriptions();
         }
         // Expire sessions only now: a session that is still known when it sends again is safe, however long it was
@@ -174,7 +174,7 @@ impl ReplicatedStorage {
     /// Returns `None` for an entry that does not concern the chat, or lacks its session. The `match` has no default, so a new type does
     /// not compile until it stands here.
     #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
-    fn dispatch(&mut self, entry: &Entry, seq: Index, before_ms: u64) -> Option<Applied> {
+    fn dispatch(&mut self, entry: &Entry, seq: Index, before_ms: u64) -> Option<Effect> {
         use Kind as T;
         let id = entry.session.as_deref();
         Some(match entry.kind() {
@@ -231,15 +231,15 @@ impl ReplicatedStorage {
         &mut self,
         entry: &Message,
         seq: Index,
-        change: impl FnOnce(&mut Self, Option<&str>) -> Applied,
-    ) -> Applied {
+        change: impl FnOnce(&mut Self, Option<&str>) -> Effect,
+    ) -> Effect {
         let id = entry.session.as_deref().filter(|_| !entry.sender_id.is_empty());
         self.once_for_key(entry, seq, |it| {
             if let Some(applied) = id.and_then(|id| it.unless_new(entry, id)) {
                 return applied;
             }
             if !it.has_teams() {
-                return Applied::Refused(Refusal::NotAllowed);
+                return Effect::Refused(Denial::NotAllowed);
             }
             let applied = change(it, id);
             if let Some(id) = id.filter(|_| applied.refusal().is_none()) {
@@ -255,9 +255,9 @@ impl ReplicatedStorage {
         entry: &Message,
         seq: Index,
         change: impl FnOnce(&mut Self, &str) -> Noted,
-    ) -> Applied {
+    ) -> Effect {
         self.once(entry, seq, |it, id| {
-            noted(id.map_or(Err(Refusal::NotAllowed), |id| change(it, id)))
+            noted(id.map_or(Err(Denial::NotAllowed), |id| change(it, id)))
         })
     }
 
@@ -266,25 +266,25 @@ impl ReplicatedStorage {
         &mut self,
         entry: &Message,
         seq: Index,
-        change: impl FnOnce(&mut Self) -> Applied,
-    ) -> Applied {
+        change: impl FnOnce(&mut Self) -> Effect,
+    ) -> Effect {
         self.once(entry, seq, |it, id| {
-            id.map_or_else(|| change(it), |_| Applied::Refused(Refusal::NotAllowed))
+            id.map_or_else(|| change(it), |_| Effect::Refused(Denial::NotAllowed))
         })
     }
 
-    fn say(&mut self, entry: &Entry, seq: Index, id: &str) -> Applied {
+    fn say(&mut self, entry: &Entry, seq: Index, id: &str) -> Effect {
         if let Some(applied) = self.unless_new(entry, id).or_else(|| self.unless_new_key(entry)) {
             return applied;
         }
         if Self::is_of_others(&entry.room_id, &entry.sender_id) && !self.old_names.are_in_use()
             || !self.may_speak(id, &entry.sender_id, &entry.room_id)
         {
-            return Applied::Refused(Refusal::NotAllowed);
+            return Effect::Refused(Denial::NotAllowed);
         }
         let files = match self.has_teams().then(|| self.attach(entry, seq)).transpose() {
             Ok(files) => files.unwrap_or_default(),
-            Err(refusal) => return Applied::Refused(refusal),
+            Err(refusal) => return Effect::Refused(refusal),
         };
         self.remember(entry, id);
         self.remember_key(entry, seq);
@@ -298,21 +298,21 @@ impl ReplicatedStorage {
         if self.has_teams() && !self.accounts.is_empty() {
             self.announce(entry, thread);
         }
-        Applied::Stored
+        Effect::Stored
     }
 
     /// The effect of `entry` of the session `id`, unless that may act, and has certainly not sent this entry before.
-    fn unless_new(&self, entry: &Message, id: &str) -> Option<Applied> {
+    fn unless_new(&self, entry: &Message, id: &str) -> Option<Effect> {
         let message_id = &entry.message_id;
         let known = self.sessions.get(id).filter(|known| known.user == entry.sender_id);
-        let Some(session) = known else { return Some(Applied::Refused(Refusal::Expired)) };
+        let Some(session) = known else { return Some(Effect::Refused(Denial::Expired)) };
         if !self.is_valid(session) {
-            return Some(Applied::Refused(Refusal::NotAuthenticated));
+            return Some(Effect::Refused(Denial::NotAuthenticated));
         }
         if session.contains(message_id) && !planted::no_duplicate_check() {
-            return Some(Applied::Duplicate);
+            return Some(Effect::Duplicate);
         }
-        session.has_forgotten(message_id).then_some(Applied::Refused(Refusal::Expired))
+        session.has_forgotten(message_id).then_some(Effect::Refused(Denial::Expired))
     }
 
     /// Notes that `entry` of the session `id` is applied.
@@ -324,30 +324,30 @@ impl ReplicatedStorage {
 
     /// `before_ms` is the log time before this entry. Sessions have expired by that time only. With the entry's own
     /// time, the first registration after a quiet week would expire itself.
-    fn register(&mut self, entry: &Entry, seq: Index, id: &str, before_ms: u64) -> Applied {
+    fn register(&mut self, entry: &Entry, seq: Index, id: &str, before_ms: u64) -> Effect {
         let Ok(registration) = entry.content.parse::<Registration>() else {
-            return Applied::Nothing;
+            return Effect::Nothing;
         };
         let user = &entry.sender_id;
         let known = self.sessions.get(id);
         let may_be_forgotten = before_ms > registration.since.saturating_add(SESSION_KEPT_MS);
         if known.map_or(may_be_forgotten, |known| known.user != *user) {
-            return Applied::Refused(Refusal::Expired);
+            return Effect::Refused(Denial::Expired);
         }
         let former = known.and_then(|known| known.login);
         let (free_at, connects) = (registration.free_at, registration.connection.is_some());
         let login = match self.login_of(user, registration, seq) {
             Ok(login) => login.or(former),
-            Err(refusal) => return Applied::Refused(refusal),
+            Err(refusal) => return Effect::Refused(refusal),
         };
         if !self.accepts(user, login, self.log_time_ms) {
-            return Applied::Refused(Refusal::NotAuthenticated);
+            return Effect::Refused(Denial::NotAuthenticated);
         }
         let is_owner = self.sessions.guest(user).is_some_and(|owner| owner.id() == id);
         let needs_name = login.is_none() && free_at > 0 && !is_owner;
         let takes_name = needs_name && self.is_free(user, free_at);
         if connects && needs_name && !takes_name {
-            return Applied::Refused(Refusal::NameInUse);
+            return Effect::Refused(Denial::NameInUse);
         }
         self.sessions.register(id, user, login, self.log_time_ms);
         if takes_name {
@@ -357,7 +357,7 @@ impl ReplicatedStorage {
             // Guests who return have a new session, and want to know what they missed.
             self.set_received(user, received);
         }
-        Applied::Registered
+        Effect::Registered
     }
 
     /// Drops the messages up to `seq`. Sessions, accounts and the hash chain stay.

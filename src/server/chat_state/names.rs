@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Account, Applied, ReplicatedStorage};
+use super::{Account, Effect, ReplicatedStorage};
 use crate::domain::Message;
 use crate::domain::content::TermStart;
 use crate::domain::ids::{Name, Named, partners};
@@ -91,17 +91,13 @@ impl Renamed {
 
 impl ReplicatedStorage {
     /// A leader's term begins. Converts old names, if there are any.
-    pub(super) fn begin_term(&mut self, entry: &Message) -> Applied {
+    pub(super) fn begin_term(&mut self, entry: &Message) -> Effect {
         if entry.content.is_empty() {
             // Only the first release began its terms without a content.
             self.old_names.are_in_use.get_or_insert(true);
         }
         let converts = entry.content.parse().is_ok_and(|start: TermStart| start.converts_names);
-        if converts {
-            self.convert_names(entry.message_id == KEEPS_APART)
-        } else {
-            Applied::Nothing
-        }
+        if converts { self.convert_names(entry.message_id == KEEPS_APART) } else { Effect::Nothing }
     }
 
     /// Whether the names are not converted yet.
@@ -116,11 +112,11 @@ impl ReplicatedStorage {
     }
 
     /// Converts old names, if there are any.
-    pub(in crate::server) fn convert_names(&mut self, keeps_apart: bool) -> Applied {
+    pub(in crate::server) fn convert_names(&mut self, keeps_apart: bool) -> Effect {
         let has_old_names = self.has_old_names();
         self.old_names.are_in_use = Some(false);
         if !has_old_names {
-            return Applied::Nothing;
+            return Effect::Nothing;
         }
         if keeps_apart {
             let rooms = self.rooms().map(String::as_str);
@@ -145,7 +141,7 @@ impl ReplicatedStorage {
         self.messages = self.messages.renamed(|old| users.name(old), |old| rooms.name(old));
         users.tell("user");
         rooms.tell("room");
-        Applied::Renamed
+        Effect::Renamed
     }
 
     /// Whether a user or a room has a name that is no longer valid.

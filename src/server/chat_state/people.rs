@@ -1,7 +1,7 @@
 //! PERSON: how an account is shown to others.
 
 use super::rooms::Noted;
-use super::{Refusal, ReplicatedStorage};
+use super::{Denial, ReplicatedStorage};
 use crate::domain::Message;
 use crate::domain::content::{Naming, Role};
 
@@ -12,9 +12,9 @@ impl ReplicatedStorage {
         let user = user.as_deref().unwrap_or(&entry.sender_id);
         let role = id.map_or(Some(Role::Admin), |id| self.account_of(id).1);
         if role != Some(Role::Admin) && (role.is_none() || user != entry.sender_id) {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
-        let known = &mut self.accounts.get_mut(user).ok_or(Refusal::NoAccount)?.display_name;
+        let known = &mut self.accounts.get_mut(user).ok_or(Denial::NoAccount)?.display_name;
         Ok(std::mem::replace(known, display_name) != *known)
     }
 }

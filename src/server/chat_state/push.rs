@@ -10,7 +10,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::rooms::Noted;
-use super::{Login, Refusal, ReplicatedStorage};
+use super::{Denial, Login, ReplicatedStorage};
 use crate::domain::content::Subscription;
 use crate::domain::{Index, Message, TokenId};
 
@@ -125,7 +125,7 @@ impl ReplicatedStorage {
         self.end_subscriptions();
         match (change, login) {
             (PushEntry::Key(key), Some(_)) => _ = self.pushes.key.get_or_insert(key),
-            _ if self.pushes.key.is_none() => return Err(Refusal::NotAllowed),
+            _ if self.pushes.key.is_none() => return Err(Denial::NotAllowed),
             (PushEntry::Subscribe(to), Some(login)) => self.subscribe(user, login, to)?,
             (PushEntry::Unsubscribe { endpoint }, Some(_)) => {
                 self.pushes
@@ -136,20 +136,20 @@ impl ReplicatedStorage {
                 self.pushes.progress = progress;
                 gone.iter().for_each(|id| _ = self.pushes.subscribed.remove(id));
             }
-            _ => return Err(Refusal::NotAllowed),
+            _ => return Err(Denial::NotAllowed),
         }
         Ok(true)
     }
 
     /// Adds a subscription in place of the former one of its device.
-    fn subscribe(&mut self, user: &str, login: Login, to: Subscription) -> Result<(), Refusal> {
+    fn subscribe(&mut self, user: &str, login: Login, to: Subscription) -> Result<(), Denial> {
         let Login { checked, token } = login;
         let device = token.filter(|token| token.is_lasting());
         let (former, others): (Vec<_>, Vec<_>) = self.pushes.of(user).cloned().partition(|it| {
             it.to.endpoint == to.endpoint || device.is_some() && it.token == device
         });
         if others.len() >= SUBSCRIPTIONS_MAX {
-            return Err(Refusal::TooManyRules);
+            return Err(Denial::TooManyDevices);
         }
         // With another login the same subscription keeps its position.
         let id = former.iter().find(|it| it.to == to).map_or(self.applied, |it| it.id);

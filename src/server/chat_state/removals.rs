@@ -7,7 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::rooms::Noted;
-use super::{Refusal, ReplicatedStorage};
+use super::{Denial, ReplicatedStorage};
 use crate::domain::content::{Kick, Role, Rule};
 use crate::domain::{Index, Message};
 
@@ -27,7 +27,7 @@ impl ReplicatedStorage {
     /// Applies a KICK. False if it has no valid content.
     pub(super) fn remove_user(&mut self, entry: &Message, moderates: bool, seq: Index) -> Noted {
         if !moderates {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         let Ok(Kick { user, .. }) = entry.content.parse() else { return Ok(false) };
         if let Some(access) = self.access.get_mut(&entry.room_id) {

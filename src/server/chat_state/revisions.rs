@@ -4,7 +4,7 @@ use super::details::Details;
 use super::former::EraseReactions;
 use super::rooms::Noted;
 use super::store::{Key, MessageStore, Needs, Read};
-use super::{Refusal, ReplicatedStorage};
+use super::{Denial, ReplicatedStorage};
 use crate::domain::content::{Cause, Edit, Position, React, Reaction, Update};
 use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Kind, Message, TextKind};
@@ -70,13 +70,13 @@ impl ReplicatedStorage {
         entry: &Message,
         id: &str,
         index: Index,
-    ) -> Result<(Message, Details), Refusal> {
+    ) -> Result<(Message, Details), Denial> {
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
         if Self::is_of_others(room_id, user) || !self.may_speak(id, user, room_id) {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         let found = self.target(room_id, index);
-        found.filter(|(said, _)| said.kind() == Kind::Chat).ok_or(Refusal::NotFound)
+        found.filter(|(said, _)| said.kind() == Kind::Chat).ok_or(Denial::NoMessage(index))
     }
 
     /// Applies the EDIT at `seq`.
@@ -84,7 +84,7 @@ impl ReplicatedStorage {
         let Ok(Edit { index, text }) = entry.content.parse() else { return Ok(false) };
         let (said, details) = self.to_change(entry, id, index)?;
         if said.sender_id != entry.sender_id || !self.is_own(&said, (id, &entry.sender_id)) {
-            return Err(Refusal::NotYours);
+            return Err(Denial::NotSender);
         }
         let old = ChatText::parse(said.content.text());
         let new = ChatText { text: &text, ..old };
@@ -93,7 +93,7 @@ impl ReplicatedStorage {
         if ChatText::parse(&content) != new
             || matches!(old.kind, TextKind::Topic | TextKind::Invite)
         {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         if new == old {
             return Ok(false);
@@ -128,7 +128,7 @@ impl ReplicatedStorage {
         };
         if all.len() > EMOJI_MAX || all.iter().map(|it| it.by.len()).sum::<usize>() > REACTIONS_MAX
         {
-            return Err(Refusal::TooManyRules);
+            return Err(Denial::TooManyReactions);
         }
         self.messages.revise(&said, &details);
         self.messages.note_change(&entry.room_id, index, seq, cause);

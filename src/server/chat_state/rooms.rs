@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use super::removals::Removal;
 use super::rules::Verdicts;
 use super::store::{MessageStore, Read, Rooms};
-use super::{Applied, Refusal, ReplicatedStorage};
+use super::{Denial, Effect, ReplicatedStorage};
 use crate::domain::content::{
     Away, Entrance, Mode, ModeChange, NewName, ReadMarker, Role, Rule, Topic, TopicChange,
 };
@@ -36,14 +36,14 @@ pub const ALL_ROOMS: &str = "";
 const MARKERS_MAX: usize = 1000;
 
 /// Whether a note has changed something, or why it is refused.
-pub(super) type Noted = Result<bool, Refusal>;
+pub(super) type Noted = Result<bool, Denial>;
 
 /// The effect of a note.
-pub(super) fn noted(noted: Noted) -> Applied {
+pub(super) fn noted(noted: Noted) -> Effect {
     match noted {
-        Ok(true) => Applied::Noted,
-        Ok(false) => Applied::Duplicate,
-        Err(refusal) => Applied::Refused(refusal),
+        Ok(true) => Effect::Noted,
+        Ok(false) => Effect::Duplicate,
+        Err(refusal) => Effect::Refused(refusal),
     }
 }
 
@@ -92,32 +92,32 @@ pub(super) struct Notes {
 
 impl ReplicatedStorage {
     /// Why the sender of `entry` may not act under its name, if that is so.
-    fn fault_of_sender(&self, id: &str, entry: &Message) -> Option<Refusal> {
+    fn fault_of_sender(&self, id: &str, entry: &Message) -> Option<Denial> {
         match self.sessions.get(id).filter(|known| known.user == entry.sender_id) {
-            None => Some(Refusal::Expired),
-            Some(known) if !self.may_stay(id, &known.user) => Some(Refusal::NotAuthenticated),
+            None => Some(Denial::Expired),
+            Some(known) if !self.may_stay(id, &known.user) => Some(Denial::NotAuthenticated),
             Some(_) => None,
         }
     }
 
     /// Applies a JOIN_ROOM. A user who enters a room that nobody used becomes its first moderator. What is left of an earlier
     /// room with this name is forgotten. If two users do this at the same time, the first one counts.
-    pub(super) fn make_room(&mut self, entry: &Message, seq: Index, id: &str) -> Applied {
+    pub(super) fn make_room(&mut self, entry: &Message, seq: Index, id: &str) -> Effect {
         if let Some(refusal) = self.fault_of_sender(id, entry) {
-            return Applied::Refused(refusal);
+            return Effect::Refused(refusal);
         }
         if !self.may_read(id, &entry.room_id) {
-            return Applied::Refused(Refusal::NotAllowed);
+            return Effect::Refused(Denial::NotAllowed);
         }
-        let Ok(Entrance { unused_at, .. }) = entry.content.parse() else { return Applied::Nothing };
+        let Ok(Entrance { unused_at, .. }) = entry.content.parse() else { return Effect::Nothing };
         // The rules of an earlier room do not count here, but the access list stays. Who may only read makes no room.
         let unused_at = unused_at.filter(|_| self.may_write(id, &entry.room_id));
-        let Some(unused_at) = unused_at else { return Applied::Duplicate };
+        let Some(unused_at) = unused_at else { return Effect::Duplicate };
         let room_id = &entry.room_id;
         let is_new = self.rules(room_id).is_none_or(|rules| rules.made <= unused_at);
         let is_created = self.access.get(room_id).is_some_and(|access| access.is_created);
         if self.has_room(room_id) || !is_new || is_created {
-            return Applied::Duplicate;
+            return Effect::Duplicate;
         }
         if self.notes.rooms.len() >= RULES_MAX {
             let messages = &self.messages;
@@ -128,7 +128,7 @@ impl ReplicatedStorage {
         let removed = self.rules(room_id).map(|rules| rules.removed.clone()).unwrap_or_default();
         let rules = RoomRules { moderators, made: seq, removed, ..RoomRules::default() };
         self.notes.rooms.insert(room_id.clone(), rules.into());
-        Applied::Duplicate
+        Effect::Duplicate
     }
 
     /// Applies a note of the session `id`, if it may act under its name. `change` returns whether it has changed something.
@@ -137,7 +137,7 @@ impl ReplicatedStorage {
         entry: &Message,
         id: &str,
         change: impl FnOnce(&mut Self) -> Noted,
-    ) -> Applied {
+    ) -> Effect {
         noted(self.fault_of_sender(id, entry).map_or_else(|| change(self), Err))
     }
 
@@ -148,35 +148,35 @@ impl ReplicatedStorage {
         seq: Index,
         id: &str,
         change: fn(&mut Self, &Message, bool, Index) -> Noted,
-    ) -> Applied {
+    ) -> Effect {
         self.note(entry, id, |state| {
             if !state.may_speak(id, &entry.sender_id, &entry.room_id) {
-                return Err(Refusal::NotAllowed);
+                return Err(Denial::NotAllowed);
             }
             change(state, entry, state.moderates(id, &entry.room_id), seq)
         })
     }
 
     /// Applies a RENAME of a guest.
-    pub(super) fn rename(&mut self, entry: &Message, seq: Index, id: &str) -> Applied {
-        let Ok(NewName { name, free_at }) = entry.content.parse() else { return Applied::Nothing };
+    pub(super) fn rename(&mut self, entry: &Message, seq: Index, id: &str) -> Effect {
+        let Ok(NewName { name, free_at }) = entry.content.parse() else { return Effect::Nothing };
         if self.sessions.get(id).is_some_and(|known| known.user == *name) {
-            return Applied::Duplicate;
+            return Effect::Duplicate;
         }
         if let Some(refusal) = self.fault_of_sender(id, entry) {
-            return Applied::Refused(refusal);
+            return Effect::Refused(refusal);
         }
         let is_of_account = |name: &str| self.accounts.contains_key(name);
         let is_taken = is_of_account(&name) || !self.is_free(&name, free_at);
         if is_taken || is_of_account(&entry.sender_id) {
-            return Applied::Refused(Refusal::NotAllowed);
+            return Effect::Refused(Denial::NotAllowed);
         }
         if self.reads_since(id).is_some() {
             self.forget_notes(&entry.sender_id);
         }
         self.forget_notes(&name);
         self.sessions.rename(id, &name, seq);
-        Applied::Noted
+        Effect::Noted
     }
 
     /// Returns whether that changed the topic. The history of the room then tells of it.
@@ -184,7 +184,7 @@ impl ReplicatedStorage {
         let Ok(change) = entry.content.parse::<TopicChange>() else { return Ok(false) };
         let rules = self.notes.rooms.get(&entry.room_id);
         if rules.is_some_and(|rules| rules.has_fixed_topic) && !moderates {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         let known = rules.and_then(|rules| rules.topic.as_ref());
         if known.map_or("", |topic| &topic.text) == change.text {
@@ -205,14 +205,14 @@ impl ReplicatedStorage {
     pub(super) fn set_mode(&mut self, entry: &Message, moderates: bool, seq: Index) -> Noted {
         let Ok(Mode { change }) = entry.content.parse() else { return Ok(false) };
         if !moderates {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         let room_id = &entry.room_id;
         let mut rules = self.present_rules(room_id);
         let before = rules.clone();
         match change {
             ModeChange::Moderator(name) if self.owner_since(&name).is_none() => {
-                return Err(Refusal::NoUser);
+                return Err(Denial::NoUser);
             }
             ModeChange::Moderator(name) => {
                 rules.moderators.entry(name.into()).or_insert(seq);
@@ -222,7 +222,7 @@ impl ReplicatedStorage {
             ModeChange::FixedTopic => rules.has_fixed_topic = true,
             ModeChange::Rule(rule) => {
                 if rule.user().is_some_and(|user| self.owner_since(user).is_none()) {
-                    return Err(Refusal::NoUser);
+                    return Err(Denial::NoUser);
                 }
                 rules.add(rule, seq)?;
             }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 
 use super::rooms::RoomRules;
-use super::{Refusal, ReplicatedStorage};
+use super::{Denial, ReplicatedStorage};
 use crate::domain::Index;
 use crate::domain::content::{Role, Rule, matches_mask};
 use crate::domain::ids::Name;
@@ -69,7 +69,7 @@ impl RoomRules {
     }
 
     /// Adds a rule with the entry `seq`. If there are too many, the oldest invitation makes room for it.
-    pub(super) fn add(&mut self, rule: Rule, seq: Index) -> Result<(), Refusal> {
+    pub(super) fn add(&mut self, rule: Rule, seq: Index) -> Result<(), Denial> {
         if self.has(&rule) {
             return Ok(());
         }
@@ -82,7 +82,7 @@ impl RoomRules {
         if self.rules.len() >= RULES_MAX {
             let invited = self.rules.iter().filter(|(rule, _)| matches!(rule, Rule::Invited(_)));
             let oldest = invited.min_by_key(|(_, since)| *since).cloned();
-            self.rules.remove(&oldest.ok_or(Refusal::TooManyRules)?);
+            self.rules.remove(&oldest.ok_or(Denial::TooManyRules)?);
         }
         self.rules.insert((rule, seq));
         Ok(())
@@ -144,13 +144,13 @@ impl ReplicatedStorage {
     }
 
     /// Why `session` of `user` may not join `room_id`, which has `members` users. `key` is the one that it names.
-    pub fn why_not_join(
+    pub(crate) fn denial_of_join(
         &self,
         (session, user): (&str, &str),
         room_id: &str,
         key: Option<&str>,
         members: usize,
-    ) -> Option<Refusal> {
+    ) -> Option<Denial> {
         let rules = self.rules(room_id).filter(|rules| !rules.rules.is_empty())?;
         if self.moderates(session, room_id) {
             return None;
@@ -159,13 +159,13 @@ impl ReplicatedStorage {
         let is_wrong = |rule: &Rule| matches!(rule, Rule::Key(wanted) if key != Some(wanted));
         let is_full = |rule: &Rule| matches!(rule, Rule::Limit(most) if members as u64 >= *most);
         if rules.bans(user) && !is_invited {
-            Some(Refusal::Banned)
+            Some(Denial::Banned)
         } else if !rules.admits(user) && !is_invited {
-            Some(Refusal::InviteNeeded)
+            Some(Denial::InviteNeeded)
         } else if rules.any(is_wrong) {
-            Some(Refusal::KeyNeeded)
+            Some(Denial::KeyNeeded)
         } else if rules.any(is_full) && !is_invited {
-            Some(Refusal::RoomFull)
+            Some(Denial::RoomFull)
         } else {
             None
         }
@@ -245,7 +245,7 @@ mod tests {
             assert_eq!(rules.add(ban(n), 1000), Ok(()));
             assert!(rules.has(&ban(n)) && !rules.has(&invited(n)));
         }
-        assert_eq!(rules.add(Rule::Secret, 1000), Err(Refusal::TooManyRules));
+        assert_eq!(rules.add(Rule::Secret, 1000), Err(Denial::TooManyRules));
         assert_eq!(rules.add(ban(0), 1000), Ok(()), "known already");
         rules.remove(&ban(0));
         assert_eq!(rules.add(Rule::Secret, 1000), Ok(()));

@@ -44,68 +44,68 @@ fn delete(seq: Index, session: &str, target: &str) -> Entry {
 /// A state with the sessions `s` and `t`, registered by entries 1 and 2.
 fn storage() -> ReplicatedStorage {
     let mut storage = ReplicatedStorage::new();
-    assert_eq!(storage.apply(&join(1, "s", 5, 5)), Applied::Registered);
-    assert_eq!(storage.apply(&join(2, "t", 5, 5)), Applied::Registered);
+    assert_eq!(storage.apply_entry(&join(1, "s", 5, 5)), Effect::Registered);
+    assert_eq!(storage.apply_entry(&join(2, "t", 5, 5)), Effect::Registered);
     storage
 }
 
 #[test]
 fn a_message_counts_once() {
     let mut storage = storage();
-    assert_eq!(storage.apply(&chat(3, "s", "a", 5)), Applied::Stored);
-    assert_eq!(storage.apply(&chat(4, "s", "a", 6)), Applied::Duplicate);
-    assert_eq!(storage.apply(&chat(5, "t", "a", 6)), Applied::Stored, "another session's");
-    assert_eq!(storage.apply(&chat(5, "t", "b", 6)), Applied::Nothing, "applied before");
+    assert_eq!(storage.apply_entry(&chat(3, "s", "a", 5)), Effect::Stored);
+    assert_eq!(storage.apply_entry(&chat(4, "s", "a", 6)), Effect::Duplicate);
+    assert_eq!(storage.apply_entry(&chat(5, "t", "a", 6)), Effect::Stored, "another session's");
+    assert_eq!(storage.apply_entry(&chat(5, "t", "b", 6)), Effect::Nothing, "applied before");
     assert_eq!((storage.messages("lobby").len(), storage.applied()), (2, 5));
 }
 
 #[test]
 fn a_session_that_nobody_knows_says_nothing() {
     let mut storage = storage();
-    assert_eq!(storage.apply(&chat(3, "x", "a", 5)), Applied::Refused(Refusal::Expired));
+    assert_eq!(storage.apply_entry(&chat(3, "x", "a", 5)), Effect::Refused(Denial::Expired));
     assert!(storage.messages("lobby").is_empty());
-    storage.apply(&join(4, "x", 5, 5));
-    assert_eq!(storage.apply(&chat(5, "x", "a", 5)), Applied::Stored);
+    storage.apply_entry(&join(4, "x", 5, 5));
+    assert_eq!(storage.apply_entry(&chat(5, "x", "a", 5)), Effect::Stored);
 }
 
 #[test]
 fn a_session_that_may_have_been_forgotten_is_not_taken_for_a_new_one() {
     let mut storage = ReplicatedStorage::new();
-    storage.apply(&join(1, "s", 1000, 900));
-    storage.apply(&chat(2, "s", "a", 1000));
+    storage.apply_entry(&join(1, "s", 1000, 900));
+    storage.apply_entry(&chat(2, "s", "a", 1000));
     // A day later another session sends a message, and `s` expires.
-    storage.apply(&join(3, "t", 1001 + SESSION_KEPT_MS, 1001));
+    storage.apply_entry(&join(3, "t", 1001 + SESSION_KEPT_MS, 1001));
     assert_eq!(storage.session("s"), None);
     let late = 1002 + SESSION_KEPT_MS;
-    assert_eq!(storage.apply(&join(4, "s", late, 900)), Applied::Refused(Refusal::Expired));
-    assert_eq!(storage.apply(&chat(5, "s", "a", late)), Applied::Refused(Refusal::Expired));
+    assert_eq!(storage.apply_entry(&join(4, "s", late, 900)), Effect::Refused(Denial::Expired));
+    assert_eq!(storage.apply_entry(&chat(5, "s", "a", late)), Effect::Refused(Denial::Expired));
     // A session that began within the last day is certainly new.
-    assert_eq!(storage.apply(&join(6, "u", late, 1002)), Applied::Registered);
+    assert_eq!(storage.apply_entry(&join(6, "u", late, 1002)), Effect::Registered);
 }
 
 #[test]
 fn after_a_quiet_week_a_new_session_is_taken() {
     let mut storage = ReplicatedStorage::new();
-    storage.apply(&join(1, "s", 1000, 1000));
+    storage.apply_entry(&join(1, "s", 1000, 1000));
     let week = 7 * SESSION_KEPT_MS;
-    assert_eq!(storage.apply(&join(2, "t", week, 1000)), Applied::Registered);
-    assert_eq!(storage.apply(&chat(3, "t", "a", week)), Applied::Stored);
+    assert_eq!(storage.apply_entry(&join(2, "t", week, 1000)), Effect::Registered);
+    assert_eq!(storage.apply_entry(&chat(3, "t", "a", week)), Effect::Stored);
 }
 
 #[test]
 fn sessions_are_forgotten_by_log_time_unless_they_go_on() {
     let mut storage = ReplicatedStorage::new();
-    storage.apply(&join(1, "s", 1000, 1000));
-    storage.apply(&join(2, "t", 1000, 1000));
-    storage.apply(&chat(3, "s", "a", 1000));
-    storage.apply(&join(4, "t", 1000 + SESSION_KEPT_MS, 1000));
+    storage.apply_entry(&join(1, "s", 1000, 1000));
+    storage.apply_entry(&join(2, "t", 1000, 1000));
+    storage.apply_entry(&chat(3, "s", "a", 1000));
+    storage.apply_entry(&join(4, "t", 1000 + SESSION_KEPT_MS, 1000));
     assert!(storage.contains("s", "a"));
-    storage.apply(&chat(5, "t", "b", 1001 + SESSION_KEPT_MS));
+    storage.apply_entry(&chat(5, "t", "b", 1001 + SESSION_KEPT_MS));
     assert!(!storage.contains("s", "a") && storage.contains("t", "b"));
     let far = 1001 + 9 * SESSION_KEPT_MS;
     assert_eq!(
-        storage.apply(&chat(6, "t", "c", far)),
-        Applied::Stored,
+        storage.apply_entry(&chat(6, "t", "c", far)),
+        Effect::Stored,
         "still known when it speaks"
     );
 }
@@ -114,21 +114,21 @@ fn sessions_are_forgotten_by_log_time_unless_they_go_on() {
 fn an_id_that_no_longer_fits_the_memory_is_refused_rather_than_applied_again() {
     let mut storage = storage();
     for n in 1..=SESSION_IDS_MAX as u64 + 1 {
-        assert_eq!(storage.apply(&chat(n + 2, "s", &format!("s-{n}"), 5)), Applied::Stored);
+        assert_eq!(storage.apply_entry(&chat(n + 2, "s", &format!("s-{n}"), 5)), Effect::Stored);
     }
     let next = storage.applied() + 1;
-    assert_eq!(storage.apply(&chat(next, "s", "s-1", 5)), Applied::Refused(Refusal::Expired));
-    assert_eq!(storage.apply(&chat(next + 1, "s", "s-2", 5)), Applied::Duplicate);
+    assert_eq!(storage.apply_entry(&chat(next, "s", "s-1", 5)), Effect::Refused(Denial::Expired));
+    assert_eq!(storage.apply_entry(&chat(next + 1, "s", "s-2", 5)), Effect::Duplicate);
 }
 
 #[test]
 fn what_is_forgotten_leaves_sessions_and_accounts() {
     let mut storage = storage();
     for (seq, id) in [(3, "a"), (4, "b"), (5, "c")] {
-        storage.apply(&chat(seq, "s", id, 5));
+        storage.apply_entry(&chat(seq, "s", id, 5));
     }
-    storage.apply(&delete(6, "s", "b"));
-    storage.apply(&delete(7, "s", "c"));
+    storage.apply_entry(&delete(6, "s", "b"));
+    storage.apply_entry(&delete(7, "s", "c"));
     let digest = storage.digest();
     storage.forget_up_to(4);
     let places: Vec<Index> = storage.room("lobby").unwrap().places().map(RoomEntry::seq).collect();
@@ -136,9 +136,9 @@ fn what_is_forgotten_leaves_sessions_and_accounts() {
     assert_eq!(storage.room("lobby").unwrap().forgotten(), 4);
     assert_eq!((storage.message_storage().deleted(), storage.digest()), (1, digest));
     assert!(storage.contains("s", "a"));
-    assert_eq!(storage.apply(&chat(8, "s", "a", 5)), Applied::Duplicate, "not said again");
-    assert_eq!(storage.apply(&delete(9, "s", "a")), Applied::Refused(Refusal::NotFound));
-    assert_eq!(storage.apply(&chat(10, "s", "d", 9)), Applied::Stored);
+    assert_eq!(storage.apply_entry(&chat(8, "s", "a", 5)), Effect::Duplicate, "not said again");
+    assert_eq!(storage.apply_entry(&delete(9, "s", "a")), Effect::Refused(Denial::NotFound));
+    assert_eq!(storage.apply_entry(&chat(10, "s", "d", 9)), Effect::Stored);
     assert_eq!(storage.message_storage().last_before(9), 5);
     // The same after saving and loading it.
     let again = ReplicatedStorage::from_snapshot(&*storage.to_snapshot()).unwrap();
@@ -161,9 +161,9 @@ fn what_is_known_without_messages_is_the_same_whenever_they_are_forgotten() {
     ];
     let (mut at_once, mut late) = (ReplicatedStorage::new(), ReplicatedStorage::new());
     for entry in &entries {
-        at_once.apply(entry);
+        at_once.apply_entry(entry);
         at_once.forget_up_to(at_once.applied());
-        late.apply(entry);
+        late.apply_entry(entry);
     }
     late.forget_up_to(5);
     assert_eq!(at_once.to_snapshot(), late.to_snapshot());
@@ -173,10 +173,10 @@ fn what_is_known_without_messages_is_the_same_whenever_they_are_forgotten() {
 fn a_deleted_message_leaves_its_place() {
     let mut storage = storage();
     for (seq, id) in [(3, "a"), (4, "b")] {
-        storage.apply(&chat(seq, "s", id, 5));
+        storage.apply_entry(&chat(seq, "s", id, 5));
     }
     let before = storage.statistics();
-    assert_eq!(storage.apply(&delete(5, "s", "a")), Applied::Deleted(3));
+    assert_eq!(storage.apply_entry(&delete(5, "s", "a")), Effect::Deleted(3));
     let places: Vec<Index> = storage.room("lobby").unwrap().places().map(RoomEntry::seq).collect();
     assert_eq!(places, [3, 4, 5]);
     assert_eq!(storage.messages("lobby").len(), 1);
@@ -184,20 +184,24 @@ fn a_deleted_message_leaves_its_place() {
     let after = storage.statistics();
     assert_eq!((before.messages, after.messages, after.deleted), (2, 1, 1));
     assert_eq!(before.bytes - after.bytes, "text of a".len() as u64);
-    assert_eq!(storage.apply(&delete(6, "s", "a")), Applied::Duplicate);
+    assert_eq!(storage.apply_entry(&delete(6, "s", "a")), Effect::Duplicate);
 }
 
 #[test]
 fn only_who_said_a_message_deletes_it() {
     let mut storage = storage();
-    storage.apply(&chat(3, "s", "a", 5));
-    assert_eq!(storage.apply(&delete(4, "t", "a")), Applied::Refused(Refusal::NotFound));
-    assert_eq!(storage.apply(&delete(5, "s", "x")), Applied::Refused(Refusal::NotFound));
+    storage.apply_entry(&chat(3, "s", "a", 5));
+    assert_eq!(storage.apply_entry(&delete(4, "t", "a")), Effect::Refused(Denial::NotFound));
+    assert_eq!(storage.apply_entry(&delete(5, "s", "x")), Effect::Refused(Denial::NotFound));
     let mut elsewhere = (*delete(6, "s", "a")).clone();
     elsewhere.room_id = "kitchen".into();
-    assert_eq!(storage.apply(&elsewhere.into()), Applied::Refused(Refusal::NotFound));
-    storage.apply(&delete(7, "s", "a"));
-    assert_eq!(storage.apply(&delete(8, "t", "a")), Applied::Refused(Refusal::NotFound), "gone");
+    assert_eq!(storage.apply_entry(&elsewhere.into()), Effect::Refused(Denial::NotFound));
+    storage.apply_entry(&delete(7, "s", "a"));
+    assert_eq!(
+        storage.apply_entry(&delete(8, "t", "a")),
+        Effect::Refused(Denial::NotFound),
+        "gone"
+    );
 }
 
 /// CLIENT_JOIN of `alice` with a correct password.
@@ -219,44 +223,51 @@ fn by_alice(entry: Entry) -> Entry {
 #[test]
 fn the_first_password_of_a_name_counts_and_without_it_nobody_speaks_under_the_name() {
     let mut storage = ReplicatedStorage::new();
-    storage.apply(&by_alice(join(1, "early", 5, 5)));
-    assert_eq!(storage.apply(&login(2, "s", Some("v1"))), Applied::Registered);
-    let refused = Applied::Refused(Refusal::NotAuthenticated);
-    assert_eq!(storage.apply(&login(3, "t", Some("v2"))), refused, "another was first");
+    storage.apply_entry(&by_alice(join(1, "early", 5, 5)));
+    assert_eq!(storage.apply_entry(&login(2, "s", Some("v1"))), Effect::Registered);
+    let refused = Effect::Refused(Denial::NotAuthenticated);
+    assert_eq!(storage.apply_entry(&login(3, "t", Some("v2"))), refused, "another was first");
     assert_eq!(storage.account("alice").unwrap().password(), Some("v1"));
-    assert_eq!(storage.apply(&login(4, "t", None)), Applied::Registered);
-    assert_eq!(storage.apply(&by_alice(join(5, "u", 5, 5))), refused);
-    assert_eq!(storage.apply(&by_alice(chat(6, "early", "x", 5))), refused);
-    assert_eq!(storage.apply(&by_alice(chat(7, "t", "x", 5))), Applied::Stored);
+    assert_eq!(storage.apply_entry(&login(4, "t", None)), Effect::Registered);
+    assert_eq!(storage.apply_entry(&by_alice(join(5, "u", 5, 5))), refused);
+    assert_eq!(storage.apply_entry(&by_alice(chat(6, "early", "x", 5))), refused);
+    assert_eq!(storage.apply_entry(&by_alice(chat(7, "t", "x", 5))), Effect::Stored);
     assert_eq!(
-        storage.apply(&by_alice(delete(8, "s", "x"))),
-        Applied::Deleted(7),
+        storage.apply_entry(&by_alice(delete(8, "s", "x"))),
+        Effect::Deleted(7),
         "the user's own"
     );
-    assert_eq!(storage.apply(&by_alice(join(9, "t", 6, 5))), Applied::Registered, "goes on");
+    assert_eq!(storage.apply_entry(&by_alice(join(9, "t", 6, 5))), Effect::Registered, "goes on");
     assert!(storage.is_logged_in("t", "alice"), "still");
 }
 
 #[test]
 fn who_only_knows_a_session_deletes_nothing_of_it() {
     let mut storage = ReplicatedStorage::new();
-    storage.apply(&login(1, "s", Some("v1")));
-    storage.apply(&by_alice(chat(2, "s", "x", 5)));
+    storage.apply_entry(&login(1, "s", Some("v1")));
+    storage.apply_entry(&by_alice(chat(2, "s", "x", 5)));
     // As another user, through a server that does not check the name.
-    assert_eq!(storage.apply(&delete(3, "s", "x")), Applied::Refused(Refusal::NotFound));
-    storage.apply(&join(4, "t", 5, 5));
-    let refused = Applied::Refused(Refusal::NotYours);
-    assert_eq!(storage.apply(&by_alice(delete(5, "t", "x"))), refused, "without the password");
-    assert_eq!(storage.apply(&by_alice(delete(6, "s", "x"))), Applied::Deleted(2));
+    assert_eq!(storage.apply_entry(&delete(3, "s", "x")), Effect::Refused(Denial::NotFound));
+    storage.apply_entry(&join(4, "t", 5, 5));
+    let refused = Effect::Refused(Denial::NotYours);
+    assert_eq!(
+        storage.apply_entry(&by_alice(delete(5, "t", "x"))),
+        refused,
+        "without the password"
+    );
+    assert_eq!(storage.apply_entry(&by_alice(delete(6, "s", "x"))), Effect::Deleted(2));
 }
 
 #[test]
 fn what_was_said_under_a_name_before_it_had_a_password_is_not_the_accounts() {
     let mut storage = ReplicatedStorage::new();
-    storage.apply(&by_alice(join(1, "other", 5, 5)));
-    storage.apply(&by_alice(chat(2, "other", "x", 5)));
-    storage.apply(&login(3, "s", Some("v1")));
-    assert_eq!(storage.apply(&by_alice(delete(4, "s", "x"))), Applied::Refused(Refusal::NotYours));
+    storage.apply_entry(&by_alice(join(1, "other", 5, 5)));
+    storage.apply_entry(&by_alice(chat(2, "other", "x", 5)));
+    storage.apply_entry(&login(3, "s", Some("v1")));
+    assert_eq!(
+        storage.apply_entry(&by_alice(delete(4, "s", "x"))),
+        Effect::Refused(Denial::NotYours)
+    );
 }
 
 fn by(user: &str, room: &str, entry: Entry) -> Entry {
@@ -266,18 +277,21 @@ fn by(user: &str, room: &str, entry: Entry) -> Entry {
 /// A state with three users and two rooms whose names differ only in case.
 fn with_old_names() -> ReplicatedStorage {
     let mut storage = ReplicatedStorage::new();
-    storage.apply(&by("Bob", "", login(1, "owner", Some("first"))));
-    storage.apply(&by("bob", "", login(2, "other", Some("second"))));
-    storage.apply(&by("BOB", "", join(3, "guest", 5, 5)));
+    storage.apply_entry(&by("Bob", "", login(1, "owner", Some("first"))));
+    storage.apply_entry(&by("bob", "", login(2, "other", Some("second"))));
+    storage.apply_entry(&by("BOB", "", join(3, "guest", 5, 5)));
     // A guest beside the accounts: its messages were accepted, and stay.
     for (seq, session, user, room) in
         [(4, "guest", "BOB", "Lobby"), (5, "owner", "Bob", "lobby"), (6, "other", "bob", "Lobby")]
     {
         let said = by(user, room, chat(seq, session, &format!("m{seq}"), 5));
-        assert_eq!(storage.apply(&said), Applied::Stored);
+        assert_eq!(storage.apply_entry(&said), Effect::Stored);
     }
     let term_of_old = Message { content: Content::Empty, ..first_of_term(5) };
-    assert_eq!(storage.apply(&Message { seq: Some(7), ..term_of_old }.into()), Applied::Nothing);
+    assert_eq!(
+        storage.apply_entry(&Message { seq: Some(7), ..term_of_old }.into()),
+        Effect::Nothing
+    );
     storage
 }
 
@@ -285,9 +299,9 @@ fn with_old_names() -> ReplicatedStorage {
 fn old_names_stay_apart_also_across_snapshots() {
     let reloaded = |it: &ReplicatedStorage| ReplicatedStorage::from_snapshot(&*it.to_snapshot());
     let mut storage = reloaded(&with_old_names()).unwrap();
-    assert_eq!(storage.apply(&by("bob", "a+b", chat(8, "other", "m8", 5))), Applied::Stored);
+    assert_eq!(storage.apply_entry(&by("bob", "a+b", chat(8, "other", "m8", 5))), Effect::Stored);
     let term = Message { seq: Some(9), ..first_of_term(5) };
-    assert_eq!(storage.apply(&term.into()), Applied::Renamed);
+    assert_eq!(storage.apply_entry(&term.into()), Effect::Renamed);
     let storage = reloaded(&storage).unwrap();
     let owner = storage.kept_apart(Named::User, "Bob").unwrap();
     let passwords = [&**owner, "bob"].map(|name| storage.account(name).unwrap().password());
@@ -302,8 +316,8 @@ fn old_names_stay_apart_also_across_snapshots() {
 fn an_entry_of_version_0_2_merges_old_names_where_its_term_begins_and_not_before() {
     let mut storage = with_old_names();
     let term = |seq| Message { seq: Some(seq), ..first_of_term(5).with_id("") }.into();
-    assert_eq!(storage.apply(&term(8)), Applied::Renamed);
-    assert_eq!(storage.apply(&term(9)), Applied::Nothing, "there is none left");
+    assert_eq!(storage.apply_entry(&term(8)), Effect::Renamed);
+    assert_eq!(storage.apply_entry(&term(9)), Effect::Nothing, "there is none left");
 
     let said = storage.messages("lobby");
     let said: Vec<_> =
@@ -312,12 +326,12 @@ fn an_entry_of_version_0_2_merges_old_names_where_its_term_begins_and_not_before
     assert_eq!(storage.rooms().collect::<Vec<_>>(), ["lobby"]);
     assert_eq!(storage.account("bob").unwrap().password(), Some("first"));
     assert_eq!(storage.statistics().accounts, 1);
-    let refused = Applied::Refused(Refusal::NotAuthenticated);
+    let refused = Effect::Refused(Denial::NotAuthenticated);
     for (seq, session, applied) in
-        [(10, "owner", Applied::Stored), (11, "other", refused), (12, "guest", refused)]
+        [(10, "owner", Effect::Stored), (11, "other", refused), (12, "guest", refused)]
     {
         let said = by("bob", "lobby", chat(seq, session, "later", 5));
-        assert_eq!(storage.apply(&said), applied, "{session}");
+        assert_eq!(storage.apply_entry(&said), applied, "{session}");
     }
 }
 
@@ -325,7 +339,7 @@ fn an_entry_of_version_0_2_merges_old_names_where_its_term_begins_and_not_before
 fn the_history_since_a_time_starts_there_and_time_does_not_run_backwards() {
     let mut storage = storage();
     for (seq, at_ms) in [(3, 100), (4, 200), (5, 150), (6, 300)] {
-        storage.apply(&chat(seq, "s", &format!("m{seq}"), at_ms));
+        storage.apply_entry(&chat(seq, "s", &format!("m{seq}"), at_ms));
     }
     let since = |ms, after| {
         let mut found = Vec::new();
@@ -346,7 +360,7 @@ fn the_digest_tells_orders_apart() {
     let of = |ids: [&str; 2]| {
         let mut storage = storage();
         for (seq, id) in (3..).zip(ids) {
-            storage.apply(&chat(seq, "s", id, 0));
+            storage.apply_entry(&chat(seq, "s", id, 0));
         }
         storage.digest()
     };
@@ -357,7 +371,7 @@ fn the_digest_tells_orders_apart() {
 #[test]
 fn a_damaged_snapshot_is_refused_by_its_line() {
     let mut storage = storage();
-    storage.apply(&chat(3, "s", "a", 5));
+    storage.apply_entry(&chat(3, "s", "a", 5));
     let whole = storage.to_snapshot();
     let lines: Vec<&[u8]> = whole.split_inclusive(|byte| *byte == b'\n').collect();
     assert_eq!(ReplicatedStorage::from_snapshot(&whole[..whole.len() - 1]).unwrap_err().line, 4);
@@ -374,9 +388,9 @@ fn a_damaged_snapshot_is_refused_by_its_line() {
 #[test]
 fn a_snapshot_with_two_messages_at_one_place_is_refused() {
     let mut storage = storage();
-    storage.apply(&chat(3, "s", "a", 5));
+    storage.apply_entry(&chat(3, "s", "a", 5));
     let elsewhere = Message { room_id: "team".into(), ..(*chat(4, "s", "b", 5)).clone() };
-    storage.apply(&elsewhere.into());
+    storage.apply_entry(&elsewhere.into());
     let whole = String::from_utf8(storage.to_snapshot()).unwrap();
     let twice = whole.replace("\"seq\":4", "\"seq\":3");
     assert_ne!(whole, twice);
@@ -388,11 +402,11 @@ fn a_snapshot_with_two_messages_at_one_place_is_refused() {
 fn a_snapshot_whose_places_contradict_each_other_is_refused() {
     let mut storage = storage();
     for (seq, id) in [(3, "a"), (4, "b")] {
-        storage.apply(&chat(seq, "s", id, 5));
+        storage.apply_entry(&chat(seq, "s", id, 5));
     }
     let elsewhere = Message { room_id: "team".into(), ..(*chat(5, "s", "c", 5)).clone() };
-    storage.apply(&elsewhere.into());
-    storage.apply(&delete(6, "s", "a"));
+    storage.apply_entry(&elsewhere.into());
+    storage.apply_entry(&delete(6, "s", "a"));
     let whole = String::from_utf8(storage.to_snapshot()).unwrap();
     assert!(ReplicatedStorage::from_snapshot(whole.as_bytes()).is_ok());
     let changes = [
@@ -421,26 +435,26 @@ fn a_snapshot_whose_places_contradict_each_other_is_refused() {
 #[test]
 fn numbers_may_begin_with_zero() {
     let mut storage = storage();
-    assert_eq!(storage.apply(&chat(3, "s", "s-0", 5)), Applied::Stored);
-    assert_eq!(storage.apply(&chat(4, "s", "s-0", 5)), Applied::Duplicate);
+    assert_eq!(storage.apply_entry(&chat(3, "s", "s-0", 5)), Effect::Stored);
+    assert_eq!(storage.apply_entry(&chat(4, "s", "s-0", 5)), Effect::Duplicate);
     for number in 1..=SESSION_IDS_MAX as u64 {
-        storage.apply(&chat(4 + number, "s", &format!("s-{number}"), 5));
+        storage.apply_entry(&chat(4 + number, "s", &format!("s-{number}"), 5));
     }
     let seq = storage.applied() + 1;
-    let again = storage.apply(&chat(seq, "s", "s-0", 5));
-    assert_eq!(again, Applied::Refused(Refusal::Expired), "it is forgotten, not new");
+    let again = storage.apply_entry(&chat(seq, "s", "s-0", 5));
+    assert_eq!(again, Effect::Refused(Denial::Expired), "it is forgotten, not new");
 }
 
 #[test]
 fn a_frozen_state_does_not_change_with_the_one_that_goes_on() {
     let mut storage = storage();
-    storage.apply(&chat(3, "s", "s-1", 5));
+    storage.apply_entry(&chat(3, "s", "s-1", 5));
     let (frozen, before) = (storage.freeze(), storage.to_snapshot());
-    storage.apply(&chat(4, "s", "s-2", 6));
+    storage.apply_entry(&chat(4, "s", "s-2", 6));
     let mut deletion = (*chat(5, "s", "s-3", 6)).clone();
     deletion.set(Kind::Delete, deletion.content.clone());
     let target = Deletion { target: "s-1".into(), ..Deletion::default() };
-    storage.apply(&deletion.with_content(&target).into());
+    storage.apply_entry(&deletion.with_content(&target).into());
     assert_ne!(storage.to_snapshot(), before);
     assert_eq!(frozen.to_bytes().get(0, usize::MAX), before);
 }

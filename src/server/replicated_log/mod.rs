@@ -27,7 +27,7 @@ use std::collections::BTreeMap;
 use crate::domain::RequestError;
 use crate::domain::ids::partners;
 use crate::network::ConnId;
-use crate::server::chat_state::Applied;
+use crate::server::chat_state::Effect;
 use crate::server::consensus::raft::LeaderPolicy;
 use crate::server::core::Core;
 use crate::server::core::replays::ReplayKey;
@@ -67,7 +67,7 @@ pub struct LogEngine {
     forwards: forwarding::ForwardQueue,
     pipeline: pipeline::Pipeline,
     /// Requests that wait for their own entry, by session and room: the effect of the entry, once it is applied.
-    own_entries: BTreeMap<ReplayKey, Option<Applied>>,
+    own_entries: BTreeMap<ReplayKey, Option<Effect>>,
     /// Operators' requests that the leader has to answer, by connection.
     passed_on: BTreeMap<ConnId, commands::member::PassedOn>,
     /// No applied entry after this index has changed an account.

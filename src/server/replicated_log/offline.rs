@@ -140,7 +140,7 @@ pub(crate) fn checked_state(
     let (mut heads, mut proven) = (heads.into_iter().peekable(), None::<ChainHead>);
     for entry in [None].into_iter().chain(entries.iter().map(Some)) {
         if let Some(entry) = entry {
-            state.apply(entry);
+            state.apply_entry(entry);
             state.fault().map_or(Ok(()), Err)?;
             check_snapshot(stored, &state)?;
         }
@@ -283,7 +283,7 @@ impl OfflineLog {
     /// The state after the last entry, with the names that a server would give it. Ask for its [fault](ReplicatedStorage::fault) after
     /// reading it: old messages come from the data folder, whose server may have removed them.
     pub fn into_state(mut self) -> ReplicatedStorage {
-        self.entries.iter().for_each(|entry| _ = self.state.apply(entry));
+        self.entries.iter().for_each(|entry| _ = self.state.apply_entry(entry));
         self.state.convert_names(true);
         self.state
     }

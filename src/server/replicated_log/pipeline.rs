@@ -19,7 +19,7 @@ use crate::domain::message::kind::Forwarded;
 use crate::domain::timestamp::not_before;
 use crate::domain::{Entry, Index, Message, NodeId, RequestError};
 use crate::network::{ConnId, Frames};
-use crate::server::chat_state::{Applied, SESSION_IDS_MAX};
+use crate::server::chat_state::{Effect, SESSION_IDS_MAX};
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
 use crate::server::core::{Core, Handled, PeerMessage, Request, not_ready};
 use crate::server::step::Step;
@@ -28,7 +28,7 @@ use crate::storage::history::BlockId;
 mod answers;
 mod changes;
 
-pub(crate) use answers::{Answer, not_allowed, refused};
+pub(crate) use answers::Answer;
 pub(super) use changes::is_late;
 
 /// A session never has more unacknowledged messages than message ids that are remembered.
@@ -53,7 +53,7 @@ pub(super) struct Pipeline {
 pub(super) struct Committed<'a> {
     pub(super) entry: &'a Entry,
     /// Its effect.
-    pub(super) applied: Applied,
+    pub(super) applied: Effect,
     /// Whether a client here waits for it.
     pub(super) is_awaited: bool,
     pub(super) step: &'a Step<'a>,
@@ -268,7 +268,7 @@ impl LogEngine {
                 && self.storage.session(session).is_some()
                 && let Some(Outgoing { conn, .. }) = self.forwards.done(session, message_id)
             {
-                self.acknowledge(core, &Answer { conn, entry, applied: Applied::Stored }, step);
+                self.acknowledge(core, &Answer { conn, entry, applied: Effect::Stored }, step);
             }
         }
     }
@@ -281,7 +281,7 @@ impl LogEngine {
             unsent.room_id.clone_from(&entry.room_id);
         }
         (handler.prepare)(self, core, entry, step);
-        let applied = self.storage.apply(entry);
+        let applied = self.storage.apply_entry(entry);
         self.note_applied(entry);
         let outgoing = entry.duplicate_key().and_then(|(session, message_id)| {
             self.pipeline.intake.done(session, message_id);

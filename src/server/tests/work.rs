@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
-use crate::domain::message::kind::Handling;
 use crate::domain::content::{
     AccountContent, ClientJoin, Deletion, DiscoveryContent, HistoryRequest, JoinRoom, Kick,
     MemberContent, Mode, ModeChange, Position, ReadMarker, TopicChange,
 };
+use crate::domain::message::kind::Handling;
 use crate::domain::{Kind, Message, Secret, VectorClock};
 use crate::network::ConnId;
 use crate::server::ServerNode;
@@ -130,7 +130,9 @@ fn requests(message_type: Kind, number: usize, is_ring: bool) -> Vec<Message> {
         // These concern all rooms of the user, end the session, or run in another thread, so they are not measured.
         Kind::Away | Kind::Rename | Kind::ClientLeave | Kind::Search => Vec::new(),
         // These are not for clients, or not in every design.
-        kind if kind.rules().request == Handling::Never || kind.rules().since.is_some() => Vec::new(),
+        kind if kind.rules().request == Handling::Never || kind.rules().since.is_some() => {
+            Vec::new()
+        }
         kind => panic!("add an example of {kind}"),
     }
 }

@@ -12,14 +12,14 @@ fn apply(
     message_type: Kind,
     (user, session): (&str, &str),
     content: &impl Serialize,
-) -> Applied {
+) -> Effect {
     let mut msg = Message::of(message_type, user).with_content(content);
     msg.session = Some(session.into());
     (msg.seq, msg.timestamp) = (Some(storage.applied() + 1), Some(NOW_MS));
-    storage.apply(&msg.into())
+    storage.apply_entry(&msg.into())
 }
 
-fn by_operator(storage: &mut ReplicatedStorage, change: &AccountContent) -> Applied {
+fn by_operator(storage: &mut ReplicatedStorage, change: &AccountContent) -> Effect {
     apply(storage, Kind::Account, ("", "operator"), change)
 }
 
@@ -37,15 +37,15 @@ fn login(checked: Index, token: Option<TokenId>) -> Registration {
 fn a_login_counts_only_if_the_password_has_not_changed_since_it_was_checked() {
     let mut storage = ReplicatedStorage::new();
     let alice = ("alice", "s");
-    assert_eq!(by_operator(&mut storage, &add("alice", Role::Member)), Applied::Managed);
-    let refused = Applied::Refused(Refusal::NotAuthenticated);
+    assert_eq!(by_operator(&mut storage, &add("alice", Role::Member)), Effect::Managed);
+    let refused = Effect::Refused(Denial::NotAuthenticated);
     let early = apply(&mut storage, Kind::ClientJoin, alice, &login(0, None));
     assert_eq!(early, refused, "checked before the account had this password");
     let applied = apply(&mut storage, Kind::ClientJoin, alice, &login(1, None));
-    assert_eq!((applied, storage.is_logged_in("s", "alice")), (Applied::Registered, true));
+    assert_eq!((applied, storage.is_logged_in("s", "alice")), (Effect::Registered, true));
     let renewal = Registration { since: NOW_MS, ..Registration::default() };
     let renewed = apply(&mut storage, Kind::ClientJoin, alice, &renewal);
-    assert_eq!((renewed, storage.is_logged_in("s", "alice")), (Applied::Registered, true));
+    assert_eq!((renewed, storage.is_logged_in("s", "alice")), (Effect::Registered, true));
     let login = NewLogin::Verifier("w".into());
     let reset = AccountContent::Reset { name: "alice".parse().unwrap(), login };
     by_operator(&mut storage, &reset);
@@ -65,7 +65,7 @@ fn a_token_expires_by_log_time() {
     assert!(storage.is_logged_in("s", "bot"));
     let mut later = Message::of(Kind::Noop, "n1");
     (later.seq, later.timestamp) = (Some(4), Some(NOW_MS + SESSION_KEPT_MS / 2));
-    storage.apply(&later.into());
+    storage.apply_entry(&later.into());
     assert!(!storage.is_logged_in("s", "bot") && storage.session("s").is_some());
 }
 
@@ -91,9 +91,9 @@ fn an_admin_who_was_demoted_changes_nothing_more() {
     let adds = |storage: &mut ReplicatedStorage, name| {
         apply(storage, Kind::Account, ("root", "s"), &add(name, Role::Admin))
     };
-    assert_eq!(adds(&mut storage, "eve"), Applied::Managed);
+    assert_eq!(adds(&mut storage, "eve"), Effect::Managed);
     let role = Role::Moderator;
     by_operator(&mut storage, &AccountContent::Role { name: "root".parse().unwrap(), role });
-    assert_eq!(adds(&mut storage, "mallory"), Applied::Refused(Refusal::NotAllowed));
+    assert_eq!(adds(&mut storage, "mallory"), Effect::Refused(Denial::NotAllowed));
     assert_eq!(storage.count_accounts(), 2);
 }

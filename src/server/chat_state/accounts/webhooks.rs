@@ -3,7 +3,7 @@
 //! The account of a webhook is on the access list of the room for as long as the webhook exists. So it keeps posting if the room becomes
 //! private or read-only.
 
-use super::{Account, Refusal, ReplicatedStorage};
+use super::{Account, Denial, ReplicatedStorage};
 use crate::domain::content::{AccessChange, AccountContent, Role};
 use crate::domain::ids::Name;
 use crate::domain::webhook::Webhook;
@@ -29,16 +29,16 @@ impl ReplicatedStorage {
         change: AccountContent,
         webhook: Webhook,
         seq: Index,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Denial> {
         let AccountContent::Token { name, token } = change.clone() else {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         };
         if self.group_members(&webhook.room).is_some() {
-            return Err(Refusal::NotAllowed);
+            return Err(Denial::NotAllowed);
         }
         match self.accounts.get(&*name) {
             Some(account) if account.takes_webhooks() => {}
-            Some(_) => return Err(Refusal::AccountExists),
+            Some(_) => return Err(Denial::AccountExists),
             None => self.add_account(&name, Account::new(seq, Role::Member)),
         }
         self.change_account(change, String::new(), seq)?;

@@ -8,9 +8,9 @@ use crate::server::chat_state::files::Reservation;
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// Applies `msg` as the next entry.
-fn append(storage: &mut ReplicatedStorage, msg: Message, at_ms: u64) -> Applied {
+fn append(storage: &mut ReplicatedStorage, msg: Message, at_ms: u64) -> Effect {
     let (seq, timestamp) = (Some(storage.applied() + 1), Some(at_ms));
-    storage.apply(&Message { seq, timestamp, ..msg }.into())
+    storage.apply_entry(&Message { seq, timestamp, ..msg }.into())
 }
 
 /// The session `s` uploads a file, and n1 syncs it. Returns its number.
@@ -24,7 +24,7 @@ fn upload(storage: &mut ReplicatedStorage, at_ms: u64) -> Index {
         reserves.with_content(&Reservation { upload, quota: u64::MAX }),
         Message::of(Kind::FileSynced, "").with_content(&synced),
     ] {
-        assert_eq!(append(storage, msg, at_ms), Applied::Noted);
+        assert_eq!(append(storage, msg, at_ms), Effect::Noted);
     }
     file
 }
@@ -38,7 +38,7 @@ fn a_file_stays_with_its_message_or_for_a_day_also_after_a_snapshot() {
     let [sent, abandoned] = [10, 10].map(|at_ms| upload(&mut storage, at_ms));
     let mut chat = entry(0, Kind::Chat, "s", "a", 0);
     chat.content = format!("\u{1}TAGS +roundtable/files={sent}\u{1}look").as_str().into();
-    assert_eq!(append(&mut storage, chat, DAY_MS / 2), Applied::Stored);
+    assert_eq!(append(&mut storage, chat, DAY_MS / 2), Effect::Stored);
 
     let loaded = ReplicatedStorage::from_snapshot(&storage.to_snapshot()[..]).unwrap();
     assert_eq!(loaded.files.by_number, storage.files.by_number);
@@ -50,7 +50,7 @@ fn a_file_stays_with_its_message_or_for_a_day_also_after_a_snapshot() {
         assert_eq!(numbers(&state), [sent, abandoned]);
         append(&mut state, noop.clone(), 11 + DAY_MS);
         assert_eq!(numbers(&state), [sent]);
-        state.apply(&delete(state.applied() + 1, "s", "a"));
+        state.apply_entry(&delete(state.applied() + 1, "s", "a"));
         assert!(numbers(&state).is_empty());
     }
 }

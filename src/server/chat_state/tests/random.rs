@@ -90,10 +90,10 @@ proptest::proptest! {
                 copy = Some(ReplicatedStorage::from_snapshot(&*original.to_snapshot()).unwrap());
             }
             let entry: Entry = msg.into();
-            let applied = original.apply(&entry);
+            let applied = original.apply_entry(&entry);
             proptest::prop_assert!(!has_grammar || !original.has_old_names());
             if let Some(copy) = &mut copy {
-                proptest::prop_assert_eq!(copy.apply(&entry), applied);
+                proptest::prop_assert_eq!(copy.apply_entry(&entry), applied);
             }
         }
         let copy = match copy {

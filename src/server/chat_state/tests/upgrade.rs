@@ -9,13 +9,13 @@ fn append(
     state: &mut ReplicatedStorage,
     (kind, sender, id): (&str, &str, &str),
     content: Value,
-) -> Applied {
+) -> Effect {
     *state = ReplicatedStorage::from_snapshot(&state.to_snapshot()[..]).unwrap();
     let entry = json!({
         "type": kind, "sender_id": sender, "message_id": id, "room_id": "lobby", "content": content, "seq": state.applied() + 1,
     });
     let entry = Message::deserialize(&entry.to_string()).unwrap();
-    state.apply(&Message { session: Some("s".into()), ..entry }.into())
+    state.apply_entry(&Message { session: Some("s".into()), ..entry }.into())
 }
 
 /// The account bob has sent the message 3.
@@ -25,7 +25,7 @@ fn with_bob(is_upgraded: bool) -> ReplicatedStorage {
     let registration =
         Registration { authenticated: true, verifier: Some("v".into()), ..Registration::default() };
     append(&mut state, ("CLIENT_JOIN", "bob", "j"), json!(registration));
-    assert_eq!(append(&mut state, ("CHAT", "bob", "c"), json!("queued")), Applied::Stored);
+    assert_eq!(append(&mut state, ("CHAT", "bob", "c"), json!("queued")), Effect::Stored);
     if is_upgraded {
         append(&mut state, ("UPGRADE", "", ""), json!({}));
     }
@@ -59,10 +59,10 @@ fn a_removed_account_loses_its_uploads_and_can_be_erased_after_it() {
         manage(&mut state, "remove");
         assert_eq!(state.waiting_files().count(), usize::from(!is_upgraded));
         if !is_upgraded {
-            assert_eq!(manage(&mut state, "erase"), Applied::Refused(Refusal::NoAccount));
+            assert_eq!(manage(&mut state, "erase"), Effect::Refused(Denial::NoAccount));
             append(&mut state, ("UPGRADE", "", ""), json!({}));
         }
-        assert_eq!(manage(&mut state, "erase"), Applied::Managed);
+        assert_eq!(manage(&mut state, "erase"), Effect::Managed);
         assert_eq!(state.next_erasure().unwrap().since, if is_upgraded { 2 } else { 0 });
         assert_eq!(state.waiting_files().count(), 0);
     }
@@ -72,7 +72,7 @@ fn a_removed_account_loses_its_uploads_and_can_be_erased_after_it() {
 fn erased_reactions_pass_through_a_snapshot() {
     let mut state = with_bob(true);
     append(&mut state, ("REACT", "bob", "r"), json!({"index": 3, "emoji": "🎉"}));
-    for (index, applied) in [(3, Applied::Noted), (5, Applied::Nothing), (3, Applied::Nothing)] {
+    for (index, applied) in [(3, Effect::Noted), (5, Effect::Nothing), (3, Effect::Nothing)] {
         assert_eq!(
             append(&mut state, ("ERASE", "n1", ""), json!({"reactions_of": "bob", "index": index})),
             applied

@@ -13,7 +13,7 @@
 
 use std::borrow::Cow;
 
-use super::{Answer, Applied, Committed, Handler, LogEngine, PLAIN};
+use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN};
 use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, Position, Role};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse};
@@ -22,11 +22,11 @@ use crate::domain::webhook::{Listed, OfWebhook, Webhook, WebhookStatus};
 use crate::domain::{Content, Entry, Kind, Message, RequestError, Secret};
 use crate::network::ConnId;
 use crate::server::chat_state::accounts::AccountEntry;
+use crate::server::chat_state::not_allowed;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::login::password::is_verifier;
-use crate::server::replicated_log::pipeline::not_allowed;
 use crate::server::step::Step;
 
 /// The most accounts in one answer.
@@ -74,7 +74,7 @@ fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    if done.applied == Applied::Managed {
+    if done.applied == Effect::Managed {
         engine.managed_at = engine.storage.applied();
         engine.end_invalid_sessions(core, done.step);
         // A webhook may be a new account.
@@ -95,7 +95,7 @@ fn answer(_: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
         return;
     }
     let message_id = entry.message_id.clone();
-    if *applied == Applied::Nothing {
+    if *applied == Effect::Nothing {
         core.refuse(*conn, &RequestError::NotReady { message_id, reason: OUTDATED.into() }, step);
     } else {
         let done = Message::of(Kind::Account, core.server_id.as_str()).with_id(message_id);

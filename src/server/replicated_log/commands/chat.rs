@@ -6,10 +6,10 @@ use crate::domain::keyed_id::KeyedId;
 use crate::domain::mentions::HERE;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, RequestError};
-use crate::server::chat_state::{Applied, mentioned_in};
+use crate::server::chat_state::not_allowed;
+use crate::server::chat_state::{Effect, mentioned_in};
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
-use crate::server::replicated_log::pipeline::{not_allowed, refused};
 
 pub(super) const HANDLER: Handler =
     Handler { append: |engine, msg| !engine.has_stored(msg), is_certain: true, tell, ..PLAIN };
@@ -68,7 +68,7 @@ impl LogEngine {
         self.must_have_teams(msg)?;
         // In a quiet cluster the log time stands still.
         let found = self.storage.find_keyed(msg, self.storage.log_time_ms().max(step.wall_ms));
-        Ok(found.transpose().map_err(|it| refused(it, &msg.message_id, msg))?.is_some())
+        Ok(found.transpose().map_err(|it| it.to_error(&msg.message_id, msg))?.is_some())
     }
 
     /// Refuses the private message `msg` unless its sender is one of the two users, and the other one exists.
@@ -92,7 +92,7 @@ impl LogEngine {
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     let entry = done.entry;
-    if done.applied != Applied::Stored {
+    if done.applied != Effect::Stored {
         return;
     }
     if engine.storage.has_teams() {

@@ -4,9 +4,8 @@ use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step, invite};
 use crate::domain::RequestError;
 use crate::domain::content::Create;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
-use crate::server::chat_state::{Refusal, members_of};
+use crate::server::chat_state::{Denial, members_of};
 use crate::server::core::Request;
-use crate::server::replicated_log::pipeline::refused;
 
 /// The most members of a group, and the most first members of a private room.
 const MEMBERS_MAX: usize = 50;
@@ -37,7 +36,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if is_new && !is_group {
         check_name(msg, "room name", &msg.room_id)?;
         if engine.is_used(core, &msg.room_id) {
-            return Err(refused(Refusal::NameInUse, &msg.message_id, msg).into());
+            return Err(Denial::RoomExists.to_error(&msg.message_id, msg).into());
         }
     }
     engine.submit_note(core, request, entry, core.presence.count_users())

@@ -10,7 +10,7 @@ use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::deleted;
 use crate::network::ConnId;
-use crate::server::chat_state::Applied;
+use crate::server::chat_state::Effect;
 use crate::server::core::limits::REWRITE_WORK;
 use crate::server::core::{Request, not_ready};
 
@@ -83,7 +83,7 @@ impl LogEngine {
 
 /// Tells the room which message is gone.
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    let (Applied::Deleted(index), entry) = (done.applied, done.entry) else { return };
+    let (Effect::Deleted(index), entry) = (done.applied, done.entry) else { return };
     done.send_updates(
         engine,
         core,

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::{Applied, Committed, Core, Handled, Handler, LogEngine, PLAIN};
+use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::Index;
 use crate::domain::content::Edit;
 use crate::domain::request_checks::{check_id, invalid, parse};
@@ -43,7 +43,7 @@ impl LogEngine {
 /// Tells the room the details of the message that an EDIT or a REACT has changed.
 pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     let entry = done.entry;
-    if done.applied == Applied::Noted
+    if done.applied == Effect::Noted
         && let Some((of, seq)) = target_of(entry).zip(entry.seq)
         // Its block was just made, and is in memory.
         && let Ok(update) = engine.storage.update_by(&entry.room_id, of, seq)

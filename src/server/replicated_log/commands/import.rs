@@ -12,14 +12,14 @@ use std::collections::BTreeSet;
 use std::ops::Bound::Unbounded;
 
 use super::upload::check_upload;
-use super::{Answer, Applied, Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, account};
+use super::{Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, Step, account};
 use crate::domain::content::Profile;
 use crate::domain::content::import::{Fact, Import, ImportItem, Readers, Survey};
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
 use crate::domain::{Kind, Message, RequestError};
-use crate::server::chat_state::Refusal;
+use crate::server::chat_state::Denial;
 use crate::server::chat_state::imports::item_of;
 use crate::server::chat_state::store::{MessageStore, Rooms};
 use crate::server::core::{Request, not_ready};
@@ -63,7 +63,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    if done.applied == Applied::Stored {
+    if done.applied == Effect::Stored {
         let after = engine.storage.applied() - 1;
         let rooms = engine.storage.history().rooms(Rooms::Changed { after });
         rooms.filter(|it| partners(it).is_none()).for_each(|it| _ = core.create_room(it));
@@ -77,8 +77,8 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
         entry.message_id.split_once('.').map_or((&*entry.message_id, true), |it| (it.0, false));
     if let Some(refusal) = applied.refusal() {
         let reason = match refusal {
-            Refusal::NameInUse => "a name was taken during the import",
-            Refusal::NoAccount => "an account was removed during the import",
+            Denial::NameInUse => "a name was taken during the import",
+            Denial::NoAccount => "an account was removed during the import",
             _ => "a room, an earlier message or a file is missing",
         };
         let (message_id, reason) = (id.into(), reason.into());

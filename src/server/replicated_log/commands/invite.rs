@@ -1,6 +1,6 @@
 //! INVITE: a member puts a room on the list of another account, and a moderator lets it into a private room, or shuts it out.
 
-use super::{Applied, Committed, Core, Handled, Handler, LogEngine, PLAIN};
+use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::content::Invite;
 use crate::domain::request_checks::{check_id, check_name, parse};
 use crate::server::core::Request;
@@ -20,7 +20,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 
 /// Disconnects the clients that are in a room which they may no longer read.
 pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    if done.applied == Applied::Noted {
+    if done.applied == Effect::Noted {
         engine.end_invalid_sessions(core, done.step);
     }
 }

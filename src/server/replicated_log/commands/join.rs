@@ -9,16 +9,15 @@
 //! A client that resumes from a position also gets the deletions of messages that it has. A new client only gets the
 //! messages that are left. The entry is a change of [`presence`].
 
-use super::{Answer, Applied, Blocked, Core, Handled, Handler, LogEngine, Step, presence};
+use super::{Answer, Blocked, Core, Effect, Handled, Handler, LogEngine, Step, presence};
 use crate::domain::content::{Entrance, JoinRoom, Joined, Position, RULE_BYTES_MAX};
 use crate::domain::request_checks::invalid;
 use crate::domain::{Index, Kind, Message, RequestError};
-use crate::server::chat_state::Refusal;
+use crate::server::chat_state::Denial;
 use crate::server::chat_state::store::{MessageStore, Seek};
 use crate::server::core::clients::HISTORY_DEFAULT;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Request, not_ready};
-use crate::server::replicated_log::pipeline::refused;
 use crate::server::replicated_log::queries::replay::OrderedReplay;
 
 pub(super) const HANDLER: Handler = Handler { answer: resume, ..presence::HANDLER };
@@ -91,14 +90,14 @@ impl LogEngine {
         let (message_id, room_id) = (msg.message_id.clone(), &msg.room_id);
         let key = (session.to_string(), room_id.clone());
         let is_in = core.presence.is_in(session, room_id);
-        let is_valid = |own: &Option<Applied>| own.is_none_or(|it| it.refusal().is_some() || is_in);
+        let is_valid = |own: &Option<Effect>| own.is_none_or(|it| it.refusal().is_some() || is_in);
         // What was allowed for an earlier request may be over: the user was removed, or the room is closed now.
         let own = self.own_entries.get(&key).copied().filter(is_valid);
         let online = core.presence.get(session);
         let is_seen = online.is_some_and(|it| it.server.as_ref() == Some(&core.config.incarnation));
         let refusal = if let Some(Some(applied)) = own {
             let may_read = self.storage.may_read(session, room_id);
-            applied.refusal().or((!may_read).then_some(Refusal::NotAllowed))
+            applied.refusal().or((!may_read).then_some(Denial::NotAllowed))
         } else if own.is_some() || is_seen {
             if own.is_none() {
                 let is_used = self.is_used(core, room_id);
@@ -120,12 +119,12 @@ impl LogEngine {
             }
             self.must_be_current(session, msg)?;
             let (key, members) = (join.key.as_deref(), core.presence.count_in(room_id));
-            let refusal = self.storage.why_not_join((session, user), room_id, key, members);
+            let refusal = self.storage.denial_of_join((session, user), room_id, key, members);
             let may_read = self.storage.may_read(session, room_id);
-            refusal.or((!may_read).then_some(Refusal::NotAllowed))
+            refusal.or((!may_read).then_some(Denial::NotAllowed))
         };
         let Some(refusal) = refusal else { return Ok(()) };
         self.own_entries.remove(&key);
-        Err(refused(refusal, &message_id, msg).into())
+        Err(refusal.to_error(&message_id, msg).into())
     }
 }

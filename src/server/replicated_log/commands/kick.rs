@@ -3,9 +3,9 @@
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step};
 use crate::domain::content::Kick;
 use crate::domain::{Index, Kind, Message, RequestError};
+use crate::server::chat_state::not_allowed;
 use crate::server::core::Request;
 use crate::server::engine::CoreEvent;
-use crate::server::replicated_log::pipeline::not_allowed;
 
 pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
 

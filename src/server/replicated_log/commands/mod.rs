@@ -14,7 +14,7 @@ use super::{LogEngine, queries};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Entry, Kind, Message, RequestError};
-use crate::server::chat_state::Applied;
+use crate::server::chat_state::Effect;
 use crate::server::chat_state::rooms::RoomRules;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::{Blocked, Core, Handled, Request};
@@ -202,6 +202,6 @@ impl LogEngine {
     /// What users are told about an entry. `None` if it has changed nothing.
     fn notice_of(&self, done: &Committed) -> Option<Message> {
         let timestamp = Some(self.storage.log_time_ms());
-        (done.applied == Applied::Noted).then(|| Message { timestamp, ..as_shown(done.entry) })
+        (done.applied == Effect::Noted).then(|| Message { timestamp, ..as_shown(done.entry) })
     }
 }

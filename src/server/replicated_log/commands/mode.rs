@@ -4,10 +4,9 @@ use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::Content;
 use crate::domain::content::{Mode, ModeChange, Rule};
 use crate::domain::request_checks::{invalid, parse};
-use crate::server::chat_state::Refusal;
+use crate::server::chat_state::Denial;
 use crate::server::core::Request;
 use crate::server::core::limits::SHORT_BYTES;
-use crate::server::replicated_log::pipeline::refused;
 
 /// A room with this many moderators gets no further one. Each STATUS lists them.
 const MODERATORS_MAX: usize = 50;
@@ -30,7 +29,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if matches!(mode.change, ModeChange::Moderator(_))
         && engine.storage.moderators(&msg.room_id).nth(MODERATORS_MAX - 1).is_some()
     {
-        return Err(refused(Refusal::TooManyRules, &msg.message_id, msg).into());
+        return Err(Denial::TooManyRules.to_error(&msg.message_id, msg).into());
     }
     engine.change_room(core, request, &mode)
 }

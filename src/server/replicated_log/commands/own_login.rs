@@ -24,8 +24,8 @@ use crate::domain::request_checks::check_id;
 use crate::domain::{Kind, Message, RequestError, TokenId};
 use crate::server::chat_state::Account;
 use crate::server::chat_state::accounts::AccountEntry;
+use crate::server::chat_state::not_allowed;
 use crate::server::core::{Core, Handled, Request};
-use crate::server::replicated_log::pipeline::not_allowed;
 
 /// The first release that ends these tokens with the password.
 const LASTING_SINCE: Release = Release(0, 3);

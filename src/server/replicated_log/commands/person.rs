@@ -2,7 +2,7 @@
 
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::{Answer, Applied, Committed, Core, Handled, Handler, LogEngine, PLAIN, Step};
+use super::{Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, Step};
 use crate::domain::Kind;
 use crate::domain::content::{Naming, Profile};
 use crate::domain::request_checks::{check_id, invalid, parse};
@@ -32,7 +32,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    if done.applied == Applied::Noted {
+    if done.applied == Effect::Noted {
         engine.listeners.ask_all_again(core, Kind::People, done.step);
     }
 }

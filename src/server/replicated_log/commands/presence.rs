@@ -44,7 +44,7 @@ use crate::domain::content::{Connection, Entrance, Presence, Registration, Sessi
 use crate::domain::{Entry, Incarnation, Kind, Message, NodeId};
 use crate::network::ConnId;
 use crate::server::ServerState;
-use crate::server::chat_state::{Applied, Online, Refusal};
+use crate::server::chat_state::{Denial, Effect, Online};
 use crate::server::core::Core;
 use crate::server::core::presence::SessionInfo;
 use crate::server::replicated_log::refuse_all;
@@ -110,10 +110,10 @@ impl LogEngine {
     }
 
     /// Applies an entry to the state of presence. Returns its whole effect.
-    fn apply_presence(&mut self, core: &mut Core, done: &Committed) -> Applied {
+    fn apply_presence(&mut self, core: &mut Core, done: &Committed) -> Effect {
         let Committed { entry, applied, step, .. } = *done;
         let (Some(origin), Some(session)) = (&entry.origin, &entry.session) else { return applied };
-        if matches!(applied, Applied::Refused(_)) {
+        if matches!(applied, Effect::Refused(_)) {
             return applied;
         }
         if entry.kind() == Kind::ClientJoin
@@ -129,13 +129,13 @@ impl LogEngine {
         }
         // The session may have connected to another server since.
         let known = core.presence.get(session).filter(|info| info.server.as_ref() == Some(origin));
-        let Some(known) = known else { return Applied::Refused(Refusal::Expired) };
+        let Some(known) = known else { return Effect::Refused(Denial::Expired) };
         let epoch = known.epoch;
         // The end of a session has no number, since the leader may request it. It names the connection.
         if entry.kind() != Kind::ClientLeave
             && !core.presence.take_change(session, number_of(entry))
         {
-            return Applied::Duplicate;
+            return Effect::Duplicate;
         }
         if entry.kind() == Kind::JoinRoom {
             return self.entered(core, session, entry, step);
@@ -176,17 +176,17 @@ impl LogEngine {
         origin: &Incarnation,
         connection: Connection,
         done: &Committed,
-    ) -> Applied {
+    ) -> Effect {
         let Committed { entry, is_awaited, step, .. } = *done;
         let (session, user) = (entry.session.as_deref().unwrap_or_default(), &*entry.sender_id);
         let logged_in = self.storage.is_logged_in(session, user);
         let node = origin.node_id();
         if core.presence.is_one_too_many(session, user) {
-            return Applied::Refused(Refusal::TooManySessions);
+            return Effect::Refused(Denial::TooManySessions);
         }
         let stays = core.presence.get(session).is_some_and(|it| it.server.as_ref() == Some(origin));
         if !core.joined(&node, session, (user, logged_in), connection.epoch, step) {
-            return Applied::Refused(Refusal::Moved);
+            return Effect::Refused(Denial::Moved);
         }
         // At the same server, the changes of both connections are in one queue, in order.
         if !stays {
@@ -202,19 +202,19 @@ impl LogEngine {
             // The client has gone since.
             core.announce_as(Kind::ClientLeave, session, "", true, step);
         }
-        Applied::Registered
+        Effect::Registered
     }
 
     /// A session enters a room, if the rules of the room allow it.
-    fn entered(&mut self, core: &mut Core, session: &str, entry: &Entry, step: &Step) -> Applied {
+    fn entered(&mut self, core: &mut Core, session: &str, entry: &Entry, step: &Step) -> Effect {
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
         if !core.presence.is_member(session, room_id) {
             let key = entry.content.parse().ok().and_then(|it: Entrance| it.key);
             let members = core.presence.count_in(room_id);
             let refusal =
-                self.storage.why_not_join((session, user), room_id, key.as_deref(), members);
+                self.storage.denial_of_join((session, user), room_id, key.as_deref(), members);
             if let Some(refusal) = refusal {
-                return Applied::Refused(refusal);
+                return Effect::Refused(refusal);
             }
         }
         if !core.presence.is_in(session, room_id) {
@@ -229,7 +229,7 @@ impl LogEngine {
             // Its client does not know.
             core.announce(Kind::LeaveRoom, session, room_id, step);
         }
-        Applied::Registered
+        Effect::Registered
     }
 
     /// Ends `session` for good. A client that is still connected here was taken for lost. It returns by itself.

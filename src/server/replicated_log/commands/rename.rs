@@ -17,7 +17,7 @@ use crate::domain::content::{NewName, Rename};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, parse};
 use crate::domain::{Kind, Message, RequestError};
-use crate::server::chat_state::Applied;
+use crate::server::chat_state::Effect;
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::{Core, Handled, Request, not_ready};
@@ -74,7 +74,7 @@ pub(super) fn follow_converted_names(
     core: &mut Core,
     done: &mut Committed,
 ) {
-    if done.applied == Applied::Renamed {
+    if done.applied == Effect::Renamed {
         core.managed_rooms.retain(|room_id, _| Name::is_valid(room_id));
         engine.create_rooms(core);
     }

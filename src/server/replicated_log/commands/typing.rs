@@ -4,9 +4,9 @@ use super::{Core, Handled, Handler, LogEngine, PLAIN, Step};
 use crate::domain::content::Typing;
 use crate::domain::request_checks::parse;
 use crate::domain::{Kind, Message};
+use crate::server::chat_state::not_allowed;
 use crate::server::core::Request;
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
-use crate::server::replicated_log::pipeline::not_allowed;
 
 pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
 

@@ -11,12 +11,11 @@ use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::Ticket;
 use crate::domain::{Index, Key, Kind, Message, RequestError};
 use crate::input::quantity::size_text;
-use crate::server::chat_state::Refusal;
+use crate::server::chat_state::Denial;
 use crate::server::chat_state::files::{NAME_BYTES_MAX, Reservation, Waiting};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::core::{Request, not_ready};
-use crate::server::replicated_log::pipeline::refused;
 
 pub(super) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
 pub(super) const CANCEL: Handler = Handler { request: cancel, ..PLAIN };
@@ -70,7 +69,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
         return;
     }
     let Some(Waiting { shared, .. }) = engine.storage.reserved_by(entry) else {
-        core.refuse(answer.conn, &refused(Refusal::NotFound, &entry.message_id, entry), step);
+        core.refuse(answer.conn, &Denial::NoFile.to_error(&entry.message_id, entry), step);
         return;
     };
     let path = engine.file_path(core, answer.session(), shared.file, &shared.upload.name);
@@ -87,8 +86,7 @@ fn download(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handle
     let Request { conn, session, msg, step, .. } = request;
     let FileNumber { file } = parse(msg)?;
     let readable = engine.readable_message_of(core, session, file);
-    let (room_id, index) =
-        readable.ok_or_else(|| refused(Refusal::NotFound, &msg.message_id, msg))?;
+    let (room_id, index) = readable.ok_or_else(|| Denial::NoFile.to_error(&msg.message_id, msg))?;
     let Ok(details) = engine.storage.history().details(room_id, index) else {
         return Err(engine.blocks.wait(request));
     };
@@ -158,7 +156,7 @@ impl LogEngine {
     /// Makes the CHAT `entry` with this `text` wait until its files are durable.
     pub(super) fn must_have_files(&self, entry: &Message, text: &str) -> Handled {
         let found = self.storage.uploads_named(&entry.sender_id, text);
-        let (named, previews) = found.map_err(|it| refused(it, &entry.message_id, entry))?;
+        let (named, previews) = found.map_err(|it| it.to_error(&entry.message_id, entry))?;
         if named.iter().chain(&previews).all(|upload| self.is_durable(upload)) {
             return Ok(());
         }

@@ -38,7 +38,7 @@ use crate::domain::{Kind, Message, RequestError, Token, TokenId};
 use crate::fairness::source_of;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
-use crate::server::chat_state::{Account, Refusal};
+use crate::server::chat_state::{Account, Denial};
 use crate::server::core::connections::{HASH_WAIT_MAX, WAIT_MAX};
 use crate::server::core::limits::Writer;
 use crate::server::core::presence::SESSIONS_MAX;
@@ -90,7 +90,7 @@ enum Login {
     /// The client may join. The entry of its session, with this id and number of the connection, is not applied yet.
     Placed { id: String, epoch: u64 },
     /// The entry was applied, or refused.
-    Applied { epoch: u64, outcome: Result<(), Refusal> },
+    Effect { epoch: u64, outcome: Result<(), Denial> },
 }
 
 /// The password checks of this server.
@@ -120,7 +120,7 @@ impl Logins {
     pub(crate) fn awaits(&self, session: &str) -> bool {
         self.by_conn.values().any(|attempt| {
             let [_, its, _] = &attempt.request;
-            its == session && matches!(attempt.login, Login::Placed { .. } | Login::Applied { .. })
+            its == session && matches!(attempt.login, Login::Placed { .. } | Login::Effect { .. })
         })
     }
 
@@ -162,12 +162,12 @@ impl LogEngine {
         let waits = RequestError::NotReady { message_id: message_id.clone(), reason };
         match self.attempt(core, request) {
             Login::Placed { .. } => return Err(Blocked::WaitForAnswer(waits, WAIT_MAX)),
-            &mut Login::Applied { outcome: Ok(()), epoch } => {
+            &mut Login::Effect { outcome: Ok(()), epoch } => {
                 let is_known = self.check_applied_login(core, request, epoch)?;
                 self.logins.by_conn.remove(&conn);
                 return Ok(is_known);
             }
-            Login::Applied { outcome: Err(Refusal::Expired), .. } => {
+            Login::Effect { outcome: Err(Denial::Expired), .. } => {
                 return Err(RequestError::SessionExpired { message_id }.into());
             }
             // If it was refused, the account or the owner of the name has changed since the check.
@@ -274,7 +274,7 @@ impl LogEngine {
             Login::Hashed(None) => return Err(RequestError::WrongPassword { message_id }.into()),
             Login::Displaced => return Err(self.logins.refuse(msg, CROWDED, TRY_AGAIN).into()),
             hashing @ Login::Hashing(_) => attempt.login = hashing,
-            Login::Begun | Login::Placed { .. } | Login::Applied { .. } => {
+            Login::Begun | Login::Placed { .. } | Login::Effect { .. } => {
                 // This server must know the accounts and tokens that were committed before.
                 self.must_be_current(&conn.to_string(), msg)?;
                 if let Some(proof) = self.proof_of_token(msg, join, step) {
@@ -445,7 +445,7 @@ impl LogEngine {
             Login::Hashing(source) => self.logins.queue.forget(source, conn),
             Login::Placed { id, .. } => _ = self.forwards.done(&session, &id),
             // All servers believe that the client is here.
-            Login::Applied { outcome: Ok(()), .. } if !core.clients.contains_key(&session) => {
+            Login::Effect { outcome: Ok(()), .. } if !core.clients.contains_key(&session) => {
                 core.announce_as(Kind::ClientLeave, &session, "", true, step);
             }
             _ => {}

@@ -60,7 +60,7 @@ impl LogEngine {
             && *id == answer.entry.message_id
         {
             let outcome = answer.applied.refusal().map_or(Ok(()), Err);
-            attempt.login = Login::Applied { epoch: *epoch, outcome };
+            attempt.login = Login::Effect { epoch: *epoch, outcome };
             step.cm.resume(answer.conn);
         } else if answer.is_connected(core) {
             // The client did not send a renewal itself, so there is no request to name.

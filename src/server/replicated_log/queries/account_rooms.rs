@@ -10,10 +10,10 @@ use crate::domain::content::{InboxItem, InboxPage, InboxRequest, Reason, RoomLis
 use crate::domain::ids::{partner, partners};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
+use crate::server::chat_state::not_allowed;
 use crate::server::chat_state::store::Read;
 use crate::server::core::status::{first_page, rooms_after};
 use crate::server::engine::{Engine, Reader};
-use crate::server::replicated_log::pipeline::not_allowed;
 
 /// The most rooms of a page. Each may need a block of the history.
 const PAGE_ROOMS: usize = 100;

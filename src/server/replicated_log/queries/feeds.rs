@@ -11,7 +11,7 @@ use super::private::{PRIVATE, replay_of};
 use super::replay::{Entries, OrderedReplay};
 use super::{Core, LogEngine};
 use crate::domain::{Index, Kind, Message};
-use crate::server::chat_state::Applied;
+use crate::server::chat_state::Effect;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::limits::{TELL_WORK, Told};
@@ -227,7 +227,7 @@ impl LogEngine {
             let key = self.feeds.hold(Answer {
                 conn: outgoing.conn,
                 entry: msg.into(),
-                applied: Applied::Stored,
+                applied: Effect::Stored,
             });
             self.feeds.ended.push(key);
         }

@@ -88,7 +88,7 @@ impl LogEngine {
     pub(crate) fn could_join(&self, core: &Core, session: &str, room_id: &str) -> bool {
         core.clients.get(session).is_some_and(|client| {
             let members = core.presence.count_in(room_id);
-            self.storage.why_not_join((session, &client.user), room_id, None, members).is_none()
+            self.storage.denial_of_join((session, &client.user), room_id, None, members).is_none()
                 && self.storage.may_read(session, room_id)
         })
     }

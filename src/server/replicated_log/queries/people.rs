@@ -4,8 +4,8 @@ use super::{Core, Handled, LogEngine, Request};
 use crate::domain::content::{People, PeopleRequest, Person, Role};
 use crate::domain::request_checks::{invalid, parse};
 use crate::server::chat_state::Account;
+use crate::server::chat_state::not_allowed;
 use crate::server::core::status::first_page;
-use crate::server::replicated_log::pipeline::not_allowed;
 
 /// The most accounts in one answer.
 const PAGE_PEOPLE: usize = 200;

@@ -21,9 +21,9 @@ use crate::domain::content::HistoryStart;
 use crate::domain::ids::{partner, partners};
 use crate::domain::{Index, RequestError};
 use crate::network::ConnId;
+use crate::server::chat_state::not_allowed;
 use crate::server::core::Core;
 use crate::server::engine::Engine;
-use crate::server::replicated_log::pipeline::not_allowed;
 
 /// The key of a session's private messages among its [feeds](super::feeds). No room has this name.
 pub(super) const PRIVATE: &str = "";

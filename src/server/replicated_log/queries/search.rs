@@ -191,7 +191,7 @@ impl LogEngine {
         } else {
             let members = core.presence.count_in(room_id);
             let could_join = self.may_know(core, Reader::Session(session), room_id)
-                && storage.why_not_join((session, user), room_id, None, members).is_none();
+                && storage.denial_of_join((session, user), room_id, None, members).is_none();
             could_join.then_some(0)
         };
         after.map_or(Index::MAX, |after| after.max(room.forgotten))

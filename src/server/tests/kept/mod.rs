@@ -3,6 +3,7 @@
 mod access;
 mod accounts;
 mod blocks;
+mod colleagues;
 mod erased;
 mod follower;
 mod forgotten;
@@ -15,7 +16,6 @@ mod private;
 mod races;
 mod raft;
 mod search;
-mod colleagues;
 mod three;
 
 use crate::domain::content::{
