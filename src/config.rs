@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The command line is parsed first. Then [`flags_of_file`] turns the settings file into further flags. So each setting is described
-//! and checked in one place, [`Settings`].
+//! and checked in one place, [`ServerSettings`].
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -17,22 +17,22 @@ use crate::error::StartError;
 use crate::input::address::SERVER_PORT;
 use crate::input::name;
 
-mod addresses;
+pub(crate) mod addresses;
 mod file;
 pub mod key_file;
-mod more_settings;
 pub(crate) mod old;
-mod settings;
+pub(crate) mod settings;
 
 #[doc(hidden)]
 pub use crate::compat::paths::config::*;
+pub use crate::compat::settings::{MoreSettings, Settings};
 use addresses::{advertised_ip, clean_address, listed_web_hosts, resolve_listen};
 pub use addresses::{check_address, listed};
 pub(crate) use addresses::{is_loopback, listed_addresses};
 pub(crate) use file::flags_and_warnings;
 pub use file::flags_of_file;
-pub use more_settings::MoreSettings;
-pub use settings::{Settings, Tuning};
+pub(crate) use settings::ServerSettings;
+pub use settings::Tuning;
 
 /// The default UDP port for discovery.
 pub const DISCOVERY_PORT: u16 = 5007;
@@ -43,9 +43,9 @@ pub const FRAME_BYTES_MAX: usize = 1024 * 1024;
 /// The port of a time server, if none is given.
 const NTP_PORT: u16 = 123;
 
-impl Settings {
+impl ServerSettings {
     /// Checks the settings together, and adds what follows from them: the key, the addresses and the warnings.
-    pub fn resolve(mut self) -> Result<Self, StartError> {
+    pub(crate) fn resolve(mut self) -> Result<Self, StartError> {
         self.check()?;
         self.key = key_file::given_key(self.key_file.as_deref())?;
         if self.tls_cert.is_some() && self.key.is_none() {
@@ -108,18 +108,18 @@ impl Settings {
     }
 
     /// The data folder. It need not exist.
-    pub fn data(&self) -> PathBuf {
+    pub(crate) fn data(&self) -> PathBuf {
         self.data.clone().unwrap_or_else(|| Path::new("data").join(self.id.as_str()))
     }
 
     /// The advertised address, `host:port`, once the server listens on `port`.
-    pub fn advertised(&self, port: u16) -> Address {
+    pub(crate) fn advertised(&self, port: u16) -> Address {
         let chosen = || SocketAddr::new(self.advertise_ip, port).into();
         self.advertise.clone().unwrap_or_else(chosen)
     }
 
     /// The advertised address, if it was chosen from the addresses of this machine.
-    pub fn chosen_address(&self, port: u16) -> Option<SocketAddr> {
+    pub(crate) fn chosen_address(&self, port: u16) -> Option<SocketAddr> {
         let is_chosen = self.advertise.is_none() && self.listen_at.ip().is_unspecified();
         is_chosen.then_some(SocketAddr::new(self.advertise_ip, port))
     }

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use crate::cli::args::{Cli, CommandLine, Subcommand};
+use crate::cli::args::{Command, definition};
 use crate::domain::content::{
     ClientJoin, Coordinator, DiscoveryContent, ElectionContent, Heartbeat, Hello, HistoryPage,
     JoinAck, JoinRoom, MemberContent, MembersContent, MetadataContent, Status, SyncContent,
@@ -136,8 +136,8 @@ pub fn files(data: &[u8]) {
     std::fs::write(file.path(), data).expect("a file that can be written");
     let path = file.path().as_os_str().to_owned();
     let words = ["roundtable", "server", "--config"].map(Into::into);
-    let cli = crate::cli::parse::<CommandLine<Cli>>(words.into_iter().chain([path]));
-    if let Ok(Cli { command: Subcommand::Server(mut settings) }) = cli.map(|line| line.cli) {
+    let cli = crate::cli::parse(words.into_iter().chain([path]), definition(), Command::read);
+    if let Ok(Command::Server(mut settings)) = cli {
         let _ = settings.check();
     }
 }

@@ -1,50 +1,43 @@
-//! The commands. Their options are in one file for each group of commands; those of a server are [`Settings`].
+//! The commands. Their options are in one file for each group of commands; those of a server are [`ServerSettings`].
 
-use clap::{Parser, ValueEnum};
+use std::ffi::OsStr;
 
-use crate::config::Settings;
+use clap::error::ErrorKind;
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, ValueEnum};
 
-mod client;
+pub use crate::compat::commands::{Cli, CommandLine, More, Subcommand};
+pub use crate::compat::options::{ClientArgs, UserArgs, UserCommand};
+use crate::config::{ServerSettings, old};
+
+pub(crate) mod client;
 mod cluster;
 mod connect;
-mod examples;
+pub(crate) mod examples;
 mod files;
-mod more;
-mod user;
+pub(crate) mod user;
 
-pub use client::ClientArgs;
+pub(crate) use client::ClientOptions;
 pub use cluster::{Check, ExplainArgs, MemberArgs, MemberCommand, StatusArgs};
 pub use connect::ConnectArgs;
 pub use files::{BackupArgs, KeyCommand, VerifyArgs};
-#[cfg(feature = "replicated-log")]
-pub(crate) use more::MoreExportArgs;
-pub use more::{CommandLine, More};
-pub(crate) use more::{MoreAddArgs, MoreClientArgs, MoreUserArgs};
-pub use user::{UserArgs, UserCommand};
+pub(crate) use user::{AccountCommand, AddOptions, UserOptions};
 
-/// A fault-tolerant distributed chat.
-#[derive(Debug, Parser)]
+/// What the program can do.
+#[derive(Clone, Debug, Parser)]
 #[command(name = "roundtable", version, about, after_help = examples::EXAMPLES)]
 #[command(
     disable_help_subcommand = true,
     subcommand_required = true,
     arg_required_else_help = true
 )]
-pub struct Cli {
-    /// What to do.
-    #[command(subcommand)]
-    pub command: Subcommand,
-}
-
-/// What the program can do.
-#[derive(Debug, clap::Subcommand)]
-pub enum Subcommand {
+#[command(mut_subcommands = old::add_options)]
+pub(crate) enum Command {
     /// Run one server of a cluster
     #[command(after_help = examples::SERVER_EXAMPLES)]
-    Server(Box<Settings>),
+    Server(Box<ServerSettings>),
     /// Chat, or pipe messages in and out
     #[command(after_help = examples::CLIENT_EXAMPLES)]
-    Client(ClientArgs),
+    Client(ClientOptions),
     /// Show the status of the cluster
     #[command(after_help = examples::STATUS_EXAMPLES)]
     Status(StatusArgs),
@@ -66,7 +59,7 @@ pub enum Subcommand {
     },
     /// Manage accounts and their tokens
     #[command(after_help = examples::USER_EXAMPLES)]
-    User(UserArgs),
+    User(UserOptions),
     /// Print the command with which others join the chat
     #[cfg(feature = "tls")]
     #[command(after_help = examples::INVITE_EXAMPLES)]
@@ -80,7 +73,7 @@ pub enum Subcommand {
     Restore(super::restore::RestoreArgs),
     /// Print everything that a data folder has about one account, as JSON lines
     #[cfg(feature = "replicated-log")]
-    Export(super::restore::ExportArgs),
+    Export(super::restore::ExportOptions),
     /// Check that a data folder is as its server wrote it
     ///
     /// The server may be running. With the key of the cluster, changes on purpose are found too. Lines that are missing at the end are
@@ -94,6 +87,38 @@ pub enum Subcommand {
         #[command(subcommand)]
         what: KeyCommand,
     },
+    #[cfg(feature = "import")]
+    Import(super::import::ImportArgs),
+}
+
+impl Command {
+    /// The command in `matches`, with what its parsed values do not show: where a setting comes from, and how a name was typed.
+    pub(crate) fn read(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let mut given = matches;
+        while let Some((_, below)) = given.subcommand() {
+            given = below;
+        }
+        let typed =
+            |id| given.get_raw(id).into_iter().flatten().map(OsStr::to_string_lossy).collect();
+        let mut command = Self::from_arg_matches(matches)?;
+        match &mut command {
+            Self::Server(_) => {
+                let refuse = |problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem);
+                old::check(given).map_err(refuse)?.iter().for_each(|it| super::warn(it));
+            }
+            Self::Client(it) => (it.typed_name, it.typed_room) = (typed("name"), typed("room")),
+            Self::User(UserOptions { what: AccountCommand::Add { options, .. }, .. }) => {
+                options.typed = typed("name");
+            }
+            _ => {}
+        }
+        Ok(command)
+    }
+}
+
+/// All commands and options of the program, for a manual or for completion in a shell.
+pub fn definition() -> clap::Command {
+    Command::command()
 }
 
 /// How output looks.

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::io::{self, IsTerminal};
 use std::ops::ControlFlow;
 
-use super::args::{ClientArgs, ConnectArgs, MoreClientArgs};
+use super::args::{ClientOptions, ConnectArgs};
 use super::output::say;
 use super::window::NOTICES;
 use super::{complain, password};
@@ -104,15 +104,10 @@ fn may_log_in(args: &ConnectArgs) -> Result<bool, StartError> {
 }
 
 /// A connected client that has not joined a room yet. At a terminal it asks the user for a password if one is needed.
-pub(super) fn client(
-    args: &ClientArgs,
-    more: &MoreClientArgs,
-    is_terminal: bool,
-) -> Result<ChatClient, StartError> {
-    let connected =
-        |password, new_password| connected(args, more, password, new_password, is_terminal);
+pub(super) fn client(args: &ClientOptions, is_terminal: bool) -> Result<ChatClient, StartError> {
+    let connected = |password, new_password| connected(args, password, new_password, is_terminal);
     let mut given = password::given(args.password_file.as_deref())?;
-    if more.change_password {
+    if args.change_password {
         if !is_terminal {
             return Err(StartError::Usage("--change-password needs a terminal".into()));
         }
@@ -146,8 +141,7 @@ pub(super) fn client(
 }
 
 fn connected(
-    args: &ClientArgs,
-    more: &MoreClientArgs,
+    args: &ClientOptions,
     password: Option<Password>,
     new_password: Option<Password>,
     is_terminal: bool,
@@ -159,7 +153,7 @@ fn connected(
         return Err(StartError::Usage(problem));
     }
     let settings = ClientSettings {
-        username: spelling(&more.typed_name, &args.name).into(),
+        username: spelling(&args.typed_name, &args.name).into(),
         cluster: args.connect.cluster.to_string(),
         frame_bytes_max: args.frame_bytes_max,
         password,
@@ -167,14 +161,14 @@ fn connected(
         tls,
         insecure: args.insecure,
     };
-    let client = match &more.outbox {
+    let client = match &args.outbox {
         Some(path) => ChatClient::with_outbox(settings, path)?,
         None => ChatClient::new(settings)?,
     };
     if is_terminal {
         client.accept(&NOTICES);
     }
-    client.spell_next_join(spelling(&more.typed_room, &args.room));
+    client.spell_next_join(spelling(&args.typed_room, &args.room));
     client.start_any(&addresses)?;
     Ok(client)
 }

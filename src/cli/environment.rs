@@ -72,14 +72,12 @@ fn is_service_link(name: &str, value: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
-    use crate::cli::args::{Cli, CommandLine};
+    use crate::cli::args::definition;
 
     fn warned(variables: &str) -> Vec<String> {
         let pairs = variables.split_whitespace().map(|pair| pair.split_once('=').unwrap());
-        let command = with_variables(CommandLine::<Cli>::command());
+        let command = with_variables(definition());
         warnings(&command, pairs.map(|(name, value)| (name.into(), value.into())))
     }
 

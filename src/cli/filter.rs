@@ -15,13 +15,14 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, at, bounded, never, select};
 
-use super::args::{ClientArgs, Format};
+use super::args::{ClientOptions, Format};
 use super::connect::join_restored_rooms;
 use super::lines::{Line, read_all, read_line};
 use super::output::json_line;
 use super::render::{counted, delivery_line, notice};
 use super::{Outcome, interrupted};
 use crate::client::{ChatClient, Delivery, Event, SendError};
+pub use crate::compat::options::run_filter as run;
 use crate::error::StartError;
 use crate::input::text::Utf8;
 use crate::threads::Threads;
@@ -32,11 +33,6 @@ const NAMED_MAX: usize = 20;
 /// How long joining the room may take with `--wait-ms 0`.
 const JOIN_LIMIT: Duration = Duration::from_secs(30);
 
-/// Connects standard input and output to a room until the input ends or a signal arrives.
-pub fn run(client: Arc<ChatClient>, options: ClientArgs) -> Result<Outcome, StartError> {
-    run_with(client, options, Unit::Line)
-}
-
 /// How much of the input is one message.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Unit {
@@ -44,12 +40,9 @@ pub(crate) enum Unit {
     Whole,
 }
 
-/// [`run`], with a message for each `unit`.
-pub(crate) fn run_with(
-    client: Arc<ChatClient>,
-    options: ClientArgs,
-    unit: Unit,
-) -> Result<Outcome, StartError> {
+/// Connects standard input and output to a room until the input ends or a signal arrives.
+pub(crate) fn pipe(client: Arc<ChatClient>, options: ClientOptions) -> Result<Outcome, StartError> {
+    let unit = if options.one_message { Unit::Whole } else { Unit::Line };
     let threads = Threads::new("cli");
     let interrupted = interrupted()?;
     let input = BufReader::new(Utf8::new(io::stdin()));
@@ -66,10 +59,10 @@ enum Input {
     Done(u64),
 }
 
-/// [`run`] with its environment as arguments, for tests.
+/// [`pipe`] with its environment as arguments, for tests.
 pub(crate) fn drive(
     client: Arc<ChatClient>,
-    options: ClientArgs,
+    options: ClientOptions,
     (input, unit): (impl BufRead + Send + 'static, Unit),
     output: impl Write,
     notes: impl Write,
@@ -156,7 +149,7 @@ fn send_input(
 
 struct Filter<'a, O, N> {
     client: &'a ChatClient,
-    options: ClientArgs,
+    options: ClientOptions,
     output: O,
     notes: N,
     joined: bool,

@@ -8,12 +8,12 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Parser, ValueEnum};
+use clap::{Parser, ValueEnum};
 
 use super::args::ConnectArgs;
 use super::connect::{Servers, failure, named_cluster, operator};
 use super::output::{note_down, say, show};
-use super::{Cli, CommandLine, Outcome, dispatch_with, page_link, user};
+use super::{Outcome, page_link, user};
 use crate::domain::ids::Name;
 use crate::error::StartError;
 use crate::import::records::ImportError;
@@ -29,7 +29,7 @@ Examples:
 A second run adds nothing twice.";
 
 /// Bring a team's history from Slack or Mattermost into a running cluster
-#[derive(Debug, Parser)]
+#[derive(Clone, Debug, Parser)]
 #[command(name = "import", after_help = EXAMPLES)]
 pub struct ImportArgs {
     /// Where the export comes from
@@ -73,47 +73,7 @@ fn same(text: &str) -> Result<(String, Name), String> {
     ))
 }
 
-/// The command line of the program. [`Subcommand`](super::Subcommand) is released, and cannot gain a variant.
-pub(super) enum Program {
-    Import(Box<ImportArgs>),
-    Other(Box<CommandLine<Cli>>),
-}
-
-impl CommandFactory for Program {
-    fn command() -> Command {
-        CommandLine::<Cli>::command().subcommand(ImportArgs::command())
-    }
-
-    fn command_for_update() -> Command {
-        Self::command()
-    }
-}
-
-impl FromArgMatches for Program {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        Ok(match matches.subcommand_matches("import") {
-            Some(matches) => Self::Import(ImportArgs::from_arg_matches(matches)?.into()),
-            None => Self::Other(CommandLine::from_arg_matches(matches)?.into()),
-        })
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        Self::from_arg_matches(matches).map(|parsed| *self = parsed)
-    }
-}
-
-impl Parser for Program {}
-
-impl Program {
-    pub(super) fn run(self) -> Result<Outcome, StartError> {
-        match self {
-            Self::Import(args) => run(&args),
-            Self::Other(line) => dispatch_with(line.cli.command, line.more),
-        }
-    }
-}
-
-fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
+pub(super) fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
     let failed = |error: ImportError| StartError::Other(error.0);
     if let Some(path) = args.invitations.as_ref().filter(|path| path.exists()) {
         return Err(StartError::Usage(format!(

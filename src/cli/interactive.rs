@@ -21,7 +21,7 @@ use rustix::termios::{OptionalActions, tcgetattr, tcsetattr};
 use signal_hook::consts::{SIGHUP, SIGTERM};
 use signal_hook::low_level::emulate_default_handler;
 
-use super::args::ClientArgs;
+use super::args::ClientOptions;
 use super::command::{Since, access_change, change, help, numbered, split, user_and_rest};
 use super::editor::{LineEditor, Screen};
 use super::explain::why;
@@ -34,6 +34,7 @@ use super::window::Window;
 use super::{Outcome, complain, on_signal};
 use crate::client::session::Found;
 use crate::client::{ChatClient, Event, News, Question};
+pub use crate::compat::options::run_interactive as run;
 use crate::domain::content::{AccountContent, SearchRequest};
 use crate::domain::ids::{Name, conversation, partners};
 use crate::domain::{ChatText, TeamType};
@@ -66,7 +67,7 @@ struct TerminalClient {
 }
 
 /// Runs the client until the user leaves.
-pub fn run(client: Arc<ChatClient>, args: &ClientArgs) -> Result<Outcome, StartError> {
+pub(crate) fn chat(client: Arc<ChatClient>, args: &ClientOptions) -> Result<Outcome, StartError> {
     let broken = |error| StartError::Other(format!("cannot use the terminal: {error}"));
     let terminal = Arc::new(TerminalClient::new(client, Style::of_output()));
     let mut editor = LineEditor::new(Arc::clone(&terminal.window)).map_err(broken)?;

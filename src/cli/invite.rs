@@ -63,7 +63,7 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::cli::args::{Cli, Subcommand};
+    use crate::cli::args::Command;
     use crate::network::tls::Trust;
 
     #[test]
@@ -71,9 +71,7 @@ mod tests {
         let fingerprint = "3f".repeat(32).parse().unwrap();
         let servers = ["10.0.0.1:7001", "[::1]:7002"];
         let line = invitation(&servers, fingerprint);
-        let Subcommand::Client(args) = Cli::parse_from(line.split(' ')).command else {
-            panic!("{line}")
-        };
+        let Command::Client(args) = Command::parse_from(line.split(' ')) else { panic!("{line}") };
         assert_eq!(args.connect.addresses().unwrap(), servers);
         assert_eq!(args.connect.tls, Some(Trust::Cluster(fingerprint)));
     }

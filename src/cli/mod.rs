@@ -36,7 +36,7 @@ mod environment;
 #[cfg(feature = "import")]
 pub mod import;
 #[cfg(feature = "tls")]
-mod invite;
+pub(crate) mod invite;
 mod laboratory;
 pub(crate) mod markdown;
 mod page_link;
@@ -53,12 +53,13 @@ use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::ArgMatches;
 use clap::error::ErrorKind;
 use crossbeam_channel::{Receiver, bounded};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 
+pub use crate::compat::commands::{dispatch, dispatch_with, run};
 use crate::config::key_file::given_key;
 use crate::config::{self, key_file};
 use crate::error::StartError;
@@ -66,7 +67,7 @@ use crate::logging;
 use crate::storage::{OldKey, change_key};
 use crate::threads::Threads;
 use crate::visible::visible_lines;
-use args::{Cli, ClientArgs, CommandLine, KeyCommand, More, MoreClientArgs, Subcommand};
+use args::{ClientOptions, Command, KeyCommand};
 use output::{note, show};
 
 /// The result of a command, and the exit code of the process.
@@ -86,24 +87,21 @@ pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     if let Err(error) = laboratory::pass_on(&words) {
         return ExitCode::from(failure(&error) as u8);
     }
-    #[cfg(feature = "import")]
-    return run(words, import::Program::run);
-    #[cfg(not(feature = "import"))]
-    run(words, |CommandLine::<Cli> { cli, more }| dispatch_with(cli.command, more))
+    run_parsed(words, args::definition(), Command::read, execute)
 }
 
-/// Parses `words` as `C`, passes the result to `dispatch`, and returns the exit code. Errors are printed.
-///
-/// Each option that takes a value can also be set in the environment: `--listen` as `ROUNDTABLE_LISTEN`.
-pub fn run<C: Parser>(
+/// [Parses](parse) `words`, passes the result to `dispatch`, and returns the exit code. Errors are printed.
+pub(crate) fn run_parsed<C>(
     words: impl IntoIterator<Item = OsString>,
+    command: clap::Command,
+    read: fn(&ArgMatches) -> Result<C, clap::Error>,
     dispatch: impl FnOnce(C) -> Result<Outcome, StartError>,
 ) -> ExitCode {
-    let command = environment::with_variables(C::command());
+    let command = environment::with_variables(command);
     for warning in environment::warnings(&command, std::env::vars_os()) {
         warn(&warning);
     }
-    let outcome = match parse(words) {
+    let outcome = match parse(words, command, read) {
         Ok(cli) => dispatch(cli).unwrap_or_else(|error| failure(&error)),
         Err(error) => explain_usage(&error),
     };
@@ -119,16 +117,17 @@ fn failure(error: &StartError) -> Outcome {
     }
 }
 
-/// Parses `words`. A server also takes the settings in the file that `--config` names.
-pub(crate) fn parse<C: Parser>(
+/// Parses `words` as `command`, and lets `read` make the result. A server also takes the settings in the file that `--config` names.
+pub(crate) fn parse<C>(
     words: impl IntoIterator<Item = OsString>,
+    mut command: clap::Command,
+    read: fn(&ArgMatches) -> Result<C, clap::Error>,
 ) -> Result<C, clap::Error> {
     let mut words: Vec<OsString> = words.into_iter().collect();
-    let mut command = environment::with_variables(C::command());
     let matches = command.try_get_matches_from_mut(&words)?;
     let server = matches.subcommand_matches("server");
     let file = server.and_then(|given| Some((given, given.get_one::<PathBuf>("config")?)));
-    let Some((given, file)) = file else { return C::from_arg_matches(&matches) };
+    let Some((given, file)) = file else { return read(&matches) };
     let refuse = |problem: String| {
         let problem = format!("the settings file {}: {problem}", file.display());
         clap::Error::raw(ErrorKind::InvalidValue, problem)
@@ -137,7 +136,7 @@ pub(crate) fn parse<C: Parser>(
     warnings.iter().for_each(|it| warn(&format!("the settings file {}: {it}", file.display())));
     words.extend(flags);
     let matches = command.try_get_matches_from(words);
-    let cli = matches.and_then(|matches| C::from_arg_matches(&matches));
+    let cli = matches.and_then(|matches| read(&matches));
     cli.map_err(|error| refuse(text_of(&error)))
 }
 
@@ -203,36 +202,31 @@ fn explain_usage(error: &clap::Error) -> Outcome {
 }
 
 /// Runs `command`.
-pub fn dispatch(command: Subcommand) -> Result<Outcome, StartError> {
-    dispatch_with(command, More::default())
-}
-
-/// Runs `command` with the further options of its [`CommandLine`].
-pub fn dispatch_with(command: Subcommand, more: More) -> Result<Outcome, StartError> {
+pub(crate) fn execute(command: Command) -> Result<Outcome, StartError> {
     match command {
-        Subcommand::Server(settings) => {
-            server::run(settings.resolve()?, &more.server)?;
+        Command::Server(settings) => {
+            server::run(settings.resolve()?)?;
             logging::finish(None);
             Ok(Outcome::Done)
         }
-        Subcommand::Client(args) => client(args, &more.client),
-        Subcommand::Status(args) => status::run(&args),
-        Subcommand::Explain(args) => explain::run(&args),
-        Subcommand::Top(args) => top::run(&args),
-        Subcommand::Member { what, args } => member::run(what, &args),
-        Subcommand::User(args) => user::run_with(&args, more.user),
+        Command::Client(args) => client(args),
+        Command::Status(args) => status::run(&args),
+        Command::Explain(args) => explain::run(&args),
+        Command::Top(args) => top::run(&args),
+        Command::Member { what, args } => member::run(what, &args),
+        Command::User(args) => user::manage(args),
         #[cfg(feature = "tls")]
-        Subcommand::Invite(args) => invite::run(&args),
-        Subcommand::Backup(args) => backup::run(&args),
+        Command::Invite(args) => invite::run(&args),
+        Command::Backup(args) => backup::run(&args),
         #[cfg(feature = "replicated-log")]
-        Subcommand::Restore(args) => restore::run(&args),
+        Command::Restore(args) => restore::run(&args),
         #[cfg(feature = "replicated-log")]
-        Subcommand::Export(args) => restore::run_export(&args, &more.export),
-        Subcommand::Verify(args) => backup::run_verify(&args),
-        Subcommand::Key { what: KeyCommand::Create { file } } => create_key(file.as_deref()),
-        Subcommand::Key {
-            what: KeyCommand::Seal { data, key_file, old_key_file, old_key_lost },
-        } => {
+        Command::Export(args) => restore::run_export(&args),
+        #[cfg(feature = "import")]
+        Command::Import(args) => import::run(&args),
+        Command::Verify(args) => backup::run_verify(&args),
+        Command::Key { what: KeyCommand::Create { file } } => create_key(file.as_deref()),
+        Command::Key { what: KeyCommand::Seal { data, key_file, old_key_file, old_key_lost } } => {
             let old = old_key_file.map(|path| given_key(Some(&path))).transpose()?.flatten();
             let old = if old_key_lost { OldKey::Lost } else { OldKey::Known(old.as_ref()) };
             change_key(&data, old, given_key(key_file.as_deref())?.as_ref())?;
@@ -249,16 +243,14 @@ fn create_key(file: Option<&Path>) -> Result<Outcome, StartError> {
     Ok(Outcome::Done)
 }
 
-fn client(args: ClientArgs, more: &MoreClientArgs) -> Result<Outcome, StartError> {
+fn client(args: ClientOptions) -> Result<Outcome, StartError> {
     logging::init_quiet();
     let is_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
-    let client = connect::client(&args, more, is_terminal)?;
-    if more.one_message {
-        filter::run_with(client.into(), args, filter::Unit::Whole)
-    } else if is_terminal {
-        interactive::run(client.into(), &args)
+    let client = connect::client(&args, is_terminal)?;
+    if is_terminal && !args.one_message {
+        interactive::chat(client.into(), &args)
     } else {
-        filter::run(client.into(), args)
+        filter::pipe(client.into(), args)
     }
 }
 

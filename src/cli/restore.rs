@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::args::MoreExportArgs;
 use super::backup::say_last;
 use super::output::{json_line, say, show};
 use super::{Outcome, warn};
+pub use crate::compat::options::ExportArgs;
 use crate::config::key_file::given_key;
 use crate::domain::Key;
 use crate::domain::ids::Name;
@@ -18,7 +18,7 @@ use crate::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
 use crate::storage::uploads::Uploads;
 use crate::storage::{Stored, verify};
 
-pub(super) const RESTORE_EXAMPLES: &str = "\
+pub(crate) const RESTORE_EXAMPLES: &str = "\
 The new folder starts a new cluster.
 The servers of the old cluster cannot join it with their old folders.
 
@@ -46,15 +46,18 @@ pub struct RestoreArgs {
 
 /// The options of `roundtable export`.
 #[derive(Args, Clone, Debug)]
-pub struct ExportArgs {
+pub(crate) struct ExportOptions {
     /// Data folder of a server, which may be running, or a backup of it
-    pub folder: PathBuf,
+    pub(crate) folder: PathBuf,
     /// The account
     #[arg(value_parser = name::user)]
-    pub name: Name,
+    pub(crate) name: Name,
     /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
     #[arg(long, value_name = "FILE")]
-    pub key_file: Option<PathBuf>,
+    pub(crate) key_file: Option<PathBuf>,
+    /// Also copy the account's files to this folder, under the names in `stored_as`
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) files_to: Option<PathBuf>,
 }
 
 pub(super) fn run(args: &RestoreArgs) -> Result<Outcome, StartError> {
@@ -98,7 +101,7 @@ fn restore_files(args: &RestoreArgs, key: Option<&Key>, last: u64) -> Result<(),
     Ok(())
 }
 
-pub(super) fn run_export(args: &ExportArgs, more: &MoreExportArgs) -> Result<Outcome, StartError> {
+pub(super) fn run_export(args: &ExportOptions) -> Result<Outcome, StartError> {
     let key = given_key(args.key_file.as_deref())?;
     let (_, log) = read(&args.folder, key.as_ref(), &Wanted::default())?;
     let state = log.into_state();
@@ -118,7 +121,7 @@ pub(super) fn run_export(args: &ExportArgs, more: &MoreExportArgs) -> Result<Out
             "no account with this name is known, so this export has the messages of all who have used the name",
         );
     }
-    if let Some(to) = &more.files_to {
+    if let Some(to) = &args.files_to {
         let (source, own) = (Uploads::in_folder(&args.folder), state.files_of(&args.name));
         // A relative path may have no parent to sync.
         let to = Uploads::at(std::path::absolute(to).unwrap_or_else(|_| to.clone()));

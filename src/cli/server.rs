@@ -10,7 +10,7 @@ use ipnet::IpNet;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
 
 use super::on_signal;
-use crate::config::{MoreSettings, Settings, is_loopback, listed};
+use crate::config::{ServerSettings, is_loopback, listed};
 use crate::domain::Address;
 use crate::error::StartError;
 use crate::logging::{self, NodeLabel};
@@ -35,13 +35,13 @@ use crate::trace::TraceFile;
 use crate::{open_files, system_limits};
 
 /// Runs a server until ctrl-c, SIGTERM or SIGHUP. Returns why it could not start, or why it had to stop.
-pub(super) fn run(config: Settings, more: &MoreSettings) -> Result<(), StartError> {
+pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
     let label = NodeLabel::new(&config.id);
     logging::init(config.tuning.log, label.clone())?;
     for warning in &config.warnings {
         log::warn!("{warning}");
     }
-    if more.registration_open && config.design.has_one_order() {
+    if config.registration_open && config.design.has_one_order() {
         log::warn!("--registration open: anyone who reaches this server can take a free name");
     }
     #[cfg(feature = "planted-faults")]
@@ -50,18 +50,18 @@ pub(super) fn run(config: Settings, more: &MoreSettings) -> Result<(), StartErro
     {
         return Err(StartError::Usage(format!("--plant {name:?} does not exist")));
     }
-    let proxies = trusted_proxies(more)?;
+    let proxies = trusted_proxies(&config)?;
     let room = open_files::raise_for_server(config.tuning.connections_max)?;
     let signals = Threads::new("signals");
     let stop = stop_on_signals(&signals)?;
     loop {
         let PreparedServer { mut node, outside, mut folder } =
-            PreparedServer::new(&config, more, room, label.clone())?;
-        node.core.limits.is_registration_open = more.registration_open;
-        node.core.limits.push_contact.clone_from(&more.push_contact);
-        node.core.limits.files.bytes_max = more.file_bytes_max.unwrap_or(100 << 20);
+            PreparedServer::new(&config, room, label.clone())?;
+        node.core.limits.is_registration_open = config.registration_open;
+        node.core.limits.push_contact.clone_from(&config.push_contact);
+        node.core.limits.files.bytes_max = config.file_bytes_max.unwrap_or(100 << 20);
         node.core.limits.files.quota =
-            more.file_quota.unwrap_or(5 << 30).min(crate::domain::checked::NUMBER_MAX);
+            config.file_quota.unwrap_or(5 << 30).min(crate::domain::checked::NUMBER_MAX);
         match node.run_behind(outside, proxies.clone(), Some(&config.data()), &stop) {
             Err(StartError::OldCopy(reason)) => {
                 log::error!(
@@ -95,8 +95,7 @@ impl PreparedServer {
     /// Binds the port, opens the data folder and recovers the log.
     #[expect(clippy::disallowed_methods, reason = "a start draws chance and reads the clock")]
     fn new(
-        config: &Settings,
-        more: &MoreSettings,
+        config: &ServerSettings,
         room: open_files::Connections,
         label: NodeLabel,
     ) -> Result<Self, StartError> {
@@ -143,7 +142,7 @@ impl PreparedServer {
             irc_listener,
             log,
             refusers: Refusers::in_folder(&config.data()),
-            connections: connections(config, more, room, port)?,
+            connections: connections(config, room, port)?,
             discovery_port: (!config.no_discovery).then_some(config.discovery_port),
             chosen_address: config.chosen_address(port),
             web_hosts: web_hosts(config, port),
@@ -156,7 +155,7 @@ impl PreparedServer {
 }
 
 /// What the algorithms of the server need to know.
-fn node_config(config: &Settings, folder: &DataFolder, address: &Address) -> NodeConfig {
+fn node_config(config: &ServerSettings, folder: &DataFolder, address: &Address) -> NodeConfig {
     let tuning = &config.tuning;
     let mut timing = Timing::default();
     timing.detector.heartbeat_interval = Duration::from_millis(tuning.heartbeat_interval_ms);
@@ -206,8 +205,7 @@ const PER_ADDRESS_LEAST: usize = 1000;
 
 /// The settings of the server's connections, of which there is `room` for some.
 fn connections(
-    config: &Settings,
-    more: &MoreSettings,
+    config: &ServerSettings,
     room: open_files::Connections,
     port: u16,
 ) -> Result<ConnectionSettings, StartError> {
@@ -219,13 +217,12 @@ fn connections(
     connections.clients_per_address_max =
         config.tuning.connections_per_address.or(Some(per_address));
     connections.budget = Budget::new(config.tuning.buffer_bytes_max);
-    connections.tls = tls(config, more, port)?;
+    connections.tls = tls(config, port)?;
     Ok(connections)
 }
 
 /// With a key the server accepts TLS, and uses it for the servers that it dials.
-#[cfg_attr(not(feature = "tls"), expect(unused_variables, reason = "`more` is for the authority"))]
-fn tls(config: &Settings, more: &MoreSettings, port: u16) -> Result<TlsSettings, StartError> {
+fn tls(config: &ServerSettings, port: u16) -> Result<TlsSettings, StartError> {
     let Some(key) = &config.key else { return Ok(TlsSettings::default()) };
     let failed = |error| StartError::Other(format!("cannot create a certificate: {error}"));
     let mut hosts = web_hosts(config, port);
@@ -240,7 +237,7 @@ fn tls(config: &Settings, more: &MoreSettings, port: u16) -> Result<TlsSettings,
         let mut hosts = config.web_host.clone();
         hosts.push(host(&config.advertised(port).to_string()));
         let private =
-            PrivateCertificates::new(key, config.id.as_str(), &hosts, authority_ranges(more)?);
+            PrivateCertificates::new(key, config.id.as_str(), &hosts, authority_ranges(config)?);
         accepts = accepts.with_private(private.map_err(failed)?);
     }
     if let (Some(chain), Some(private_key)) = (&config.tls_cert, &config.tls_key) {
@@ -255,27 +252,27 @@ fn tls(config: &Settings, more: &MoreSettings, port: u16) -> Result<TlsSettings,
 }
 
 #[cfg(feature = "tls")]
-fn authority_ranges(more: &MoreSettings) -> Result<Vec<Site>, StartError> {
+fn authority_ranges(config: &ServerSettings) -> Result<Vec<Site>, StartError> {
     let parse = |text: &String| {
         Site::range(text).ok_or_else(|| StartError::Usage(format!(
             "--authority-for {text:?} is no domain or network, such as chat.example.org or 10.0.0.0/24"
         )))
     };
-    listed(&more.authority_for).iter().map(parse).collect()
+    listed(&config.authority_for).iter().map(parse).collect()
 }
 
-fn trusted_proxies(more: &MoreSettings) -> Result<Vec<IpNet>, StartError> {
+fn trusted_proxies(config: &ServerSettings) -> Result<Vec<IpNet>, StartError> {
     let parse = |text: &String| {
         let address = text.trim_matches(['[', ']']).parse::<IpAddr>();
         address.map(|ip| ip.to_canonical().into()).or_else(|_| text.parse()).map_err(|_| StartError::Usage(format!(
             "--trusted-proxy {text:?} is no address or network, such as 127.0.0.1 or 10.0.0.0/24"
         )))
     };
-    listed(&more.trusted_proxy).iter().map(parse).collect()
+    listed(&config.trusted_proxy).iter().map(parse).collect()
 }
 
 /// How people name the servers in a browser: as they said, as in `--peers`, and as the machine calls itself.
-fn web_hosts(config: &Settings, port: u16) -> Vec<String> {
+fn web_hosts(config: &ServerSettings, port: u16) -> Vec<String> {
     let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let addresses = config.peers.iter().cloned().chain([format!("{machine}:{port}")]);
     // Anything can be the name of a machine.
@@ -285,7 +282,7 @@ fn web_hosts(config: &Settings, port: u16) -> Vec<String> {
 
 /// Whether only users of this machine can read what is said: the server listens on loopback, has no key, and no name in a browser by which a
 /// proxy makes it public.
-fn is_private(config: &Settings) -> bool {
+fn is_private(config: &ServerSettings) -> bool {
     config.listen_at.ip().is_loopback()
         && config.listen_irc.is_none_or(|address| address.ip().is_loopback())
         && config.key.is_none()

@@ -1,22 +1,22 @@
 //! Which arguments the command line accepts and refuses, and their defaults.
 
 use super::*;
-use crate::config::Settings;
+use crate::config::ServerSettings;
 use crate::domain::content::AccountContent;
-use clap::CommandFactory;
+use clap::{CommandFactory, Parser};
 
-fn cli(words: &str) -> Result<Cli, clap::Error> {
-    Cli::try_parse_from(words.split_whitespace())
+fn cli(words: &str) -> Result<Command, clap::Error> {
+    Command::try_parse_from(words.split_whitespace())
 }
 
 #[test]
 fn the_definition_is_sound() {
-    CommandLine::<Cli>::command().debug_assert();
+    Command::command().debug_assert();
 }
 
 #[test]
 fn a_client_has_defaults() {
-    let Subcommand::Client(args) = cli("roundtable client").unwrap().command else {
+    let Command::Client(args) = cli("roundtable client").unwrap() else {
         panic!("a client was asked for")
     };
     assert!(args.connect.addresses().unwrap().is_empty());
@@ -29,15 +29,13 @@ fn a_client_has_defaults() {
 fn bad_names_and_addresses_are_wrong_usage() {
     for bad in ["", " ", "al\nice"] {
         for flag in ["--name", "--room"] {
-            let error = Cli::try_parse_from(["roundtable", "client", flag, bad]).unwrap_err();
+            let error = Command::try_parse_from(["roundtable", "client", flag, bad]).unwrap_err();
             assert!(error.to_string().contains("begins with a letter, such as "), "{error}");
             assert_eq!(explain_usage(&error), Outcome::WrongUsage);
         }
     }
     let words = "roundtable client --name Alice --connect 7001";
-    let Subcommand::Client(args) = cli(words).unwrap().command else {
-        panic!("a client was asked for")
-    };
+    let Command::Client(args) = cli(words).unwrap() else { panic!("a client was asked for") };
     assert_eq!(args.name.as_str(), "alice");
     let Err(StartError::Usage(text)) = args.connect.addresses() else { panic!("{words}") };
     assert!(text.contains("is not HOST:PORT"), "{text}");
@@ -46,10 +44,8 @@ fn bad_names_and_addresses_are_wrong_usage() {
 #[test]
 fn a_server_takes_its_settings_from_flags() {
     let words = "roundtable server --id n1 --peers a:1,b:2 --no-discovery --repair";
-    let Subcommand::Server(settings) = cli(words).unwrap().command else {
-        panic!("a server was asked for")
-    };
-    let Settings { id, peers, no_discovery, repair, .. } = *settings;
+    let Command::Server(settings) = cli(words).unwrap() else { panic!("a server was asked for") };
+    let ServerSettings { id, peers, no_discovery, repair, .. } = *settings;
     assert_eq!((id.as_str(), no_discovery, repair), ("n1", true, true));
     assert_eq!(peers, ["a:1", "b:2"]);
 }
@@ -75,7 +71,7 @@ fn unknown_words_are_wrong_usage() {
 fn options_are_read_as_people_type_them() {
     let words = "roundtable client --name @Alice --room #Lobby --format JSON --wait-ms 5s --expect 1,000 \
                  --connect https://127.0.0.1:7002/,localhost, --frame-bytes-max 2MiB";
-    let Subcommand::Client(args) = cli(words).unwrap().command else { panic!("{words}") };
+    let Command::Client(args) = cli(words).unwrap() else { panic!("{words}") };
     assert_eq!((args.name.as_str(), args.room.as_str()), ("alice", "lobby"));
     assert_eq!((args.format, args.wait_ms), (args::Format::Json, 5000));
     assert_eq!((args.expect, args.frame_bytes_max), (Some(1000), 2 << 20));
@@ -92,9 +88,7 @@ fn options_are_read_as_people_type_them() {
 
 #[test]
 fn an_address_with_https_is_never_reached_without_tls() {
-    let Subcommand::Top(args) =
-        cli("roundtable top --connect https://chat.example").unwrap().command
-    else {
+    let Command::Top(args) = cli("roundtable top --connect https://chat.example").unwrap() else {
         panic!("top was asked for")
     };
     assert_eq!(args.addresses().unwrap(), ["chat.example:443"]);
@@ -105,7 +99,8 @@ fn an_address_with_https_is_never_reached_without_tls() {
 /// At 100 columns the texts below the options would be wrapped in the middle of their lines.
 #[test]
 fn no_line_of_the_examples_is_too_long() {
-    let command = Cli::command();
+    // Those of `import` are wider.
+    let command = Command::command().mut_subcommand("import", |it| it.after_help(None));
     let texts = command.get_subcommands().chain([&command]).filter_map(|it| it.get_after_help());
     for text in texts.map(ToString::to_string) {
         text.lines().for_each(|line| assert!(line.chars().count() < 100, "{line}"));

@@ -8,15 +8,16 @@ mod webhook;
 
 use std::path::Path;
 
-use clap::Parser;
+use clap::{Args, Parser};
 
-use super::args::{Format, MoreAddArgs, MoreUserArgs, UserArgs, UserCommand};
+use super::args::{AccountCommand, AddOptions, Format, UserOptions};
 use super::connect::{Servers, failure, operator};
 use super::output::{json_line, note, show};
 use super::render::{columns, local};
 use super::{Outcome, page_link, text_of, warn};
 use crate::client::status_query::{list_accounts, set_display_name};
 use crate::client::{AskError, ChatClient, query_status};
+pub use crate::compat::options::run_user as run;
 use crate::config::is_loopback;
 use crate::domain::Token;
 use crate::domain::content::{
@@ -76,16 +77,10 @@ fn page_at(address: &str, servers: &Servers) -> String {
 }
 
 /// Executes the command.
-pub fn run(args: &UserArgs) -> Result<Outcome, StartError> {
-    run_with(args, MoreUserArgs::default())
-}
-
-/// [`run`], with the further options.
-pub(super) fn run_with(args: &UserArgs, more: MoreUserArgs) -> Result<Outcome, StartError> {
-    let (servers, mut what) = (Servers::find(&args.connect)?, args.what.clone());
-    let (is_bot, room) = (more.add.bot, more.add.webhook.clone());
+pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
+    let (servers, mut what) = (Servers::find(&args.connect)?, args.what);
     let naming = match &mut what {
-        UserCommand::List => {
+        AccountCommand::List => {
             let Listed { accounts, webhooks, .. } = accounts(&servers)?;
             match args.format {
                 Format::Text => {
@@ -95,11 +90,12 @@ pub(super) fn run_with(args: &UserArgs, more: MoreUserArgs) -> Result<Outcome, S
             }
             return Ok(Outcome::Done);
         }
-        UserCommand::Add { name, .. } => choose_names(name, more.add, &servers)?,
+        AccountCommand::Add { name, options, .. } => choose_names(name, options.clone(), &servers)?,
         _ => None,
     };
-    if let (UserCommand::Add { name, .. }, Some(room)) = (&what, room) {
-        webhook::add(name, room, &servers, operator(&args.connect), more.page_url)?;
+    if let AccountCommand::Add { name, options: AddOptions { webhook: Some(room), .. }, .. } = what
+    {
+        webhook::add(&name, room, &servers, operator(&args.connect), args.page_url)?;
         name_account(naming, &servers);
         return Ok(Outcome::Done);
     }
@@ -113,16 +109,18 @@ pub(super) fn run_with(args: &UserArgs, more: MoreUserArgs) -> Result<Outcome, S
         });
         answer.map(|_| order).map_err(|error| failure(&error, &operator, "user list"))
     };
-    if let (UserCommand::Add { name, role, .. }, true) = (what.clone(), is_bot) {
+    if let AccountCommand::Add { name, role, options, .. } = what.clone()
+        && options.bot
+    {
         // An account begins with a password or an invitation.
-        execute(UserCommand::Add { name: name.clone(), role, invite: true })?;
-        execute(UserCommand::Revoke { name: name.clone(), token: None })?;
-        what = UserCommand::Token { name, lasts_ms: None };
+        execute(AccountCommand::Add { name: name.clone(), role, invite: true, options })?;
+        execute(AccountCommand::Revoke { name: name.clone(), token: None })?;
+        what = AccountCommand::Token { name, lasts_ms: None };
     }
     let Order { request, token } = execute(what)?;
     name_account(naming, &servers);
     if let Some((token, about)) = &token {
-        let page = || more.page_url.unwrap_or_else(|| page_at(&asked, &servers));
+        let page = || args.page_url.unwrap_or_else(|| page_at(&asked, &servers));
         if let Some(link) = link_of(&request, token, page).filter(|_| cfg!(feature = "web")) {
             note!("{SEND_LINK}\n\n  {}\n", visible_lines(&link));
         }
@@ -143,7 +141,7 @@ pub(super) fn invite(
 ) -> Result<String, StartError> {
     let no_password = |_: &Name| Err(StartError::Other("use an invitation".into()));
     let Order { request, token } =
-        order(UserCommand::Passwd { name: name.clone(), invite: true }, no_password)?;
+        order(AccountCommand::<()>::Passwd { name: name.clone(), invite: true }, no_password)?;
     let page = servers.ask(|address, tls| {
         operator.ask_accounts(address, &request, tls)?;
         Ok(page.get_or_insert_with(|| page_at(address, servers)).clone())
@@ -177,7 +175,7 @@ fn accounts(servers: &Servers) -> Result<Listed, AskError> {
 /// Settles the user `name` of a new account. Returns the request for its display name, if it gets one.
 fn choose_names(
     name: &mut Name,
-    add: MoreAddArgs,
+    add: AddOptions,
     servers: &Servers,
 ) -> Result<Option<Naming>, StartError> {
     let is_full_name = !add.typed.is_empty() && new_user(&add.typed).is_err();
@@ -209,14 +207,16 @@ pub(super) fn typed(words: &str) -> Result<Order, String> {
     #[command(name = "/user", no_binary_name = true, disable_help_flag = true)]
     struct Typed {
         #[command(subcommand)]
-        what: UserCommand,
+        what: AccountCommand<()>,
     }
     let parsed = Typed::try_parse_from(words.split_whitespace());
     let Typed { what } = parsed.map_err(|error| text_of(&error))?;
     let what = match what {
         // A password would be visible while it is typed.
-        UserCommand::Add { name, role, .. } => UserCommand::Add { name, role, invite: true },
-        UserCommand::Passwd { name, .. } => UserCommand::Passwd { name, invite: true },
+        AccountCommand::Add { name, role, options, .. } => {
+            AccountCommand::Add { name, role, invite: true, options }
+        }
+        AccountCommand::Passwd { name, .. } => AccountCommand::Passwd { name, invite: true },
         other => other,
     };
     let no_password = |_: &Name| Err(StartError::Other("use an invitation".into()));
@@ -225,7 +225,7 @@ pub(super) fn typed(words: &str) -> Result<Order, String> {
 
 /// The request for `what`. `verifier` asks for the new password of a user, and returns its hash.
 fn order(
-    what: UserCommand,
+    what: AccountCommand<impl Args>,
     verifier: impl Fn(&Name) -> Result<String, StartError>,
 ) -> Result<Order, StartError> {
     let mut bits = [0; 16];
@@ -239,32 +239,32 @@ fn order(
         Ok(NewLogin::Verifier(verifier(name)?))
     };
     let about = match &what {
-        UserCommand::Add { name, invite: true, .. }
-        | UserCommand::Passwd { name, invite: true } => Some(format!(
+        AccountCommand::Add { name, invite: true, .. }
+        | AccountCommand::Passwd { name, invite: true } => Some(format!(
             "In the terminal client, {name} gives this invitation in place of a password:"
         )),
-        UserCommand::Token { name, .. } => {
+        AccountCommand::Token { name, .. } => {
             Some(format!("{name} uses this token for the HTTP API, or in place of a password:"))
         }
         _ => None,
     };
     let request = match what {
-        UserCommand::List => AccountContent::List { after: None },
-        UserCommand::Add { name, role, invite } => {
+        AccountCommand::List => AccountContent::List { after: None },
+        AccountCommand::Add { name, role, invite, .. } => {
             AccountContent::Add { login: login(&name, invite)?, name, role }
         }
-        UserCommand::Passwd { name, invite } => {
+        AccountCommand::Passwd { name, invite } => {
             AccountContent::Reset { login: login(&name, invite)?, name }
         }
-        UserCommand::Role { name, role } => AccountContent::Role { name, role },
-        UserCommand::Disable { name } => AccountContent::Disable { name, disabled: true },
-        UserCommand::Enable { name } => AccountContent::Disable { name, disabled: false },
-        UserCommand::Remove { name, messages: false } => AccountContent::Remove { name },
-        UserCommand::Remove { name, messages: true } => AccountContent::Erase { name },
-        UserCommand::Token { name, lasts_ms } => {
+        AccountCommand::Role { name, role } => AccountContent::Role { name, role },
+        AccountCommand::Disable { name } => AccountContent::Disable { name, disabled: true },
+        AccountCommand::Enable { name } => AccountContent::Disable { name, disabled: false },
+        AccountCommand::Remove { name, messages: false } => AccountContent::Remove { name },
+        AccountCommand::Remove { name, messages: true } => AccountContent::Erase { name },
+        AccountCommand::Token { name, lasts_ms } => {
             AccountContent::Token { name, token: token(lasts_ms) }
         }
-        UserCommand::Revoke { name, token } => AccountContent::Revoke { name, token },
+        AccountCommand::Revoke { name, token } => AccountContent::Revoke { name, token },
     };
     Ok(Order { request, token: about.map(|about| (secret, about)) })
 }

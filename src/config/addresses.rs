@@ -57,7 +57,7 @@ pub(crate) fn is_loopback(address: &str) -> bool {
 }
 
 /// Parses the value of `--advertise`.
-pub(super) fn check_advertise(address: &str) -> Result<Address, StartError> {
+pub(crate) fn check_advertise(address: &str) -> Result<Address, StartError> {
     let address = &clean_address("--advertise", address, None)?;
     let (host, _) = check_address("--advertise", address)?;
     let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
@@ -89,7 +89,7 @@ pub(super) fn resolve_listen(flag: &str, address: &str) -> Result<SocketAddr, St
 }
 
 /// Parses the value of `--listen-irc`.
-pub(super) fn resolve_listen_irc(address: &str) -> Result<SocketAddr, StartError> {
+pub(crate) fn resolve_listen_irc(address: &str) -> Result<SocketAddr, StartError> {
     resolve_listen("--listen-irc", &clean_address("--listen-irc", address, None)?)
 }
 

@@ -11,7 +11,7 @@ use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-use super::{MoreSettings, Settings, key_file};
+use super::{ServerSettings, key_file};
 use crate::input::text::read_text;
 use crate::input::{keyword, yes_or_no};
 
@@ -92,7 +92,7 @@ fn read(path: &Path) -> Result<Entries, String> {
 /// The flags that give the setting `name` its `value`.
 fn flags_of(name: &str, value: &Value) -> Result<Vec<String>, String> {
     let flag = format!("--{}", name.replace('_', "-"));
-    let command = MoreSettings::augment_args(Settings::augment_args(clap::Command::new("server")));
+    let command = ServerSettings::augment_args(clap::Command::new("server"));
     let arg = command.get_arguments().find(|arg| arg.get_id() == name);
     let is_switch = arg.is_some_and(|arg| !arg.get_action().takes_values());
     let takes_yes_or_no =

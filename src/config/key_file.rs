@@ -8,7 +8,7 @@ use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
 use super::addresses::is_loopback;
-use super::{Settings, usage};
+use super::{ServerSettings, usage};
 use crate::domain::Key;
 use crate::domain::key::SECRET_BYTES;
 use crate::error::StartError;
@@ -66,7 +66,7 @@ pub fn exposure(file: &Path) -> Option<String> {
     })
 }
 
-impl Settings {
+impl ServerSettings {
     /// Where other machines can reach the cluster it needs a key, or the word `insecure`. Returns what the log is to warn of.
     pub(super) fn check_key(&self) -> Result<Option<String>, StartError> {
         let listen = self.listen_at.to_string();

@@ -6,7 +6,7 @@ use std::path::Path;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
 
-use super::Settings;
+use super::ServerSettings;
 use crate::domain::NodeId;
 use crate::domain::checked::MESSAGE_BYTES_LIMIT;
 use crate::input::{keyword, name, yes_or_no};
@@ -40,8 +40,11 @@ const OLD_OPTIONS: [OldOption; 2] = [
     },
 ];
 
-/// Adds the old options to the command `server`.
+/// Adds the old options to the command `server`, and to no other.
 pub(crate) fn add_options(mut server: Command) -> Command {
+    if server.get_name() != "server" {
+        return server;
+    }
     for OldOption { name, other, means, .. } in OLD_OPTIONS {
         server = server.arg(Arg::new(name).long(name).hide(true));
         for (setting, value) in means {
@@ -83,7 +86,7 @@ pub(crate) fn check(server: &ArgMatches) -> Result<Vec<String>, String> {
     Ok(warnings)
 }
 
-impl Settings {
+impl ServerSettings {
     /// Replaces the values that only version 0.1 could run with, and warns of each.
     pub(super) fn adapt_old_values(&mut self) {
         let Self { design, tuning, warnings, .. } = self;

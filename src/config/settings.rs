@@ -24,6 +24,7 @@ use super::{CLUSTER, DISCOVERY_PORT, FRAME_BYTES_MAX};
 use crate::domain::ids::Name;
 use crate::domain::{Address, ClusterId, ClusterName, Key, NodeId};
 use crate::input::options::{Keyword, bytes, millis, number, percent};
+use crate::input::quantity::size;
 use crate::input::{name, trim, yes_or_no};
 use crate::network::budget::BUFFER_BYTES_MAX;
 use crate::server::Design;
@@ -35,106 +36,132 @@ use crate::server::settings::{
 /// The settings of a server, from flags, the [environment](crate::cli::run), a file or the defaults. The last four fields follow from the
 /// others; [`resolve`](Self::resolve) sets them.
 #[derive(Args, Clone, Debug)]
-pub struct Settings {
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
+pub(crate) struct ServerSettings {
     /// Server id, unique in the cluster
     #[arg(long, required = false, required_unless_present = "config", value_parser = name::server::<NodeId>)]
-    pub id: NodeId,
+    pub(crate) id: NodeId,
     /// Address to listen on, for servers and clients
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:7001")]
-    pub listen: String,
+    pub(crate) listen: String,
     /// Another address to listen on, for IRC clients only
     #[arg(long, value_name = "HOST:PORT", value_parser = resolve_listen_irc)]
-    pub listen_irc: Option<SocketAddr>,
+    pub(crate) listen_irc: Option<SocketAddr>,
     /// Address that others connect to, if not the one in --listen
     #[arg(long, value_name = "HOST:PORT", value_parser = check_advertise)]
-    pub advertise: Option<Address>,
+    pub(crate) advertise: Option<Address>,
     /// Names of this server in the address bar of browsers, besides its addresses
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
-    pub web_host: Vec<String>,
+    pub(crate) web_host: Vec<String>,
     /// Design to run: ring, sequencer or raft
     #[arg(long, default_value_t, value_parser = Keyword(Design::from_str))]
-    pub design: Design,
+    pub(crate) design: Design,
     /// Leader election: hs (Hirschberg-Sinclair) or bully; only for the design ring [default: hs]
     #[arg(long, value_name = "NAME", value_parser = one_of::<ElectionKind, 2>(["hs", "bully"]), hide_possible_values = true)]
-    pub election: Option<ElectionKind>,
+    pub(crate) election: Option<ElectionKind>,
     /// Name of the cluster; servers with another name are rejected
     #[arg(long, value_name = "NAME", default_value = CLUSTER, value_parser = name::id::<ClusterName>)]
-    pub cluster: ClusterName,
+    pub(crate) cluster: ClusterName,
     /// Some other servers, if broadcast does not reach them
     #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',')]
-    pub peers: Vec<String>,
+    pub(crate) peers: Vec<String>,
     /// UDP port for discovery
     #[arg(long, value_name = "PORT", default_value_t = DISCOVERY_PORT, value_parser = number::<u16>(0))]
-    pub discovery_port: u16,
+    pub(crate) discovery_port: u16,
     /// Disable UDP discovery; use only --peers
     #[arg(long, env = "ROUNDTABLE_NO_DISCOVERY", hide_env = true, value_parser = yes_or_no)]
     #[arg(conflicts_with = "discovery_port")]
-    pub no_discovery: bool,
+    pub(crate) no_discovery: bool,
     /// File with the key that all servers share; or set `ROUNDTABLE_KEY` to the key itself
     #[arg(long, value_name = "FILE")]
-    pub key_file: Option<PathBuf>,
+    pub(crate) key_file: Option<PathBuf>,
     /// Let other machines connect without TLS; without a key, anyone there can act as a server
     #[arg(long, env = "ROUNDTABLE_INSECURE", hide_env = true, value_parser = yes_or_no)]
-    pub insecure: bool,
+    pub(crate) insecure: bool,
     /// Certificate for browsers, with its chain (PEM); loaded again when the file changes
     #[arg(long, value_name = "FILE")]
-    pub tls_cert: Option<PathBuf>,
+    pub(crate) tls_cert: Option<PathBuf>,
     /// Private key of --tls-cert (PEM)
     #[arg(long, value_name = "FILE")]
-    pub tls_key: Option<PathBuf>,
+    pub(crate) tls_key: Option<PathBuf>,
     /// Data folder [default: data/ID]
     #[arg(long, value_name = "DIR")]
-    pub data: Option<PathBuf>,
+    pub(crate) data: Option<PathBuf>,
     /// Start even if the log is damaged, or if the data folders were restored from older copies
     #[arg(long)]
-    pub repair: bool,
+    pub(crate) repair: bool,
     /// Whether users without a password may chat: yes or no
     #[arg(long, value_name = "WHETHER", default_value = "yes", value_parser = guests)]
-    pub guests: String,
+    pub(crate) guests: String,
     /// Rooms that exist from the start
     #[arg(long, value_name = "ROOM,…", value_delimiter = ',')]
-    pub rooms: Vec<String>,
+    pub(crate) rooms: Vec<String>,
     /// Number of servers that form a new cluster (designs sequencer and raft) [default: this one and those in --peers]
     #[arg(long, value_name = "N", value_parser = number::<usize>(1))]
-    pub bootstrap_expect: Option<usize>,
+    pub(crate) bootstrap_expect: Option<usize>,
     /// Start a new cluster from this server's data, once the other disks of the cluster ID are lost (designs sequencer and raft)
     #[arg(long, value_name = "ID", value_parser = Keyword(ClusterId::from_str))]
-    pub recover: Option<ClusterId>,
+    pub(crate) recover: Option<ClusterId>,
     /// Disks that must store a message before it is acknowledged: majority or leader (designs sequencer and raft)
     #[arg(long, value_name = "RULE", default_value = "majority", value_parser = Keyword(AckRule::from_str))]
-    pub ack: AckRule,
+    pub(crate) ack: AckRule,
     /// JSON file with settings; flags and environment variables override it
     #[arg(long, value_name = "FILE")]
-    pub config: Option<PathBuf>,
+    pub(crate) config: Option<PathBuf>,
     /// NTP servers, tried in turn until one answers
     #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',')]
-    pub ntp: Vec<String>,
+    pub(crate) ntp: Vec<String>,
     /// Write a trace of events to FILE, one JSON object per line, for `roundtable-lab trace`
     #[arg(long, value_name = "FILE")]
-    pub trace: Option<PathBuf>,
+    pub(crate) trace: Option<PathBuf>,
+    /// Whether the first password for a free name creates its account: open or closed
+    #[arg(
+        long = "registration",
+        id = "registration",
+        value_name = "HOW",
+        default_value = "closed"
+    )]
+    #[arg(action = clap::ArgAction::Set, hide_possible_values = true)]
+    #[arg(value_parser = Keyword(PossibleValuesParser::new(["open", "closed"])).map(|how| how == "open"))]
+    pub(crate) registration_open: bool,
+    /// Addresses or networks of reverse proxies, whose X-Forwarded-For names the client
+    #[arg(long, value_name = "ADDRESS,…", value_delimiter = ',')]
+    pub(crate) trusted_proxy: Vec<String>,
+    /// Domains or networks that the authority for browsers also covers, for servers that are added later
+    #[arg(long, value_name = "DOMAIN,…", value_delimiter = ',')]
+    pub(crate) authority_for: Vec<String>,
+    /// Maximum size of a shared file [default: 100MiB]
+    #[arg(long, value_name = "BYTES", value_parser = size)]
+    pub(crate) file_bytes_max: Option<u64>,
+    /// Maximum size of all files of an account; all guests share one quota [default: 5GiB]
+    #[arg(long, value_name = "BYTES", value_parser = size)]
+    pub(crate) file_quota: Option<u64>,
+    /// E-mail or https address at which push services can reach the operator [default: the chat page's]
+    #[arg(long, value_name = "ADDRESS", value_parser = contact)]
+    pub(crate) push_contact: Option<String>,
     /// Numbers that few clusters need to change.
     #[command(flatten)]
-    pub tuning: Tuning,
+    pub(crate) tuning: Tuning,
     /// For tests: the error that the server adds to its system clock, in milliseconds.
     #[arg(long, hide = true, value_name = "MS", default_value_t, allow_negative_numbers = true)]
-    pub clock_error_ms: i64,
+    pub(crate) clock_error_ms: i64,
     /// For tests: a fault in the server's code, by its name in `server::planted`.
     #[cfg(feature = "planted-faults")]
     #[arg(long, hide = true, value_name = "FAULT")]
-    pub plant: Option<String>,
+    pub(crate) plant: Option<String>,
 
     /// The address behind `listen`. Port 0 lets the system choose.
     #[arg(skip = SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))]
-    pub listen_at: SocketAddr,
+    pub(crate) listen_at: SocketAddr,
     /// The address of this machine that is advertised if `advertise` is not given.
     #[arg(skip = IpAddr::from(Ipv4Addr::LOCALHOST))]
-    pub advertise_ip: IpAddr,
+    pub(crate) advertise_ip: IpAddr,
     /// The secret key by which the servers of the cluster authenticate each other.
     #[arg(skip)]
-    pub key: Option<Key>,
+    pub(crate) key: Option<Key>,
     /// Warnings to log at the start, about settings that do not stop the server but should be changed.
     #[arg(skip)]
-    pub warnings: Vec<String>,
+    pub(crate) warnings: Vec<String>,
 }
 
 /// Settings that few clusters need to change.
@@ -220,7 +247,9 @@ fn usual() -> ClientLimits {
 }
 
 /// Accepts one of `names`.
-fn one_of<T, const N: usize>(names: [&'static str; N]) -> impl TypedValueParser<Value = T>
+pub(crate) fn one_of<T, const N: usize>(
+    names: [&'static str; N],
+) -> impl TypedValueParser<Value = T>
 where
     T: FromStr<Err: std::error::Error + Send + Sync + 'static> + Clone + Send + Sync + 'static,
 {
@@ -235,10 +264,42 @@ fn room_age(text: &str) -> Result<RoomAge, String> {
     text.parse()
 }
 
-fn guests(text: &str) -> Result<String, String> {
+pub(crate) fn guests(text: &str) -> Result<String, String> {
     yes_or_no(text).map(|yes| if yes { "yes" } else { "no" }.into())
 }
 
 fn retain(text: &str) -> Result<Retain, String> {
     text.parse().map_err(|problem| format!("{text:?} {problem}"))
+}
+
+/// `text` as the URI that RFC 8292 asks for.
+pub(crate) fn contact(text: &str) -> Result<String, String> {
+    let text = trim(text);
+    let mail = text.strip_prefix("mailto:").unwrap_or(text).trim_start();
+    let is_word =
+        |it: &str| (1..=255).contains(&it.len()) && it.bytes().all(|c| c.is_ascii_graphic());
+    let is_part = |it: &str| is_word(it) && !it.contains([':', '<', '@']);
+    if text.strip_prefix("https://").is_some_and(is_word) {
+        Ok(text.into())
+    } else if mail.split_once('@').is_some_and(|(name, host)| is_part(name) && is_part(host)) {
+        Ok(format!("mailto:{mail}"))
+    } else {
+        Err("is no address such as ops@example.org or https://example.org".into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::contact;
+
+    #[test]
+    fn a_contact_is_an_address_for_mail_or_https() {
+        for text in [" ops@example.org", "mailto:ops@example.org", "mailto: ops@example.org"] {
+            assert_eq!(contact(text).unwrap(), "mailto:ops@example.org");
+        }
+        assert_eq!(contact("https://example.org/@ops").unwrap(), "https://example.org/@ops");
+        for text in ["", "ops", "ops@", "https://", "http://a@example.org", "<ops@example.org>"] {
+            assert!(contact(text).is_err(), "{text}");
+        }
+    }
 }

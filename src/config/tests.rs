@@ -1,7 +1,7 @@
 //! Settings from flags and the file: which wins, and what is refused.
 
 use super::*;
-use crate::cli::args::{Cli, CommandLine, Subcommand};
+use crate::cli::args::{Command, definition};
 use crate::domain::NodeId;
 use crate::server::Design;
 use crate::server::election::ElectionKind;
@@ -10,15 +10,15 @@ mod as_typed;
 mod old;
 
 /// The settings that `words` say on the command line.
-fn said(words: &str) -> Result<Settings, StartError> {
+fn said(words: &str) -> Result<ServerSettings, StartError> {
     said_as(&words.split_whitespace().collect::<Vec<_>>())
 }
 
 /// The same for words that may have spaces.
-fn said_as(words: &[&str]) -> Result<Settings, StartError> {
+fn said_as(words: &[&str]) -> Result<ServerSettings, StartError> {
     let words = ["roundtable", "server"].iter().chain(words);
-    match crate::cli::parse::<CommandLine<Cli>>(words.map(Into::into)).map(|line| line.cli) {
-        Ok(Cli { command: Subcommand::Server(settings) }) => settings.resolve(),
+    match crate::cli::parse(words.map(Into::into), definition(), Command::read) {
+        Ok(Command::Server(settings)) => settings.resolve(),
         Ok(other) => panic!("{other:?}"),
         Err(error) => usage(error.to_string()),
     }

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::Parser;
-use roundtable::cli::args::CommandLine;
-use roundtable::cli::import::ImportArgs;
+use roundtable::cli::args::{CommandLine, definition};
 use roundtable::server::planted::Planted;
 use roundtable_lab::cli::args::Cli;
 
@@ -56,7 +55,9 @@ fn check_roundtable(line: &str) {
     }
     // To ask for help is an error without a fault.
     let parsed = match words.get(1) {
-        Some(&"import") => ImportArgs::try_parse_from(&words[1..]).map(drop),
+        Some(name) if definition().find_subcommand(name).is_some() => {
+            definition().try_get_matches_from(words).map(drop)
+        }
         _ => CommandLine::<Cli>::try_parse_from(words).map(drop),
     };
     if let Err(error) = parsed

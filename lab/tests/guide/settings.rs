@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use clap::{Arg, CommandFactory};
-use roundtable::cli::args::{Cli, CommandLine};
+use clap::Arg;
+use roundtable::cli::args::definition;
 
 use crate::page::{read, root};
 
@@ -27,7 +27,7 @@ fn row(arg: &Arg) -> String {
 
 /// One table for each heading of `roundtable server --help`.
 fn tables() -> String {
-    let program = CommandLine::<Cli>::command();
+    let program = definition();
     let flags = program.find_subcommand("server").unwrap().get_arguments();
     let mut flags: Vec<&Arg> = flags.filter(|flag| !flag.is_hide_set()).collect();
     flags.sort_by_key(|flag| flag.get_help_heading());

@@ -1,6 +1,6 @@
 //! The texts that `--help` prints below the options.
 
-pub(super) const EXAMPLES: &str = "\
+pub(crate) const EXAMPLES: &str = "\
 Examples:
   roundtable server --id n1         start a server; others find it by broadcast
   roundtable client --name alice    chat in the lobby
@@ -12,7 +12,7 @@ Exit codes: 0 done, 1 failed while running, 2 wrong usage.
 Demos, simulations and benchmarks are in the program roundtable-lab.
 The manual is in docs/; when something fails, see docs/troubleshooting.md.";
 
-pub(super) const SERVER_EXAMPLES: &str = "\
+pub(crate) const SERVER_EXAMPLES: &str = "\
 Examples:
   roundtable server --id n1 --listen 127.0.0.1:7001
   roundtable server --id n2 --listen 127.0.0.1:7002 --peers 127.0.0.1:7001 --no-discovery
@@ -21,7 +21,7 @@ Examples:
 Precedence: flags, environment (ROUNDTABLE_LISTEN, …), settings file, defaults.
 Sizes and times may have units: 64MiB, 1.5GB, 2s, 30d. More: docs/settings.md.";
 
-pub(super) const CLIENT_EXAMPLES: &str = "\
+pub(crate) const CLIENT_EXAMPLES: &str = "\
 On a terminal: type to send a message; /help lists the commands.
 In a pipe: each input line is sent as a message (also one that starts with /), and each output
 line is a delivered message. Notices go to standard error. At the end of input, the client waits
@@ -33,20 +33,20 @@ Examples:
   df -h | roundtable client --name disks --one-message
   roundtable client --name log --format json --expect 100 --linger-ms 60000 </dev/null";
 
-pub(super) const STATUS_EXAMPLES: &str = "\
+pub(crate) const STATUS_EXAMPLES: &str = "\
 Examples:
   roundtable status --connect 127.0.0.1:7001
   roundtable status --format json | jq .leader
   roundtable status --check ready    for scripts and container probes";
 
-pub(super) const EXPLAIN_EXAMPLES: &str = "\
+pub(crate) const EXPLAIN_EXAMPLES: &str = "\
 Queries every server that it can find. Exit code 1 if none answers.
 
 Examples:
   roundtable explain --connect 127.0.0.1:7001
   roundtable explain --format json | jq '.[0].what'";
 
-pub(super) const MEMBER_EXAMPLES: &str = "\
+pub(crate) const MEMBER_EXAMPLES: &str = "\
 Examples, with any server of the cluster for --connect:
   roundtable member list --connect 127.0.0.1:7001
   roundtable member add n4                  n4 runs and is connected to the others
@@ -56,7 +56,7 @@ Examples, with any server of the cluster for --connect:
 A server that is added gets the log first, and votes when it has caught up. The design ring
 has no voters.";
 
-pub(super) const USER_EXAMPLES: &str = "\
+pub(crate) const USER_EXAMPLES: &str = "\
 Accounts exist in the designs sequencer and raft. A password is read from the terminal, from
 --new-password-file, or from standard input. Without a key, run this on a server's machine.
 
@@ -69,21 +69,21 @@ Examples, with any server of the cluster for --connect:
   roundtable user token bot --for 90d                      prints a token that logs in as bot
   roundtable user revoke bot                               ends all sessions that use a token";
 
-pub(super) const INVITE_EXAMPLES: &str = "\
+pub(crate) const INVITE_EXAMPLES: &str = "\
 The line names the servers, and the fingerprint by which a client recognises them.
 It is not secret.
 
 Example:
   roundtable invite --key-file cluster.key --connect 10.0.0.1:7001";
 
-pub(super) const BACKUP_EXAMPLES: &str = "\
+pub(crate) const BACKUP_EXAMPLES: &str = "\
 Run it on the machine of the server. A second backup to the same folder copies only what is new.
 The copy is verified. It contains private messages: only its owner can read it.
 
 Example:
   roundtable backup data/n1 /backup/n1 --key-file cluster.key";
 
-pub(super) const KEY_EXAMPLES: &str = "\
+pub(crate) const KEY_EXAMPLES: &str = "\
 Servers on several machines need the same key. Anyone with the key can act as a server.
 Without it, nobody can change a server's log unnoticed.
 

@@ -3,9 +3,10 @@
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use clap::Args;
+use clap::{Arg, Args};
 
 use super::{ConnectArgs, Format};
+use crate::cli::user::naming;
 use crate::cli::warn;
 use crate::domain::content::Role;
 use crate::domain::ids::Name;
@@ -15,24 +16,27 @@ use crate::input::{duration, has_unit_m, name};
 /// The options of `roundtable user`.
 #[derive(Args, Clone, Debug)]
 #[command(subcommand_required = true, disable_help_subcommand = true)]
-pub struct UserArgs {
+pub(crate) struct UserOptions {
     /// Where the servers are.
     #[command(flatten)]
-    pub connect: ConnectArgs,
+    pub(crate) connect: ConnectArgs,
     /// Read the new password from the first line of FILE
     #[arg(long, value_name = "FILE", global = true)]
-    pub new_password_file: Option<PathBuf>,
+    pub(crate) new_password_file: Option<PathBuf>,
     /// Output format of the list: text or json
     #[arg(long, value_enum, value_parser = choice::<Format>(), default_value_t, hide_possible_values = true, global = true)]
-    pub format: Format,
+    pub(crate) format: Format,
     /// What to do.
     #[command(subcommand)]
-    pub what: UserCommand,
+    pub(crate) what: AccountCommand<AddOptions>,
+    /// Address of the chat page in invitations and webhooks, such as that of a proxy [default: the server's]
+    #[arg(long, value_name = "URL", value_parser = crate::cli::page_link::page_url, global = true)]
+    pub(crate) page_url: Option<String>,
 }
 
-/// What `roundtable user` can do, and `/user` in the chat.
+/// What `roundtable user` can do, and `/user` in the chat. `A` has the options of `add` that only one of them takes.
 #[derive(Clone, Debug, clap::Subcommand)]
-pub enum UserCommand {
+pub(crate) enum AccountCommand<A: Args> {
     /// List the accounts
     List,
     /// Create an account
@@ -46,6 +50,8 @@ pub enum UserCommand {
         /// Print an invitation with which the user chooses a password
         #[arg(long)]
         invite: bool,
+        #[command(flatten)]
+        options: A,
     },
     /// Replace a password, and end the sessions that used it
     Passwd {
@@ -105,8 +111,35 @@ pub enum UserCommand {
     },
 }
 
+/// The options of `user add` that the chat lacks.
+#[derive(Args, Clone, Debug, Default)]
+#[command(mut_arg("name", full_name))]
+pub(crate) struct AddOptions {
+    /// The user name [default: NAME, or a readable form of it]
+    #[arg(long, value_name = "NAME", value_parser = name::new_user)]
+    pub(crate) user_name: Option<Name>,
+    /// The name that others see, in any script [default: NAME, unless that is the user name]
+    #[arg(long, value_name = "TEXT", value_parser = naming::display_name)]
+    pub(crate) display_name: Option<String>,
+    /// Print a token for a program, instead of asking for a password
+    #[arg(long, conflicts_with = "invite")]
+    pub(crate) bot: bool,
+    /// Print the address of an incoming webhook that posts into ROOM as NAME, in Slack's format. NAME may have others already
+    #[arg(long, value_name = "ROOM", value_parser = name::room)]
+    #[arg(conflicts_with_all = ["invite", "bot", "role"])]
+    pub(crate) webhook: Option<Name>,
+    /// NAME as it was typed.
+    #[arg(skip)]
+    pub(crate) typed: String,
+}
+
+/// Lets the argument `name` take a full name.
+pub(crate) fn full_name(name: Arg) -> Arg {
+    name.value_parser(naming::user_name).help("The user name, or a full name in any script")
+}
+
 /// A duration such as `30d`, in milliseconds.
-fn lasting(text: &str) -> Result<u64, String> {
+pub(crate) fn lasting(text: &str) -> Result<u64, String> {
     let lasts = duration(text)?;
     if has_unit_m(text) {
         warn(&format!("--for {text} means minutes; write min for minutes, or mo for months"));

@@ -5,15 +5,15 @@ use std::io::{Cursor, Read};
 use clap::Parser;
 
 use super::*;
-use crate::cli::args::{Cli, Subcommand};
+use crate::cli::args::Command;
 use crate::client::ClientSettings;
 use crate::client::test_server::{FakeCluster, FakeServer};
 use crate::domain::Kind;
 
-fn options() -> ClientArgs {
+fn options() -> ClientOptions {
     let words = "roundtable client --name alice --wait-ms 20000 --frame-bytes-max 4096";
-    match Cli::parse_from(words.split(' ')).command {
-        Subcommand::Client(args) => args,
+    match Command::parse_from(words.split(' ')) {
+        Command::Client(args) => args,
         other => panic!("{other:?}"),
     }
 }
@@ -26,14 +26,14 @@ fn client(server: &FakeServer) -> Arc<ChatClient> {
 }
 
 /// Runs a filter. Returns its output, its notes, and the outcome.
-fn filter(server: &FakeServer, options: ClientArgs, input: &str) -> (String, String, Outcome) {
+fn filter(server: &FakeServer, options: ClientOptions, input: &str) -> (String, String, Outcome) {
     let input = Cursor::new(input.as_bytes().to_vec());
     filter_of(server, options, (input, Unit::Line))
 }
 
 fn filter_of(
     server: &FakeServer,
-    options: ClientArgs,
+    options: ClientOptions,
     input: (impl BufRead + Send + 'static, Unit),
 ) -> (String, String, Outcome) {
     let (mut output, mut notes) = (Vec::new(), Vec::new());
@@ -94,7 +94,7 @@ fn the_past_is_printed_first_even_when_there_is_nothing_to_say() {
         cluster.say("bob", text, "lobby");
     }
     let server = FakeServer::start(&cluster);
-    let options = ClientArgs { history: Some(2), ..options() };
+    let options = ClientOptions { history: Some(2), ..options() };
     let (output, _, outcome) = filter(&server, options, "");
     assert_eq!((output.as_str(), outcome), ("[lobby] bob: b\n[lobby] bob: c\n", Outcome::Done));
 }
@@ -103,7 +103,7 @@ fn the_past_is_printed_first_even_when_there_is_nothing_to_say() {
 fn json_lines_carry_what_a_program_needs() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
-    let options = ClientArgs { format: Format::Json, ..options() };
+    let options = ClientOptions { format: Format::Json, ..options() };
     let (output, _, _) = filter(&server, options, "h\u{e9}\u{1b}llo\n");
     let line: serde_json::Value = serde_json::from_str(output.trim_end()).unwrap();
     assert_eq!(line["room_id"], "lobby");
@@ -119,7 +119,7 @@ fn what_is_not_acknowledged_in_time_is_named() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
     *cluster.chats_answered.lock() = Some(1);
-    let options = ClientArgs { wait_ms: 100, ..options() };
+    let options = ClientOptions { wait_ms: 100, ..options() };
     let (output, notes, outcome) = filter(&server, options, "heard\nlost\n");
     assert_eq!((output.as_str(), outcome), ("[lobby] alice: heard\n", Outcome::Failed));
     assert!(notes.contains("not acknowledged: ") && notes.contains("\"lost\""), "{notes}");
@@ -179,7 +179,7 @@ fn it_stays_until_the_expected_number_was_printed() {
         others.say("bob", "three", "lobby");
     };
     threads.spawn("talk", talk).unwrap();
-    let options = ClientArgs { expect: Some(3), ..options() };
+    let options = ClientOptions { expect: Some(3), ..options() };
     let (output, _, outcome) = filter(&server, options, "one\n");
     assert_eq!(output, "[lobby] alice: one\n[lobby] bob: two\n[lobby] bob: three\n");
     assert_eq!(outcome, Outcome::Done);
@@ -188,7 +188,7 @@ fn it_stays_until_the_expected_number_was_printed() {
 #[test]
 fn fewer_than_expected_is_a_failure() {
     let server = FakeServer::start(&FakeCluster::new());
-    let options = ClientArgs { expect: Some(3), linger_ms: Some(50), ..options() };
+    let options = ClientOptions { expect: Some(3), linger_ms: Some(50), ..options() };
     let (_, notes, outcome) = filter(&server, options, "one\n");
     assert_eq!(outcome, Outcome::Failed);
     assert!(notes.contains("only 1 message arrived, expected 3"), "{notes}");
@@ -197,7 +197,7 @@ fn fewer_than_expected_is_a_failure() {
 #[test]
 fn lingering_is_no_failure() {
     let server = FakeServer::start(&FakeCluster::new());
-    let options = ClientArgs { linger_ms: Some(50), ..options() };
+    let options = ClientOptions { linger_ms: Some(50), ..options() };
     let (_, notes, outcome) = filter(&server, options, "one\n");
     assert_eq!(outcome, Outcome::Done, "{notes}");
 }

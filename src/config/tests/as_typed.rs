@@ -4,11 +4,11 @@ use super::*;
 use crate::input::text::tests::as_saved;
 
 /// The settings of a server of the design `raft` with `flag` and `value`.
-fn with(flag: &str, value: &str) -> Settings {
+fn with(flag: &str, value: &str) -> ServerSettings {
     said_as(&["--id", "n1", "--design", "raft", "--insecure", flag, value]).unwrap()
 }
 
-fn of_file(text: impl AsRef<[u8]>) -> Result<Settings, String> {
+fn of_file(text: impl AsRef<[u8]>) -> Result<ServerSettings, String> {
     let (_dir, path) = file(text);
     said(&format!("--id n1 --config {}", path.display())).map_err(|error| error.to_string())
 }

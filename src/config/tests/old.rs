@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn times(settings: &Settings) -> [u64; 4] {
+fn times(settings: &ServerSettings) -> [u64; 4] {
     let it = &settings.tuning;
     [
         it.heartbeat_interval_ms,
