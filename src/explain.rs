@@ -17,8 +17,9 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
+pub use crate::compat::status::{Answer, explain, not_asked};
 use crate::domain::NodeId;
-use crate::domain::content::Status;
+use crate::domain::content::ClusterStatus;
 
 mod copies;
 mod servers;
@@ -26,11 +27,11 @@ mod verdict;
 
 /// The answer of one server, or why there is none.
 #[derive(Clone, Debug)]
-pub struct Answer {
+pub(crate) struct ServerAnswer {
     /// The address of the server, `host:port`.
-    pub address: String,
+    pub(crate) address: String,
     /// Its status, or a description of the error.
-    pub status: Result<Status, String>,
+    pub(crate) status: Result<ClusterStatus, String>,
 }
 
 /// The severity of a finding.
@@ -72,8 +73,8 @@ impl Finding {
 }
 
 /// Explains `answers`: first whether users can write, then other findings, the most severe first.
-pub fn explain(answers: &[Answer]) -> Vec<Finding> {
-    let said: Vec<&Status> =
+pub(crate) fn diagnose(answers: &[ServerAnswer]) -> Vec<Finding> {
+    let said: Vec<&ClusterStatus> =
         answers.iter().filter_map(|answer| answer.status.as_ref().ok()).collect();
     let Some(first) = said.first() else { return vec![verdict::nobody_answers(answers)] };
     if let Some(mixed) = verdict::of_different_clusters(&said) {
@@ -88,7 +89,7 @@ pub fn explain(answers: &[Answer]) -> Vec<Finding> {
 }
 
 /// The addresses of all servers that the answers name and that were not asked yet.
-pub fn not_asked(answers: &[Answer]) -> Vec<String> {
+pub(crate) fn still_to_ask(answers: &[ServerAnswer]) -> Vec<String> {
     let said = answers.iter().filter_map(|answer| answer.status.as_ref().ok());
     let asked: BTreeSet<&str> = answers.iter().map(|answer| answer.address.as_str()).collect();
     let answered: BTreeSet<&NodeId> = said.clone().map(|status| &status.node).collect();

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use crate::cli::args::{Command, definition};
 use crate::domain::content::{
-    ClientJoin, Coordinator, DiscoveryContent, ElectionContent, Heartbeat, Hello, HistoryPage,
-    JoinAck, JoinRoom, MemberContent, MembersContent, MetadataContent, Status, SyncContent,
+    ClientJoin, ClusterStatus, Coordinator, DiscoveryContent, ElectionContent, Heartbeat, Hello,
+    HistoryPage, JoinAck, JoinRoom, MemberContent, MembersContent, MetadataContent, SyncContent,
 };
 use crate::domain::{Chat, Key, Message, NodeId, raft_content};
 use crate::input::{self, address::TypedAddress};
@@ -73,7 +73,11 @@ fn read_message(msg: &Message) {
         assert_eq!(*msg, chat.to_message());
     }
     let content = &msg.content;
-    let _ = (content.parse::<ClientJoin>(), content.parse::<JoinRoom>(), content.parse::<Status>());
+    let _ = (
+        content.parse::<ClientJoin>(),
+        content.parse::<JoinRoom>(),
+        content.parse::<ClusterStatus>(),
+    );
     let _ = (content.parse::<DiscoveryContent>(), content.parse::<HistoryPage>());
     let _ = (content.parse::<MemberContent>(), content.parse::<MembersContent>());
     let _ = (content.parse::<MetadataContent>(), content.parse::<SyncContent>());

@@ -12,7 +12,7 @@ use rustls::pki_types::pem::PemObject as _;
 use super::Outcome;
 use super::connect::Servers;
 use super::output::{note, say};
-use crate::client::query_status;
+use crate::client::fetch_status;
 use crate::client::status_query::connected;
 use crate::error::StartError;
 use crate::network::TCPConnection;
@@ -25,7 +25,7 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Prints where each server offers the authority, and its fingerprint.
 pub(super) fn run(servers: &Servers) -> Result<Outcome, StartError> {
-    let status = servers.ask(|address, tls| query_status(address, "", tls))?;
+    let status = servers.ask(|address, tls| fetch_status(address, "", tls))?;
     let mut fingerprints = BTreeSet::new();
     for server in &status.servers {
         let address = visible(&server.address);

@@ -12,9 +12,9 @@ use super::args::{ExplainArgs, Format};
 use super::connect::Servers;
 use super::output::{json_line, show};
 use super::render::{Style, counted};
-use crate::client::{ChatClient, query_status};
+use crate::client::{ChatClient, fetch_status};
 use crate::error::StartError;
-use crate::explain::{Answer, Finding, Weight, explain, not_asked};
+use crate::explain::{Finding, ServerAnswer, Weight, diagnose, still_to_ask};
 use crate::network::tls::ClientTls;
 use crate::threads::Threads;
 use crate::visible::visible;
@@ -26,7 +26,7 @@ const ANSWERS_LIMIT: Duration = Duration::from_secs(10);
 pub fn run(args: &ExplainArgs) -> Result<Outcome, StartError> {
     let Servers { addresses, tls } = Servers::find(&args.connect)?;
     let answers = ask_everyone(addresses, tls.as_ref());
-    let findings = explain(&answers);
+    let findings = diagnose(&answers);
     let text = match args.format {
         Format::Text => text_of(&findings, Style::of_output()),
         Format::Json => json_line(&findings),
@@ -37,15 +37,15 @@ pub fn run(args: &ExplainArgs) -> Result<Outcome, StartError> {
 }
 
 /// Asks the servers at `addresses`, and then the further servers that they name.
-pub(super) fn ask_everyone(addresses: Vec<String>, tls: Option<&ClientTls>) -> Vec<Answer> {
+pub(super) fn ask_everyone(addresses: Vec<String>, tls: Option<&ClientTls>) -> Vec<ServerAnswer> {
     let mut answers = ask(addresses, tls);
-    let more = not_asked(&answers);
+    let more = still_to_ask(&answers);
     answers.extend(ask(more, tls));
     answers
 }
 
 /// Asks the servers at `addresses` in parallel.
-fn ask(addresses: Vec<String>, tls: Option<&ClientTls>) -> Vec<Answer> {
+fn ask(addresses: Vec<String>, tls: Option<&ClientTls>) -> Vec<ServerAnswer> {
     let threads = Threads::new("explain");
     let (tell, told) = unbounded();
     let mut answers = BTreeMap::new();
@@ -54,7 +54,7 @@ fn ask(addresses: Vec<String>, tls: Option<&ClientTls>) -> Vec<Answer> {
         let (tell, tls) = (tell.clone(), tls.cloned());
         let body = move || {
             let status =
-                query_status(&address, "", tls.as_ref()).map_err(|error| error.to_string());
+                fetch_status(&address, "", tls.as_ref()).map_err(|error| error.to_string());
             let _ = tell.send((address, status));
         };
         // A server for which the system has no thread counts as late.
@@ -64,7 +64,7 @@ fn ask(addresses: Vec<String>, tls: Option<&ClientTls>) -> Vec<Answer> {
     while let Ok((address, status)) = told.recv_timeout(ANSWERS_LIMIT) {
         answers.insert(address, status);
     }
-    answers.into_iter().map(|(address, status)| Answer { address, status }).collect()
+    answers.into_iter().map(|(address, status)| ServerAnswer { address, status }).collect()
 }
 
 /// The output of `/why`: the state of the client, then the state of the cluster.
@@ -81,7 +81,7 @@ pub fn why(client: &ChatClient, style: Style) -> String {
             format!("You are not connected, {waiting}. The client tries its servers in turn.\n")
         }
     };
-    let findings = explain(&ask_everyone(client.known_servers(), client.tls()));
+    let findings = diagnose(&ask_everyone(client.known_servers(), client.tls()));
     text.push_str(&text_of(&findings, style));
     text
 }

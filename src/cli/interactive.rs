@@ -28,7 +28,7 @@ use super::explain::why;
 use super::output::{say, show};
 use super::render::{Style, counted, local, plain};
 use super::results::results;
-use super::status::{rooms_table, statistics_table, table};
+use super::status::{rooms_table, statistics_table, status_table};
 use super::user;
 use super::window::Window;
 use super::{Outcome, complain, on_signal};
@@ -400,7 +400,7 @@ impl TerminalClient {
     fn lines_of(&self, event: &Event) -> String {
         let mut window = self.window.lock();
         match event {
-            Event::Status(status) => table(status),
+            Event::Status(status) => status_table(&(**status).clone().into()),
             Event::Rooms(rooms) if !rooms.is_empty() => {
                 window.lines_of(event) + &rooms_table(rooms)
             }

@@ -4,7 +4,7 @@ use super::Outcome;
 use super::args::ConnectArgs;
 use super::connect::Servers;
 use super::output::{note, say};
-use crate::client::query_status;
+use crate::client::fetch_status;
 use crate::error::StartError;
 use crate::network::tls::{Authority, Fingerprint};
 use crate::server::Design;
@@ -41,7 +41,7 @@ pub(super) fn run(invite: &InviteArgs) -> Result<Outcome, StartError> {
     }
     let failed = |error| StartError::Other(format!("cannot use the key: {error}"));
     let fingerprint = Authority::new(&key).map_err(failed)?.fingerprint();
-    let status = Servers::find(args)?.ask(|address, tls| query_status(address, "", tls))?;
+    let status = Servers::find(args)?.ask(|address, tls| fetch_status(address, "", tls))?;
     let servers: Vec<&str> = status.servers.iter().map(|server| &*server.address).collect();
     say!("{}", visible(&invitation(&servers, fingerprint)));
     if let Some(address) = servers.first().filter(|_| cfg!(feature = "web")) {

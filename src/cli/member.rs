@@ -15,7 +15,7 @@ use super::output::{json_line, show};
 use super::render::columns;
 use super::status::names;
 use super::{Outcome, complain, warn};
-use crate::client::{AskError, Operator, query_status};
+use crate::client::{AskError, Operator, fetch_status};
 use crate::domain::NodeId;
 use crate::domain::content::{MemberContent, MemberList, MemberRole};
 use crate::error::StartError;
@@ -61,8 +61,8 @@ pub fn run(command: MemberCommand, args: &MemberArgs) -> Result<Outcome, StartEr
 fn warn_of_missing_files(removed: &NodeId, list: &MemberList, servers: &Servers) {
     let members = list.members.iter().filter(|it| it.connected && it.id != *removed);
     let said = members
-        .filter_map(|it| query_status(it.address.as_deref()?, "", servers.tls.as_ref()).ok());
-    for status in said.filter(|status| status.missing_files() > 0) {
+        .filter_map(|it| fetch_status(it.address.as_deref()?, "", servers.tls.as_ref()).ok());
+    for status in said.filter(|status| status.missing_files > 0) {
         warn(&format!(
             "{} lacks files; keep {removed} running until roundtable explain no longer says so",
             status.node

@@ -7,11 +7,12 @@ use super::args::{Check, Format, StatusArgs};
 use super::connect::Servers;
 use super::output::{json_line, say, show};
 use super::render::{columns, counted, local};
-use crate::client::{AskError, query_status, query_status_of_room};
+use crate::client::{AskError, fetch_status, fetch_status_of_room};
+pub use crate::compat::status::table;
 use crate::domain::NodeId;
 use crate::domain::content::{
-    ErrorContent, Lateness, Limit, Limits, Liveness, LoginStatus, MISSING_FILES, OrderStatus,
-    RoomStatus, Statistics, Status,
+    ClusterStatus, ErrorContent, Lateness, Limit, Limits, Liveness, LoginStatus, OrderStatus,
+    RoomStatus, Statistics,
 };
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
@@ -28,25 +29,29 @@ pub fn run(args: &StatusArgs) -> Result<Outcome, StartError> {
     if let Some(wanted) = args.check {
         // No room has this name, so the answer is short. A health check runs every few seconds and needs no list of rooms.
         let check = |address: &str, tls: Option<&ClientTls>| {
-            as_wanted(&query_status_of_room(address, NO_ROOM, tls)?, wanted)
+            as_wanted(&fetch_status_of_room(address, NO_ROOM, tls)?, wanted)
         };
         say!("{}", servers.ask(check)?);
         return Ok(Outcome::Done);
     }
     let status = servers.ask(|address, tls| with_all_rooms(address, &args.after, tls))?;
     match args.format {
-        Format::Text => show!("{}", table(&status)),
+        Format::Text => show!("{}", status_table(&status)),
         Format::Json => show!("{}", json_line(&status)),
     }
     Ok(Outcome::Done)
 }
 
 /// The status of the server at `address` with all rooms after the name `after`. One answer has only a page of them.
-fn with_all_rooms(address: &str, after: &str, tls: Option<&ClientTls>) -> Result<Status, AskError> {
-    let mut status = query_status(address, after, tls)?;
+fn with_all_rooms(
+    address: &str,
+    after: &str,
+    tls: Option<&ClientTls>,
+) -> Result<ClusterStatus, AskError> {
+    let mut status = fetch_status(address, after, tls)?;
     for _ in 1..PAGES_MAX {
         let Some(after) = status.next.take() else { break };
-        let page = query_status(address, &after, tls)?;
+        let page = fetch_status(address, &after, tls)?;
         status.rooms.extend(page.rooms);
         status.next = page.next;
     }
@@ -54,7 +59,7 @@ fn with_all_rooms(address: &str, after: &str, tls: Option<&ClientTls>) -> Result
 }
 
 /// A line for a server that is `wanted` (alive or ready), or the reason why it is not.
-fn as_wanted(status: &Status, wanted: Check) -> Result<String, AskError> {
+fn as_wanted(status: &ClusterStatus, wanted: Check) -> Result<String, AskError> {
     let node = visible(status.node.as_str());
     match (wanted, &status.not_ready) {
         (Check::Alive, _) => Ok(format!("{node} answers")),
@@ -69,7 +74,7 @@ fn as_wanted(status: &Status, wanted: Check) -> Result<String, AskError> {
 }
 
 /// The status as lines and tables.
-pub fn table(status: &Status) -> String {
+pub(crate) fn status_table(status: &ClusterStatus) -> String {
     let late = |times: Lateness, what| {
         let Lateness { last_minute_ms, since_start_ms } = times;
         format!(
@@ -95,12 +100,15 @@ pub fn table(status: &Status) -> String {
         ("steps", status.longest_step.map(|times| late(times, ""))),
         ("leaders", status.leader_changes.map(|n| counted(n, "change") + " since the start")),
         ("logins", status.logins.as_ref().map(logins)),
-        ("files", status.limits.get(MISSING_FILES).map(|it| format!("{} missing here", it.now))),
+        (
+            "files",
+            (status.missing_files > 0).then(|| format!("{} missing here", status.missing_files)),
+        ),
         ("tls", status.certificate_expires_ms.map(expires)),
         ("time", status.time.as_ref().map(ToString::to_string)),
     ];
     let order = status.order.as_ref().map(order_lines).into_iter().flatten();
-    let limits = (!status.limits.is_empty()).then(|| limits(&status.limits));
+    let limits = Some(&status.listed_limits()).filter(|it| !it.is_empty()).map(limits);
     let mut text = String::new();
     for (name, value) in lines.into_iter().chain(order).chain([("limits", limits)]) {
         if let Some(value) = value {
@@ -118,7 +126,6 @@ pub fn table(status: &Status) -> String {
 fn limits(limits: &Limits) -> String {
     let told = limits.iter().filter(|(_, limit)| limit.now > 0 || limit.refused > 0);
     let texts: Vec<String> = told
-        .filter(|(name, _)| *name != MISSING_FILES)
         .map(|(name, Limit { now, most, refused })| {
             let refused =
                 if *refused > 0 { format!(" ({refused} refused)") } else { String::new() };
@@ -155,7 +162,7 @@ pub(super) fn names(ids: &[NodeId]) -> String {
 }
 
 /// The servers as a table, with a column HEALTHY if health checks run.
-fn servers_table(status: &Status) -> String {
+fn servers_table(status: &ClusterStatus) -> String {
     let checks_health = status.servers.iter().any(|server| server.healthy.is_some());
     let mut rows = vec![["SERVER", "ADDRESS", "STATE", "HEARD", "HEALTHY"].map(String::from)];
     for server in &status.servers {
@@ -254,7 +261,7 @@ mod tests {
             last_heartbeat_ms: heard,
             healthy: None,
         };
-        let status = Status {
+        let status = ClusterStatus {
             node: "n1".into(),
             state: "FOLLOWER".into(),
             leader: Some("n3".into()),
@@ -275,7 +282,7 @@ mod tests {
                 messages: 12,
                 ..RoomStatus::default()
             }],
-            ..Status::default()
+            ..ClusterStatus::default()
         };
         let expected = r"node     n1
 state    FOLLOWER
@@ -295,20 +302,20 @@ lobby\u{7}  n1    n1 n3     12        2 alice, bob
 ";
         // The header is padded to the width of the escaped name, so ignore the spaces.
         let squeezed = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(squeezed(&table(&status)), squeezed(expected));
-        let text = table(&status);
+        assert_eq!(squeezed(&status_table(&status)), squeezed(expected));
+        let text = status_table(&status);
         let rows: Vec<&str> = text.lines().skip(8).take(4).collect();
         assert_eq!(rows, expected.lines().skip(8).take(4).collect::<Vec<_>>());
     }
 
     #[test]
     fn late_heartbeats_and_changes_of_the_leader_are_a_line_each() {
-        let status: Status = serde_json::from_str(
+        let status: ClusterStatus = serde_json::from_str(
             r#"{"node":"n1","state":"LEADER","leader":"n1","term":2,"design":"ring","cluster":"c","servers":[],"ring":[],
             "rooms":[],"heartbeat_lateness":{"last_minute_ms":3,"since_start_ms":41},"leader_changes":1}"#,
         )
         .unwrap();
-        let text = table(&status);
+        let text = status_table(&status);
         let wanted = "beats    at most 3 ms late in the last minute, 41 ms since the start\n\
                       leaders  1 change since the start\n";
         assert!(text.contains(wanted), "{text}");
@@ -356,7 +363,7 @@ lobby\u{7}  n1    n1 n3     12        2 alice, bob
             last_heartbeat_ms: Some(7),
             healthy,
         };
-        let mut status = Status {
+        let mut status = ClusterStatus {
             node: "n1".into(),
             state: "LEADER".into(),
             leader: Some("n1".into()),
@@ -371,9 +378,9 @@ lobby\u{7}  n1    n1 n3     12        2 alice, bob
                 delay_ms: 0.31,
                 age_ms: 12_400,
             }),
-            ..Status::default()
+            ..ClusterStatus::default()
         };
-        let text = table(&status);
+        let text = status_table(&status);
         assert!(
             text.contains("\ntime     t:123, offset +1.204 ms, delay 0.310 ms, heard 12 s ago\n"),
             "{text}"
@@ -389,7 +396,7 @@ lobby\u{7}  n1    n1 n3     12        2 alice, bob
         let reason = "t:123 does not answer".to_string();
         status.time = Some(TimeState::Unsynchronised { reason });
         let line = "time     not synchronised, using the system clock: t:123 does not answer\n";
-        assert!(table(&status).contains(line), "{}", table(&status));
+        assert!(status_table(&status).contains(line), "{}", status_table(&status));
     }
 
     #[test]
@@ -402,7 +409,7 @@ lobby\u{7}  n1    n1 n3     12        2 alice, bob
             ..OrderStatus::default()
         };
         let text = |order: &OrderStatus| {
-            table(&Status { order: Some(order.clone()), ..Status::default() })
+            status_table(&ClusterStatus { order: Some(order.clone()), ..ClusterStatus::default() })
         };
         let head = "order    committed up to 7, log up to 9, stored from 4\nvoters   n1, n2, n3\n";
         assert!(text(&order).contains(&format!("{head}\n")), "{}", text(&order));

@@ -11,9 +11,9 @@ use super::explain::ask_everyone;
 use super::output::show;
 use super::render::columns;
 use super::{Outcome, interrupted};
-use crate::domain::content::Status;
+use crate::domain::content::ClusterStatus;
 use crate::error::StartError;
-use crate::explain::{Answer, explain};
+use crate::explain::{ServerAnswer, diagnose};
 use crate::visible::visible;
 
 /// The time between two tables.
@@ -38,19 +38,19 @@ pub(super) fn run(args: &ConnectArgs) -> Result<Outcome, StartError> {
 }
 
 /// Whether people can write, and a line for each server. `before` are the answers `seconds` ago.
-fn table(answers: &[Answer], before: &[Answer], seconds: f64) -> String {
+fn table(answers: &[ServerAnswer], before: &[ServerAnswer], seconds: f64) -> String {
     let titles = ["SERVER", "STATE", "CLIENTS", "ENTRIES/S", "LACKS", "SYNCS/S", "LATE"];
     let mut rows = vec![titles.map(String::from)];
-    let applied = |status: &Status| status.storage.as_ref().map(|storage| storage.applied);
+    let applied = |status: &ClusterStatus| status.storage.as_ref().map(|storage| storage.applied);
     let most = answers.iter().flat_map(|answer| &answer.status).filter_map(applied).max();
-    for Answer { address, status } in answers {
+    for ServerAnswer { address, status } in answers {
         let Ok(status) = status else {
             rows.push([address, "no answer", "-", "-", "-", "-", "-"].map(String::from));
             continue;
         };
         let last = before.iter().find(|answer| answer.address == *address);
         let last = last.and_then(|answer| answer.status.as_ref().ok());
-        let rate = |count: &dyn Fn(&Status) -> Option<u64>| {
+        let rate = |count: &dyn Fn(&ClusterStatus) -> Option<u64>| {
             Some(count(status)?.saturating_sub(count(last?)?) as f64 / seconds)
         };
         let numbers = [
@@ -65,7 +65,7 @@ fn table(answers: &[Answer], before: &[Answer], seconds: f64) -> String {
         let state = status.not_ready.clone().unwrap_or_else(|| status.state.to_lowercase());
         rows.push([status.node.to_string(), state, clients, entries, lag, syncs, late]);
     }
-    let verdict = explain(answers).swap_remove(0).what;
+    let verdict = diagnose(answers).swap_remove(0).what;
     format!("{}\n\n{}", visible(&verdict), columns(&rows))
 }
 
@@ -80,11 +80,17 @@ mod tests {
             let storage = Some(StorageStatus { applied, ..StorageStatus::default() });
             let limits = [("clients".to_string(), Limit { now: 2, most: 9, refused: 0 })].into();
             let state = "FOLLOWER".into();
-            let status =
-                Status { node: node.into(), state, storage, syncs, limits, ..Status::default() };
-            Answer { address: format!("{node}:1"), status: Ok(status) }
+            let status = ClusterStatus {
+                node: node.into(),
+                state,
+                storage,
+                syncs,
+                limits,
+                ..ClusterStatus::default()
+            };
+            ServerAnswer { address: format!("{node}:1"), status: Ok(status) }
         };
-        let dead = Answer { address: "n3:1".into(), status: Err("refused".into()) };
+        let dead = ServerAnswer { address: "n3:1".into(), status: Err("refused".into()) };
         let before = [server("n1", 100, 10), server("n2", 100, 5)];
         let answers = [server("n1", 300, 20), server("n2", 290, 5), dead];
         let text = table(&answers, &before, 2.0);

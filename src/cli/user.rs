@@ -16,7 +16,7 @@ use super::output::{json_line, note, show};
 use super::render::{columns, local};
 use super::{Outcome, page_link, text_of, warn};
 use crate::client::status_query::{list_accounts, set_display_name};
-use crate::client::{AskError, ChatClient, query_status};
+use crate::client::{AskError, ChatClient, fetch_status};
 pub use crate::compat::options::run_user as run;
 use crate::config::is_loopback;
 use crate::domain::Token;
@@ -71,7 +71,7 @@ fn link_of(
 /// The page of the server at `address`. An operator on the server's own machine gets the address that it advertises.
 fn page_at(address: &str, servers: &Servers) -> String {
     let tls = servers.tls.as_ref();
-    let status = is_loopback(address).then(|| query_status(address, "", tls).ok()).flatten();
+    let status = is_loopback(address).then(|| fetch_status(address, "", tls).ok()).flatten();
     let own = status.and_then(|it| it.servers.into_iter().find(|server| server.id == it.node));
     page_link::page_of(own.as_ref().map_or(address, |own| &own.address), tls.is_some())
 }

@@ -6,9 +6,10 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 
 use super::keeper::is_local;
+pub use crate::compat::status::{query_status, query_status_of_room};
 use crate::domain::content::{
-    AccountContent, ErrorContent, MemberContent, MemberList, Naming, OUTDATED, Position, Status,
-    StatusRequest, UNANSWERED,
+    AccountContent, ClusterStatus, ErrorContent, MemberContent, MemberList, Naming, OUTDATED,
+    Position, StatusRequest, UNANSWERED,
 };
 use crate::domain::ids::Name;
 use crate::domain::webhook::{Listed, NewWebhook};
@@ -45,24 +46,24 @@ impl From<AskError> for StartError {
 }
 
 /// Asks the server at `address` (`host:port`) for the status of the cluster and one page of rooms. The page begins
-/// after the name `after`: empty at first, then [`Status::next`] of the page before. A cluster with a key lists its
+/// after the name `after`: empty at first, then [`ClusterStatus::next`] of the page before. A cluster with a key lists its
 /// rooms only if `tls` has it, too. Blocks for a few seconds at most.
-pub fn query_status(
+pub(crate) fn fetch_status(
     address: &str,
     after: &str,
     tls: Option<&ClientTls>,
-) -> Result<Status, AskError> {
+) -> Result<ClusterStatus, AskError> {
     let asked = StatusRequest { after: Some(after.into()) };
     let question = Message::of(Kind::Status, "").with_id("status").with_content(&asked);
     ask(address, &question, tls)
 }
 
-/// [`query_status`] with the room `room_id` only.
-pub fn query_status_of_room(
+/// [`fetch_status`] with the room `room_id` only.
+pub(crate) fn fetch_status_of_room(
     address: &str,
     room_id: &str,
     tls: Option<&ClientTls>,
-) -> Result<Status, AskError> {
+) -> Result<ClusterStatus, AskError> {
     let question = Message::of(Kind::Status, "").with_id("status").in_room(room_id);
     ask(address, &question, tls)
 }
@@ -194,7 +195,8 @@ impl Operator {
         conn: &TCPConnection,
         question: &mut Message,
     ) -> Result<T, AskError> {
-        let status: Status = exchange(conn, &Message::of(Kind::Status, "").with_id("status"))?;
+        let status: ClusterStatus =
+            exchange(conn, &Message::of(Kind::Status, "").with_id("status"))?;
         if let Some(wanted) = self.cluster.as_ref().filter(|wanted| **wanted != status.cluster) {
             let reason =
                 format!("this server is in the cluster {}, not in {wanted}", status.cluster);
@@ -313,7 +315,7 @@ mod tests {
             socket.write_all(b"\n").unwrap();
         };
         threads.spawn("server", serve).unwrap();
-        let status = query_status(&address, "", None).unwrap();
+        let status = fetch_status(&address, "", None).unwrap();
         assert_eq!((status.node.as_str(), status.term), ("n1", 4));
         assert!(threads.join(Duration::from_secs(10)));
     }
@@ -377,6 +379,6 @@ mod tests {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap().to_string();
         drop(listener);
-        assert!(query_status(&address, "", None).is_err());
+        assert!(fetch_status(&address, "", None).is_err());
     }
 }

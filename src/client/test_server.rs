@@ -8,8 +8,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use crate::domain::content::{
-    ClientJoin, Deletion, ErrorContent, HistoryPage, HistoryRequest, JoinRoom, Joined, Position,
-    RoomStatus, SearchPage, SearchRequest, ServerAddress, Statistics, Status, Welcome,
+    ClientJoin, ClusterStatus, Deletion, ErrorContent, HistoryPage, HistoryRequest, JoinRoom,
+    Joined, Position, RoomStatus, SearchPage, SearchRequest, ServerAddress, Statistics, Welcome,
 };
 use crate::domain::{Kind, Message};
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
@@ -116,7 +116,7 @@ impl FakeCluster {
         rooms.entry(room.into()).or_default().deliver(chat);
     }
 
-    fn status(&self, node: &str) -> Status {
+    fn status(&self, node: &str) -> ClusterStatus {
         let rooms = self.rooms.lock();
         let rooms = rooms.iter().map(|(name, room)| RoomStatus {
             room_id: name.clone(),
@@ -126,7 +126,7 @@ impl FakeCluster {
             messages: room.messages.len() as u64,
             ..RoomStatus::default()
         });
-        Status {
+        ClusterStatus {
             node: node.into(),
             state: "LEADER".into(),
             leader: Some("n1".into()),
@@ -135,7 +135,7 @@ impl FakeCluster {
             cluster: "roundtable".into(),
             ring: vec!["n1".into(), "n2".into()],
             rooms: rooms.collect(),
-            ..Status::default()
+            ..ClusterStatus::default()
         }
     }
 }

@@ -12,3 +12,4 @@ pub(crate) mod message;
 pub(crate) mod options;
 pub(crate) mod paths;
 pub(crate) mod settings;
+pub(crate) mod status;

@@ -37,6 +37,7 @@ mod status;
 mod user;
 
 pub use crate::compat::message::search_frame;
+pub use crate::compat::status::Status;
 pub use account::{
     AccessChange, AccountContent, AccountStatus, NewLogin, NewToken, Role, TokenStatus,
 };
@@ -54,7 +55,6 @@ pub use cluster::{DiskMark, Join, JoinAck, Member, Members, MembersContent, Orde
 pub use election::{Coordinator, ElectionContent, ElectionOk, Question, Side};
 pub use file::{FileHash, FileNumber, FilePath, FileSynced, SharedFile, Upload, media_of};
 pub use held_back::HeldBack;
-pub(crate) use limits::MISSING_FILES;
 pub use limits::{Limit, Limits};
 pub use link::{ClusterIds, Heartbeat, Hello};
 pub use member::{
@@ -72,8 +72,9 @@ pub use room::{
 pub use rule::{RULE_BYTES_MAX, Rule, matches_mask};
 pub use search::{SearchPage, SearchRequest};
 pub(in crate::domain) use status::is_zero;
+pub(crate) use status::{ClusterStatus, PushStatus};
 pub use status::{
-    Lateness, Liveness, LoginStatus, RoomStatus, ServerStatus, Status, StatusRequest, TimeState,
+    Lateness, Liveness, LoginStatus, RoomStatus, ServerStatus, StatusRequest, TimeState,
 };
 pub(crate) use user::Entrant;
 pub use user::{Accepts, ClientHeartbeat, Leave, Profile, UserStatus, Users, UsersRequest, Visits};

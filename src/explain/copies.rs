@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use super::{Finding, names};
 use crate::domain::NodeId;
-use crate::domain::content::{RoomStatus, Status};
+use crate::domain::content::{ClusterStatus, RoomStatus};
 
 /// The smallest lag that is reported, in messages: a few are always in transit.
 const LAG: u64 = 50;
 
 /// All findings about messages.
-pub(super) fn findings(said: &[&Status]) -> Vec<Finding> {
+pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
     let mut all = lags(said);
     all.extend(differing_states(said));
     for status in said {
@@ -24,7 +24,7 @@ pub(super) fn findings(said: &[&Status]) -> Vec<Finding> {
 }
 
 /// Servers that lack messages: of the log, or of a room in the design `ring`.
-fn lags(said: &[&Status]) -> Vec<Finding> {
+fn lags(said: &[&ClusterStatus]) -> Vec<Finding> {
     let mut copies: BTreeMap<Option<&str>, Vec<(u64, &NodeId)>> = BTreeMap::new();
     for status in said {
         if let Some(order) = &status.order {
@@ -56,7 +56,7 @@ fn lags(said: &[&Status]) -> Vec<Finding> {
 }
 
 /// Servers with different states after the same entry. This must never happen.
-fn differing_states(said: &[&Status]) -> Vec<Finding> {
+fn differing_states(said: &[&ClusterStatus]) -> Vec<Finding> {
     let mut digests: BTreeMap<u64, BTreeMap<&str, Vec<&NodeId>>> = BTreeMap::new();
     for status in said {
         if let Some(storage) = &status.storage {
@@ -80,8 +80,8 @@ fn differing_states(said: &[&Status]) -> Vec<Finding> {
         .collect()
 }
 
-fn missing_files(status: &Status) -> Option<Finding> {
-    let (node, count) = (&status.node, status.missing_files());
+fn missing_files(status: &ClusterStatus) -> Option<Finding> {
+    let (node, count) = (&status.node, status.missing_files);
     let files = if count == 1 { "file" } else { "files" };
     (count > 0).then(|| {
         Finding::note(

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{Answer, Finding, names};
+use super::{Finding, ServerAnswer, names};
 use crate::domain::NodeId;
-use crate::domain::content::{Liveness, ServerStatus, Status, TimeState};
+use crate::domain::content::{ClusterStatus, Liveness, ServerStatus, TimeState};
 use crate::domain::timestamp::ago;
 
 /// A disk is slow if a record has waited this long for it, in milliseconds.
@@ -13,7 +13,7 @@ pub(super) const SLOW_DISK_MS: u64 = 1000;
 const CLOCKS_DIFFER_MS: u64 = 60_000;
 
 /// All findings about servers.
-pub(super) fn findings(answers: &[Answer], said: &[&Status]) -> Vec<Finding> {
+pub(super) fn findings(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<Finding> {
     let mut all = silent(answers, said);
     all.extend(unhealthy(said));
     all.extend(wrong_clocks(said));
@@ -30,13 +30,13 @@ pub(super) fn findings(answers: &[Answer], said: &[&Status]) -> Vec<Finding> {
     all
 }
 
-fn has_answered(said: &[&Status], id: &NodeId) -> bool {
+fn has_answered(said: &[&ClusterStatus], id: &NodeId) -> bool {
     said.iter().any(|status| status.node == *id)
 }
 
 /// The servers for which `wanted` holds, each with what others say about it.
 fn views<'a>(
-    said: &[&'a Status],
+    said: &[&'a ClusterStatus],
     wanted: impl Fn(&ServerStatus) -> bool,
 ) -> BTreeMap<&'a NodeId, Vec<(&'a NodeId, &'a ServerStatus)>> {
     let mut views: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -49,7 +49,7 @@ fn views<'a>(
 }
 
 /// Servers that did not answer: those that other servers name, and those at the given addresses.
-fn silent(answers: &[Answer], said: &[&Status]) -> Vec<Finding> {
+fn silent(answers: &[ServerAnswer], said: &[&ClusterStatus]) -> Vec<Finding> {
     let missing = views(said, |server| !has_answered(said, &server.id));
     let mut all = Vec::new();
     for (id, views) in &missing {
@@ -74,7 +74,9 @@ fn silent(answers: &[Answer], said: &[&Status]) -> Vec<Finding> {
         });
     }
     let is_named = |address: &str| missing.values().any(|views| *views[0].1.address == *address);
-    for Answer { address, status } in answers.iter().filter(|answer| !is_named(&answer.address)) {
+    for ServerAnswer { address, status } in
+        answers.iter().filter(|answer| !is_named(&answer.address))
+    {
         if let Err(reason) = status {
             all.push(Finding::note(
                 format!("{address} does not answer: {reason}."),
@@ -86,7 +88,7 @@ fn silent(answers: &[Answer], said: &[&Status]) -> Vec<Finding> {
 }
 
 /// A server that does not hear others, although these answered.
-fn deaf(status: &Status, said: &[&Status]) -> Option<Finding> {
+fn deaf(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<Finding> {
     let unheard = status
         .servers
         .iter()
@@ -100,7 +102,7 @@ fn deaf(status: &Status, said: &[&Status]) -> Option<Finding> {
     ))
 }
 
-fn full_disk(status: &Status) -> Option<Finding> {
+fn full_disk(status: &ClusterStatus) -> Option<Finding> {
     let fault = status.disk_fault.as_ref()?;
     let node = &status.node;
     Some(Finding::trouble(
@@ -109,8 +111,8 @@ fn full_disk(status: &Status) -> Option<Finding> {
     ))
 }
 
-fn slow_disk(status: &Status) -> Option<Finding> {
-    let Status { node, disk_wait_ms, disk_fault, .. } = status;
+fn slow_disk(status: &ClusterStatus) -> Option<Finding> {
+    let ClusterStatus { node, disk_wait_ms, disk_fault, .. } = status;
     (*disk_wait_ms >= SLOW_DISK_MS && disk_fault.is_none()).then(|| {
         Finding::trouble(
             format!("{node} has been waiting for its disk for {} s.", disk_wait_ms / 1000),
@@ -119,7 +121,7 @@ fn slow_disk(status: &Status) -> Option<Finding> {
     })
 }
 
-fn wrong_clocks(said: &[&Status]) -> Option<Finding> {
+fn wrong_clocks(said: &[&ClusterStatus]) -> Option<Finding> {
     let clocks = || said.iter().filter_map(|status| Some((status.clock_ms?, &status.node)));
     let ((early_ms, behind), (late_ms, ahead)) = clocks().min().zip(clocks().max())?;
     (late_ms - early_ms >= CLOCKS_DIFFER_MS).then(|| {
@@ -131,7 +133,7 @@ fn wrong_clocks(said: &[&Status]) -> Option<Finding> {
 }
 
 /// What a server itself says it waits for.
-fn waits(status: &Status) -> Option<Finding> {
+fn waits(status: &ClusterStatus) -> Option<Finding> {
     let order = status.order.as_ref()?;
     let waits_for = order.waits_for.as_ref()?;
     if order.voters.is_empty() || waits_for.starts_with("no majority") {
@@ -147,7 +149,7 @@ fn waits(status: &Status) -> Option<Finding> {
 }
 
 /// Designs with one order: a server that follows an earlier leader, or none.
-fn other_leader(status: &Status, said: &[&Status]) -> Option<Finding> {
+fn other_leader(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<Finding> {
     status.order.as_ref()?;
     let led = said.iter().filter(|status| status.order.is_some() && status.leader.is_some());
     let newest = led.max_by_key(|status| status.term)?;
@@ -168,7 +170,7 @@ fn other_leader(status: &Status, said: &[&Status]) -> Option<Finding> {
 }
 
 /// Design `ring`: a server that is alone acknowledges messages that are on one disk only.
-fn alone(status: &Status) -> Option<Finding> {
+fn alone(status: &ClusterStatus) -> Option<Finding> {
     let is_alone = status.order.is_none() && status.ring.len() == 1 && status.servers.len() > 1;
     let node = &status.node;
     is_alone.then(|| {
@@ -181,7 +183,7 @@ fn alone(status: &Status) -> Option<Finding> {
     })
 }
 
-fn unhealthy(said: &[&Status]) -> Vec<Finding> {
+fn unhealthy(said: &[&ClusterStatus]) -> Vec<Finding> {
     let refused =
         views(said, |server| server.healthy == Some(false) && server.state != Liveness::Dead);
     let finding = |(id, by): (&NodeId, Vec<(&NodeId, _)>)| {
@@ -196,15 +198,15 @@ fn unhealthy(said: &[&Status]) -> Vec<Finding> {
     refused.into_iter().map(finding).collect()
 }
 
-fn failing_pushes(status: &Status) -> Option<Finding> {
-    let failing = status.limits.get("failing_pushes").filter(|it| it.now > 0)?;
+fn failing_pushes(status: &ClusterStatus) -> Option<Finding> {
+    let pushes = status.pushes.filter(|it| it.failing > 0)?;
     Some(Finding::note(
-        format!("{} cannot push to {} of {} devices.", status.node, failing.now, failing.most),
+        format!("{} cannot push to {} of {} devices.", status.node, pushes.failing, pushes.devices),
         "Its log names the push service and the reason. Servers need HTTPS to the internet, and the package ca-certificates.",
     ))
 }
 
-fn no_time(status: &Status) -> Option<Finding> {
+fn no_time(status: &ClusterStatus) -> Option<Finding> {
     let Some(TimeState::Unsynchronised { reason }) = &status.time else { return None };
     Some(Finding::note(
         format!("{} uses only its own clock: {reason}.", status.node),

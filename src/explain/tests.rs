@@ -11,7 +11,7 @@ fn address(id: &str) -> String {
 }
 
 /// `node`'s status in a ring: everyone of `alive` is alive for it, everyone of `dead` dead for 12 s.
-fn ring(node: &str, leader: &str, alive: &[&str], dead: &[&str]) -> Status {
+fn ring(node: &str, leader: &str, alive: &[&str], dead: &[&str]) -> ClusterStatus {
     let server = |id: &&str, state, heard| ServerStatus {
         id: (**id).into(),
         address: address(id).into(),
@@ -22,7 +22,7 @@ fn ring(node: &str, leader: &str, alive: &[&str], dead: &[&str]) -> Status {
     let mut servers: Vec<ServerStatus> =
         alive.iter().map(|id| server(id, Liveness::Alive, 20)).collect();
     servers.extend(dead.iter().map(|id| server(id, Liveness::Dead, 12_000)));
-    Status {
+    ClusterStatus {
         node: node.into(),
         state: if leader == node { "LEADER" } else { "FOLLOWER" }.into(),
         leader: (!leader.is_empty()).then(|| leader.into()),
@@ -31,39 +31,47 @@ fn ring(node: &str, leader: &str, alive: &[&str], dead: &[&str]) -> Status {
         cluster: "roundtable".into(),
         servers,
         ring: alive.iter().map(|id| (*id).into()).collect(),
-        ..Status::default()
+        ..ClusterStatus::default()
     }
 }
 
 /// The same in a design with one order, of which n1, n2 and n3 are the voters.
-fn ordered(node: &str, leader: &str, alive: &[&str], dead: &[&str], committed: u64) -> Status {
+fn ordered(
+    node: &str,
+    leader: &str,
+    alive: &[&str],
+    dead: &[&str],
+    committed: u64,
+) -> ClusterStatus {
     let order = OrderStatus {
         committed,
         last: committed,
         voters: ["n1", "n2", "n3"].map(Into::into).into(),
         ..OrderStatus::default()
     };
-    Status { design: "raft".into(), order: Some(order), ..ring(node, leader, alive, dead) }
+    ClusterStatus { design: "raft".into(), order: Some(order), ..ring(node, leader, alive, dead) }
 }
 
-fn answers(said: Vec<Status>) -> Vec<Answer> {
-    let answer =
-        |status: Status| Answer { address: address(status.node.as_str()), status: Ok(status) };
+fn answers(said: Vec<ClusterStatus>) -> Vec<ServerAnswer> {
+    let answer = |status: ClusterStatus| ServerAnswer {
+        address: address(status.node.as_str()),
+        status: Ok(status),
+    };
     said.into_iter().map(answer).collect()
 }
 
 /// What is said about `said`, as lines: a mark and the sentence.
-fn lines(said: Vec<Status>) -> Vec<String> {
+fn lines(said: Vec<ClusterStatus>) -> Vec<String> {
     lines_of(&answers(said))
 }
 
-fn lines_of(answers: &[Answer]) -> Vec<String> {
+fn lines_of(answers: &[ServerAnswer]) -> Vec<String> {
     let mark = |weight| match weight {
         Weight::Fine => '✓',
         Weight::Note => '·',
         Weight::Trouble => '!',
     };
-    let findings = explain(answers);
+    let findings = diagnose(answers);
     for finding in &findings {
         assert_eq!(finding.remedy.is_none(), finding.weight == Weight::Fine, "{}", finding.what);
         assert!(finding.what.ends_with(['.', ')']), "a sentence: {}", finding.what);
@@ -85,7 +93,7 @@ fn all_is_well() {
 
 #[test]
 fn nobody_answers() {
-    let silent = Answer { address: "h:1".into(), status: Err("connection refused".into()) };
+    let silent = ServerAnswer { address: "h:1".into(), status: Err("connection refused".into()) };
     assert_eq!(lines_of(&[silent]), ["! No server answers (h:1: connection refused)."]);
     assert_eq!(lines_of(&[]), ["! No server is known."]);
 }
@@ -118,7 +126,7 @@ fn two_of_three_have_lost_their_logs() {
         status.cluster_id = "00000000000000c1".parse().ok();
         status.order.as_mut().unwrap().wiped = ["n1", "n3"].map(Into::into).into();
     }
-    let found = &explain(&answers(said))[0];
+    let found = &diagnose(&answers(said))[0];
     let lost = "Nobody can write: of 3 voters only n2 still has the log, which is no majority.";
     assert_eq!(found.what, lost);
     let remedy = found.remedy.as_ref().unwrap();
@@ -129,7 +137,7 @@ fn two_of_three_have_lost_their_logs() {
 fn no_majority() {
     let mut said = vec![ordered("n1", "", &["n1"], &["n2", "n3"], 5)];
     said[0].cluster_id = "00000000000000c1".parse().ok();
-    let findings = explain(&answers(said));
+    let findings = diagnose(&answers(said));
     assert_eq!(
         findings[0].what,
         "Nobody can write: there is no majority. 1 of 3 voters is up (n1), 2 are needed; missing: n2 and n3."
@@ -155,7 +163,7 @@ fn the_best_survivor_has_the_last_entry_of_the_latest_term() {
         order.voters.extend(["n4", "n5", "n6"].map(Into::into));
         status
     });
-    let remedy = explain(&answers(said.into())).remove(0).remedy.unwrap();
+    let remedy = diagnose(&answers(said.into())).remove(0).remedy.unwrap();
     assert!(remedy.contains("start n2 with --recover"), "{remedy}");
 }
 
@@ -190,7 +198,7 @@ fn the_cluster_is_not_founded() {
 
 #[test]
 fn a_voter_that_lost_its_log() {
-    let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n2", &ALL, &[], 90)).into();
+    let mut said: Vec<ClusterStatus> = ALL.map(|id| ordered(id, "n2", &ALL, &[], 90)).into();
     let waits_for = Some("this server is a voter that lost its log".to_string());
     said[0].order.as_mut().unwrap().waits_for = waits_for;
     assert_eq!(lines(said)[1..], ["· n1: this server is a voter that lost its log."]);
@@ -208,7 +216,7 @@ fn a_server_lags() {
 
 #[test]
 fn one_still_follows_an_old_leader_and_one_knows_none() {
-    let old = Status { term: 3, ..ordered("n1", "n3", &ALL, &[], 5) };
+    let old = ClusterStatus { term: 3, ..ordered("n1", "n3", &ALL, &[], 5) };
     let said = vec![old, ordered("n2", "n2", &ALL, &[], 5), ordered("n3", "", &ALL, &[], 5)];
     assert_eq!(
         lines(said)[1..],
@@ -240,7 +248,7 @@ fn a_ring_in_two_parts() {
 }
 
 /// The link between n1 and n3 is cut, and the servers follow these leaders.
-fn one_link_cut(leaders: [&str; 3]) -> Vec<Status> {
+fn one_link_cut(leaders: [&str; 3]) -> Vec<ClusterStatus> {
     vec![
         ring("n1", leaders[0], &["n1", "n2"], &["n3"]),
         ring("n2", leaders[1], &ALL, &[]),
@@ -272,8 +280,10 @@ fn a_follower_is_cut_off_from_its_leader_or_still_starts() {
         ordered("n3", "n3", &["n2", "n3"], &["n1"], 5),
     ];
     assert_eq!(lines(said.clone())[0], "! New rooms work only on n2 and n3: n1 knows no leader.");
-    said[0] =
-        Status { not_ready: Some("it is starting".into()), ..ordered("n1", "n3", &ALL, &[], 5) };
+    said[0] = ClusterStatus {
+        not_ready: Some("it is starting".into()),
+        ..ordered("n1", "n3", &ALL, &[], 5)
+    };
     let expected =
         "! New rooms work only on n2 and n3: n1 takes no clients, because it is starting.";
     assert_eq!(lines(said)[0], expected);
@@ -301,13 +311,13 @@ fn a_server_that_others_hear_and_we_do_not() {
 #[test]
 fn an_address_where_nobody_is() {
     let mut answers = answers(vec![ring("n1", "n1", &["n1"], &[])]);
-    answers.push(Answer { address: "h:9".into(), status: Err("connection refused".into()) });
+    answers.push(ServerAnswer { address: "h:9".into(), status: Err("connection refused".into()) });
     assert_eq!(lines_of(&answers)[1..], ["· h:9 does not answer: connection refused."]);
 }
 
 #[test]
 fn a_disk_is_full() {
-    let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n2", &ALL, &[], 90)).into();
+    let mut said: Vec<ClusterStatus> = ALL.map(|id| ordered(id, "n2", &ALL, &[], 90)).into();
     said[1].disk_fault = Some("No space left on device (os error 28)".into());
     let expected = "! n2 cannot write its log (No space left on device (os error 28)): it acknowledges no messages.";
     assert_eq!(lines(said)[1..], [expected]);
@@ -349,7 +359,8 @@ fn a_replica_of_a_room_lags() {
         messages,
         ..RoomStatus::default()
     };
-    let mut said: Vec<Status> = ["n1", "n2", "n3"].map(|id| ring(id, "n3", &ALL, &[])).into();
+    let mut said: Vec<ClusterStatus> =
+        ["n1", "n2", "n3"].map(|id| ring(id, "n3", &ALL, &[])).into();
     for (status, messages) in said.iter_mut().zip([900, 1000, 0]) {
         status.rooms = vec![room(messages)];
     }
@@ -358,7 +369,7 @@ fn a_replica_of_a_room_lags() {
 
 #[test]
 fn two_states_differ() {
-    let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n2", &ALL, &[], 90)).into();
+    let mut said: Vec<ClusterStatus> = ALL.map(|id| ordered(id, "n2", &ALL, &[], 90)).into();
     for (status, digest) in said.iter_mut().zip(["aa", "bb", "aa"]) {
         status.storage = Some(StorageStatus { applied: 90, digest: digest.into(), head: None });
     }
@@ -370,7 +381,7 @@ fn two_states_differ() {
 
 #[test]
 fn a_port_takes_no_connection_and_a_clock_stands_alone() {
-    let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n2", &ALL, &[], 90)).into();
+    let mut said: Vec<ClusterStatus> = ALL.map(|id| ordered(id, "n2", &ALL, &[], 90)).into();
     said[0].servers[2].healthy = Some(false);
     let reason = "t:123 does not answer".to_string();
     said[1].time = Some(TimeState::Unsynchronised { reason });
@@ -387,15 +398,15 @@ fn a_port_takes_no_connection_and_a_clock_stands_alone() {
 fn whoever_is_named_and_was_not_asked_is_asked_next() {
     let status = ring("n1", "n2", &["n1", "n2"], &["n3"]);
     let asked = vec![
-        Answer { address: "other-name:1".into(), status: Ok(status) },
-        Answer { address: "h:3".into(), status: Err("connection refused".into()) },
+        ServerAnswer { address: "other-name:1".into(), status: Ok(status) },
+        ServerAnswer { address: "h:3".into(), status: Err("connection refused".into()) },
     ];
-    assert_eq!(not_asked(&asked), ["h:2"]);
+    assert_eq!(still_to_ask(&asked), ["h:2"]);
 }
 
 #[test]
 fn two_disks_of_three_take_no_messages() {
-    let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
+    let mut said: Vec<ClusterStatus> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
     said[0].disk_wait_ms = 7000;
     assert!(lines(said.clone())[0].starts_with("✓ You can write"));
     said[1].disk_fault = Some("no space".into());
@@ -408,14 +419,14 @@ fn two_disks_of_three_take_no_messages() {
 
 #[test]
 fn a_clock_is_wrong() {
-    let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
+    let mut said: Vec<ClusterStatus> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
     (said[0].clock_ms, said[1].clock_ms) = (Some(7_200_000), Some(0));
     assert_eq!(lines(said)[1], "! The clock of n1 is 120 min ahead of that of n2.");
 }
 
 #[test]
 fn two_clusters_have_the_same_name() {
-    let mut said: Vec<Status> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
+    let mut said: Vec<ClusterStatus> = ALL.map(|id| ordered(id, "n3", &ALL, &[], 90)).into();
     for (status, digit) in said.iter_mut().zip(["a", "b"]) {
         status.cluster_id = digit.repeat(16).parse().ok();
     }

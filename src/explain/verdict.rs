@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::servers::SLOW_DISK_MS;
-use super::{Answer, Finding, names};
-use crate::domain::content::{Liveness, OrderStatus, ServerStatus, Status};
+use super::{Finding, ServerAnswer, names};
+use crate::domain::content::{ClusterStatus, Liveness, OrderStatus, ServerStatus};
 use crate::domain::{ClusterId, NodeId};
 
 /// No server answered.
-pub(super) fn nobody_answers(answers: &[Answer]) -> Finding {
+pub(super) fn nobody_answers(answers: &[ServerAnswer]) -> Finding {
     let failed = answers.iter().filter_map(|answer| {
         let reason = answer.status.as_ref().err()?;
         Some(format!("{}: {reason}", answer.address))
@@ -25,7 +25,7 @@ pub(super) fn nobody_answers(answers: &[Answer]) -> Finding {
 }
 
 /// The addresses belong to several clusters, or to servers of several designs.
-pub(super) fn of_different_clusters(said: &[&Status]) -> Option<Finding> {
+pub(super) fn of_different_clusters(said: &[&ClusterStatus]) -> Option<Finding> {
     let mut kinds: BTreeMap<(&str, &str), BTreeSet<&NodeId>> = BTreeMap::new();
     for status in said {
         let kind = (status.cluster.as_str(), status.design.as_str());
@@ -45,7 +45,7 @@ pub(super) fn of_different_clusters(said: &[&Status]) -> Option<Finding> {
 }
 
 /// The servers belong to clusters with the same name that were founded separately. Only those of the design `ring` can merge.
-fn of_same_name(said: &[&Status]) -> Option<Finding> {
+fn of_same_name(said: &[&ClusterStatus]) -> Option<Finding> {
     let mut clusters: BTreeMap<&ClusterId, BTreeSet<&NodeId>> = BTreeMap::new();
     for status in said.iter().filter(|status| status.order.is_some()) {
         if let Some(id) = &status.cluster_id {
@@ -64,14 +64,14 @@ fn of_same_name(said: &[&Status]) -> Option<Finding> {
 }
 
 /// The servers that answered, and those that one of them hears.
-fn here<'a>(said: &[&'a Status]) -> BTreeSet<&'a NodeId> {
+fn here<'a>(said: &[&'a ClusterStatus]) -> BTreeSet<&'a NodeId> {
     let heard = said.iter().flat_map(|status| &status.servers);
     let heard = heard.filter(|server| server.state == Liveness::Alive).map(|server| &server.id);
     heard.chain(said.iter().map(|status| &status.node)).collect()
 }
 
 /// Designs `sequencer` and `raft`: there must be a leader, hence a majority.
-pub(super) fn of_one_order(said: &[&Status]) -> Finding {
+pub(super) fn of_one_order(said: &[&ClusterStatus]) -> Finding {
     let founded = said.iter().find(|status| !voters(status).is_empty());
     let Some(founded) = founded else {
         let waits_for = said.iter().find_map(|status| status.order.as_ref()?.waits_for.clone());
@@ -105,8 +105,9 @@ pub(super) fn of_one_order(said: &[&Status]) -> Finding {
     let (Some(newest), true) = (newest, present.len() >= majority) else {
         return nobody_writes(said, &voters_here, majority, present.len(), &missing);
     };
-    let is_stuck =
-        |status: &&&Status| status.disk_fault.is_some() || status.disk_wait_ms >= SLOW_DISK_MS;
+    let is_stuck = |status: &&&ClusterStatus| {
+        status.disk_fault.is_some() || status.disk_wait_ms >= SLOW_DISK_MS
+    };
     let stuck = said.iter().filter(is_stuck).map(|status| &status.node);
     let stuck: Vec<&NodeId> = stuck.filter(|node| present.contains(node)).collect();
     if present.len() - stuck.len() < majority {
@@ -121,7 +122,7 @@ pub(super) fn of_one_order(said: &[&Status]) -> Finding {
 }
 
 /// A server would refuse a new room. Every verdict that says "You can write" has checked this.
-fn no_new_rooms(said: &[&Status]) -> Option<Finding> {
+fn no_new_rooms(said: &[&ClusterStatus]) -> Option<Finding> {
     let mut rooms = said.iter().filter_map(|status| status.limits.get("rooms"));
     if let Some(full) = rooms.find(|rooms| rooms.now >= rooms.most) {
         return Some(Finding::trouble(
@@ -147,7 +148,7 @@ fn no_new_rooms(said: &[&Status]) -> Option<Finding> {
 }
 
 /// Why the server of `status` would refuse a new room: that takes a leader that it reaches, and that still leads.
-fn why_no_new_rooms(status: &Status, said: &[&Status]) -> Option<String> {
+fn why_no_new_rooms(status: &ClusterStatus, said: &[&ClusterStatus]) -> Option<String> {
     let node = &status.node;
     let Some(leader) = &status.leader else { return Some(format!("{node} knows no leader")) };
     let is_live = |server: &ServerStatus| server.id == *leader && server.state != Liveness::Dead;
@@ -161,13 +162,17 @@ fn why_no_new_rooms(status: &Status, said: &[&Status]) -> Option<String> {
 }
 
 /// Too few voters still have the log to elect a leader.
-fn most_have_lost_their_logs(said: &[&Status], with_log: &[&NodeId], voters: usize) -> Finding {
+fn most_have_lost_their_logs(
+    said: &[&ClusterStatus],
+    with_log: &[&NodeId],
+    voters: usize,
+) -> Finding {
     let have = if with_log.len() == 1 { "has" } else { "have" };
     let what = format!(
         "Nobody can write: of {voters} voters only {} still {have} the log, which is no majority.",
         names(with_log.iter().copied())
     );
-    let able: Vec<&Status> =
+    let able: Vec<&ClusterStatus> =
         said.iter().filter(|status| with_log.contains(&&status.node)).copied().collect();
     let recover = best(&able).map(|(node, cluster_id)| {
         format!(
@@ -183,14 +188,14 @@ fn most_have_lost_their_logs(said: &[&Status], with_log: &[&NodeId], voters: usi
 
 /// The server with the best log, and the id of its cluster. Raft, section 5.4.1: a leader without a majority can have many
 /// entries that were never committed.
-fn best<'a>(said: &[&'a Status]) -> Option<(&'a NodeId, &'a ClusterId)> {
+fn best<'a>(said: &[&'a ClusterStatus]) -> Option<(&'a NodeId, &'a ClusterId)> {
     let log_end = |order: &OrderStatus| (order.last_term, order.last);
     let best = said.iter().max_by_key(|status| status.order.as_ref().map(log_end))?;
     Some((&best.node, best.cluster_id.as_ref()?))
 }
 
 fn nobody_writes(
-    said: &[&Status],
+    said: &[&ClusterStatus],
     voters_here: &str,
     majority: usize,
     present: usize,
@@ -227,7 +232,7 @@ fn nobody_writes(
 }
 
 /// Design `ring`: every server accepts messages, but the cluster may be split.
-pub(super) fn of_ring(said: &[&Status]) -> Finding {
+pub(super) fn of_ring(said: &[&ClusterStatus]) -> Finding {
     let mut parts: BTreeMap<&NodeId, BTreeSet<&NodeId>> = BTreeMap::new();
     for status in said {
         if let Some(leader) = &status.leader {
@@ -269,7 +274,7 @@ pub(super) fn of_ring(said: &[&Status]) -> Finding {
     }
 }
 
-fn voters(status: &Status) -> &[NodeId] {
+fn voters(status: &ClusterStatus) -> &[NodeId] {
     status.order.as_ref().map(|order| order.voters.as_slice()).unwrap_or_default()
 }
 

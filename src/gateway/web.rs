@@ -27,7 +27,7 @@ use ipnet::IpNet;
 use parking_lot::Mutex;
 
 use super::api::{self, Seats, Server};
-use crate::domain::content::Status;
+use crate::domain::content::ClusterStatus;
 #[cfg(feature = "tls")]
 use crate::network::tls::PrivateCertificates;
 use crate::network::{TCPConnection, TlsSettings};
@@ -48,7 +48,7 @@ mod stream;
 pub(crate) mod transfer;
 
 use body::Body;
-use hosts::Hosts;
+use hosts::KnownHosts;
 use proxies::{Mistake, Warnings};
 use request::{Fault, Head, Method};
 use response::{NO_UPGRADE, Response};
@@ -107,7 +107,7 @@ pub struct WebGateway {
     private: Option<Arc<PrivateCertificates>>,
     warnings: Warnings,
     seats: Seats,
-    status: Mutex<Option<(Instant, Arc<Status>)>>,
+    status: Mutex<Option<(Instant, Arc<ClusterStatus>)>>,
     /// When the last request was answered, or will be.
     last_turn: Mutex<Option<Instant>>,
 }
@@ -143,27 +143,15 @@ impl WebGateway {
         false
     }
 
-    /// Serves requests on `conn` until the client closes the connection, is silent for too long, or sends an invalid request. With
-    /// `is_for_irc`, it serves only IRC clients. `look` returns a status without names of rooms and users. `watch` starts a
-    /// stream of the server's events, unless there are too many. It is told whether the page is a stranger's.
-    pub fn serve(
-        &self,
-        conn: &TCPConnection,
-        is_for_irc: bool,
-        look: impl Fn() -> Status,
-        watch: impl Fn(bool) -> Option<Watch>,
-    ) -> Served {
-        let access = if is_for_irc { Access::Irc } else { Access::Everything };
-        self.serve_with(conn, access, None, look, watch)
-    }
-
-    /// [`serve`](Self::serve) for a connection that has this `access`, to a `server` that may have accounts and files.
+    /// Serves requests on `conn` until the client closes it, is silent for too long, or sends an invalid request. The `server` may have
+    /// accounts and files. `look` returns a status without names of rooms and users. `watch` starts a stream of the server's events, unless
+    /// there are too many. It is told whether the page is a stranger's.
     pub(crate) fn serve_with(
         &self,
         conn: &TCPConnection,
         access: Access,
         server: Option<&dyn Server>,
-        look: impl Fn() -> Status,
+        look: impl Fn() -> ClusterStatus,
         watch: impl Fn(bool) -> Option<Watch>,
     ) -> Served {
         self.try_serve(conn, access, server, &look, &watch).unwrap_or_else(|error| {
@@ -177,7 +165,7 @@ impl WebGateway {
         conn: &TCPConnection,
         access: Access,
         server: Option<&dyn Server>,
-        look: &impl Fn() -> Status,
+        look: &impl Fn() -> ClusterStatus,
         watch: &impl Fn(bool) -> Option<Watch>,
     ) -> io::Result<Served> {
         let mut client = server.map(|server| api::Client::new(conn, server, &self.seats));
@@ -284,7 +272,7 @@ impl WebGateway {
     }
 
     /// Answers a client that must use TLS and does not.
-    fn answer_plain(&self, head: &Head, look: &impl Fn() -> Status) -> Response {
+    fn answer_plain(&self, head: &Head, look: &impl Fn() -> ClusterStatus) -> Response {
         if !self.offers_authority() {
             return Response::text(403, USE_TLS.into());
         }
@@ -296,7 +284,7 @@ impl WebGateway {
     }
 
     /// Refuses a request with a name or from a page that the server does not know.
-    fn check(&self, hosts: &Hosts, request: &request::Request) -> Result<(), String> {
+    fn check(&self, hosts: &KnownHosts, request: &request::Request) -> Result<(), String> {
         let host = request.host.as_deref();
         hosts.check(host, None).inspect_err(|reason| self.warn(Mistake::UnknownHost, reason))?;
         let is_file = request.irc_protocol.is_none()
@@ -306,9 +294,10 @@ impl WebGateway {
         hosts.check(host, origin).inspect_err(|reason| self.warn(Mistake::UnknownOrigin, reason))
     }
 
-    fn answer(&self, head: &Head, status: &Status) -> Response {
+    fn answer(&self, head: &Head, status: &ClusterStatus) -> Response {
         let request = &head.request;
-        let hosts = Hosts { names: &self.names, status, needs_tls: self.needs_tls };
+        let hosts =
+            KnownHosts { names: &self.names, servers: &status.servers, needs_tls: self.needs_tls };
         if let Err(reason) = self.check(&hosts, request) {
             return Response::text(403, reason);
         }
@@ -355,13 +344,13 @@ impl WebGateway {
     }
 
     /// Whether the page of the cluster shows texts and names, which private rooms must not have there.
-    fn shows_all(&self, look: &impl Fn() -> Status) -> bool {
+    fn shows_all(&self, look: &impl Fn() -> ClusterStatus) -> bool {
         let has_accounts = || self.status(look).limits.get("accounts").is_some_and(|it| it.now > 0);
         self.is_private && !has_accounts()
     }
 
     /// The cached status, renewed if it is too old. During the renewal the lock is free, and other requests get the old status.
-    fn status(&self, look: &impl Fn() -> Status) -> Arc<Status> {
+    fn status(&self, look: &impl Fn() -> ClusterStatus) -> Arc<ClusterStatus> {
         if let Some((at, status)) = &mut *self.status.lock() {
             if at.elapsed() < STATUS_AGE_MAX {
                 return Arc::clone(status);

@@ -12,7 +12,7 @@ use crate::client::AskError;
 use crate::client::status_query::{connected, is_safe, refused, wait_for};
 use crate::config::is_loopback;
 use crate::domain::content::import::{Import, ImportItem, Survey};
-use crate::domain::content::{FilePath, Status, Upload};
+use crate::domain::content::{ClusterStatus, FilePath, Upload};
 use crate::domain::ids::Name;
 use crate::domain::{ClusterName, Index, Kind, Message};
 use crate::network::tls::ClientTls;
@@ -184,7 +184,7 @@ impl Link {
         }
         let question = Message::of(Kind::Status, "").with_id("status");
         let answer = exchange(&conn, &question, Kind::Status)?;
-        let status: Status = answer.content.parse().map_err(io::Error::other)?;
+        let status: ClusterStatus = answer.content.parse().map_err(io::Error::other)?;
         let wanted = self.cluster.get_or_insert_with(|| status.cluster.clone());
         if *wanted != status.cluster {
             let reason =

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Instant;
 
-use crate::domain::content::{ClientJoin, Hello, JoinRoom, Status, Welcome};
+use crate::domain::content::{ClientJoin, ClusterStatus, Hello, JoinRoom, Welcome};
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Address, ClusterId, Kind, NodeId, RequestError, Term};
 use crate::network::ConnId;
@@ -187,5 +187,5 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
 
     /// Adds to `status` what the design knows about the server and each listed room, such as its replicas and number of
     /// messages.
-    fn describe(&self, core: &Core, status: &mut Status);
+    fn describe(&self, core: &Core, status: &mut ClusterStatus);
 }

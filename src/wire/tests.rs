@@ -9,10 +9,10 @@ use strum::EnumCount;
 
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::{
-    AccountContent, Away, ClientHeartbeat, ClientJoin, Coordinator, Deletion, DiscoveryContent,
-    ElectionContent, ElectionOk, Entrance, ErrorContent, Heartbeat, Held, Hello, HistoryPage,
-    HistoryRequest, JoinRoom, Joined, Kick, Leave, MemberContent, MetadataContent, Mode, NewName,
-    Presence, Question, ReadMarker, Registration, Rename, Statistics, Status, StatusRequest,
+    AccountContent, Away, ClientHeartbeat, ClientJoin, ClusterStatus, Coordinator, Deletion,
+    DiscoveryContent, ElectionContent, ElectionOk, Entrance, ErrorContent, Heartbeat, Held, Hello,
+    HistoryPage, HistoryRequest, JoinRoom, Joined, Kick, Leave, MemberContent, MetadataContent,
+    Mode, NewName, Presence, Question, ReadMarker, Registration, Rename, Statistics, StatusRequest,
     SyncContent, TermStart, TopicChange, Users, UsersRequest, Welcome,
 };
 use crate::domain::content::{ClusterIds, Join, JoinAck, MembersContent};
@@ -60,7 +60,7 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "Joined" => rewrite::<Joined>(content),
         "ErrorContent" => rewrite::<ErrorContent>(content),
         "DiscoveryContent" => rewrite::<DiscoveryContent>(content),
-        "Status" => rewrite::<Status>(content),
+        "Status" => rewrite::<ClusterStatus>(content),
         "StatusRequest" => rewrite::<StatusRequest>(content),
         "MemberContent" => rewrite::<MemberContent>(content),
         "Deletion" => rewrite::<Deletion>(content),

@@ -9,8 +9,8 @@ use super::{Request, Session, Step};
 use crate::client::change::Change;
 use crate::client::event::{Delivery, Event};
 use crate::domain::content::{
-    AccountContent, Deletion, HistoryPage, HistoryRequest, HistoryStart, Position, Rename,
-    RoomStatus, Statistics, Status, StatusRequest,
+    AccountContent, ClusterStatus, Deletion, HistoryPage, HistoryRequest, HistoryStart, Position,
+    Rename, RoomStatus, Statistics, StatusRequest,
 };
 use crate::domain::{Kind, Message};
 
@@ -138,11 +138,13 @@ impl Session {
         let Some(Request::Ask(question)) = asked else { return step };
         match question {
             Question::Status => {
-                let Ok(status) = msg.content.parse::<Status>() else { return step };
-                step.events.push(Event::Status(Box::new(status)));
+                let Ok(status) = msg.content.parse::<ClusterStatus>() else { return step };
+                step.events.push(Event::Status(Box::new(status.into())));
             }
             Question::Rooms => {
-                let Ok(Status { rooms, next, .. }) = msg.content.parse() else { return step };
+                let Ok(ClusterStatus { rooms, next, .. }) = msg.content.parse() else {
+                    return step;
+                };
                 step.events.push(Event::Rooms(rooms));
                 if next.is_some() {
                     let asked = StatusRequest { after: next };
@@ -150,7 +152,7 @@ impl Session {
                 }
             }
             Question::Members(room) => {
-                let Ok(Status { rooms, .. }) = msg.content.parse() else { return step };
+                let Ok(ClusterStatus { rooms, .. }) = msg.content.parse() else { return step };
                 let found = rooms.into_iter().find(|entry| entry.room_id == room);
                 let found = found.unwrap_or_default();
                 let notes = notes_of(&found);

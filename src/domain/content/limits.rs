@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::{ClusterStatus, PushStatus};
 
 /// One limit of a server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,12 +20,48 @@ pub struct Limit {
 /// The limits of a server by name, such as `clients`.
 pub type Limits = BTreeMap<String, Limit>;
 
-/// Stands among the limits while a server lacks shared files, and is no limit: `now` is their number.
-pub(crate) const MISSING_FILES: &str = "missing_files";
+// The JSON of a status has two of its fields among the limits, where released programs read them.
+const MISSING_FILES: &str = "missing_files";
+const FAILING_PUSHES: &str = "failing_pushes";
 
-impl super::Status {
-    /// The number of shared files that the server lacks.
-    pub(crate) fn missing_files(&self) -> u64 {
-        self.limits.get(MISSING_FILES).map_or(0, |it| it.now)
+impl ClusterStatus {
+    /// The limits, and the pushes in the form of one, as all outputs list them.
+    pub(crate) fn listed_limits(&self) -> Limits {
+        let pushes =
+            self.pushes.map(|it| Limit { now: it.failing, most: it.devices, refused: it.failures });
+        self.limits
+            .clone()
+            .into_iter()
+            .chain(pushes.map(|it| (FAILING_PUSHES.into(), it)))
+            .collect()
+    }
+
+    /// Copies those two fields into the limits.
+    pub(crate) fn packed(self) -> Self {
+        let mut limits = self.listed_limits();
+        let files = Limit { now: self.missing_files, ..Limit::default() };
+        limits.extend((files.now > 0).then(|| (MISSING_FILES.into(), files)));
+        Self { limits, ..self }
+    }
+
+    /// Takes them out again.
+    pub(crate) fn unpacked(mut self) -> Self {
+        let pushes =
+            |it: Limit| PushStatus { devices: it.most, failing: it.now, failures: it.refused };
+        self.pushes = self.limits.remove(FAILING_PUSHES).map(pushes);
+        self.missing_files = self.limits.remove(MISSING_FILES).map_or(0, |it| it.now);
+        self
+    }
+}
+
+impl Serialize for ClusterStatus {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(&self.clone().packed(), serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ClusterStatus {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::deserialize(deserializer).map(Self::unpacked)
     }
 }

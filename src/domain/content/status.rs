@@ -13,80 +13,98 @@ use crate::domain::timestamp::ago;
 
 /// STATUS: a snapshot of the cluster as one server sees it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(remote = "Self")] // See `limits`.
 #[cfg_attr(test, derive(Default))]
-pub struct Status {
+pub(crate) struct ClusterStatus {
     /// The answering server.
-    pub node: NodeId,
+    pub(crate) node: NodeId,
     /// `LOOKING`, `FOLLOWER`, `LEADER` or `ELECTION_IN_PROGRESS`.
-    pub state: String,
+    pub(crate) state: String,
     /// The leader, if there is one.
-    pub leader: Option<NodeId>,
+    pub(crate) leader: Option<NodeId>,
     /// The number of the last election that ended, 0 before the first.
-    pub term: u64,
+    pub(crate) term: u64,
     /// The design, such as `ring`.
-    pub design: String,
+    pub(crate) design: String,
     /// The cluster's name.
-    pub cluster: ClusterName,
+    pub(crate) cluster: ClusterName,
     /// Its random id, once it is founded: two clusters may have the same name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cluster_id: Option<ClusterId>,
+    pub(crate) cluster_id: Option<ClusterId>,
     /// Every server ever heard of, itself included.
-    pub servers: Vec<ServerStatus>,
+    pub(crate) servers: Vec<ServerStatus>,
     /// The ids of the ring's members in order, from the lowest.
-    pub ring: Vec<NodeId>,
+    pub(crate) ring: Vec<NodeId>,
     /// The first rooms by name, or those after the requested [`StatusRequest::after`]; with `room_id` only that room.
-    pub rooms: Vec<RoomStatus>,
+    pub(crate) rooms: Vec<RoomStatus>,
     /// Present if there are more rooms, or more members if only one room was requested: send it back as [`StatusRequest::after`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub next: Option<String>,
+    pub(crate) next: Option<String>,
     /// How many rooms are visible only to clients and to holders of the cluster's key; absent if the answer has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub hidden_rooms: Option<u64>,
+    pub(crate) hidden_rooms: Option<u64>,
     /// How far this server has applied the log, in the designs with one order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub storage: Option<StorageStatus>,
+    pub(crate) storage: Option<StorageStatus>,
     /// The source of the messages' timestamps; absent if no time server is configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub time: Option<TimeState>,
+    pub(crate) time: Option<TimeState>,
     /// The state of the replicated log; absent in the design `ring`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub order: Option<OrderStatus>,
+    pub(crate) order: Option<OrderStatus>,
     /// Why the log cannot be written now, in the operating system's words; absent if it can.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub disk_fault: Option<String>,
+    pub(crate) disk_fault: Option<String>,
     /// For how long a record has been waiting for the disk, in milliseconds.
     #[serde(default, skip_serializing_if = "super::is_zero")]
-    pub disk_wait_ms: u64,
+    pub(crate) disk_wait_ms: u64,
     /// The time by this server's clock, in milliseconds since 1970; absent from older servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub clock_ms: Option<u64>,
+    pub(crate) clock_ms: Option<u64>,
     /// How often the log was synced (`fdatasync`) since the server started.
     #[serde(default)]
-    pub syncs: u64,
+    pub(crate) syncs: u64,
     /// How late its heartbeats were; absent from older servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub heartbeat_lateness: Option<Lateness>,
+    pub(crate) heartbeat_lateness: Option<Lateness>,
     /// How long the longest steps took. During a step, every other thread that needs the node waits. Absent from older servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub longest_step: Option<Lateness>,
+    pub(crate) longest_step: Option<Lateness>,
     /// How often the leader or its term changed since the first leader; absent from older servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub leader_changes: Option<u64>,
+    pub(crate) leader_changes: Option<u64>,
     /// Counts of password checks; absent in designs without accounts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub logins: Option<LoginStatus>,
+    pub(crate) logins: Option<LoginStatus>,
     /// When the certificate that browsers see expires, in milliseconds since 1970; absent without `--tls-cert`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub certificate_expires_ms: Option<u64>,
+    pub(crate) certificate_expires_ms: Option<u64>,
     /// Why this server accepts no clients now, in a sentence; absent if it accepts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub not_ready: Option<String>,
+    pub(crate) not_ready: Option<String>,
     /// The usage of its limits, by name; absent from older servers.
     #[serde(default, skip_serializing_if = "Limits::is_empty")]
-    pub limits: Limits,
+    pub(crate) limits: Limits,
+    /// The number of shared files that this server lacks.
+    #[serde(skip)]
+    pub(crate) missing_files: u64,
+    /// How pushes to closed browsers fare; absent in the design `ring`.
+    #[serde(skip)]
+    pub(crate) pushes: Option<PushStatus>,
 }
 
-/// Logins with a password, in [`Status`].
+/// Pushes, in [`ClusterStatus`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct PushStatus {
+    /// The subscribed devices.
+    pub(crate) devices: u64,
+    /// How many of them are failing.
+    pub(crate) failing: u64,
+    /// The attempts that have failed since the server started.
+    pub(crate) failures: u64,
+}
+
+/// Logins with a password, in [`ClusterStatus`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LoginStatus {
     /// How many logins are waiting for their check now.
@@ -100,12 +118,12 @@ pub struct LoginStatus {
 /// STATUS, the request. Without content it asks for the first rooms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusRequest {
-    /// Asks for what follows: [`Status::next`] of the previous answer. STATS uses it in the same way.
+    /// Asks for what follows: [`ClusterStatus::next`] of the previous answer. STATS uses it in the same way.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
 }
 
-/// The maximum of a duration, in [`Status`]: how late a heartbeat was sent, or how long a step took.
+/// The maximum of a duration, in [`ClusterStatus`]: how late a heartbeat was sent, or how long a step took.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lateness {
     /// In the last minute, in milliseconds.
@@ -114,7 +132,7 @@ pub struct Lateness {
     pub since_start_ms: u64,
 }
 
-/// The source of a server's time, in [`Status`].
+/// The source of a server's time, in [`ClusterStatus`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "state", rename_all = "snake_case")]
 pub enum TimeState {
@@ -150,7 +168,7 @@ impl fmt::Display for TimeState {
     }
 }
 
-/// A server in [`Status`].
+/// A server in [`ClusterStatus`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ServerStatus {
     /// Its id.
@@ -178,7 +196,7 @@ pub enum Liveness {
     Dead,
 }
 
-/// A room in [`Status`].
+/// A room in [`ClusterStatus`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RoomStatus {
     /// The room's name.

@@ -8,7 +8,8 @@ use super::bot::{Bot, content_of};
 use super::call::{Call, number_of, room_of};
 use super::{Answer, ApiError, json, view};
 use crate::domain::content::{
-    HistoryPage, HistoryRequest, SearchPage, SearchRequest, Status, StatusRequest, ThreadRequest,
+    ClusterStatus, HistoryPage, HistoryRequest, SearchPage, SearchRequest, StatusRequest,
+    ThreadRequest,
 };
 use crate::domain::{Index, Kind, Message};
 
@@ -64,7 +65,8 @@ pub(super) fn rooms(call: &mut Call) -> Result<Answer, ApiError> {
     let asked = StatusRequest { after: call.text("after")? };
     let mut bot = call.bot()?;
     bot.catch_up()?;
-    let status: Status = content_of(&bot.ask(Message::of(Kind::Status, "").with_content(&asked))?)?;
+    let status: ClusterStatus =
+        content_of(&bot.ask(Message::of(Kind::Status, "").with_content(&asked))?)?;
     let rooms = status.rooms.into_iter().map(|room| {
         json!({ "name": room.room_id, "topic": room.topic.map(|it| it.text), "messages": room.messages })
     });

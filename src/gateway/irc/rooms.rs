@@ -6,8 +6,8 @@ use super::Line;
 use super::registration::word;
 use super::session::{Halt, Session, content_of};
 use crate::domain::content::{
-    Entrant, ErrorContent, JoinRoom, Joined, Kick, Leave, Mode, ModeChange, RoomStatus, Rule,
-    Status, StatusRequest, Topic, TopicChange, matches_mask,
+    ClusterStatus, Entrant, ErrorContent, JoinRoom, Joined, Kick, Leave, Mode, ModeChange,
+    RoomStatus, Rule, StatusRequest, Topic, TopicChange, matches_mask,
 };
 use crate::domain::ids::{Name, conversation};
 use crate::domain::{ChatText, Content, Kind, Message, TextKind};
@@ -28,7 +28,7 @@ impl Session<'_> {
     /// The state of a room. `None` if it does not exist, or the client may not know it.
     pub(super) fn status_of(&mut self, room_id: &Name) -> Result<Option<RoomStatus>, Halt> {
         let request = Message::of(Kind::Status, "").in_room(&**room_id);
-        Ok(content_of(self.ask(request)?).and_then(|mut status: Status| status.rooms.pop()))
+        Ok(content_of(self.ask(request)?).and_then(|mut status: ClusterStatus| status.rooms.pop()))
     }
 
     /// Passes the state of the room `room_id` to `tell`, once for each part of its members. With an empty name, passes each
@@ -41,7 +41,7 @@ impl Session<'_> {
         let mut after = None;
         loop {
             let answer = self.request(Kind::Status, room_id, &StatusRequest { after })?;
-            let Some(status) = content_of::<Status>(answer) else { return Ok(()) };
+            let Some(status) = content_of::<ClusterStatus>(answer) else { return Ok(()) };
             status.rooms.iter().try_for_each(|room| tell(self, room))?;
             after = self.next_part(status.next);
             if after.is_none() {

@@ -6,7 +6,7 @@ use super::registration::{name_of, word};
 use super::rooms::prefix_of;
 use super::session::{Halt, Session, content_of};
 use crate::domain::content::{
-    Away, Naming, Profile, Status, UserStatus, Users, UsersRequest, matches_mask,
+    Away, ClusterStatus, Naming, Profile, UserStatus, Users, UsersRequest, matches_mask,
 };
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::Name;
@@ -346,7 +346,7 @@ impl Session<'_> {
         let nobody = UsersRequest { names: Some(Vec::new()), ..UsersRequest::default() };
         let users = self.ask_users(&nobody)?.count;
         let answer = self.ask(Message::of(Kind::Status, ""))?;
-        let Some(status) = content_of::<Status>(answer) else { return Ok(()) };
+        let Some(status) = content_of::<ClusterStatus>(answer) else { return Ok(()) };
         let (clients, servers) =
             (status.limits.get("clients").map_or(0, |it| it.now), status.ring.len());
         let rooms = status.limits.get("rooms").map_or(0, |it| it.now);

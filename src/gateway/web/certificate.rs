@@ -6,7 +6,7 @@
 use super::hosts::split;
 use super::request::Head;
 use super::response::Response;
-use crate::domain::content::Status;
+use crate::domain::content::ClusterStatus;
 use crate::network::connection_manager::split_address;
 use crate::network::tls::{PrivateCertificates, shown_fingerprint};
 
@@ -23,7 +23,7 @@ pub(super) fn has(path: &str) -> bool {
 pub(super) fn answer(
     head: &Head,
     private: Option<&PrivateCertificates>,
-    status: &Status,
+    status: &ClusterStatus,
 ) -> Response {
     let Some(private) = private else {
         let text = "There is nothing to install: this server has a public certificate, or does not use TLS.";

@@ -9,23 +9,24 @@
 
 use std::net::IpAddr;
 
-use crate::domain::content::Status;
+pub use crate::compat::status::Hosts;
+use crate::domain::content::ServerStatus;
 use crate::visible::visible;
 
 /// The names of a server and of its cluster.
 #[derive(Clone, Copy, Debug)]
-pub struct Hosts<'a> {
+pub(crate) struct KnownHosts<'a> {
     /// The operator's names for the servers, with or without a port.
-    pub names: &'a [String],
+    pub(crate) names: &'a [String],
     /// Where the servers of the cluster can be reached.
-    pub status: &'a Status,
+    pub(crate) servers: &'a [ServerStatus],
     /// Whether the servers take clients of other machines only with TLS.
-    pub needs_tls: bool,
+    pub(crate) needs_tls: bool,
 }
 
-impl Hosts<'_> {
+impl KnownHosts<'_> {
     /// Refuses a request that names another server, or that comes from another server's page. The error names the remedy.
-    pub fn check(&self, host: Option<&str>, origin: Option<&str>) -> Result<(), String> {
+    pub(crate) fn check(&self, host: Option<&str>, origin: Option<&str>) -> Result<(), String> {
         if let Some(host) = host
             && !self.is_own(host)
         {
@@ -50,7 +51,7 @@ impl Hosts<'_> {
 
     /// Names and addresses of the servers. One without a port matches all ports.
     fn known(&self) -> impl Iterator<Item = &str> {
-        let addresses = self.status.servers.iter().map(|server| &*server.address);
+        let addresses = self.servers.iter().map(|server| &*server.address);
         self.names.iter().map(String::as_str).chain(addresses)
     }
 

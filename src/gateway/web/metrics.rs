@@ -2,10 +2,10 @@
 
 use std::fmt::{Display, Write};
 
-use crate::domain::content::{Limit, Liveness, MISSING_FILES, Status};
+use crate::domain::content::{ClusterStatus, Limit, Liveness};
 
 /// All numbers that a status has.
-pub(super) fn text(status: &Status) -> String {
+pub(super) fn text(status: &ClusterStatus) -> String {
     let mut page = Page(String::new());
     let (node, version) = (status.node.as_str(), env!("CARGO_PKG_VERSION"));
     page.head("info", "gauge", "Which server this is.");
@@ -44,9 +44,9 @@ pub(super) fn text(status: &Status) -> String {
         page.counter("logins_wrong_total", "Wrong passwords.", logins.wrong);
     }
     if status.order.is_some() {
-        page.gauge(MISSING_FILES, "Shared files that this server lacks.", status.missing_files());
+        page.gauge("missing_files", "Shared files that this server lacks.", status.missing_files);
     }
-    for (name, limit) in status.limits.iter().filter(|(name, _)| *name != MISSING_FILES) {
+    for (name, limit) in &status.listed_limits() {
         page.add_limit(name, limit);
     }
     page.0
@@ -86,7 +86,7 @@ impl Page {
     }
 
     /// The state of the log on disk, and the indexes of the replicated log if the design has one.
-    fn add_log(&mut self, status: &Status) {
+    fn add_log(&mut self, status: &ClusterStatus) {
         let writable = u8::from(status.disk_fault.is_none());
         self.gauge("log_writable", "Whether the log can be written.", writable);
         self.counter("log_syncs_total", "Syncs of the log to disk.", status.syncs);

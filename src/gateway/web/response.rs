@@ -9,9 +9,9 @@ use serde_json::json;
 use tungstenite::handshake::derive_accept_key;
 
 use super::files::{Facts, File};
-use super::hosts::Hosts;
+use super::hosts::KnownHosts;
 use super::request::{Fault, HEAD_BYTES_MAX, Head, Request};
-use crate::domain::content::Status;
+use crate::domain::content::ClusterStatus;
 use crate::domain::ids::Name;
 
 /// Headers of every answer. The browser must not guess the media type, or give the answer to another site.
@@ -75,7 +75,7 @@ impl Response {
     }
 
     /// The list of servers, for the cluster page.
-    pub(super) fn servers(status: &Status) -> Self {
+    pub(super) fn servers(status: &ClusterStatus) -> Self {
         let servers = status.servers.iter();
         let servers = servers.map(|server| json!({ "id": server.id, "address": server.address }));
         let body = json!({
@@ -109,7 +109,7 @@ impl Response {
         facts: Facts,
         is_fixed: bool,
         head: &Head,
-        hosts: &Hosts,
+        hosts: &KnownHosts,
     ) -> Self {
         let gzipped = head.accepts_gzip.then(|| file.gzipped(facts)).flatten();
         let bytes = gzipped.map_or_else(|| file.bytes(facts), Cow::Borrowed);

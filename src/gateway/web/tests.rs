@@ -11,7 +11,7 @@ fn get(path: &str, more: &str) -> String {
     format!("GET {path} HTTP/1.1\r\nHost: 127.0.0.1:7001\r\n{more}\r\n")
 }
 
-fn status() -> Status {
+fn status() -> ClusterStatus {
     serde_json::from_str(
         r#"{"node":"n1","state":"LEADER","leader":"n1","term":2,"design":"raft","cluster":"c","ring":[],"rooms":[],
         "hidden_rooms":3,"syncs":7,"leader_changes":1,"heartbeat_lateness":{"last_minute_ms":3,"since_start_ms":41},
@@ -74,9 +74,9 @@ fn what_is_no_request_is_refused() {
 #[test]
 fn only_names_of_this_cluster_are_served() {
     let status = status();
-    let hosts = Hosts {
+    let hosts = KnownHosts {
         names: &["chat.example".into(), "host3:7003".into()],
-        status: &status,
+        servers: &status.servers,
         needs_tls: false,
     };
     let own = [
@@ -314,7 +314,8 @@ fn metrics_have_a_help_a_type_and_a_unit() {
 
 #[test]
 fn a_page_may_not_leave_this_machine_without_tls_if_the_servers_need_it() {
-    let sources = Hosts { names: &[], status: &status(), needs_tls: true }.web_sockets();
+    let sources =
+        KnownHosts { names: &[], servers: &status().servers, needs_tls: true }.web_sockets();
     assert_eq!(sources, " wss: ws://127.0.0.1:*");
 }
 

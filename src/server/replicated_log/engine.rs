@@ -9,8 +9,8 @@ use super::commands::account::operator_session;
 use super::commands::handler_of;
 use super::pipeline::{is_forwarded, is_late};
 use crate::domain::content::{
-    ClientJoin, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit, OrderStatus, Position,
-    Presence, Release, Rule, Status, Welcome,
+    ClientJoin, ClusterStatus, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit,
+    OrderStatus, Position, Presence, Release, Rule, Welcome,
 };
 use crate::domain::ids::{Name, Named, partners};
 use crate::domain::message::kind::Handling;
@@ -302,15 +302,15 @@ impl Engine for LogEngine {
         DesignView::Log { log: self.log.view(now) }
     }
 
-    fn describe(&self, core: &Core, status: &mut Status) {
+    fn describe(&self, core: &Core, status: &mut ClusterStatus) {
         status.storage = Some(self.storage_status());
         status.order = Some(OrderStatus { waits_for: self.waits_for(), ..self.log.status() });
         status.logins = Some(self.logins.status());
         let (now, most) = (self.storage.count_accounts(), core.config.limits.accounts_max);
         let accounts = Limit { now: now as u64, most: most as u64, refused: 0 };
         status.limits.insert("accounts".into(), accounts);
-        status.limits.extend(self.missing_files(core));
-        status.limits.insert("failing_pushes".into(), self.failing_pushes());
+        status.missing_files = self.missing_files(core);
+        status.pushes = Some(self.failing_pushes());
         let is_alone = status.rooms.len() == 1;
         for room in &mut status.rooms {
             room.replicas = core.ring();

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
 use std::time::Instant;
 
-use crate::domain::content::{ClusterIds, Held, JoinRoom, Status, SyncContent};
+use crate::domain::content::{ClusterIds, ClusterStatus, Held, JoinRoom, SyncContent};
 use crate::domain::history::INDEX_BYTES;
 use crate::domain::ids::partners;
 use crate::domain::request_checks::parse;
@@ -275,7 +275,7 @@ impl Engine for Ring {
         DesignView::Ring { ring, room: view::room_view(core) }
     }
 
-    fn describe(&self, core: &Core, status: &mut Status) {
+    fn describe(&self, core: &Core, status: &mut ClusterStatus) {
         for room in &mut status.rooms {
             let owed = self.causal_multicast_handler.count_pending_acks(&room.room_id) as u64;
             room.unacknowledged = Some(owed).filter(|owed| *owed > 0);

@@ -7,7 +7,7 @@
 use std::time::Instant;
 
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::{DiscoveryContent, Limit, Limits, RoomStatus, Status};
+use crate::domain::content::{ClusterStatus, DiscoveryContent, Limit, Limits, RoomStatus};
 use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::core::connections::Role;
@@ -27,7 +27,7 @@ const MEMBERS_TOLD_ALONE: usize = 500;
 
 /// Removes the hashes of the applied entries. Two consecutive digests are enough to find a short private message by guessing.
 /// Rounds the bytes written down to MiB, since their growth is the length of a message.
-fn hide_digest(status: &mut Status) {
+fn hide_digest(status: &mut ClusterStatus) {
     if let Some(written) = status.limits.get_mut("bytes_per_day") {
         written.now -= written.now % (1 << 20);
     }
@@ -114,34 +114,40 @@ impl ServerNode {
     }
 
     /// The status, with the first rooms after the name `after`.
-    pub fn status(&self, after: &str, step: &Step) -> Status {
+    pub(crate) fn status_for_operator(&self, after: &str, step: &Step) -> ClusterStatus {
         self.status_for(Reader::Operator, after, step)
     }
 
-    fn status_for(&self, reader: Reader, after: &str, step: &Step) -> Status {
+    fn status_for(&self, reader: Reader, after: &str, step: &Step) -> ClusterStatus {
         let (names, next) = self.room_names(reader, after);
         let rooms = names.iter().map(|name| self.room_status(name, "", MEMBERS_TOLD).0);
-        let mut status = Status { next, ..self.status_with(rooms.collect(), step) };
+        let mut status = ClusterStatus { next, ..self.status_with(rooms.collect(), step) };
         status.rooms.retain(|room| !self.is_abandoned(room));
         status
     }
 
     /// The status for readers that may not see rooms and their members.
-    pub(crate) fn status_without_rooms(&self, step: &Step) -> Status {
+    pub(crate) fn status_without_rooms(&self, step: &Step) -> ClusterStatus {
         let hidden_rooms = Some(self.count_rooms() as u64);
-        let mut status = Status { hidden_rooms, ..self.status_with(Vec::new(), step) };
+        let mut status = ClusterStatus { hidden_rooms, ..self.status_with(Vec::new(), step) };
         hide_digest(&mut status);
         status
     }
 
     /// The status, with the room `room_id` if it exists, and its first members after the session `after`.
-    fn status_of_room(&self, reader: Reader, room_id: &str, after: &str, step: &Step) -> Status {
+    fn status_of_room(
+        &self,
+        reader: Reader,
+        room_id: &str,
+        after: &str,
+        step: &Step,
+    ) -> ClusterStatus {
         let is_there = self.engine.has_room(&self.core, room_id)
             || self.core.config.rooms.iter().any(|it| it == room_id);
         let is_told = is_there && self.engine.may_know(&self.core, reader, room_id);
         let room = is_told.then(|| self.room_status(room_id, after, MEMBERS_TOLD_ALONE));
         let (room, next) = room.unzip();
-        Status { next: next.flatten(), ..self.status_with(Vec::from_iter(room), step) }
+        ClusterStatus { next: next.flatten(), ..self.status_with(Vec::from_iter(room), step) }
     }
 
     /// Whether nobody ever wrote in `room` and nobody is in it: after a typing error in `/join`, for example.
@@ -152,8 +158,8 @@ impl ServerNode {
     }
 
     /// The status, with these rooms.
-    fn status_with(&self, rooms: Vec<RoomStatus>, step: &Step) -> Status {
-        let mut status = Status {
+    fn status_with(&self, rooms: Vec<RoomStatus>, step: &Step) -> ClusterStatus {
+        let mut status = ClusterStatus {
             node: self.core.server_id.clone(),
             state: self.state().to_string(),
             leader: self.leader_id(),
@@ -183,6 +189,8 @@ impl ServerNode {
                 .and_then(|expires| u64::try_from(expires.as_millis()).ok()),
             not_ready: self.takes_no_clients(step),
             limits: self.limits(step),
+            missing_files: 0,
+            pushes: None,
         };
         self.engine.describe(&self.core, &mut status);
         status

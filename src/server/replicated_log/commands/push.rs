@@ -3,7 +3,7 @@
 //! The cluster has no key until somebody asks for it. Then the server that is asked submits the one that its shell has drawn.
 
 use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step};
-use crate::domain::content::{Limit, Push};
+use crate::domain::content::{Push, PushStatus};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Kind, Message, RequestError};
 use crate::server::chat_state::push::{PushEntry, PushKey};
@@ -85,9 +85,9 @@ impl LogEngine {
     }
 
     /// For STATUS: how many of the subscribed devices are failing, and how many attempts have failed.
-    pub(crate) fn failing_pushes(&self) -> Limit {
+    pub(crate) fn failing_pushes(&self) -> PushStatus {
         let PushNotes { failing, failures, .. } = self.listeners.push;
-        let most = self.storage.pushes().subscribed.len() as u64;
-        Limit { now: failing.min(most), most, refused: failures }
+        let devices = self.storage.pushes().subscribed.len() as u64;
+        PushStatus { devices, failing: failing.min(devices), failures }
     }
 }

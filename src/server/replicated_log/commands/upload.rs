@@ -6,7 +6,7 @@ use sha2::{Digest, Sha256};
 use super::account::operator_session;
 use super::presence::NOBODY;
 use super::{Answer, Committed, Core, Handled, Handler, LogEngine, PLAIN, Step};
-use crate::domain::content::{FileNumber, FilePath, FileSynced, Limit, MISSING_FILES, Upload};
+use crate::domain::content::{FileNumber, FilePath, FileSynced, Upload};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::Ticket;
 use crate::domain::{Index, Key, Kind, Message, RequestError};
@@ -137,14 +137,13 @@ impl LogEngine {
         self.forward(NOBODY, &operator_session(core, NOBODY), entry.with_content(synced), step);
     }
 
-    /// For STATUS: how many files this server lacks, if any. A file that is newer than the last sweep counts until it has arrived, so a
+    /// For STATUS: how many files this server lacks. A file that is newer than the last sweep counts until it has arrived, so a
     /// server that has just caught up never looks complete.
-    pub(crate) fn missing_files(&self, core: &Core) -> Option<(String, Limit)> {
+    pub(crate) fn missing_files(&self, core: &Core) -> u64 {
         let files = &core.limits.files;
         let newer = self.storage.files_after(files.swept_to);
         let awaited = newer.filter(|(at, it)| it.hash.is_some() && !files.arrived.contains(at));
-        let now = files.missing + awaited.count() as u64;
-        (now > 0).then(|| (MISSING_FILES.into(), Limit { now, most: 0, refused: 0 }))
+        files.missing + awaited.count() as u64
     }
 
     /// Whether a majority of the voters has synced `upload`.

@@ -3,7 +3,7 @@
 use super::accounts::{welcomed, with_password};
 use super::*;
 use crate::domain::content::{
-    AccessChange, AccountContent, Mode, ModeChange, NewToken, Rename, Role, Status,
+    AccessChange, AccountContent, ClusterStatus, Mode, ModeChange, NewToken, Rename, Role,
 };
 use crate::domain::{Chat, Token};
 use crate::network::Batch;
@@ -122,7 +122,7 @@ fn clients_and_strangers_get_no_digest_of_private_messages() {
     let mut cluster = open();
     let eve = cluster.member("n1", "eve", "lobby");
     cluster.say(&eve, request(Kind::Status, ""));
-    let of_client: Status = cluster.take(&eve)[0].content.parse().unwrap();
+    let of_client: ClusterStatus = cluster.take(&eve)[0].content.parse().unwrap();
     let of_stranger = cluster.step(&eve.0, |node, step| node.status_without_rooms(step));
     assert_eq!([of_client, of_stranger].map(|status| status.storage.unwrap().digest), ["", ""]);
 }
