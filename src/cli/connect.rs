@@ -161,12 +161,9 @@ fn connected(
         tls,
         insecure: args.insecure,
     };
-    let client = match &args.outbox {
-        Some(path) => ChatClient::with_outbox(settings, path)?,
-        None => ChatClient::new(settings)?,
-    };
+    let client = ChatClient::open(settings, args.outbox.as_deref(), None)?;
     if is_terminal {
-        client.accept(&NOTICES);
+        client.subscribe(&NOTICES);
     }
     client.spell_next_join(spelling(&args.typed_room, &args.room));
     client.start_any(&addresses)?;

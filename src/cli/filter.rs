@@ -19,9 +19,9 @@ use super::args::{ClientOptions, Format};
 use super::connect::join_restored_rooms;
 use super::lines::{Line, read_all, read_line};
 use super::output::json_line;
-use super::render::{counted, delivery_line, notice};
+use super::render::{counted, delivery_line, event_line};
 use super::{Outcome, interrupted};
-use crate::client::{ChatClient, Delivery, Event, SendError};
+use crate::client::{ChatClient, ClientEvent, Delivery, SendError};
 pub use crate::compat::options::run_filter as run;
 use crate::error::StartError;
 use crate::input::text::Utf8;
@@ -174,7 +174,7 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
             let deadline = self.deadline();
             let too_late = deadline.map_or_else(never, at);
             select! {
-                recv(self.client.events()) -> event => {
+                recv(self.client.reports()) -> event => {
                     let Ok(event) = event else { return Ok(Outcome::Failed) };
                     if self.take_in_all(event)? {
                         self.name_unacknowledged();
@@ -252,21 +252,21 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
     }
 
     /// Handles `event` and all queued ones, then flushes the output. Returns whether the session is over.
-    fn take_in_all(&mut self, event: Event) -> io::Result<bool> {
+    fn take_in_all(&mut self, event: ClientEvent) -> io::Result<bool> {
         let mut over = false;
-        for event in std::iter::once(event).chain(self.client.events().try_iter()) {
-            over |= matches!(event, Event::Ended { .. });
+        for event in std::iter::once(event).chain(self.client.reports().try_iter()) {
+            over |= matches!(event, ClientEvent::Ended { .. });
             self.take_in(event)?;
         }
         self.output.flush()?;
         Ok(over)
     }
 
-    fn take_in(&mut self, event: Event) -> io::Result<()> {
+    fn take_in(&mut self, event: ClientEvent) -> io::Result<()> {
         match &event {
-            Event::Delivered(delivery) => return self.print(delivery),
-            Event::Acked { .. } => self.settle(),
-            Event::Refused { message_id, code, reason, .. } => {
+            ClientEvent::Delivered(delivery) => return self.print(delivery),
+            ClientEvent::Acked { .. } => self.settle(),
+            ClientEvent::Refused { message_id, code, reason, .. } => {
                 self.fail(&format!("{message_id} was refused: {reason} ({code})"));
                 if self.client.is_message_id(message_id) {
                     self.settle();
@@ -275,15 +275,17 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
                     (self.joined, self.sent) = (true, Some(0));
                 }
             }
-            Event::Joined { room, history, .. } if *room == *self.options.room => {
+            ClientEvent::Joined { room, history, .. } if *room == *self.options.room => {
                 (self.joined, self.history_left) = (true, *history);
             }
             // After a reconnect, the rest of the history arrives as new messages.
-            Event::Moved { .. } | Event::Reconnected { .. } => self.history_left = 0,
-            Event::Ended { .. } => self.failed = true,
+            ClientEvent::Moved { .. } | ClientEvent::Reconnected { .. } => self.history_left = 0,
+            ClientEvent::Ended { .. } => self.failed = true,
             _ => {}
         }
-        if let Some(text) = notice(&event).filter(|_| !matches!(event, Event::Refused { .. })) {
+        if let Some(text) =
+            event_line(&event).filter(|_| !matches!(event, ClientEvent::Refused { .. }))
+        {
             self.note(&text);
         }
         Ok(())

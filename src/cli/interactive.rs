@@ -7,7 +7,9 @@
 
 #[cfg(feature = "web")]
 mod files;
-mod team;
+mod messages;
+mod people;
+mod requests;
 
 use std::io::stdin;
 use std::sync::Arc;
@@ -33,11 +35,11 @@ use super::user;
 use super::window::Window;
 use super::{Outcome, complain, on_signal};
 use crate::client::session::Found;
-use crate::client::{ChatClient, Event, News, Question};
+use crate::client::{ChatClient, ClientEvent, Question};
 pub use crate::compat::options::run_interactive as run;
 use crate::domain::content::{AccountContent, SearchRequest};
 use crate::domain::ids::{Name, conversation, partners};
-use crate::domain::{ChatText, TeamType};
+use crate::domain::{ChatText, Kind};
 use crate::error::StartError;
 use crate::input::name;
 use crate::threads::Threads;
@@ -127,8 +129,8 @@ impl TerminalClient {
     fn new(client: Arc<ChatClient>, style: Style) -> Self {
         let mut window = Window::new(client.username(), style, now().date());
         window.design = client.design();
-        if client.news().is_some() && window.design != "ring" {
-            window.begin_team();
+        if client.has_notices() && window.design != "ring" {
+            window.begin_notices();
         }
         Self {
             client,
@@ -256,7 +258,7 @@ impl TerminalClient {
             ("why", "") => show!("{}", why(&self.client, self.style)),
             ("help" | "?", _) => say!("{}", help(&self.client.design())),
             ("quit" | "exit", "") => return Ok(false),
-            _ => self.obey_team(word, argument).ok_or_else(|| format!(
+            _ => self.obey_request(word, argument).ok_or_else(|| format!(
                 "/{word} is unknown, or takes no argument; /help lists the commands, and // sends text that starts with /"
             ))??,
         }
@@ -301,10 +303,10 @@ impl TerminalClient {
     }
 
     /// The lines to print for the answer to a search. Notes where `/more` goes on.
-    fn lines_of_found(&self, found: &Found) -> String {
+    fn lines_of_found(&self, found: &Found, reader: &str) -> String {
         let next = found.page.as_ref().ok().and_then(|page| page.next);
         *self.more.lock() = next.map(|_| SearchRequest { before: next, ..found.asked.clone() });
-        results(found, &self.window.lock().username, self.style)
+        results(found, reader, self.style)
     }
 
     /// `/delete`: deletes the last message of this user in `room`, the Nth last, or one by its number or id.
@@ -338,32 +340,19 @@ impl TerminalClient {
         // How many slow messages the user knows of.
         let mut told = 0;
         let mut panics = self.client.panics().clone();
-        let news = self.client.news().cloned().unwrap_or_else(never);
         loop {
             select! {
-                recv(news) -> first => {
-                    let Ok(first) = first else { return };
-                    let all = [first].into_iter().chain(news.try_iter());
-                    let text: String = all.map(|news| self.lines_of_news(&news)).collect();
+                recv(self.client.reports()) -> event => {
+                    let Ok(event) = event else { return };
+                    let mut text = self.lines_of(&event);
+                    // Print all waiting events at once, so that the prompt is redrawn only once.
+                    while let Ok(event) = self.client.reports().try_recv() {
+                        text.push_str(&self.lines_of(&event));
+                    }
                     self.changed.notify_all();
                     if !text.is_empty() {
                         screen(text);
                     }
-                }
-                recv(self.client.events()) -> event => {
-                    let Ok(event) = event else { return };
-                    let mut text = self.lines_of(&event);
-                    // Print all waiting events at once, so that the prompt is redrawn only once.
-                    while let Ok(event) = self.client.events().try_recv() {
-                        text.push_str(&self.lines_of(&event));
-                    }
-                    if !text.is_empty() {
-                        screen(text);
-                    }
-                }
-                recv(self.client.found()) -> found => {
-                    let Ok(found) = found else { return };
-                    screen(self.lines_of_found(&found));
                 }
                 recv(ticker) -> _ => {
                     self.window.lock().tick();
@@ -386,27 +375,18 @@ impl TerminalClient {
         }
     }
 
-    fn lines_of_news(&self, news: &News) -> String {
-        match news {
-            News::Event(event) => self.lines_of(event),
-            News::Notice(notice) => self.window.lock().lines_of_notice(notice),
-            News::Answer { request, answer } => {
-                self.window.lock().lines_of_answer(request, answer.as_deref())
-            }
-        }
-    }
-
     /// The lines to print for `event`; empty if there are none.
-    fn lines_of(&self, event: &Event) -> String {
+    fn lines_of(&self, event: &ClientEvent) -> String {
         let mut window = self.window.lock();
         match event {
-            Event::Status(status) => status_table(&(**status).clone().into()),
-            Event::Rooms(rooms) if !rooms.is_empty() => {
+            ClientEvent::Status(status) => status_table(status),
+            ClientEvent::Found(found) => self.lines_of_found(found, &window.username),
+            ClientEvent::Rooms(rooms) if !rooms.is_empty() => {
                 window.lines_of(event) + &rooms_table(rooms)
             }
-            Event::Statistics(statistics) => statistics_table(statistics),
-            Event::Accounts(accounts) => user::table(accounts),
-            Event::Refused { .. } => {
+            ClientEvent::Statistics(statistics) => statistics_table(statistics),
+            ClientEvent::Accounts(accounts) => user::table(accounts),
+            ClientEvent::Refused { .. } => {
                 // A room that cannot be joined must not stay the current one. Nobody joins a conversation.
                 let room = window.room().filter(|room| partners(room).is_none());
                 let room = room.filter(|room| !self.client.is_in_room(room)).map(String::from);
@@ -415,7 +395,7 @@ impl TerminalClient {
                 }
                 window.lines_of(event)
             }
-            Event::Ended { .. } => {
+            ClientEvent::Ended { .. } => {
                 self.over.store(true, Ordering::Relaxed);
                 window.lines_of(event) + "* press enter to leave\n"
             }
@@ -429,10 +409,8 @@ impl TerminalClient {
         self.run_errands();
         let mut complete = self.client.wait_acknowledged(LEAVE_LIMIT);
         for request in self.client.unanswered() {
-            use TeamType::{Create, Edit, Follow, Invite, Person, React};
-            if let Some(kind @ (Create | Edit | Follow | Invite | Person | React)) =
-                request.team_type()
-            {
+            use Kind::{Create, Edit, Follow, Invite, Person, React};
+            if let kind @ (Create | Edit | Follow | Invite | Person | React) = request.kind() {
                 complain(&format!("not acknowledged: a request of the type {kind}"));
                 complete = false;
             }

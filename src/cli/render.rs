@@ -8,7 +8,8 @@ use jiff::{Timestamp, Zoned};
 use unicode_width::UnicodeWidthStr;
 
 use super::markdown::{CODE, with_codes};
-use crate::client::{Change, Delivery, Event};
+use crate::client::{Change, ClientEvent, Delivery};
+pub use crate::compat::events::{notice, notice_for_terminal};
 use crate::domain::content::{Away, Kick, Mode, ModeChange, Rename, Rule, TopicChange};
 use crate::domain::formatting::{
     BOLD, Colour, Format, ITALIC, STRUCK_OUT, UNDERLINE, pieces, unformatted,
@@ -150,12 +151,14 @@ pub fn day(date: Date) -> String {
 }
 
 /// A line that describes `event`. `None` if the event has no line of its own.
-pub fn notice(event: &Event) -> Option<String> {
+pub(crate) fn event_line(event: &ClientEvent) -> Option<String> {
     let text = match event {
-        Event::Connected { server } => format!("connected to {server}"),
-        Event::Disconnected { reason } => format!("disconnected: {reason}; looking for a server"),
-        Event::Moved { server, reason, .. } => format!("moved to {server}: {reason}"),
-        Event::Reconnected { server, rooms, resent } => {
+        ClientEvent::Connected { server } => format!("connected to {server}"),
+        ClientEvent::Disconnected { reason } => {
+            format!("disconnected: {reason}; looking for a server")
+        }
+        ClientEvent::Moved { server, reason, .. } => format!("moved to {server}: {reason}"),
+        ClientEvent::Reconnected { server, rooms, resent } => {
             let rooms = if rooms.is_empty() { "no room".into() } else { rooms.join(", ") };
             let resent = match resent {
                 0 => String::new(),
@@ -163,40 +166,44 @@ pub fn notice(event: &Event) -> Option<String> {
             };
             format!("reconnected to {server}, in {rooms}{resent}")
         }
-        Event::Ended { reason } => format!("the session is over: {reason}"),
-        Event::Joined { room, members, .. } => {
+        ClientEvent::Ended { reason } => format!("the session is over: {reason}"),
+        ClientEvent::Joined { room, members, .. } => {
             format!("you joined {room}, {}", counted(u64::from(*members), "member"))
         }
-        Event::Gap { room, missing } => format!(
+        ClientEvent::Gap { room, missing } => format!(
             "{room}: no running server has all messages that you saw before ({missing}); they may return with their \
              server"
         ),
-        Event::HistoryStarts { room, until, missed, .. } => {
+        ClientEvent::HistoryStarts { room, until, missed, .. } => {
             let missed = if *missed { "; you missed some of them" } else { "" };
             let until = local(*until).strftime("%Y-%m-%d %H:%M");
             let room = if room.is_empty() { "private" } else { room };
             format!("{room}: messages up to {until} are no longer stored{missed}")
         }
-        Event::History { room, count } => {
+        ClientEvent::History { room, count } => {
             format!("the last {} of {room}:", counted(u64::from(*count), "message"))
         }
-        Event::Since { room, count: 0, .. } => format!("no messages in {room} since then"),
-        Event::Since { room, count, more } => {
+        ClientEvent::Since { room, count: 0, .. } => format!("no messages in {room} since then"),
+        ClientEvent::Since { room, count, more } => {
             let more = if *more { ", and more" } else { "" };
             format!("{} of {room} since then{more}:", counted(*count as u64, "message"))
         }
-        Event::Deleted { room, name, .. } => format!("a message of {name} in {room} was deleted"),
-        Event::Left { room } => format!("you left {room}"),
-        Event::MemberJoined { room, name } => format!("{name} joined {room}"),
-        Event::MemberLeft { room, name } => format!("{name} left {room}"),
-        Event::Managed => "done".into(),
-        Event::Topic { room, topic } => {
+        ClientEvent::Deleted { room, name, .. } => {
+            format!("a message of {name} in {room} was deleted")
+        }
+        ClientEvent::Left { room } => format!("you left {room}"),
+        ClientEvent::MemberJoined { room, name } => format!("{name} joined {room}"),
+        ClientEvent::MemberLeft { room, name } => format!("{name} left {room}"),
+        ClientEvent::Managed => "done".into(),
+        ClientEvent::Topic { room, topic } => {
             format!("the topic of {room} is: {} (set by {})", topic.text, topic.by)
         }
-        Event::Changed { room, name, change } => change_text(room, name, change)?,
-        Event::Refused { code, reason, .. } => format!("refused: {reason} ({code})"),
-        Event::Members { room, names, .. } if names.is_empty() => format!("nobody is in {room}"),
-        Event::Members { room, names, notes, more } => {
+        ClientEvent::Changed { room, name, change } => change_text(room, name, change)?,
+        ClientEvent::Refused { code, reason, .. } => format!("refused: {reason} ({code})"),
+        ClientEvent::Members { room, names, .. } if names.is_empty() => {
+            format!("nobody is in {room}")
+        }
+        ClientEvent::Members { room, names, notes, more } => {
             let with_note = |name: &String| match notes.get(name) {
                 Some(note) => format!("{name} ({note})"),
                 None => name.clone(),
@@ -205,17 +212,10 @@ pub fn notice(event: &Event) -> Option<String> {
             let more = if *more > 0 { format!(" and {more} more") } else { String::new() };
             format!("in {room}: {}{more}", names.join(", "))
         }
-        Event::Rooms(rooms) if rooms.is_empty() => {
+        ClientEvent::Rooms(rooms) if rooms.is_empty() => {
             "there are no rooms yet; create one with /join ROOM".into()
         }
-        Event::Delivered(_)
-        | Event::Acked { .. }
-        | Event::Status(_)
-        | Event::Statistics(_)
-        | Event::Accounts(_)
-        | Event::Rooms(_) => {
-            return None;
-        }
+        _ => return None,
     };
     Some(format!("* {}", plain(&text)))
 }
@@ -290,11 +290,6 @@ pub fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{plural}")
 }
 
-/// [`notice`], dim on a terminal with colours.
-pub fn notice_for_terminal(event: &Event, style: Style) -> Option<String> {
-    notice(event).map(|text| style.paint("2", &text))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -326,8 +321,8 @@ mod tests {
             assert!(!line.contains('\u{202e}'), "{line:?}");
         }
         let name = "x\x1b[31m".to_string();
-        let joined = Event::MemberJoined { room: "lobby".into(), name };
-        assert_eq!(notice(&joined).unwrap(), r"* x\u{1b}[31m joined lobby");
+        let joined = ClientEvent::MemberJoined { room: "lobby".into(), name };
+        assert_eq!(event_line(&joined).unwrap(), r"* x\u{1b}[31m joined lobby");
     }
 
     #[test]
@@ -340,8 +335,8 @@ mod tests {
         assert!(shown(Style::Coloured).ends_with(coloured), "{:?}", shown(Style::Coloured));
         assert!(is_mention("\x0304alice\x03: look", "alice"));
         let change = Change::Topic(TopicChange { text: "\x02tea\x02 at \x03035".into() });
-        let changed = Event::Changed { room: "a".into(), name: "bob".into(), change };
-        assert_eq!(notice(&changed).unwrap(), "* bob set the topic of a: tea at 5");
+        let changed = ClientEvent::Changed { room: "a".into(), name: "bob".into(), change };
+        assert_eq!(event_line(&changed).unwrap(), "* bob set the topic of a: tea at 5");
     }
 
     #[test]
@@ -391,7 +386,7 @@ mod tests {
     #[test]
     fn notices_are_sentences() {
         let rooms = vec!["a".to_string(), "b".to_string()];
-        let members = |names: &[&str]| Event::Members {
+        let members = |names: &[&str]| ClientEvent::Members {
             room: "a".into(),
             names: names.iter().map(ToString::to_string).collect(),
             notes: [("eve".to_string(), "away: lunch".to_string())].into(),
@@ -399,11 +394,11 @@ mod tests {
         };
         let table = [
             (
-                Event::Reconnected { server: "h:1".into(), rooms, resent: 1 },
+                ClientEvent::Reconnected { server: "h:1".into(), rooms, resent: 1 },
                 "* reconnected to h:1, in a, b, 1 message resent",
             ),
             (
-                Event::Moved {
+                ClientEvent::Moved {
                     server: "h:2".into(),
                     reason: "h:1 is stopping".into(),
                     rooms: vec!["a".into()],
@@ -412,15 +407,15 @@ mod tests {
                 "* moved to h:2: h:1 is stopping",
             ),
             (
-                Event::Joined { room: "a".into(), members: 2, history: 0 },
+                ClientEvent::Joined { room: "a".into(), members: 2, history: 0 },
                 "* you joined a, 2 members",
             ),
             (members(&[]), "* nobody is in a"),
             (members(&["bob", "eve"]), "* in a: bob, eve (away: lunch)"),
         ];
         for (event, text) in table {
-            assert_eq!(notice(&event).as_deref(), Some(text));
+            assert_eq!(event_line(&event).as_deref(), Some(text));
         }
-        assert_eq!(notice(&Event::Acked { message_id: "x".into() }), None);
+        assert_eq!(event_line(&ClientEvent::Acked { message_id: "x".into() }), None);
     }
 }

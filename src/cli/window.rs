@@ -4,29 +4,30 @@
 
 mod account;
 mod listing;
+mod messages;
 mod people;
+mod requests;
 mod shown;
-mod team;
+mod typing;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use jiff::civil::Date;
 
 use super::command;
-use super::render::{
-    Style, counted, day, is_mention, local, message_line, notice_for_terminal, plain,
-};
-use crate::client::{Change, Delivery, Event};
+use super::render::{Style, counted, day, event_line, is_mention, local, message_line, plain};
+use crate::client::{Change, ClientEvent, Delivery};
 use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE, mentions};
 use crate::domain::{ChatText, Message};
 use crate::visible::visible;
 use account::Account;
 use people::Directory;
+pub(super) use requests::NOTICES;
+use requests::{Awaited, refusal};
 pub(super) use shown::Numbered;
 use shown::Shown;
-pub(super) use team::NOTICES;
-use team::{Awaited, Team};
+use typing::Pace;
 
 /// How many of the user's own messages can be selected by number.
 const OWN_MAX: usize = 100;
@@ -64,8 +65,10 @@ pub(super) struct Window {
     listed: BTreeSet<String>,
     /// The date of the last message that was shown.
     day: Date,
-    /// `None` if the client or the design lacks the features for teams.
-    team: Option<Team>,
+    /// `None` if the client or the design lacks the [`NOTICES`].
+    pace: Option<Pace>,
+    /// The lines about edits and reactions that wait until their room is opened.
+    changes: BTreeMap<String, VecDeque<String>>,
     shown: Shown,
     account: Account,
     pub(super) awaited: Awaited,
@@ -85,7 +88,8 @@ impl Window {
             topics: BTreeMap::new(),
             listed: BTreeSet::new(),
             day: today,
-            team: None,
+            pace: None,
+            changes: BTreeMap::new(),
             shown: Shown::default(),
             account: Account::default(),
             awaited: Awaited::default(),
@@ -138,9 +142,7 @@ impl Window {
             text = self.style.paint("2", &format!("* {}: {count}", self.title(room))) + "\n";
         }
         text.extend(unread.iter().map(|delivery| self.read(delivery)));
-        text.extend(
-            self.team.as_mut().and_then(|team| team.changes.remove(room)).into_iter().flatten(),
-        );
+        text.extend(self.changes.remove(room).into_iter().flatten());
         self.account.opened(room);
         (is_new, text)
     }
@@ -151,63 +153,68 @@ impl Window {
         self.topics.remove(room);
         self.account.background.remove(room);
         self.account.joined.remove(room);
-        self.team.iter_mut().for_each(|team| drop(team.changes.remove(room)));
+        self.changes.remove(room);
     }
 
     /// The lines to print for `event`. Empty if there is nothing to print now.
-    pub(super) fn lines_of(&mut self, event: &Event) -> String {
+    pub(super) fn lines_of(&mut self, event: &ClientEvent) -> String {
         match event {
-            Event::Delivered(delivery) => return self.deliver(delivery),
-            Event::Acked { message_id } | Event::Refused { message_id, .. } => {
+            ClientEvent::Delivered(delivery) => return self.deliver(delivery),
+            ClientEvent::Notice(it, _) => return self.lines_of_notice(it).unwrap_or_default(),
+            ClientEvent::Answer(answer, _) => {
+                let lines = self.lines_of_answer((**answer).clone());
+                return lines.unwrap_or_else(|error| self.remark(&refusal(error)));
+            }
+            ClientEvent::Acked { message_id } | ClientEvent::Refused { message_id, .. } => {
                 self.settled(message_id);
             }
-            Event::Moved { .. } | Event::Reconnected { .. } => self.refresh(),
-            Event::Joined { room, .. } if self.account.background.contains(room) => {
+            ClientEvent::Moved { .. } | ClientEvent::Reconnected { .. } => self.refresh(),
+            ClientEvent::Joined { room, .. } if self.account.background.contains(room) => {
                 return String::new();
             }
-            Event::Joined { room, members, .. } => {
+            ClientEvent::Joined { room, members, .. } => {
                 self.account.joined.extend(self.rooms.contains(room).then(|| room.clone()));
                 if self.others_in(room).is_some() {
                     let (room, members) = (self.title(room), *members);
-                    return self.notice(&Event::Joined { room, members, history: 0 });
+                    return self.notice(&ClientEvent::Joined { room, members, history: 0 });
                 }
             }
-            Event::Deleted { message_id, room, name } => {
+            ClientEvent::Deleted { message_id, room, name } => {
                 self.shown.remove(room, name, message_id);
                 self.own.retain(|(_, id)| id != message_id);
                 if let Some(unread) = self.unread.get_mut(room) {
                     unread.retain(|delivery| delivery.message_id != *message_id);
                 }
             }
-            Event::MemberJoined { room, name } | Event::MemberLeft { room, name } => {
+            ClientEvent::MemberJoined { room, name } | ClientEvent::MemberLeft { room, name } => {
                 self.meet(name);
                 if self.room() != Some(room) {
                     return String::new();
                 }
             }
-            Event::Topic { room, topic } => {
+            ClientEvent::Topic { room, topic } => {
                 self.topics.insert(room.clone(), topic.text.clone());
                 if self.account.background.contains(room) {
                     return String::new();
                 }
             }
-            Event::Changed { room, change: Change::Topic(topic), .. } => {
+            ClientEvent::Changed { room, change: Change::Topic(topic), .. } => {
                 self.topics.insert(room.clone(), topic.text.clone());
             }
-            Event::Changed { room, change: Change::Kick(kick), .. }
+            ClientEvent::Changed { room, change: Change::Kick(kick), .. }
                 if *kick.user == *self.username =>
             {
                 self.forget(room);
             }
-            Event::Changed { name, change: Change::Rename(rename), .. }
+            ClientEvent::Changed { name, change: Change::Rename(rename), .. }
                 if *name == self.username =>
             {
                 self.username = rename.name.to_string();
                 // Private messages stay with the old name.
                 self.rooms.retain(|room| partners(room).is_none());
             }
-            Event::Members { names, .. } => names.iter().for_each(|name| self.meet(name)),
-            Event::Rooms(rooms) => {
+            ClientEvent::Members { names, .. } => names.iter().for_each(|name| self.meet(name)),
+            ClientEvent::Rooms(rooms) => {
                 self.listed =
                     rooms.iter().map(|room| room.room_id.clone()).take(NAMES_MAX).collect();
             }
@@ -216,8 +223,8 @@ impl Window {
         self.notice(event)
     }
 
-    fn notice(&self, event: &Event) -> String {
-        notice_for_terminal(event, self.style).map(|text| text + "\n").unwrap_or_default()
+    fn notice(&self, event: &ClientEvent) -> String {
+        event_line(event).map(|text| self.style.paint("2", &text) + "\n").unwrap_or_default()
     }
 
     fn deliver(&mut self, delivery: &Delivery) -> String {
@@ -343,8 +350,8 @@ mod tests {
     const MINUTE_MS: u64 = 60_000;
     const NOON_MS: u64 = 20_000 * 24 * 60 * MINUTE_MS + 12 * 60 * MINUTE_MS;
 
-    fn said(room: &str, sender: &str, text: &str) -> Event {
-        Event::Delivered(Delivery {
+    fn said(room: &str, sender: &str, text: &str) -> ClientEvent {
+        ClientEvent::Delivered(Delivery {
             message_id: format!("{room}-{text}"),
             room: room.into(),
             sender: sender.into(),
@@ -404,7 +411,8 @@ mod tests {
         let mut window = window();
         window.open("alice+bob");
         let rename = Change::Rename(Rename { name: "ally".parse().unwrap() });
-        let renamed = Event::Changed { room: String::new(), name: "alice".into(), change: rename };
+        let renamed =
+            ClientEvent::Changed { room: String::new(), name: "alice".into(), change: rename };
         window.lines_of(&renamed);
         assert_eq!(window.prompt_and_room(), ("[lobby] ally> ".into(), Some("lobby".into())));
     }
@@ -416,7 +424,7 @@ mod tests {
             window.lines_of(&said("dev", "bob", &format!("no {number}")));
         }
         let (room, name) = ("dev".to_string(), "bob".to_string());
-        window.lines_of(&Event::Deleted { message_id: "dev-no 50".into(), room, name });
+        window.lines_of(&ClientEvent::Deleted { message_id: "dev-no 50".into(), room, name });
         let (_, text) = window.open("dev");
         assert!(text.starts_with("* dev: 199 new messages\n"), "{text}");
         assert!(text.contains("no 51\n") && !text.contains("no 50\n") && !text.contains("no 9\n"));
@@ -426,7 +434,7 @@ mod tests {
     fn a_day_stands_before_its_first_message() {
         let mut window = window();
         let (mut old, past_ms) = (said("lobby", "bob", "lunch?"), NOON_MS - 48 * 60 * MINUTE_MS);
-        if let Event::Delivered(delivery) = &mut old {
+        if let ClientEvent::Delivered(delivery) = &mut old {
             delivery.timestamp = Some(past_ms);
         }
         let text = window.lines_of(&old);

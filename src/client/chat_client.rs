@@ -14,26 +14,26 @@
 
 #![expect(clippy::disallowed_methods, reason = "the shell reads the clock and hands it on")]
 
-mod team;
+mod requests;
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, bounded};
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use super::discovery::discover;
-use super::event::Event;
+use super::event::ClientEvent;
 use super::keeper;
 use super::outbox::{Outbox, Said};
 use super::session::identity::Password;
 use super::session::outstanding::Unacked;
-use super::session::{Found, Question, Session};
-use super::shared::{Inner, State, flush};
+use super::session::{Question, Session};
+use super::shared::{Inner, Outlet, Queue, State, flush};
 use crate::config;
 use crate::domain::content::{SearchRequest, ServerAddress};
 use crate::domain::ids::{Name, name_fault};
@@ -110,22 +110,16 @@ pub enum SendError {
 /// A user's session with the cluster, over one server at a time. Dropping the client stops it.
 #[derive(Debug)]
 pub struct ChatClient {
-    inner: Arc<Inner>,
+    pub(crate) inner: Arc<Inner>,
 }
 
 impl ChatClient {
-    /// A client that knows no server yet, with a new session.
-    pub fn new(settings: ClientSettings) -> Result<Self, StartError> {
-        Self::open(settings, None)
-    }
-
-    /// A client that keeps its unacknowledged messages in the file `outbox`, and continues the session of that file. See
-    /// [`outbox`](super::outbox) and [`restored_rooms`](Self::restored_rooms).
-    pub fn with_outbox(settings: ClientSettings, outbox: &Path) -> Result<Self, StartError> {
-        Self::open(settings, Some(outbox))
-    }
-
-    fn open(settings: ClientSettings, outbox: Option<&Path>) -> Result<Self, StartError> {
+    /// A client whose events arrive at [`reports`](Self::reports), unless `outlet` takes them.
+    pub(crate) fn open(
+        settings: ClientSettings,
+        outbox: Option<&Path>,
+        outlet: Option<Box<dyn Outlet>>,
+    ) -> Result<Self, StartError> {
         // The first release accepted more names, and stored ones are converted in the same way.
         let old =
             name_fault(&settings.username).is_none().then(|| Name::of_old(&settings.username));
@@ -159,9 +153,8 @@ impl ChatClient {
             manager: ConnectionManager::new(connection_settings, threads.clone()).into(),
             udp_handler,
             threads,
-            events: bounded(EVENTS_MAX),
-            news: OnceLock::new(),
-            found: bounded(1),
+            events: Queue::new(|| bounded(EVENTS_MAX)),
+            outlet,
             telling: AtomicBool::new(false),
             wake: bounded(1),
         };
@@ -256,7 +249,7 @@ impl ChatClient {
         discover(udp_handler, &settings.cluster, None, port, callback);
     }
 
-    /// Joins a room, which is created if it does not exist. The answer is [`Event::Joined`].
+    /// Joins a room, which is created if it does not exist. The answer is [`Event::Joined`](crate::client::Event::Joined).
     pub fn join_room(&self, room_id: &str) {
         self.join_room_with_history(room_id, None);
     }
@@ -271,7 +264,7 @@ impl ChatClient {
             state.spelled_rooms.extend((name != room_id).then(|| (name.clone(), room_id.into())));
         }
         drop(state);
-        self.inner.step(|session| session.join_room(&name, history));
+        self.inner.step(|session| session.enter_room(&name, history));
     }
 
     /// Makes the next join of the room `typed` use this spelling, whichever it is called with.
@@ -284,12 +277,12 @@ impl ChatClient {
         self.inner.state.lock().session.has_room(&small(room_id))
     }
 
-    /// Leaves a room. The answer is [`Event::Left`].
+    /// Leaves a room. The answer is [`Event::Left`](crate::client::Event::Left).
     pub fn leave_room(&self, room_id: &str) {
-        self.inner.step(|session| session.leave_room(&small(room_id)));
+        self.inner.step(|session| session.exit_room(&small(room_id)));
     }
 
-    /// Sends `content` to a room and returns the id of the message. [`Event::Acked`] acknowledges it. Blocks while too
+    /// Sends `content` to a room and returns the id of the message. [`Event::Acked`](crate::client::Event::Acked) acknowledges it. Blocks while too
     /// many messages are unacknowledged.
     pub fn send_message(&self, content: &str, room_id: &str) -> Result<String, SendError> {
         self.check_length(content, room_id)?;
@@ -320,7 +313,7 @@ impl ChatClient {
             }
         }
         let now = Instant::now();
-        let (message_id, step) = state.session.send_message(content, &small(room_id), now);
+        let (message_id, step) = state.session.say(content, &small(room_id), now);
         let conn = Inner::queue(&mut state, &step);
         drop((outbox, state));
         flush(conn);
@@ -344,17 +337,12 @@ impl ChatClient {
 
     /// Asks the cluster a question, or to delete a message or change an account. Each [`Question`] names the event of its answer.
     pub fn ask(&self, question: Question) {
-        self.inner.step(|session| session.ask(question));
+        self.inner.step(|session| session.put_question(question));
     }
 
-    /// Searches the messages that the user may read. The answer arrives at [`found`](Self::found).
+    /// Searches the messages that the user may read. The answer is [`ClientEvent::Found`].
     pub(crate) fn search(&self, asked: SearchRequest) {
         self.inner.step(|session| session.search(asked));
-    }
-
-    /// The answer to the latest search.
-    pub(crate) fn found(&self) -> &Receiver<Found> {
-        &self.inner.found.1
     }
 
     /// Handles one message of the server. The reader thread calls this. It is public for tests and because of the class diagram.
@@ -366,7 +354,7 @@ impl ChatClient {
     }
 
     /// The events, in order. Each event goes to one receiver only, so use a single one.
-    pub fn events(&self) -> &Receiver<Event> {
+    pub(crate) fn reports(&self) -> &Receiver<ClientEvent> {
         &self.inner.events.1
     }
 
@@ -419,7 +407,7 @@ impl ChatClient {
         if state.last_reason.is_empty() {
             state.last_reason = "the client was stopped".into();
         }
-        let goodbye = state.session.leave();
+        let goodbye = state.session.quit();
         let conn = Inner::queue(&mut state, &goodbye);
         let conn = state.server_connection.take().or(conn);
         drop(state);

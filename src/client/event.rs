@@ -4,175 +4,59 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use super::answer::{Answer, Exchange, Notice};
 use super::change::Change;
+use super::session::Found;
+pub use crate::compat::events::{Event, News};
 use crate::domain::content::{
-    AccountStatus, ErrorContent, Position, RoomStatus, Statistics, Status, Topic,
+    AccountStatus, ClusterStatus, Position, RoomStatus, Statistics, Topic,
 };
 use crate::domain::{Index, Message};
 
-/// What a client reports after [`accept`](super::ChatClient::accept). [`Event`] cannot grow, because programs match on all its variants.
-#[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
-pub enum News {
-    /// An event.
-    Event(Event),
-    /// A notice of an accepted type, as the server sent it.
-    Notice(Box<Message>),
-    /// The answer to a [`request`](super::ChatClient::request).
-    Answer {
-        /// The request, with its id.
-        request: Box<Message>,
-        /// An ACK or a message of the same type, or else the refusal.
-        answer: Result<Box<Message>, ErrorContent>,
-    },
-}
-
 /// Something that happened to a [`ChatClient`](super::ChatClient).
 #[derive(Clone, Debug, PartialEq)]
-pub enum Event {
+pub(crate) enum ClientEvent {
     /// The first connection is established.
-    Connected {
-        /// The address of the server, `host:port`.
-        server: String,
-    },
+    Connected { server: String },
     /// The connection was lost a second ago and is not replaced yet. The client tries other servers by itself, and
     /// reports [`Reconnected`](Self::Reconnected) once it has one.
-    Disconnected {
-        /// The reason, as a sentence without a full stop that names the server.
-        reason: String,
-    },
+    Disconnected { reason: String },
     /// The connection was lost and replaced within a second. No other event reports the loss.
-    Moved {
-        /// The address of the new server, `host:port`.
-        server: String,
-        /// The reason, as a sentence without a full stop that names the former server.
-        reason: String,
-        /// The rooms that the session has joined again, by name.
-        rooms: Vec<String>,
-        /// The number of messages that were sent again.
-        resent: usize,
-    },
+    Moved { server: String, reason: String, rooms: Vec<String>, resent: usize },
     /// A connection whose loss was reported is replaced. Rooms are joined again and unacknowledged messages sent again.
-    Reconnected {
-        /// The address of the new server, `host:port`.
-        server: String,
-        /// The rooms that the session has joined again, by name.
-        rooms: Vec<String>,
-        /// The number of messages that were sent again.
-        resent: usize,
-    },
+    Reconnected { server: String, rooms: Vec<String>, resent: usize },
     /// The session is over; the client does not reconnect. No event follows.
-    Ended {
-        /// The reason, as a sentence without a full stop.
-        reason: String,
-    },
+    Ended { reason: String },
     /// The session has joined a room.
-    Joined {
-        /// The room.
-        room: String,
-        /// The number of members now, on all servers.
-        members: u32,
-        /// The number of messages from the history that follow.
-        history: u32,
-    },
+    Joined { room: String, members: u32, history: u32 },
     /// The topic of a room that the session has joined.
-    Topic {
-        /// The room.
-        room: String,
-        /// The topic.
-        topic: Topic,
-    },
+    Topic { room: String, topic: Topic },
     /// A user has changed something: the rules of a room, or what others know of the user.
-    Changed {
-        /// The room; empty if the change has none.
-        room: String,
-        /// The user name.
-        name: String,
-        /// The change.
-        change: Change,
-    },
+    Changed { room: String, name: String, change: Change },
     /// A room was joined again, but no live server has all messages that the session had received there.
-    Gap {
-        /// The room.
-        room: String,
-        /// A description of what is missing.
-        missing: String,
-    },
+    Gap { room: String, missing: String },
     /// Some of the requested history of a room is no longer stored.
-    HistoryStarts {
-        /// The room; empty for the private messages of all conversations.
-        room: String,
-        /// The index of the last message that is gone.
-        after: u64,
-        /// An upper limit for the time of that message, in milliseconds since 1970.
-        until: u64,
-        /// Whether the session missed some of these messages while it was disconnected.
-        missed: bool,
-    },
+    HistoryStarts { room: String, after: u64, until: u64, missed: bool },
     /// The history of a room was requested again. This many messages follow.
-    History {
-        /// The room.
-        room: String,
-        /// The number of messages.
-        count: u32,
-    },
+    History { room: String, count: u32 },
     /// The answer to a request for messages since a time. This many messages follow.
-    Since {
-        /// The room.
-        room: String,
-        /// The number of messages.
-        count: usize,
-        /// Whether there are more messages after these.
-        more: bool,
-    },
+    Since { room: String, count: usize, more: bool },
     /// A message was deleted by its sender.
-    Deleted {
-        /// The room.
-        room: String,
-        /// The id of the message.
-        message_id: String,
-        /// The user name of the sender.
-        name: String,
-    },
+    Deleted { room: String, message_id: String, name: String },
     /// The session has left a room.
-    Left {
-        /// The room.
-        room: String,
-    },
+    Left { room: String },
     /// Another user joined a room.
-    MemberJoined {
-        /// The room.
-        room: String,
-        /// The user name.
-        name: String,
-    },
+    MemberJoined { room: String, name: String },
     /// Another user left a room.
-    MemberLeft {
-        /// The room.
-        room: String,
-        /// The user name.
-        name: String,
-    },
+    MemberLeft { room: String, name: String },
     /// A message was delivered.
     Delivered(Delivery),
     /// A message of this session is acknowledged: the guarantee of the cluster's design holds for it.
-    Acked {
-        /// The id of the message.
-        message_id: String,
-    },
+    Acked { message_id: String },
     /// A request was refused for good. The client does not repeat it.
-    Refused {
-        /// The id of the request. For a message, the id that `send_message` returned.
-        message_id: String,
-        /// The error code, such as `NOT_A_MEMBER`. Codes never change.
-        code: String,
-        /// A sentence that explains what to do.
-        reason: String,
-        /// Whether the same request can succeed on another server or later.
-        retryable: bool,
-    },
+    Refused { message_id: String, code: String, reason: String, retryable: bool },
     /// The answer to [`Question::Status`](super::Question::Status).
-    Status(Box<Status>),
+    Status(Box<ClusterStatus>),
     /// The answer to [`Question::Statistics`](super::Question::Statistics).
     Statistics(Box<Statistics>),
     /// The answer to [`Question::Rooms`](super::Question::Rooms).
@@ -182,16 +66,13 @@ pub enum Event {
     /// The answer to [`Question::Account`](super::Question::Account): a change is committed.
     Managed,
     /// The answer to [`Question::Members`](super::Question::Members).
-    Members {
-        /// The room.
-        room: String,
-        /// User names on all servers, sorted. In a large room the list is incomplete.
-        names: Vec<String>,
-        /// What else is known of some of them, such as `moderator` or `away: lunch`.
-        notes: BTreeMap<String, String>,
-        /// The number of further members.
-        more: u64,
-    },
+    Members { room: String, names: Vec<String>, notes: BTreeMap<String, String>, more: u64 },
+    /// The answer to the latest search.
+    Found(Box<Found>),
+    /// A notice of an accepted type, and the message that brought it.
+    Notice(Box<Notice>, Box<Message>),
+    /// The answer to a [`request`](super::ChatClient::request), and the messages that it was read from.
+    Answer(Box<Answer>, Box<Exchange>),
 }
 
 /// A delivered message. Serialises to a line of `--format json`.
@@ -221,6 +102,20 @@ pub struct Delivery {
 }
 
 impl Delivery {
+    /// A message of an answer or a notice, as if it were delivered to `reader`.
+    pub(crate) fn of(chat: &Message, reader: &str, history: bool) -> Self {
+        Self {
+            message_id: chat.message_id.clone(),
+            room: chat.room_id.clone(),
+            sender: chat.sender_id.clone(),
+            text: chat.content.text().into(),
+            timestamp: chat.timestamp,
+            position: chat.seq.map(Position::Sequence),
+            history,
+            own: chat.sender_id == reader,
+        }
+    }
+
     /// For a delivery in [`News`]: the index by which requests and notices name the message. `None` in the design `ring`.
     pub fn index(&self) -> Option<Index> {
         match self.position {

@@ -191,7 +191,7 @@ fn attempt(inner: &Arc<Inner>, address: &str) -> Attempt {
     };
     let answered = wait_for(inner, WELCOME_TIMEOUT, result).or_else(|| {
         let reason = format!("no answer to CLIENT_JOIN within {} s", WELCOME_TIMEOUT.as_secs());
-        inner.step(|session| session.move_on(&reason));
+        inner.step(|session| session.change_server(&reason));
         wait_for(inner, Duration::MAX, result)
     });
     answered.unwrap_or(Attempt::Over(String::new()))

@@ -12,6 +12,8 @@
 
 pub mod event;
 
+pub(crate) mod answer;
+
 pub mod session;
 
 pub mod addresses;
@@ -22,7 +24,7 @@ pub mod outbox;
 
 pub mod chat_client;
 
-mod shared;
+pub(crate) mod shared;
 
 pub mod keeper;
 
@@ -37,6 +39,7 @@ pub(crate) mod test_server;
 pub use crate::compat::paths::client::*;
 pub use change::Change;
 pub use chat_client::{ChatClient, ClientSettings, SendError};
+pub(crate) use event::ClientEvent;
 pub use event::{Delivery, Event, News};
 pub use session::Question;
 pub use session::identity::Password;

@@ -15,60 +15,60 @@
 //! connection, the messages to a room are sent in the order in which they were written. A message is shown once.
 //! Price: outstanding messages are kept in memory, and wait until their room is joined.
 //!
-//! Every input returns a [`Step`]: messages to send, events for the user, and whether to keep the connection. The
+//! Every input returns [`Effects`]: messages to send, events for the user, and whether to keep the connection. The
 //! caller handles them in that order, and reports lost connections; see [`super::chat_client`].
 
 mod answers;
 pub mod identity;
 pub mod outstanding;
 mod questions;
+mod requests;
 mod restore;
 pub mod room_view;
 mod search;
 pub mod silence;
-mod team;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::addresses::Addresses;
-use super::event::Event;
-use crate::domain::content::ClientJoin;
+use super::event::ClientEvent;
+pub use crate::compat::client::Step;
+use crate::domain::content::{ClientJoin, SearchRequest};
 use crate::domain::{Kind, Message, Secret, VectorClock};
 use identity::Identity;
 use outstanding::{Outstanding, Unacked};
 pub use questions::Question;
+use requests::Requests;
 use room_view::{Past, RoomView};
 pub(crate) use search::Found;
-use search::Search;
 use silence::{Owed, Silence, Verdict};
-use team::Team;
 
 /// The user is told about a lost connection only if it is not replaced within this time.
 const UNTOLD_MAX: Duration = Duration::from_secs(1);
 
 /// The result of an input.
 #[derive(Debug, Default, PartialEq)]
-pub struct Step {
+pub(crate) struct Effects {
     /// The messages to send on the current connection, in order.
-    pub send: Vec<Message>,
+    pub(crate) send: Vec<Message>,
     /// The events for the user, in order.
-    pub events: Vec<Event>,
+    pub(crate) events: Vec<ClientEvent>,
     /// What to do with the connection.
-    pub next: Next,
+    pub(crate) next: Next,
 }
 
-impl Step {
+impl Effects {
     fn send(messages: impl IntoIterator<Item = Message>) -> Self {
         Self { send: messages.into_iter().collect(), ..Self::default() }
     }
 
-    fn tell(events: impl IntoIterator<Item = Event>) -> Self {
+    fn tell(events: impl IntoIterator<Item = ClientEvent>) -> Self {
         Self { events: events.into_iter().collect(), ..Self::default() }
     }
 }
 
-/// What to do with the connection after a [`Step`].
+/// What to do with the connection after an input.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Next {
     /// Keep it.
@@ -141,8 +141,10 @@ pub struct Session {
     pause: Option<Duration>,
     requests: BTreeMap<String, Request>,
     request_count: u64,
-    search: Search,
-    team: Team,
+    /// The latest search, until it is answered.
+    search: Option<SearchRequest>,
+    /// The requests that the user has made as messages.
+    passed: Requests,
     rooms: BTreeMap<String, RoomView>,
     /// The private messages of all conversations, which are one stream.
     private: RoomView,
@@ -179,8 +181,8 @@ impl Session {
             pause: None,
             requests: BTreeMap::new(),
             request_count: 0,
-            search: Search::None,
-            team: Team::default(),
+            search: None,
+            passed: Requests::default(),
             rooms: BTreeMap::new(),
             private: RoomView::default(),
             outstanding: Outstanding::default(),
@@ -239,13 +241,13 @@ impl Session {
     }
 
     /// Call when there is a connection to `address`. Returns the CLIENT_JOIN to send.
-    pub fn connected(&mut self, address: &str, now: Instant) -> Step {
+    pub(crate) fn on_connected(&mut self, address: &str, now: Instant) -> Effects {
         self.phase = Phase::Greeting(address.into());
         (self.silence, self.progressed) = (Some(Silence::new(now)), false);
         let join = ClientJoin { after: self.private.position(), ..self.identity.introduce() };
-        let join = self.team.introduce(join);
+        let join = self.passed.introduce(join);
         let hello = self.request(Kind::ClientJoin, Request::Hello).with_content(&join);
-        Step::send([hello])
+        Effects::send([hello])
     }
 
     /// Call when no connection to `address` was possible.
@@ -256,13 +258,13 @@ impl Session {
     }
 
     /// Call when the connection is lost, with the `reason`. The next connection continues from here. If that takes
-    /// long, [`tick`](Self::tick) reports the loss. Otherwise the event of the next connection does.
-    pub fn lost(&mut self, reason: &str) -> Vec<Event> {
+    /// long, [`on_tick`](Self::on_tick) reports the loss. Otherwise the event of the next connection does.
+    pub(crate) fn on_lost(&mut self, reason: &str) -> Vec<ClientEvent> {
         self.give_up(|address| format!("lost {address} ({reason})"))
     }
 
     /// Resets the state of the current connection. `reason` builds the reason from the server's address.
-    fn give_up(&mut self, reason: impl FnOnce(&str) -> String) -> Vec<Event> {
+    fn give_up(&mut self, reason: impl FnOnce(&str) -> String) -> Vec<ClientEvent> {
         let mut events = Vec::new();
         match std::mem::replace(&mut self.phase, Phase::Offline) {
             Phase::Online(address) => {
@@ -277,7 +279,7 @@ impl Session {
         self.resume = None;
         self.silence = None;
         self.outstanding.lost();
-        self.team.lost();
+        self.passed.lost();
         self.rooms.values_mut().for_each(RoomView::lost);
         self.requests.retain(|id, request| match request {
             Request::Ask(question) if question.is_sent_once() => {
@@ -289,7 +291,7 @@ impl Session {
             Request::Ask(_) => true,
             Request::Leave(room) => {
                 // The connection is gone, and the room membership with it.
-                events.push(Event::Left { room: room.clone() });
+                events.push(ClientEvent::Left { room: room.clone() });
                 false
             }
             Request::Hello
@@ -302,12 +304,12 @@ impl Session {
     }
 
     /// Call regularly. Detects a server that has fallen silent, and reports a connection that is lost for a while.
-    pub fn tick(&mut self, now: Instant) -> Step {
+    pub(crate) fn on_tick(&mut self, now: Instant) -> Effects {
         let owed = self.owed();
         let verdict = self.silence.as_mut().map_or(Verdict::Wait, |it| it.tick(now, owed));
         let mut step = match verdict {
-            Verdict::Wait => Step::default(),
-            Verdict::Ask => Step::send([self.request(Kind::Heartbeat, Request::Probe)]),
+            Verdict::Wait => Effects::default(),
+            Verdict::Ask => Effects::send([self.request(Kind::Heartbeat, Request::Probe)]),
             Verdict::Gone(silence) => {
                 let silent = format!("sent nothing for {} s", silence.as_secs());
                 self.move_because(&format!("the server {silent}"), |it| format!("{it} {silent}"))
@@ -317,7 +319,7 @@ impl Session {
             let since = *gone.since.get_or_insert(now);
             gone.told = now.duration_since(since) >= UNTOLD_MAX;
             if gone.told {
-                step.events.push(Event::Disconnected { reason: gone.reason.clone() });
+                step.events.push(ClientEvent::Disconnected { reason: gone.reason.clone() });
             }
         }
         step
@@ -334,7 +336,7 @@ impl Session {
 
     /// Joins `room` and requests the last `history` messages, or the server's default number for `None`. In a room that
     /// is joined already, requests its history again.
-    pub fn join_room(&mut self, room: &str, history: Option<u32>) -> Step {
+    pub(crate) fn enter_room(&mut self, room: &str, history: Option<u32>) -> Effects {
         self.outstanding.awaited.remove(room);
         let joined = self.rooms.get(room).map(|view| view.joined);
         let past = if joined.is_some() { Past::Again } else { Past::First };
@@ -343,11 +345,11 @@ impl Session {
         }
         // While the answer to the first request is due, a second one would only repeat it.
         if !self.is_online() || joined == Some(false) {
-            return Step::default();
+            return Effects::default();
         }
         let content = crate::domain::content::JoinRoom { history, ..Default::default() };
         let join = self.request(Kind::JoinRoom, Request::Join(room.into(), past));
-        Step::send([join.in_room(room).with_content(&content)])
+        Effects::send([join.in_room(room).with_content(&content)])
     }
 
     /// Whether the user has joined `room`, or is joining it.
@@ -356,30 +358,30 @@ impl Session {
     }
 
     /// Leaves `room`.
-    pub fn leave_room(&mut self, room: &str) -> Step {
+    pub(crate) fn exit_room(&mut self, room: &str) -> Effects {
         if self.rooms.remove(room).is_none() {
-            return Step::default();
+            return Effects::default();
         }
         if !self.is_online() {
-            return Step::tell([Event::Left { room: room.into() }]);
+            return Effects::tell([ClientEvent::Left { room: room.into() }]);
         }
         let leave = self.request(Kind::LeaveRoom, Request::Leave(room.into()));
-        Step::send([leave.in_room(room)])
+        Effects::send([leave.in_room(room)])
     }
 
     /// Sends `text` to `room`, now or on the next connection. Returns the message's id.
-    pub fn send_message(&mut self, text: &str, room: &str, now: Instant) -> (String, Step) {
+    pub(crate) fn say(&mut self, text: &str, room: &str, now: Instant) -> (String, Effects) {
         let ready = self.is_ready(room);
         let chat = self.outstanding.add(&self.id, (room, text), ready, now);
-        let step = Step::send(ready.then(|| chat_message(&self.username, chat)));
+        let step = Effects::send(ready.then(|| chat_message(&self.username, chat)));
         (chat.message_id.clone(), step)
     }
 
     /// Ends the session and informs the server. Otherwise the servers would reserve its name and memberships for a
     /// while, in case it returns.
-    pub fn leave(&mut self) -> Step {
+    pub(crate) fn quit(&mut self) -> Effects {
         let goodbye = self.request(Kind::ClientLeave, Request::Goodbye);
-        let step = Step::send(self.is_online().then_some(goodbye));
+        let step = Effects::send(self.is_online().then_some(goodbye));
         self.phase = Phase::Ended;
         step
     }
@@ -392,7 +394,7 @@ impl Session {
     }
 
     /// Sends the outstanding messages of rooms that are ready.
-    fn flush(&mut self, step: &mut Step) {
+    fn flush(&mut self, step: &mut Effects) {
         let (online, rooms) = (self.is_online(), &self.rooms);
         let ready = |room: &str| online && rooms.get(room).is_none_or(|view| view.joined);
         let (due, resent) = self.outstanding.take_unsent(ready);
@@ -416,23 +418,23 @@ impl Session {
     }
 
     /// Leaves this server for the next one.
-    pub fn move_on(&mut self, reason: &str) -> Step {
+    pub(crate) fn change_server(&mut self, reason: &str) -> Effects {
         self.move_because(reason, |address| format!("left {address} ({reason})"))
     }
 
     /// Moves on, and reports the reason that `told` builds from the server's address.
-    fn move_because(&mut self, reason: &str, told: impl FnOnce(&str) -> String) -> Step {
+    fn move_because(&mut self, reason: &str, told: impl FnOnce(&str) -> String) -> Effects {
         let events = self.give_up(told);
-        Step { events, next: Next::Move { reason: reason.into() }, ..Step::default() }
+        Effects { events, next: Next::Move { reason: reason.into() }, ..Effects::default() }
     }
 
     /// Ends the session.
-    pub(super) fn end(&mut self, reason: String) -> Step {
-        let _ = self.lost("");
+    pub(super) fn end(&mut self, reason: String) -> Effects {
+        let _ = self.on_lost("");
         self.gone = None;
         self.phase = Phase::Ended;
-        let events = vec![Event::Ended { reason: reason.clone() }];
-        Step { events, next: Next::End { reason }, ..Step::default() }
+        let events = vec![ClientEvent::Ended { reason: reason.clone() }];
+        Effects { events, next: Next::End { reason }, ..Effects::default() }
     }
 }
 

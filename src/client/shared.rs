@@ -5,19 +5,20 @@
 
 #![expect(clippy::disallowed_methods, reason = "the shell reads the clock and hands it on")]
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 
 use crossbeam_channel::{Receiver, Sender, select};
 use parking_lot::{Condvar, Mutex};
 
 use super::chat_client::{ClientSettings, OUTSTANDING_BYTES_MAX};
-use super::event::{Event, News};
+use super::event::ClientEvent;
 use super::outbox::Outbox;
-use super::session::{Found, Next, Session, Step};
+use super::session::{Effects, Next, Session};
 use crate::domain::{Frame, Kind, Message};
 use crate::network::outgoing::Overflow;
 use crate::network::{ConnectionManager, Received, TCPConnection, UDPHandler};
@@ -26,9 +27,17 @@ use crate::threads::Threads;
 /// The limit of the send queue, in bytes: all outstanding messages, with every byte escaped.
 const SEND_QUEUE_BYTES_MAX: usize = 8 * OUTSTANDING_BYTES_MAX;
 
+/// A channel that takes no memory until it is used.
+pub(crate) type Queue<T> = LazyLock<(Sender<T>, Receiver<T>)>;
+
+/// Reports the events of a `client` in another form.
+pub(crate) trait Outlet: Any + std::fmt::Debug + Send + Sync {
+    fn tell(&self, client: &Inner, events: Vec<ClientEvent>);
+}
+
 /// The shared state.
 #[derive(Debug)]
-pub(super) struct Inner {
+pub(crate) struct Inner {
     pub(super) settings: ClientSettings,
     /// Taken before `state`. Its holder may wait for the disk.
     pub(super) outbox: Option<Mutex<Outbox>>,
@@ -38,12 +47,10 @@ pub(super) struct Inner {
     pub(super) settled: Condvar,
     pub(super) manager: Arc<ConnectionManager>,
     pub(super) udp_handler: UDPHandler,
-    pub(super) threads: Threads,
-    pub(super) events: (Sender<Event>, Receiver<Event>),
-    /// Replaces `events` once the user has asked for it.
-    pub(super) news: OnceLock<(Sender<News>, Receiver<News>)>,
-    /// The answer to the latest search, until it is read.
-    pub(super) found: (Sender<Found>, Receiver<Found>),
+    pub(crate) threads: Threads,
+    pub(crate) events: Queue<ClientEvent>,
+    /// Takes the events instead, if a user of the library has made this client.
+    pub(crate) outlet: Option<Box<dyn Outlet>>,
     /// Whether a reader thread waits because the queue of events is full. Then silence is not the server's fault.
     pub(super) telling: AtomicBool,
     /// Wakes the keeper thread. One token is enough.
@@ -87,16 +94,15 @@ impl State {
 
 impl Inner {
     /// Runs a step of the session, sends its messages and reports its events.
-    pub(super) fn step(&self, step: impl FnOnce(&mut Session) -> Step) {
+    pub(super) fn step(&self, step: impl FnOnce(&mut Session) -> Effects) {
         let mut state = self.state.lock();
         let step = step(&mut state.session);
         let conn = Self::queue(&mut state, &step);
-        let news = state.session.take_news();
         drop(state);
         self.keep(&step.events);
         self.settled.notify_all();
         flush(conn);
-        self.tell(news, step.events);
+        self.tell(step.events);
     }
 
     /// Whether the client will send nothing more.
@@ -106,7 +112,7 @@ impl Inner {
 
     /// Queues the messages of `step`, so that they are sent in the order of steps. Closes the connection if the step
     /// says so. Returns the connection to flush.
-    pub(super) fn queue(state: &mut State, step: &Step) -> Option<Arc<TCPConnection>> {
+    pub(super) fn queue(state: &mut State, step: &Effects) -> Option<Arc<TCPConnection>> {
         let conn = state.server_connection.clone();
         if let Some(conn) = &conn {
             for msg in &step.send {
@@ -124,12 +130,14 @@ impl Inner {
     }
 
     /// Notes in the outbox how far the session has come, and which messages `events` have settled.
-    fn keep(&self, events: &[Event]) {
+    fn keep(&self, events: &[ClientEvent]) {
         let Some(mut outbox) = self.outbox.as_ref().map(Mutex::lock) else { return };
         let life = self.state.lock().session.life();
         let mut kept = outbox.note(life);
         for event in events {
-            if let Event::Acked { message_id } | Event::Refused { message_id, .. } = event {
+            if let ClientEvent::Acked { message_id } | ClientEvent::Refused { message_id, .. } =
+                event
+            {
                 kept = kept.and_then(|()| outbox.done(message_id));
             }
         }
@@ -139,18 +147,16 @@ impl Inner {
         }
     }
 
-    /// Reports events to the user, and before them `news` if the user has asked for such.
-    fn tell(&self, news: Vec<News>, events: Vec<Event>) {
-        match self.news.get() {
-            Some((queue, _)) => {
-                self.put(queue, news.into_iter().chain(events.into_iter().map(News::Event)));
-            }
+    /// Reports events to the user.
+    fn tell(&self, events: Vec<ClientEvent>) {
+        match &self.outlet {
+            Some(outlet) => outlet.tell(self, events),
             None => self.put(&self.events.0, events),
         }
     }
 
     /// Blocks while `queue` is full.
-    fn put<T>(&self, queue: &Sender<T>, items: impl IntoIterator<Item = T>) {
+    pub(crate) fn put<T>(&self, queue: &Sender<T>, items: impl IntoIterator<Item = T>) {
         for item in items {
             let Err(full) = queue.try_send(item) else { continue };
             self.telling.store(true, Ordering::Relaxed);
@@ -166,7 +172,7 @@ impl Inner {
     pub(super) fn adopt(self: &Arc<Self>, conn: Arc<TCPConnection>, address: &str) {
         conn.set_bound(SEND_QUEUE_BYTES_MAX, Overflow::Reset);
         let mut state = self.state.lock();
-        let step = state.session.connected(address, Instant::now());
+        let step = state.session.on_connected(address, Instant::now());
         state.server_connection = Some(Arc::clone(&conn));
         state.reading = true;
         Self::queue(&mut state, &step);
@@ -212,30 +218,27 @@ impl Inner {
             return ControlFlow::Break(());
         }
         let was_online = state.session.is_online();
-        let step = state.session.receive(msg, Instant::now());
+        let step = state.session.on_message(msg, Instant::now());
         let turned = state.session.is_online() != was_online || step.next != Next::Stay;
         Self::queue(&mut state, &step);
-        if let Some(found) = state.session.take_found() {
-            // It replaces an answer that nobody has read.
-            let _ = self.found.1.try_recv();
-            let _ = self.found.0.try_send(found);
-        }
-        let news = state.session.take_news();
         drop(state);
-        let settles = |event: &Event| {
-            matches!(event, Event::Acked { .. } | Event::Refused { .. } | Event::Ended { .. })
+        let settles = |event: &ClientEvent| {
+            matches!(
+                event,
+                ClientEvent::Acked { .. } | ClientEvent::Refused { .. } | ClientEvent::Ended { .. }
+            )
         };
         let has_settled = step.events.iter().any(settles);
         if has_settled || turned {
             self.keep(&step.events);
         }
-        if has_settled || !news.is_empty() {
+        if has_settled || step.events.iter().any(|it| matches!(it, ClientEvent::Answer(..))) {
             self.settled.notify_all();
         }
         if turned {
             self.wake_keeper();
         }
-        self.tell(news, step.events);
+        self.tell(step.events);
         if step.next == Next::Stay { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     }
 
@@ -245,10 +248,10 @@ impl Inner {
         if is_present(&state, conn) {
             state.server_connection = None;
             state.last_reason = reason.into();
-            events = state.session.lost(reason);
+            events = state.session.on_lost(reason);
         }
         drop(state);
-        self.tell(Vec::new(), events);
+        self.tell(events);
         self.state.lock().reading = false;
         self.wake_keeper();
     }
@@ -261,7 +264,7 @@ impl Inner {
     /// Informs the session that time has passed.
     pub(super) fn tick(&self) {
         if !self.telling.load(Ordering::Relaxed) {
-            self.step(|session| session.tick(Instant::now()));
+            self.step(|session| session.on_tick(Instant::now()));
         }
     }
 }

@@ -13,7 +13,7 @@ use crate::domain::content::{
 };
 use crate::domain::ids::Name;
 use crate::domain::webhook::{Listed, NewWebhook};
-use crate::domain::{ClusterName, Kind, Message, TeamType};
+use crate::domain::{ClusterName, Kind, Message};
 use crate::error::StartError;
 use crate::network::tcp_connection::ReceiveError;
 use crate::network::tls::ClientTls;
@@ -93,7 +93,7 @@ pub(crate) fn set_display_name(
     naming: &Naming,
     tls: Option<&ClientTls>,
 ) -> Result<(), AskError> {
-    let request = Message::team(TeamType::Person, "").with_id("person").with_content(naming);
+    let request = Message::of(Kind::Person, "").with_id("person").with_content(naming);
     connected(address, tls, |conn| {
         conn.send(&request);
         wait_for(conn, Kind::Ack).map(drop)

@@ -4,9 +4,11 @@
 //! works with types of its own, and this module converts where a released function is called. Other modules only re-export its items at
 //! their released paths. `tests/releases/` uses all of them.
 
+pub(crate) mod client;
 pub(crate) mod commands;
 #[cfg(feature = "replicated-log")]
 pub(crate) mod effect;
+pub(crate) mod events;
 pub mod guide;
 pub(crate) mod message;
 pub(crate) mod options;

@@ -96,11 +96,13 @@ impl ClientArgs {
 
 /// Connects standard input and output to a room until the input ends or a signal arrives.
 pub fn run_filter(client: Arc<ChatClient>, options: ClientArgs) -> Result<Outcome, StartError> {
+    client.hand_over()?;
     cli::filter::pipe(client, options.with(None))
 }
 
 /// Runs the client until the user leaves.
 pub fn run_interactive(client: Arc<ChatClient>, args: &ClientArgs) -> Result<Outcome, StartError> {
+    client.hand_over()?;
     cli::interactive::chat(client, &args.clone().with(None))
 }
 

@@ -28,8 +28,6 @@ mod store;
 #[path = "../support/mod.rs"]
 mod support;
 mod systemd;
-#[cfg(feature = "irc")]
-mod team_clients;
 mod terminal;
 mod time_sync;
 #[cfg(feature = "tls")]

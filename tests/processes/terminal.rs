@@ -1,5 +1,8 @@
 //! The client in a terminal, with a pseudo-terminal in place of the screen and the keyboard.
 
+#[cfg(feature = "irc")]
+mod with_irc;
+
 use std::fs::File;
 use std::io::{Read, Write};
 use std::net::SocketAddr;

@@ -11,7 +11,7 @@ use crate::cli::render::plain;
 use crate::cli::window::Window;
 use crate::client::status_query::{AskError, connected};
 use crate::domain::content::{FileNumber, FilePath, SharedFile, Upload};
-use crate::domain::{ChatText, Message, TeamType};
+use crate::domain::{ChatText, Kind, Message};
 use crate::input::quantity::size_text;
 use crate::network::{TCPConnection, transfer};
 
@@ -34,7 +34,7 @@ impl TerminalClient {
         let (name, size) = (name.to_string_lossy().into_owned(), found.len());
         let mut file = File::open(&path).map_err(unreadable)?;
         let upload = Upload { name: name.clone(), size, ..Upload::default() };
-        let reserved = self.path_for(Message::team(TeamType::Upload, "").with_content(&upload))?;
+        let reserved = self.path_for(Message::of(Kind::Upload, "").with_content(&upload))?;
         let ending = path.extension().unwrap_or_default();
         if CAMERA_ENDINGS.split(' ').any(|it| ending.eq_ignore_ascii_case(it)) {
             say!("* this file is sent as it is, and may contain the location where it was taken");
@@ -46,7 +46,7 @@ impl TerminalClient {
             transfer::answer(conn, STORE_LIMIT).map(drop)
         });
         if let Err(error) = stored {
-            let cancel = Message::team(TeamType::CancelUpload, "");
+            let cancel = Message::of(Kind::CancelUpload, "");
             let _ = self.client.request(cancel.with_content(&FileNumber { file: reserved.file }));
             return Err(format!("not uploaded: {error}"));
         }
@@ -72,7 +72,7 @@ impl TerminalClient {
     fn save(&self, shared: &SharedFile, folder: &Path) -> Result<PathBuf, String> {
         let failed = |error| format!("not saved in {}: {error}", folder.display());
         let mut part = tempfile::NamedTempFile::new_in(folder).map_err(failed)?;
-        let asked = Message::team(TeamType::Download, "");
+        let asked = Message::of(Kind::Download, "");
         let FilePath { path, .. } =
             self.path_for(asked.with_content(&FileNumber { file: shared.file }))?;
         self.at_any_server(|conn, host| {

@@ -6,7 +6,7 @@ use crate::client::test_server::{FakeCluster, FakeServer};
 use crate::domain::Kind::{JoinRoom, Topic};
 
 fn terminal(server: &FakeServer) -> TerminalClient {
-    let client = ChatClient::new(ClientSettings::new("alice")).unwrap();
+    let client = ChatClient::open(ClientSettings::new("alice"), None, None).unwrap();
     client.start_any(std::slice::from_ref(&server.address)).unwrap();
     TerminalClient::new(client.into(), Style::Plain)
 }
@@ -15,7 +15,7 @@ fn terminal(server: &FakeServer) -> TerminalClient {
 fn printed_until(terminal: &TerminalClient, wanted: &str) -> String {
     let mut text = String::new();
     while !text.contains(wanted) {
-        let event = terminal.client.events().recv_timeout(Duration::from_secs(20));
+        let event = terminal.client.reports().recv_timeout(Duration::from_secs(20));
         text += &terminal.lines_of(&event.unwrap_or_else(|_| panic!("only {text}")));
     }
     text
@@ -96,7 +96,7 @@ fn ones_own_messages_are_deleted_by_number_or_id_and_the_past_is_found_by_time()
     }
     assert!(terminal.client.wait_acknowledged(Duration::from_secs(20)));
     while terminal.window.lock().own_message("lobby", 3).is_none() {
-        let event = terminal.client.events().recv_timeout(Duration::from_secs(20)).unwrap();
+        let event = terminal.client.reports().recv_timeout(Duration::from_secs(20)).unwrap();
         terminal.lines_of(&event);
     }
     terminal.obey("/delete 2").unwrap();
@@ -128,8 +128,7 @@ fn a_search_goes_on_with_more() {
         ("/more", "#lobby bob: green tea\n"),
     ] {
         terminal.obey(line).unwrap();
-        let found = terminal.client.found().recv_timeout(Duration::from_secs(20)).unwrap();
-        let text = terminal.lines_of_found(&found);
+        let text = printed_until(&terminal, "tea");
         assert!(text.ends_with(ending), "{text}");
     }
     assert!(terminal.obey("/more").is_err());
@@ -171,7 +170,7 @@ fn what_is_no_command_gets_a_hint() {
         assert!(terminal.obey(line).is_err(), "{line:?}");
     }
     for word in crate::cli::command::words("raft").filter(|it| it != "/quit" && it != "/more") {
-        if let Some(refusal) = terminal.obey_team(&word[1..], "") {
+        if let Some(refusal) = terminal.obey_request(&word[1..], "") {
             assert!(
                 refusal.unwrap_err().contains("needs a cluster with the design raft"),
                 "{word}"

@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::listing::{Listing, Progress};
 use super::{Errand, UNREAD_MAX, Window};
 use crate::cli::render::{columns, counted, plain};
+use crate::client::Delivery;
 use crate::domain::content::{
     Follow, InboxItem, InboxPage, InboxRequest, ListedRoom, Notify, ReadMarker, ReadThread, Reason,
     RoomList, StatusRequest,
 };
 use crate::domain::ids::{partner, partners};
-use crate::domain::{Index, Kind, Message, TeamType};
+use crate::domain::{Index, Kind, Message};
 
 /// The most rooms that are joined in the background. Mentions in the others are shown, too.
 const BACKGROUND_MAX: usize = 50;
@@ -78,7 +79,7 @@ impl Account {
     pub(super) fn take_markers(&mut self) -> Vec<Message> {
         let markers = self.rooms.is_some().then(|| std::mem::take(&mut self.markers));
         let request = |((room, thread), place): ((String, Option<Index>), u64)| match thread {
-            Some(index) => Message::team(TeamType::ReadThread, "")
+            Some(index) => Message::of(Kind::ReadThread, "")
                 .in_room(room)
                 .with_content(&ReadThread { index, up_to: place }),
             None => {
@@ -93,13 +94,13 @@ impl Account {
         let joined = self.rooms.is_some().then(|| std::mem::take(&mut self.joined));
         let new = joined.iter().flatten().filter(|it| !self.room(it).is_some_and(|it| it.followed));
         let mut requests: Vec<Message> = new.map(|room| follow(room, Follow::default())).collect();
-        requests.extend(self.listing.begins().then(|| Message::team(TeamType::Rooms, "")));
+        requests.extend(self.listing.begins().then(|| Message::of(Kind::Rooms, "")));
         requests
     }
 }
 
 fn follow(room: &str, follow: Follow) -> Message {
-    Message::team(TeamType::Follow, "").in_room(room).with_content(&follow)
+    Message::of(Kind::Follow, "").in_room(room).with_content(&follow)
 }
 
 fn replies(room: &ListedRoom) -> u64 {
@@ -117,14 +118,14 @@ impl Window {
             Progress::Complete(rooms) => rooms,
             Progress::After(after) => {
                 let asked = StatusRequest { after: Some(after) };
-                self.ask(Message::team(TeamType::Rooms, "").with_content(&asked));
+                self.ask(Message::of(Kind::Rooms, "").with_content(&asked));
                 return String::new();
             }
         };
         let by_name = rooms.iter().map(|room| (room.room_id.clone(), room.clone())).collect();
         let former = self.account.rooms.replace(by_name);
         self.follow_list(&rooms, former.as_ref());
-        self.ask(Message::team(TeamType::Inbox, ""));
+        self.ask(Message::of(Kind::Inbox, ""));
         if self.account.listing.shows() {
             return self.rooms_table(&rooms);
         }
@@ -225,7 +226,10 @@ impl Window {
         let title = self.title(room);
         if let Some(chat) = &item.message {
             let unread = if is_history && !item.is_read { " (unread)" } else { "" };
-            return self.line(&format!("* in {title}{unread}: "), &self.delivery(chat, is_history));
+            return self.line(
+                &format!("* in {title}{unread}: "),
+                &Delivery::of(chat, &self.username, is_history),
+            );
         }
         if !item.is_read {
             self.account.invitations.insert(room.clone(), item.ms);
@@ -272,7 +276,7 @@ impl Window {
             return Err("there are no older ones; /mentions shows the newest".into());
         }
         self.account.shows_inbox = !is_older;
-        self.ask(Message::team(TeamType::Inbox, "").with_content(&InboxRequest { before }));
+        self.ask(Message::of(Kind::Inbox, "").with_content(&InboxRequest { before }));
         Ok(())
     }
 

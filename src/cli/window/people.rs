@@ -6,7 +6,7 @@ use super::listing::{Listing, Progress};
 use super::{NAMES_MAX, Window};
 use crate::cli::render::{columns, plain};
 use crate::domain::content::{People, PeopleRequest, Person};
-use crate::domain::{Message, TeamType};
+use crate::domain::{Kind, Message};
 
 /// The most names in one request.
 const ASKED_MAX: usize = 200;
@@ -69,7 +69,7 @@ impl Directory {
 }
 
 fn request(names: Option<Vec<String>>, after: Option<String>) -> Message {
-    Message::team(TeamType::People, "").with_content(&PeopleRequest { names, after })
+    Message::of(Kind::People, "").with_content(&PeopleRequest { names, after })
 }
 
 impl Window {

@@ -1,7 +1,7 @@
 //! Complete clients against fake servers on real sockets.
 
 use super::*;
-use crate::client::event::Delivery;
+use crate::client::event::{Delivery, Event};
 use crate::client::test_server::{FakeCluster, FakeServer};
 
 /// Longer than anything should take.

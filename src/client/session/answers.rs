@@ -4,24 +4,26 @@ use std::time::{Duration, Instant};
 
 use super::questions::given_up;
 use super::room_view::{Past, RoomView};
-use super::{Gone, Phase, Request, Resume, Session, Step};
-use crate::client::event::Event;
+use super::{Effects, Gone, Phase, Request, Resume, Session};
+use crate::client::event::ClientEvent;
 use crate::domain::content::{ErrorContent, HistoryStart, Joined, Position, Welcome};
 use crate::domain::ids::partner;
 use crate::domain::{Kind, Message};
 
 impl Session {
     /// Handles one message of the server. Unknown messages are ignored: a server of a later version may send them.
-    pub fn receive(&mut self, msg: &Message, now: Instant) -> Step {
+    pub(crate) fn on_message(&mut self, msg: &Message, now: Instant) -> Effects {
         if let Some(silence) = &mut self.silence {
             silence.heard(now);
         }
-        let mut step = if self.on_team(msg) { Step::default() } else { self.dispatch(msg) };
+        let settles = matches!(msg.kind(), Kind::Ack | Kind::Error);
+        let answer = settles.then(|| self.passed.take_answer(msg)).flatten();
+        let mut step = answer.map_or_else(|| self.dispatch(msg), |it| Effects::tell([it]));
         step.send.extend(self.due_requests());
         step
     }
 
-    fn dispatch(&mut self, msg: &Message) -> Step {
+    fn dispatch(&mut self, msg: &Message) -> Effects {
         match msg.kind() {
             Kind::Ack => self.on_ack(msg),
             Kind::Error => self.on_error(msg),
@@ -32,23 +34,27 @@ impl Session {
             }
             Kind::Rename => self.on_change(msg),
             message_type if message_type.rules().is_note => self.on_change(msg),
-            Kind::Heartbeat => Step::send([Message::of(Kind::Heartbeat, &self.username)]),
-            Kind::JoinRoom => self.on_notice(msg, |room, name| Event::MemberJoined { room, name }),
-            Kind::LeaveRoom => self.on_notice(msg, |room, name| Event::MemberLeft { room, name }),
-            _ => Step::default(),
+            Kind::Heartbeat => Effects::send([Message::of(Kind::Heartbeat, &self.username)]),
+            Kind::JoinRoom => {
+                self.on_notice(msg, |room, name| ClientEvent::MemberJoined { room, name })
+            }
+            Kind::LeaveRoom => {
+                self.on_notice(msg, |room, name| ClientEvent::MemberLeft { room, name })
+            }
+            _ => self.pass_on(msg),
         }
     }
 
-    fn on_notice(&self, msg: &Message, event: fn(String, String) -> Event) -> Step {
+    fn on_notice(&self, msg: &Message, event: fn(String, String) -> ClientEvent) -> Effects {
         let is_joined = self.rooms.contains_key(&msg.room_id);
-        Step::tell(is_joined.then(|| event(msg.room_id.clone(), msg.sender_id.clone())))
+        Effects::tell(is_joined.then(|| event(msg.room_id.clone(), msg.sender_id.clone())))
     }
 
-    fn on_chat(&mut self, msg: &Message) -> Step {
-        let Some(view) = self.view_of(&msg.room_id) else { return Step::default() };
+    fn on_chat(&mut self, msg: &Message) -> Effects {
+        let Some(view) = self.view_of(&msg.room_id) else { return Effects::default() };
         let shown = view.deliver(msg);
         self.merge_clock(msg.position.as_ref());
-        Step::tell(shown.map(|history| Event::Delivered(self.delivery(msg, history))))
+        Effects::tell(shown.map(|history| ClientEvent::Delivered(self.delivery(msg, history))))
     }
 
     /// The view of a room or a conversation. `None` if the user has left the room, and a message crossed the LEAVE_ROOM.
@@ -65,7 +71,7 @@ impl Session {
         }
     }
 
-    fn on_ack(&mut self, msg: &Message) -> Step {
+    fn on_ack(&mut self, msg: &Message) -> Effects {
         if let Some(chat) = self.outstanding.settle(&msg.message_id) {
             self.progressed = true;
             self.full.clear();
@@ -73,21 +79,21 @@ impl Session {
                 view.moved_to(msg.position.as_ref());
             }
             self.merge_clock(msg.position.as_ref());
-            return Step::tell([Event::Acked { message_id: chat.message_id }]);
+            return Effects::tell([ClientEvent::Acked { message_id: chat.message_id }]);
         }
         match self.requests.remove(&msg.message_id) {
             Some(Request::Hello) => self.on_welcome(msg),
             Some(Request::Join(room, past)) => self.on_joined(&room, past, msg),
-            Some(Request::Leave(room)) => Step::tell([Event::Left { room }]),
-            _ => Step::default(),
+            Some(Request::Leave(room)) => Effects::tell([ClientEvent::Left { room }]),
+            _ => Effects::default(),
         }
     }
 
     /// The server accepted the session. Joins every room again, and repeats the unanswered requests.
-    fn on_welcome(&mut self, msg: &Message) -> Step {
-        let Phase::Greeting(address) = self.phase.clone() else { return Step::default() };
+    fn on_welcome(&mut self, msg: &Message) -> Effects {
+        let Phase::Greeting(address) = self.phase.clone() else { return Effects::default() };
         // Ignore an invalid welcome: the client tries the next server after a timeout.
-        let Ok(welcome) = msg.content.parse::<Welcome>() else { return Step::default() };
+        let Ok(welcome) = msg.content.parse::<Welcome>() else { return Effects::default() };
         if self.identity.is_unproved_by(&welcome) {
             let design = &welcome.design;
             // Otherwise the user would believe that the name is protected.
@@ -102,16 +108,16 @@ impl Session {
         self.design.clone_from(&welcome.design);
         self.addresses.learn(welcome.servers.iter().map(|server| server.address.as_str()));
         self.phase = Phase::Online(address.clone());
-        let mut step = Step::default();
+        let mut step = Effects::default();
         if let Some(HistoryStart { after, until }) = welcome.starts {
             let room = String::new();
-            step.events.push(Event::HistoryStarts { room, after, until, missed: true });
+            step.events.push(ClientEvent::HistoryStarts { room, after, until, missed: true });
         }
         if std::mem::replace(&mut self.online_once, true) {
             let waiting = self.rooms.keys().cloned().collect();
             self.resume = Some(Resume { waiting, resent: 0 });
         } else {
-            step.events.push(Event::Connected { server: address });
+            step.events.push(ClientEvent::Connected { server: address });
         }
         let gaps_accepted = self.nobody_can_help();
         for room in self.rooms.keys().cloned().collect::<Vec<_>>() {
@@ -138,8 +144,8 @@ impl Session {
         Some(join.in_room(room).with_content(&content))
     }
 
-    fn on_joined(&mut self, room: &str, past: Past, msg: &Message) -> Step {
-        let mut step = Step::default();
+    fn on_joined(&mut self, room: &str, past: Past, msg: &Message) -> Effects {
+        let mut step = Effects::default();
         // The user left the room before this answer came.
         let Some(view) = self.rooms.get_mut(room) else { return step };
         let joined: Joined = msg.content.parse().unwrap_or_default();
@@ -147,22 +153,23 @@ impl Session {
         let room = room.to_string();
         if let Some(HistoryStart { after, until }) = joined.starts {
             let (room, missed) = (room.clone(), past == Past::Missed);
-            step.events.push(Event::HistoryStarts { room, after, until, missed });
+            step.events.push(ClientEvent::HistoryStarts { room, after, until, missed });
         }
         match past {
             Past::First => {
                 let Joined { members, history, topic, .. } = joined;
-                step.events.push(Event::Joined { room: room.clone(), members, history });
+                step.events.push(ClientEvent::Joined { room: room.clone(), members, history });
                 let room = room.clone();
-                step.events.extend(topic.map(|topic| Event::Topic { room, topic }));
+                step.events.extend(topic.map(|topic| ClientEvent::Topic { room, topic }));
             }
             Past::Again => {
-                step.events.push(Event::History { room: room.clone(), count: joined.history });
+                step.events
+                    .push(ClientEvent::History { room: room.clone(), count: joined.history });
             }
             Past::Missed => {
                 if let Some(gap) = joined.gap {
                     let missing = describe(&gap);
-                    step.events.push(Event::Gap { room: room.clone(), missing });
+                    step.events.push(ClientEvent::Gap { room: room.clone(), missing });
                 }
             }
         }
@@ -179,19 +186,19 @@ impl Session {
     }
 
     /// Reports the reconnect once the last room is joined again. If the loss was not reported, one event covers both.
-    fn finish_resume(&mut self, step: &mut Step) {
+    fn finish_resume(&mut self, step: &mut Effects) {
         let Some(resume) = self.resume.take_if(|resume| resume.waiting.is_empty()) else { return };
         let gone = self.gone.take();
         let Phase::Online(server) = &self.phase else { return };
         let (server, resent) = (server.clone(), resume.resent);
         let rooms = self.rooms.keys().cloned().collect();
         step.events.push(match gone.filter(|gone| !gone.told) {
-            Some(Gone { reason, .. }) => Event::Moved { server, reason, rooms, resent },
-            None => Event::Reconnected { server, rooms, resent },
+            Some(Gone { reason, .. }) => ClientEvent::Moved { server, reason, rooms, resent },
+            None => ClientEvent::Reconnected { server, rooms, resent },
         });
     }
 
-    fn on_error(&mut self, msg: &Message) -> Step {
+    fn on_error(&mut self, msg: &Message) -> Effects {
         let error: ErrorContent = msg.content.parse().unwrap_or_else(|_| ErrorContent {
             code: "UNKNOWN".into(),
             reason: "the server refused without a reason".into(),
@@ -208,40 +215,40 @@ impl Session {
             }
             ("SESSION_EXPIRED", _) => self.expired(&error),
             ("PASSWORD_NEEDED", Some(Request::Hello)) if self.identity.says_password_again() => {
-                self.move_on(&error.reason)
+                self.change_server(&error.reason)
             }
-            ("HELLO_TIMEOUT", _) => self.move_on(&error.reason),
-            (_, Some(Request::Probe)) => Step::default(),
+            ("HELLO_TIMEOUT", _) => self.change_server(&error.reason),
+            (_, Some(Request::Probe)) => Effects::default(),
             (_, Some(Request::Ask(question))) if error.retryable && question.is_sent_once() => {
-                let mut step = self.move_on(&error.reason);
+                let mut step = self.change_server(&error.reason);
                 step.events.push(given_up(msg.message_id.clone(), &error.reason));
                 step
             }
-            _ if error.retryable => self.move_on(&error.reason),
+            _ if error.retryable => self.change_server(&error.reason),
             (code, Some(Request::Hello)) => {
                 self.refusal = code.into();
                 self.end(error.reason)
             }
             (_, Some(request)) => self.on_request_refused(request, &msg.message_id, error),
             _ if self.outstanding.settle(&msg.message_id).is_some() => {
-                Step::tell([refused(&msg.message_id, error)])
+                Effects::tell([refused(&msg.message_id, error)])
             }
             ("FRAME_TOO_LONG", None) => self.on_frame_too_long(error),
             // The error answers no request of this connection.
-            (_, None) if !msg.message_id.is_empty() => Step::default(),
+            (_, None) if !msg.message_id.is_empty() => Effects::default(),
             _ => self.end(error.reason),
         }
     }
 
     /// This server lacks messages that the session has received. Tries the other servers; if none has them, continues without.
-    fn on_behind(&mut self, room: &str, error: &ErrorContent) -> Step {
-        let Phase::Online(address) = self.phase.clone() else { return Step::default() };
+    fn on_behind(&mut self, room: &str, error: &ErrorContent) -> Effects {
+        let Phase::Online(address) = self.phase.clone() else { return Effects::default() };
         self.behind.insert(room.into());
         self.tried.insert(address);
         if !self.nobody_can_help() {
-            return self.move_on(&error.reason);
+            return self.change_server(&error.reason);
         }
-        Step::send(self.rejoin(room, true))
+        Effects::send(self.rejoin(room, true))
     }
 
     /// Whether every server was tried or unreachable since one lagged behind.
@@ -250,25 +257,25 @@ impl Session {
     }
 
     /// The server's disk is full. Tries the other servers; if all are full, the request is refused.
-    fn on_full(&mut self, request: Option<Request>, id: &str, error: ErrorContent) -> Step {
+    fn on_full(&mut self, request: Option<Request>, id: &str, error: ErrorContent) -> Effects {
         if let Phase::Online(address) = &self.phase {
             self.full.insert(address.clone());
         }
         if self.addresses.iter().any(|address| !self.full.contains(address)) {
-            return self.move_on(&error.reason);
+            return self.change_server(&error.reason);
         }
         if let Some(request) = request {
             return self.on_request_refused(request, id, error);
         }
         let _ = self.outstanding.settle(id);
-        Step::tell([refused(id, error)])
+        Effects::tell([refused(id, error)])
     }
 
-    fn on_request_refused(&mut self, request: Request, id: &str, error: ErrorContent) -> Step {
-        let mut step = Step::default();
+    fn on_request_refused(&mut self, request: Request, id: &str, error: ErrorContent) -> Effects {
+        let mut step = Effects::default();
         match request {
-            Request::Leave(room) => step.events.push(Event::Left { room }),
-            Request::Search => self.on_found(Err(error)),
+            Request::Leave(room) => step.events.push(ClientEvent::Left { room }),
+            Request::Search => step.events.extend(self.on_found(Err(error))),
             Request::Join(room, past) if past != Past::Again => {
                 self.rooms.remove(&room);
                 step.events.push(refused(id, error.clone()));
@@ -290,20 +297,20 @@ impl Session {
 
     /// The server does not name the frame that was too long, and closes the connection. Drops the longest message, so
     /// that the others can be sent.
-    fn on_frame_too_long(&mut self, error: ErrorContent) -> Step {
+    fn on_frame_too_long(&mut self, error: ErrorContent) -> Effects {
         let Some(id) = self.outstanding.longest_sent().map(|chat| chat.message_id.clone()) else {
             return self.end(error.reason);
         };
         let _ = self.outstanding.settle(&id);
-        let mut step = self.move_on(&error.reason);
+        let mut step = self.change_server(&error.reason);
         step.events.insert(0, refused(&id, error));
         step
     }
 }
 
-fn refused(message_id: &str, error: ErrorContent) -> Event {
+fn refused(message_id: &str, error: ErrorContent) -> ClientEvent {
     let ErrorContent { code, reason, retryable, .. } = error;
-    Event::Refused { message_id: message_id.into(), code, reason, retryable }
+    ClientEvent::Refused { message_id: message_id.into(), code, reason, retryable }
 }
 
 fn describe(position: &Position) -> String {

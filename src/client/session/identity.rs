@@ -10,9 +10,9 @@
 
 use std::fmt;
 
-use super::{Question, Request, Session, Step};
+use super::{Effects, Question, Request, Session};
 use crate::client::change::Change;
-use crate::client::event::Event;
+use crate::client::event::ClientEvent;
 use crate::domain::content::{ClientJoin, ErrorContent, Welcome};
 use crate::domain::{Message, Secret};
 
@@ -129,20 +129,20 @@ impl Session {
 
     /// The servers have forgotten the session, so it starts anew. Messages sent on earlier connections may have been
     /// accepted, and are given up. The others are sent in the new session.
-    pub(super) fn expired(&mut self, error: &ErrorContent) -> Step {
+    pub(super) fn expired(&mut self, error: &ErrorContent) -> Effects {
         if let Some(rename) = self.take_unanswered_rename() {
             // Only the answer was lost: the servers know the session under its new name.
-            let mut step = self.move_on(&error.reason);
+            let mut step = self.change_server(&error.reason);
             step.events.extend(self.on_change(&rename).events);
             return step;
         }
         self.identity.renew();
-        self.team.give_up(error);
         let doubtful = self.outstanding.take_doubtful();
-        let mut step = self.move_on(&error.reason);
+        let mut step = self.change_server(&error.reason);
+        step.events.splice(..0, self.passed.give_up(error));
         let reason =
             "this message may have been delivered already; check, and send it again if not";
-        step.events.extend(doubtful.into_iter().map(|chat| Event::Refused {
+        step.events.extend(doubtful.into_iter().map(|chat| ClientEvent::Refused {
             message_id: chat.message_id,
             code: error.code.clone(),
             reason: reason.into(),

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{Request, Session, Step};
+use super::{Effects, Request, Session};
 use crate::client::change::Change;
-use crate::client::event::{Delivery, Event};
+use crate::client::event::{ClientEvent, Delivery};
 use crate::domain::content::{
     AccountContent, ClusterStatus, Deletion, HistoryPage, HistoryRequest, HistoryStart, Position,
     Rename, RoomStatus, Statistics, StatusRequest,
@@ -17,25 +17,25 @@ use crate::domain::{Kind, Message};
 /// A request. It is repeated after a reconnect, unless it could undo a later change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Question {
-    /// The status of the cluster: [`Event::Status`].
+    /// The status of the cluster: [`Event::Status`](crate::client::Event::Status).
     Status,
-    /// The list of rooms: [`Event::Rooms`].
+    /// The list of rooms: [`Event::Rooms`](crate::client::Event::Rooms).
     Rooms,
-    /// The members of this room on all servers: [`Event::Members`].
+    /// The members of this room on all servers: [`Event::Members`](crate::client::Event::Members).
     Members(String),
     /// Deletes a message of this user: the room, and the id of the message. All members get
-    /// [`Event::Deleted`], including this one.
+    /// [`Event::Deleted`](crate::client::Event::Deleted), including this one.
     Delete(String, String),
     /// The messages of a room since a time: the room, the time in milliseconds since 1970, and the position after which
-    /// the page begins. The answer is [`Event::Since`].
+    /// the page begins. The answer is [`Event::Since`](crate::client::Event::Since).
     Since(String, u64, Option<u64>),
-    /// The last messages of a room or a conversation, at most this many: [`Event::History`].
+    /// The last messages of a room or a conversation, at most this many: [`Event::History`](crate::client::Event::History).
     Last(String, u32),
-    /// Statistics on stored messages: [`Event::Statistics`].
+    /// Statistics on stored messages: [`Event::Statistics`](crate::client::Event::Statistics).
     Statistics,
-    /// Lists or changes accounts, if this user may do so: [`Event::Accounts`] or [`Event::Managed`].
+    /// Lists or changes accounts, if this user may do so: [`Event::Accounts`](crate::client::Event::Accounts) or [`Event::Managed`](crate::client::Event::Managed).
     Account(AccountContent),
-    /// Makes a change in this room; the room is empty if the change has none. The answer is [`Event::Changed`]; there is
+    /// Makes a change in this room; the room is empty if the change has none. The answer is [`Event::Changed`](crate::client::Event::Changed); there is
     /// none if the change changes nothing.
     Change(String, Change),
 }
@@ -52,21 +52,26 @@ impl Question {
 }
 
 /// Tells the user that a change is not sent on the next connection.
-pub(super) fn given_up(message_id: String, reason: &str) -> Event {
-    Event::Refused { message_id, code: "NOT_READY".into(), reason: reason.into(), retryable: false }
+pub(super) fn given_up(message_id: String, reason: &str) -> ClientEvent {
+    ClientEvent::Refused {
+        message_id,
+        code: "NOT_READY".into(),
+        reason: reason.into(),
+        retryable: false,
+    }
 }
 
 impl Session {
     /// Sends `question`, now or on the next connection. During a reconnect, a change that could undo a later one is refused.
-    pub fn ask(&mut self, question: Question) -> Step {
+    pub(crate) fn put_question(&mut self, question: Question) -> Effects {
         if question.is_sent_once() && self.online_once && !self.is_online() {
-            return Step::tell([given_up(
+            return Effects::tell([given_up(
                 String::new(),
                 "there is no connection; try again later",
             )]);
         }
         let ask = self.query(question);
-        Step::send(self.is_online().then_some(ask))
+        Effects::send(self.is_online().then_some(ask))
     }
 
     /// Builds the message for `question`, with a new id.
@@ -100,16 +105,16 @@ impl Session {
     }
 
     /// Handles the deletion of a message in a room.
-    pub(super) fn on_deleted(&mut self, msg: &Message) -> Step {
-        let Some(view) = self.view_of(&msg.room_id) else { return Step::default() };
+    pub(super) fn on_deleted(&mut self, msg: &Message) -> Effects {
+        let Some(view) = self.view_of(&msg.room_id) else { return Effects::default() };
         view.deleted(msg);
         let (room, name) = (msg.room_id.clone(), msg.sender_id.clone());
-        Step::tell([Event::Deleted { room, message_id: msg.message_id.clone(), name }])
+        Effects::tell([ClientEvent::Deleted { room, message_id: msg.message_id.clone(), name }])
     }
 
     /// Handles a change that this user or another one made.
-    pub(super) fn on_change(&mut self, msg: &Message) -> Step {
-        let Some(change) = Change::of(msg) else { return Step::default() };
+    pub(super) fn on_change(&mut self, msg: &Message) -> Effects {
+        let Some(change) = Change::of(msg) else { return Effects::default() };
         if let Some(view) = self.rooms.get_mut(&msg.room_id) {
             view.moved_to(msg.position.as_ref());
         }
@@ -120,32 +125,32 @@ impl Session {
             self.username = new.to_string();
         }
         let is_out = matches!(&change, Change::Kick(kick) if *kick.user == *self.username);
-        let mut step = Step::tell([Event::Changed { room: room.clone(), name, change }]);
+        let mut step = Effects::tell([ClientEvent::Changed { room: room.clone(), name, change }]);
         if is_out {
             self.rooms.remove(&room);
-            step.events.push(Event::Left { room });
+            step.events.push(ClientEvent::Left { room });
         }
         step
     }
 
     /// Handles the answer to a [`Question`].
-    pub(super) fn on_answer(&mut self, msg: &Message) -> Step {
-        let mut step = Step::default();
+    pub(super) fn on_answer(&mut self, msg: &Message) -> Effects {
+        let mut step = Effects::default();
         let asked = self.requests.remove(&msg.message_id);
         if asked == Some(Request::Search) {
-            self.on_found(Ok(msg.content.parse().unwrap_or_default()));
+            step.events.extend(self.on_found(Ok(msg.content.parse().unwrap_or_default())));
         }
         let Some(Request::Ask(question)) = asked else { return step };
         match question {
             Question::Status => {
                 let Ok(status) = msg.content.parse::<ClusterStatus>() else { return step };
-                step.events.push(Event::Status(Box::new(status.into())));
+                step.events.push(ClientEvent::Status(Box::new(status)));
             }
             Question::Rooms => {
                 let Ok(ClusterStatus { rooms, next, .. }) = msg.content.parse() else {
                     return step;
                 };
-                step.events.push(Event::Rooms(rooms));
+                step.events.push(ClientEvent::Rooms(rooms));
                 if next.is_some() {
                     let asked = StatusRequest { after: next };
                     step.send.push(self.query(Question::Rooms).with_content(&asked));
@@ -157,23 +162,23 @@ impl Session {
                 let found = found.unwrap_or_default();
                 let notes = notes_of(&found);
                 let RoomStatus { members: names, more_members: more, .. } = found;
-                step.events.push(Event::Members { room, names, notes, more });
+                step.events.push(ClientEvent::Members { room, names, notes, more });
             }
             Question::Since(room, since, _) => self.on_history(msg, room, Some(since), &mut step),
             Question::Last(room, _) => self.on_history(msg, room, None, &mut step),
             Question::Statistics => {
                 let statistics: Statistics = msg.content.parse().unwrap_or_default();
-                step.events.push(Event::Statistics(Box::new(statistics)));
+                step.events.push(ClientEvent::Statistics(Box::new(statistics)));
             }
             Question::Account(_) => match msg.content.parse() {
                 Ok(AccountContent::Listed { accounts, next }) => {
-                    step.events.push(Event::Accounts(accounts));
+                    step.events.push(ClientEvent::Accounts(accounts));
                     if let Some(after) = next {
                         let list = AccountContent::List { after: Some(after) };
                         step.send.push(self.query(Question::Account(list)));
                     }
                 }
-                _ => step.events.push(Event::Managed),
+                _ => step.events.push(ClientEvent::Managed),
             },
             Question::Delete(..) | Question::Change(..) => {}
         }
@@ -181,18 +186,19 @@ impl Session {
     }
 
     /// Handles a page of messages: those `since` a time, or the last ones.
-    fn on_history(&mut self, msg: &Message, room: String, since: Option<u64>, step: &mut Step) {
+    fn on_history(&mut self, msg: &Message, room: String, since: Option<u64>, step: &mut Effects) {
         let page: HistoryPage = msg.content.parse().unwrap_or_default();
         let (count, more) = (page.messages.len(), page.next.is_some());
         if let Some(HistoryStart { after, until }) = page.starts {
             let room = room.clone();
-            step.events.push(Event::HistoryStarts { room, after, until, missed: false });
+            step.events.push(ClientEvent::HistoryStarts { room, after, until, missed: false });
         }
         step.events.push(match since {
-            Some(_) => Event::Since { room: room.clone(), count, more },
-            None => Event::History { room: room.clone(), count: count as u32 },
+            Some(_) => ClientEvent::Since { room: room.clone(), count, more },
+            None => ClientEvent::History { room: room.clone(), count: count as u32 },
         });
-        let told = page.messages.iter().map(|chat| Event::Delivered(self.delivery(chat, true)));
+        let told =
+            page.messages.iter().map(|chat| ClientEvent::Delivered(self.delivery(chat, true)));
         step.events.extend(told);
         if let Some(next) = page.next {
             let since = since.unwrap_or_default();
@@ -204,7 +210,7 @@ impl Session {
     pub(super) fn delivery(&self, msg: &Message, history: bool) -> Delivery {
         let own_id = msg.message_id.strip_prefix(&self.id);
         let own = own_id.is_some_and(|rest| rest.starts_with('-'));
-        let index = msg.seq.filter(|_| self.team.accepts.is_some()).map(Position::Sequence);
+        let index = msg.seq.filter(|_| self.has_notices()).map(Position::Sequence);
         Delivery {
             message_id: msg.message_id.clone(),
             room: msg.room_id.clone(),

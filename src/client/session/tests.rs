@@ -3,8 +3,8 @@
 
 mod identity;
 mod loss;
+mod requests;
 mod search;
-mod team;
 
 use super::*;
 use crate::client::event::Delivery;
@@ -31,46 +31,46 @@ impl Play {
     fn in_lobby() -> Self {
         let mut play = Self::new();
         play.online("a:1");
-        let join = play.session.join_room("lobby", Some(0)).send.remove(0);
+        let join = play.session.enter_room("lobby", Some(0)).send.remove(0);
         play.ack_join(&join, 0);
         play.receive(&chat("bob", "b-1", 5));
         play
     }
 
-    fn receive(&mut self, msg: &Message) -> Step {
-        self.session.receive(msg, self.now)
+    fn receive(&mut self, msg: &Message) -> Effects {
+        self.session.on_message(msg, self.now)
     }
 
     /// Connects to `address`, which accepts the session.
-    fn online(&mut self, address: &str) -> Step {
-        let hello = self.session.connected(address, self.now).send.remove(0);
+    fn online(&mut self, address: &str) -> Effects {
+        let hello = self.session.on_connected(address, self.now).send.remove(0);
         assert_eq!(hello.kind(), Kind::ClientJoin);
         let server = ServerAddress { id: "n3".into(), address: "c:1".into() };
         let welcome = Welcome { servers: vec![server], ..Welcome::default() };
         self.receive(&ack(&hello.message_id).with_content(&welcome))
     }
 
-    fn ack_join(&mut self, join: &Message, history: u32) -> Step {
+    fn ack_join(&mut self, join: &Message, history: u32) -> Effects {
         assert_eq!(join.kind(), Kind::JoinRoom);
         let joined = Joined { history, members: 2, ..Joined::default() };
         self.receive(&ack(&join.message_id).in_room(&join.room_id).with_content(&joined))
     }
 
-    fn refuse(&mut self, id: &str, code: &str, retryable: bool) -> Step {
+    fn refuse(&mut self, id: &str, code: &str, retryable: bool) -> Effects {
         self.receive(&error(id, code, retryable))
     }
 
-    fn say(&mut self, text: &str) -> (String, Step) {
-        self.session.send_message(text, "lobby", self.now)
+    fn say(&mut self, text: &str) -> (String, Effects) {
+        self.session.say(text, "lobby", self.now)
     }
 
     fn lose(&mut self) {
-        assert_eq!(self.session.lost("cable cut"), []);
+        assert_eq!(self.session.on_lost("cable cut"), []);
     }
 }
 
 /// What the step does with the connection, in a word.
-fn fate(step: &Step) -> &'static str {
+fn fate(step: &Effects) -> &'static str {
     match step.next {
         Next::Stay => "stay",
         Next::Move { .. } => "move",
@@ -100,9 +100,9 @@ fn chat(sender: &str, id: &str, position: u64) -> Message {
     chat
 }
 
-fn shown(step: &Step) -> Vec<&Delivery> {
+fn shown(step: &Effects) -> Vec<&Delivery> {
     let deliveries = step.events.iter().filter_map(|event| match event {
-        Event::Delivered(delivery) => Some(delivery),
+        ClientEvent::Delivered(delivery) => Some(delivery),
         _ => None,
     });
     deliveries.collect()
@@ -126,7 +126,7 @@ fn content(join: &Message) -> JoinRoom {
 fn a_session_says_who_it_is_and_the_welcome_teaches_it_addresses() {
     let mut play = Play::new();
     let step = play.online("a:1");
-    assert_eq!(step.events, [Event::Connected { server: "a:1".into() }]);
+    assert_eq!(step.events, [ClientEvent::Connected { server: "a:1".into() }]);
     assert!(play.session.is_online());
     assert_eq!(play.session.addresses().iter().collect::<Vec<_>>(), ["a:1", "b:1", "c:1"]);
 }
@@ -134,11 +134,11 @@ fn a_session_says_who_it_is_and_the_welcome_teaches_it_addresses() {
 #[test]
 fn a_join_wished_for_while_offline_goes_out_with_the_connection() {
     let mut play = Play::new();
-    assert_eq!(play.session.join_room("lobby", Some(3)), Step::default());
+    assert_eq!(play.session.enter_room("lobby", Some(3)), Effects::default());
     let step = play.online("a:1");
     assert_eq!(content(&step.send[0]).history, Some(3));
     let step = play.ack_join(&step.send[0], 3);
-    let joined = Event::Joined { room: "lobby".into(), members: 2, history: 3 };
+    let joined = ClientEvent::Joined { room: "lobby".into(), members: 2, history: 3 };
     assert_eq!(step.events, [joined]);
 }
 
@@ -146,9 +146,9 @@ fn a_join_wished_for_while_offline_goes_out_with_the_connection() {
 fn messages_wait_for_their_room_and_follow_in_order() {
     let mut play = Play::new();
     play.online("a:1");
-    let join = play.session.join_room("lobby", None).send.remove(0);
-    assert_eq!(play.say("1").1, Step::default());
-    assert_eq!(play.say("2").1, Step::default());
+    let join = play.session.enter_room("lobby", None).send.remove(0);
+    assert_eq!(play.say("1").1, Effects::default());
+    assert_eq!(play.say("2").1, Effects::default());
     let step = play.ack_join(&join, 0);
     assert_eq!(ids(&step.send), ["1", "2"]);
     assert_eq!(ids(&play.say("3").1.send), ["3"]);
@@ -160,8 +160,8 @@ fn an_acknowledged_message_is_told_once_and_moves_the_position() {
     let (id, _) = play.say("hello");
     let mut yes = ack(&id).in_room("lobby");
     yes.position = Some(Position::Sequence(6));
-    assert_eq!(play.receive(&yes).events, [Event::Acked { message_id: id }]);
-    assert_eq!(play.receive(&yes), Step::default(), "a second ACK says nothing new");
+    assert_eq!(play.receive(&yes).events, [ClientEvent::Acked { message_id: id }]);
+    assert_eq!(play.receive(&yes), Effects::default(), "a second ACK says nothing new");
     assert_eq!(play.session.outstanding().len(), 0);
     play.lose();
     let step = play.online("b:1");
@@ -186,7 +186,7 @@ fn a_reconnect_resumes_rooms_first_and_then_repeats_what_was_not_acknowledged() 
     play.say("two");
     play.receive(&ack(&first));
     play.lose();
-    assert_eq!(play.say("three").1, Step::default(), "kept for later");
+    assert_eq!(play.say("three").1, Effects::default(), "kept for later");
     let step = play.online("b:1");
     assert_eq!(step.events, []);
     assert_eq!(step.send.len(), 1, "messages wait for their room: {:?}", step.send);
@@ -197,7 +197,7 @@ fn a_reconnect_resumes_rooms_first_and_then_repeats_what_was_not_acknowledged() 
     let rooms = vec!["lobby".to_string()];
     assert_eq!(
         step.events,
-        [Event::Moved {
+        [ClientEvent::Moved {
             server: "b:1".into(),
             reason: "lost a:1 (cable cut)".into(),
             rooms,
@@ -231,10 +231,10 @@ fn members_come_and_go() {
     let bob = |kind| Message::of(kind, "bob").in_room("lobby");
     let (room, name) = ("lobby".to_string(), "bob".to_string());
     let step = play.receive(&bob(Kind::JoinRoom));
-    assert_eq!(step.events, [Event::MemberJoined { room: room.clone(), name: name.clone() }]);
+    assert_eq!(step.events, [ClientEvent::MemberJoined { room: room.clone(), name: name.clone() }]);
     let step = play.receive(&bob(Kind::LeaveRoom));
-    assert_eq!(step.events, [Event::MemberLeft { room, name }]);
-    assert_eq!(play.receive(&bob(Kind::JoinRoom).in_room("elsewhere")), Step::default());
+    assert_eq!(step.events, [ClientEvent::MemberLeft { room, name }]);
+    assert_eq!(play.receive(&bob(Kind::JoinRoom).in_room("elsewhere")), Effects::default());
 }
 
 #[test]
@@ -251,7 +251,7 @@ fn a_stopping_server_is_left_and_a_taken_name_ends_the_session() {
         assert_eq!(fate(&step), next, "{refusal}");
         let reason = refusal.to_string();
         let event = match next {
-            "end" => Event::Ended { reason },
+            "end" => ClientEvent::Ended { reason },
             // There is time to tell where the session went.
             _ => continue,
         };
@@ -265,7 +265,7 @@ fn a_refused_greeting_ends_the_session_unless_it_can_be_tried_elsewhere() {
         [("NAME_IN_USE", false, "end"), ("INVALID_NAME", false, "end"), ("NOT_READY", true, "move")]
     {
         let mut play = Play::new();
-        let hello = play.session.connected("a:1", play.now).send.remove(0);
+        let hello = play.session.on_connected("a:1", play.now).send.remove(0);
         let step = play.refuse(&hello.message_id, code, retryable);
         assert_eq!(fate(&step), next, "{code}");
         assert_eq!(play.session.is_ended(), next == "end");
@@ -277,7 +277,7 @@ fn a_message_refused_for_good_is_told_and_not_sent_again() {
     let mut play = Play::in_lobby();
     let (id, _) = play.say("hello");
     let step = play.refuse(&id, "NOT_A_MEMBER", false);
-    let Event::Refused { message_id, code, retryable, .. } = &step.events[0] else {
+    let ClientEvent::Refused { message_id, code, retryable, .. } = &step.events[0] else {
         panic!("{step:?}")
     };
     assert_eq!((message_id, code.as_str(), *retryable), (&id, "NOT_A_MEMBER", false));
@@ -299,14 +299,14 @@ fn a_message_refused_for_now_is_taken_elsewhere() {
 fn a_room_that_is_refused_takes_its_waiting_messages_with_it() {
     let mut play = Play::new();
     play.online("a:1");
-    let join = play.session.join_room("lobby", None).send.remove(0);
+    let join = play.session.enter_room("lobby", None).send.remove(0);
     let (id, _) = play.say("hello");
     let step = play.refuse(&join.message_id, "INVALID_NAME", false);
     let refused: Vec<_> = step
         .events
         .iter()
         .map(|event| match event {
-            Event::Refused { message_id, .. } => message_id.as_str(),
+            ClientEvent::Refused { message_id, .. } => message_id.as_str(),
             other => panic!("{other:?}"),
         })
         .collect();
@@ -329,8 +329,11 @@ fn a_server_that_is_behind_is_left_and_the_gap_accepted_when_nobody_has_more() {
     let gap = Some(Position::Sequence(5));
     let joined = Joined { members: 1, gap, ..Joined::default() };
     let step = play.receive(&ack(&step.send[0].message_id).with_content(&joined));
-    assert_eq!(step.events[0], Event::Gap { room: "lobby".into(), missing: "up to 5".into() });
-    assert!(matches!(step.events[1], Event::Moved { .. }));
+    assert_eq!(
+        step.events[0],
+        ClientEvent::Gap { room: "lobby".into(), missing: "up to 5".into() }
+    );
+    assert!(matches!(step.events[1], ClientEvent::Moved { .. }));
     play.lose();
     assert!(!content(&play.online("a:1").send[0]).accept_gap, "the next time counts anew");
 }
@@ -359,7 +362,9 @@ fn a_full_disk_is_avoided_until_every_disk_is_full() {
     }
     let step = play.refuse(&id, "STORAGE_FULL", true);
     assert_eq!(fate(&step), "stay");
-    assert!(matches!(&step.events[..], [Event::Refused { code, .. }] if code == "STORAGE_FULL"));
+    assert!(
+        matches!(&step.events[..], [ClientEvent::Refused { code, .. }] if code == "STORAGE_FULL")
+    );
 }
 
 #[test]
@@ -369,7 +374,9 @@ fn the_longest_message_is_given_up_when_a_frame_was_too_long() {
         play.say(text);
     }
     let step = play.refuse("", "FRAME_TOO_LONG", false);
-    assert!(matches!(&step.events[0], Event::Refused { message_id, .. } if *message_id == own(2)));
+    assert!(
+        matches!(&step.events[0], ClientEvent::Refused { message_id, .. } if *message_id == own(2))
+    );
     assert_eq!(fate(&step), "move");
     let step = play.online("a:1");
     let step = play.ack_join(&step.send[0], 0);
@@ -379,7 +386,7 @@ fn the_longest_message_is_given_up_when_a_frame_was_too_long() {
 #[test]
 fn questions_are_answered_and_survive_a_reconnect() {
     let mut play = Play::in_lobby();
-    play.session.ask(Question::Members("lobby".into()));
+    play.session.put_question(Question::Members("lobby".into()));
     play.lose();
     let step = play.online("b:1");
     let it = step.send.iter().find(|msg| msg.kind() == Kind::Status).unwrap();
@@ -401,23 +408,24 @@ fn questions_are_answered_and_survive_a_reconnect() {
     };
     let answer = Message::of(Kind::Status, "n1").with_id(&it.message_id).with_content(&status);
     let names = ["alice", "bob"].map(String::from).to_vec();
-    let members = Event::Members { room: "lobby".into(), names, notes: BTreeMap::new(), more: 0 };
+    let members =
+        ClientEvent::Members { room: "lobby".into(), names, notes: BTreeMap::new(), more: 0 };
     assert_eq!(play.receive(&answer).events, [members]);
-    assert_eq!(play.receive(&answer), Step::default());
+    assert_eq!(play.receive(&answer), Effects::default());
 }
 
 #[test]
 fn leaving_is_told_whether_or_not_a_server_answers() {
     let mut play = Play::in_lobby();
-    let leave = play.session.leave_room("lobby").send.remove(0);
+    let leave = play.session.exit_room("lobby").send.remove(0);
     assert_eq!(leave.kind(), Kind::LeaveRoom);
     let crossed = play.receive(&chat("bob", "b-9", 9));
     assert!(crossed.events.is_empty(), "a message that crossed the LEAVE_ROOM is for nobody");
-    let left = Event::Left { room: "lobby".into() };
+    let left = ClientEvent::Left { room: "lobby".into() };
     assert_eq!(play.receive(&ack(&leave.message_id)).events, std::slice::from_ref(&left));
     let mut play = Play::in_lobby();
-    play.session.leave_room("lobby");
-    let events = play.session.lost("cable cut");
+    play.session.exit_room("lobby");
+    let events = play.session.on_lost("cable cut");
     assert!(events.contains(&left), "{events:?}");
     assert!(play.online("b:1").send.is_empty(), "and it is not joined again");
 }
@@ -425,19 +433,19 @@ fn leaving_is_told_whether_or_not_a_server_answers() {
 #[test]
 fn a_session_that_leaves_says_so_once_and_is_over() {
     let mut play = Play::in_lobby();
-    let step = play.session.leave();
+    let step = play.session.quit();
     assert_eq!(step.send[0].kind(), Kind::ClientLeave);
     assert!(play.session.is_ended());
-    assert_eq!(play.session.leave(), Step::default());
+    assert_eq!(play.session.quit(), Effects::default());
 }
 
 #[test]
 fn history_asked_for_again_is_shown_again() {
     let mut play = Play::in_lobby();
-    let join = play.session.join_room("lobby", Some(1)).send.remove(0);
+    let join = play.session.enter_room("lobby", Some(1)).send.remove(0);
     assert_eq!(content(&join).history, Some(1));
     let step = play.ack_join(&join, 1);
-    assert_eq!(step.events, [Event::History { room: "lobby".into(), count: 1 }]);
+    assert_eq!(step.events, [ClientEvent::History { room: "lobby".into(), count: 1 }]);
     assert!(shown(&play.receive(&chat("bob", "b-1", 5)))[0].history);
 }
 
@@ -463,17 +471,17 @@ proptest::proptest! {
             let id = own(n);
             let step = match kind {
                 0 => { said += 1; play.say("x").1 }
-                1 => { play.session.lost("cut"); play.online("a:1") }
+                1 => { play.session.on_lost("cut"); play.online("a:1") }
                 2 => play.receive(&ack(&id)),
                 3 => play.refuse(&id, "NOT_A_MEMBER", false),
                 4 => play.refuse(&id, "NOT_READY", true),
                 5 => play.receive(&chat("bob", &id, n)),
-                6 => play.session.join_room("lobby", None),
+                6 => play.session.enter_room("lobby", None),
                 7 => play.receive(&ack(&own(format!("r{n}")))),
                 _ => play.refuse(&own(format!("r{n}")), "BEHIND", true),
             };
             settled += step.events.iter().filter(|event| {
-                matches!(event, Event::Acked { .. } | Event::Refused { .. })
+                matches!(event, ClientEvent::Acked { .. } | ClientEvent::Refused { .. })
             }).count();
         }
         // Refused joins count too, although they are no messages.

@@ -7,6 +7,14 @@ fn query(text: &str) -> SearchRequest {
     SearchRequest { query: text.into(), ..SearchRequest::default() }
 }
 
+/// The answer that is the only effect of `step`.
+fn found(step: &Effects) -> Found {
+    match (&step.events[..], &step.send[..], &step.next) {
+        ([ClientEvent::Found(found)], [], Next::Stay) => (**found).clone(),
+        _ => panic!("{step:?}"),
+    }
+}
+
 fn page_for(request: &Message) -> Message {
     let answer = Message::of(Kind::History, "n1").with_id(&request.message_id);
     answer.with_content(&SearchPage::default())
@@ -19,11 +27,10 @@ fn a_search_is_repeated_until_a_server_answers() {
     assert!(play.online("a:1").send[0].is_search());
     play.lose();
     let second = play.online("b:1").send.remove(0);
-    assert_eq!(fate(&play.refuse(&second.message_id, "NOT_READY", true)), "move");
-    assert_eq!(play.session.take_found(), None);
+    let step = play.refuse(&second.message_id, "NOT_READY", true);
+    assert_eq!((fate(&step), step.events), ("move", vec![]));
     let third = play.online("a:1").send.remove(0);
-    play.receive(&page_for(&third));
-    assert_eq!(play.session.take_found().unwrap().asked, query("tea"));
+    assert_eq!(found(&play.receive(&page_for(&third))).asked, query("tea"));
     play.lose();
     assert_eq!(play.online("b:1").send, []);
 }
@@ -32,9 +39,7 @@ fn a_search_is_repeated_until_a_server_answers() {
 fn only_the_latest_search_gets_its_answer_or_its_error() {
     let mut play = Play::in_lobby();
     let [old, new] = ["tea", "milk"].map(|text| play.session.search(query(text)).send.remove(0));
-    play.receive(&page_for(&old));
-    assert_eq!(play.session.take_found(), None);
-    assert_eq!(play.refuse(&new.message_id, "UNKNOWN_TYPE", false), Step::default());
-    let found = play.session.take_found().unwrap();
+    assert_eq!(play.receive(&page_for(&old)), Effects::default());
+    let found = found(&play.refuse(&new.message_id, "UNKNOWN_TYPE", false));
     assert_eq!((found.asked, &*found.page.unwrap_err().code), (query("milk"), "UNKNOWN_TYPE"));
 }

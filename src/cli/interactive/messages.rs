@@ -1,0 +1,68 @@
+//! The commands for edits, reactions and threads.
+
+use super::{SLOW, TerminalClient};
+use crate::cli::command::numbered;
+use crate::cli::window::Numbered;
+use crate::domain::content::{Edit, React, ThreadRequest, emoji_of};
+use crate::domain::{ChatText, Kind, Message};
+use crate::visible::visible_lines;
+
+impl TerminalClient {
+    /// The message that `argument` begins with, or the last one, and the rest of `argument`.
+    pub(super) fn chosen<'a>(
+        &self,
+        argument: &'a str,
+        own: bool,
+    ) -> Result<(Numbered, &'a str), String> {
+        let (number, rest) = numbered(argument);
+        let mut window = self.window.lock();
+        // The user's last message may still be on its way.
+        if own
+            && number.is_none()
+            && self
+                .changed
+                .wait_while_for(&mut window, |it| it.awaited.sent.is_some(), SLOW)
+                .timed_out()
+        {
+            return Err("your last message is not acknowledged yet; try again".into());
+        }
+        Ok((window.chosen(number, own)?, rest))
+    }
+
+    /// `/edit`. Without a text, the next line begins as this command with the current text.
+    pub(super) fn edit(&self, argument: &str) -> Result<(), String> {
+        let (Numbered { number, index, room, words, .. }, text) = self.chosen(argument, true)?;
+        if text.is_empty() {
+            *self.begun.lock() = format!("/edit #{number} {}", visible_lines(&words));
+            return Ok(());
+        }
+        let edit = Edit { index, text: text.into() };
+        self.request(Message::of(Kind::Edit, "").in_room(room).with_content(&edit))
+    }
+
+    pub(super) fn react(&self, word: &str, argument: &str) -> Result<(), String> {
+        let (Numbered { index, room, .. }, emoji) = self.chosen(argument, false)?;
+        let emoji = emoji_of(emoji).ok_or_else(|| {
+            format!("{emoji:?} is no emoji; use /{word} 🎉, or /{word} #3 :tada:")
+        })?;
+        let react = React { index, emoji: emoji.into(), remove: word == "unreact" };
+        self.request(Message::of(Kind::React, "").in_room(room).with_content(&react))
+    }
+
+    pub(super) fn reply(&self, argument: &str) -> Result<(), String> {
+        let (Numbered { index, room, .. }, text) = self.chosen(argument, false)?;
+        if text.is_empty() {
+            return Err("no text given; use /reply #3 TEXT".into());
+        }
+        let tags = &format!("+draft/reply={index}");
+        self.send(&ChatText { tags, text, ..ChatText::default() }.to_string(), &room)
+    }
+
+    pub(super) fn thread(&self, argument: &str) -> Result<(), String> {
+        let (Numbered { index, room, .. }, "") = self.chosen(argument, false)? else {
+            return Err("use /thread #3".into());
+        };
+        let asked = ThreadRequest { index, after: None };
+        self.request(Message::of(Kind::Thread, "").in_room(room).with_content(&asked))
+    }
+}

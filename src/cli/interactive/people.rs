@@ -1,0 +1,55 @@
+//! The commands for display names, invitations, groups and private rooms.
+
+use std::time::Duration;
+
+use super::TerminalClient;
+use crate::cli::command::user_and_rest;
+use crate::cli::window::Window;
+use crate::domain::content::{Create, Invite, Naming};
+use crate::domain::ids::Name;
+use crate::domain::{Kind, Message};
+use crate::input::name::{self, new_user};
+
+/// How long `/group` and `/private` wait for their room, to open it.
+const CREATE_LIMIT: Duration = Duration::from_secs(15);
+
+impl TerminalClient {
+    pub(super) fn name(&self, text: &str) -> Result<(), String> {
+        if text.is_empty() {
+            return Err("no name given; use /name TEXT, or /name -delete".into());
+        }
+        let display_name = if text == "-delete" { "" } else { text }.into();
+        let naming = Naming { user: None, display_name };
+        self.request(Message::of(Kind::Person, "").with_content(&naming))
+    }
+
+    pub(super) fn invite(&self, word: &str, argument: &str) -> Result<(), String> {
+        let (user, "") = user_and_rest(argument)? else { return Err(format!("use /{word} NAME")) };
+        let invite = Invite { user, remove: word == "uninvite" };
+        self.request(Message::of(Kind::Invite, "").in_room(self.here()?).with_content(&invite))
+    }
+
+    /// `/group` and `/private`: makes the room, and opens it.
+    pub(super) fn create(&self, word: &str, argument: &str) -> Result<(), String> {
+        let mut names = argument.split([' ', ',']).filter(|name| !name.is_empty());
+        let room = (word == "private").then(|| name::room(names.next().unwrap_or_default()));
+        let room = room.transpose().map_err(|fault| format!("the room name {fault}"))?;
+        let members = names.map(new_user).collect::<Result<Vec<Name>, _>>();
+        let members = members.map_err(|fault| format!("the user name {fault}"))?;
+        if room.is_none() && members.len() < 2 {
+            return Err("a group needs two others; use /group NAME NAME, or /msg NAME".into());
+        }
+        let request = Message::of(Kind::Create, "").in_room(room.as_deref().unwrap_or(""));
+        self.window.lock().awaited.is_creating = true;
+        let sent = self.request(request.with_content(&Create { members }));
+        let mut window = self.window.lock();
+        let waits = |window: &mut Window| sent.is_ok() && window.awaited.created.is_none();
+        self.changed.wait_while_for(&mut window, waits, CREATE_LIMIT);
+        window.awaited.is_creating = false;
+        let created = window.awaited.created.take();
+        drop(window);
+        sent?;
+        self.enter(&created.ok_or("no answer yet; /rooms shows the room once it exists")??, None);
+        Ok(())
+    }
+}

@@ -1,0 +1,129 @@
+//! What the window asks the servers, and what it does with their answers and notices.
+
+use super::typing::Pace;
+use super::{Errand, Window};
+use crate::client::answer::{Answer, Notice};
+use crate::domain::content::{ErrorContent, FilePath, Follow, Notify};
+use crate::domain::{Kind, Message};
+
+/// The notices that the window shows.
+pub(in crate::cli) const NOTICES: [Kind; 4] =
+    [Kind::Update, Kind::Typing, Kind::Rooms, Kind::People];
+
+/// What a command waits for.
+#[derive(Debug, Default)]
+pub(in crate::cli) struct Awaited {
+    /// The id of the user's last message, until it is acknowledged or refused.
+    pub(in crate::cli) sent: Option<String>,
+    /// The id of the last message that was acknowledged or refused.
+    settled: Option<String>,
+    /// Whether a command waits for the answer to its CREATE.
+    pub(in crate::cli) is_creating: bool,
+    /// That answer: the room, or the reason of a refusal.
+    pub(in crate::cli) created: Option<Result<String, String>>,
+    /// The answer to the last UPLOAD or DOWNLOAD.
+    pub(in crate::cli) path: Option<Result<FilePath, String>>,
+}
+
+impl Window {
+    /// Call if the client receives [`NOTICES`], and the design has them.
+    pub(in crate::cli) fn begin_notices(&mut self) {
+        self.pace = Some(Pace::default());
+        self.refresh();
+    }
+
+    pub(in crate::cli) fn has_notices(&self) -> bool {
+        self.pace.is_some()
+    }
+
+    /// Call when notices may have been missed.
+    pub(super) fn refresh(&mut self) {
+        (self.people.listing.is_stale, self.account.listing.is_stale) = (true, true);
+    }
+
+    pub(super) fn ask(&mut self, request: Message) {
+        self.errands.push(Errand::Ask(request.into()));
+    }
+
+    /// What the client has to do now.
+    pub(in crate::cli) fn take_errands(&mut self) -> Vec<Errand> {
+        if self.has_notices() {
+            let due = [self.people.requests(), self.account.requests()];
+            due.into_iter().flatten().for_each(|request| self.ask(request));
+        }
+        std::mem::take(&mut self.errands)
+    }
+
+    /// Call when the user has sent the message `id`.
+    pub(in crate::cli) fn sent(&mut self, id: String) {
+        // The printer thread may have been faster.
+        self.awaited.sent = Some(id).filter(|id| self.awaited.settled.as_ref() != Some(id));
+    }
+
+    /// Call when the message `id` is acknowledged or refused.
+    pub(super) fn settled(&mut self, id: &str) {
+        self.awaited.sent.take_if(|sent| sent == id);
+        self.awaited.settled = Some(id.into());
+    }
+
+    /// Tells the servers what was shown.
+    pub(in crate::cli) fn send_markers(&mut self) {
+        self.account.take_markers().into_iter().for_each(|request| self.ask(request));
+    }
+
+    /// The lines to print for `notice`.
+    pub(super) fn lines_of_notice(&mut self, notice: &Notice) -> Option<String> {
+        match notice {
+            Notice::Updated(message, update) => return self.on_update(message, update),
+            Notice::Typing { room, name } => return self.on_typing(room, name),
+            Notice::RoomsChanged => self.account.listing.is_stale = true,
+            Notice::PeopleChanged => self.people.listing.is_stale = true,
+            Notice::Other => {}
+        }
+        None
+    }
+
+    /// The lines to print for `answer`, or the refusal to show.
+    pub(super) fn lines_of_answer(&mut self, answer: Answer) -> Result<String, ErrorContent> {
+        Ok(match answer {
+            Answer::People(asked, page) => self.on_people(asked, page.map_err(refusal)),
+            Answer::Rooms(page) => self.on_rooms(page.ok()),
+            Answer::Inbox(asked, page) => self.on_inbox(asked, page.map_err(refusal)),
+            Answer::Thread(room, asked, page) => self.on_thread(&room, asked, page?),
+            Answer::Created(group, room) if self.awaited.is_creating => {
+                if let (Some(group), Ok(room)) = (group, &room) {
+                    let members = group.members.into_iter().map(String::from);
+                    self.account.add_group(room, members.collect());
+                }
+                self.awaited.created = Some(room.map_err(refusal));
+                String::new()
+            }
+            Answer::Created(_, room) => room.map(|_| self.remark("done"))?,
+            Answer::Path(path) => {
+                self.awaited.path = Some(path.map_err(refusal));
+                String::new()
+            }
+            Answer::Followed(room, Follow { notify: Some(notify), .. }, done) => {
+                let state = if notify == Notify::Nothing { "muted" } else { "not muted" };
+                done.map(|()| self.remark(&format!("{} is {state}", self.title(&room))))?
+            }
+            // Joining and leaving have worked, although older servers keep no list.
+            Answer::Followed(.., Err(error)) if TOO_OLD.contains(&&*error.code) => String::new(),
+            // Markers are sent without a command, and the next ones replace them.
+            Answer::Done(Kind::Read | Kind::ReadThread, _) => String::new(),
+            Answer::Done(Kind::Invite | Kind::Person, Ok(())) => self.remark("done"),
+            Answer::Followed(.., done) | Answer::Done(_, done) => done.map(|()| String::new())?,
+        })
+    }
+}
+
+/// The codes with which older servers refuse what they lack.
+const TOO_OLD: [&str; 2] = ["CHANGE_REFUSED", "UNKNOWN_TYPE"];
+
+/// A refusal in the words for the user.
+pub(super) fn refusal(ErrorContent { code, reason, .. }: ErrorContent) -> String {
+    match code.as_str() {
+        "UNKNOWN_TYPE" => "refused: this server needs a newer version for that".into(),
+        _ => format!("refused: {reason} ({code})"),
+    }
+}

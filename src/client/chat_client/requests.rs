@@ -1,0 +1,46 @@
+//! Notices, and requests that are made as messages: edits, reactions, threads and others.
+
+use super::{ChatClient, SendError};
+use crate::domain::{Kind, Message};
+
+/// The most bytes that the id and the sender add to a request.
+const ENVELOPE_BYTES_MAX: usize = 128;
+
+impl ChatClient {
+    /// Asks the servers for these `notices`. Call it before the start.
+    pub(crate) fn subscribe(&self, notices: &[Kind]) {
+        self.inner.state.lock().session.accept(notices);
+    }
+
+    /// Whether [`subscribe`](Self::subscribe) was called.
+    pub(crate) fn has_notices(&self) -> bool {
+        self.inner.state.lock().session.has_notices()
+    }
+
+    /// Sends `request`, such as an EDIT, a THREAD or another type that ACK answers, and returns its id. It is repeated after a lost connection and
+    /// applied once, like a message, but the outbox does not keep it. After [`accept`](Self::accept), its answer is [`News::Answer`](crate::client::News::Answer).
+    pub fn request(&self, request: Message) -> Result<String, SendError> {
+        let bytes = request.serialize().len() + ENVELOPE_BYTES_MAX;
+        let bytes_max = self.inner.settings.frame_bytes_max;
+        if bytes > bytes_max {
+            return Err(SendError::TooLong { bytes, bytes_max });
+        }
+        let state = self.inner.state.lock();
+        if self.inner.is_over(&state) {
+            return Err(SendError::Ended { reason: state.last_reason.clone() });
+        }
+        drop(state);
+        let mut id = String::new();
+        self.inner.step(|session| {
+            let step;
+            (id, step) = session.send_request(request);
+            step
+        });
+        Ok(id)
+    }
+
+    /// The [requests](Self::request) without an answer, oldest first.
+    pub(crate) fn unanswered(&self) -> Vec<Message> {
+        self.inner.state.lock().session.unanswered().cloned().collect()
+    }
+}

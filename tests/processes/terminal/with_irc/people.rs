@@ -1,0 +1,99 @@
+//! Names, groups, invitations and the rooms of an account.
+
+use super::*;
+
+#[test]
+fn rooms_groups_invitations_and_names_reach_every_device() {
+    let cluster = cluster_with(1, &["alice", "bob", "carol"]);
+    let mut alice = terminal(&cluster, "alice");
+    let mut bob = irc(&cluster, "bob", "setname");
+    assert!(bob.ask("WHOIS alice").concat().contains(" * :alice"));
+    alice.types("/name Kim Lee\r");
+    assert!(bob.wait_for(" SETNAME :Kim Lee").starts_with(":alice!"));
+    bob.ask("SETNAME :Kim Lee");
+    alice.types("/people\r");
+    alice.shows("bob    Kim Lee  member  online");
+
+    alice.types("/private plans bob\r");
+    alice.shows("* you joined plans");
+    bob.wait_for(" INVITE bob :#plans");
+    bob.ask("JOIN #plans\r\nPRIVMSG #plans :here");
+    alice.shows(" Kim Lee (bob): here");
+    alice.types("/group bob carol\r");
+    alice.shows("* you joined @bob,carol");
+    alice.types("the three of us\r");
+    let group = bob.wait_for(" :the three of us").split(' ').nth(2).unwrap().to_string();
+    bob.ask(&format!("PRIVMSG {group} :indeed"));
+    alice.shows("(bob): indeed");
+    assert!(
+        bob.ask("CREATE alice carol")[0].ends_with(&format!(" JOIN {group}")),
+        "the same group"
+    );
+    assert!(bob.ask("CREATE #plans").concat().contains(" FAIL CREATE "), "the name is taken");
+    bob.ask("CREATE #dev\r\nINVITE alice #dev");
+    alice.shows("* Kim Lee (bob) invited you to dev: /join dev opens it");
+    alice.types("/quit\r");
+    alice.wait_exit();
+
+    bob.ask("PRIVMSG #plans :one\r\nPRIVMSG #plans :two, @alice\r\nPART #plans");
+    let mut alice = Terminal::start(&cluster.connect_list(0), "alice", &[], PASSWORD, true);
+    let rooms = alice.shows("plans (2 new, 1 mention)");
+    assert!(rooms.contains("@bob,carol, "), "what was shown is read: {rooms}");
+    alice.types("/mentions\r");
+    alice.shows("* in plans (unread): ");
+    alice.types("/join plans\r");
+    alice.shows("(bob): one");
+    alice.types("/mute\r");
+    alice.shows("* plans is muted");
+    alice.types("/join dev\r");
+    alice.shows("of dev:");
+    alice.types("/leave\r");
+    wait_until("the list has changed", || {
+        alice.types("/rooms\r");
+        let screen = alice.shows(" muted\r\n");
+        let rows = screen.rsplit("YOURS").next()?.lines();
+        let rows: Vec<String> =
+            rows.map(|row| row.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+        let has_dev = rows.iter().any(|row| row.starts_with("dev "));
+        (!has_dev && rows.contains(&"plans 0 0 0 private muted".into())).then_some(())
+    });
+    let mut bob = Terminal::start(&cluster.connect_list(0), "bob", &[], PASSWORD, true);
+    bob.shows("* your other rooms: dev, @alice,carol\r\n");
+}
+
+#[test]
+fn a_full_name_becomes_a_user_name_and_a_display_name() {
+    let cluster = cluster_with(1, &["李雷", "anna.schmidt"]);
+    let address = cluster.address(0).to_string();
+    let add = |words: &[&str]| {
+        let output =
+            run(&[&["user", "--connect", &address, "add", "--invite"], words].concat(), "");
+        (output.status.code(), String::from_utf8(output.stderr).unwrap())
+    };
+    let (code, told) = add(&["Li Lei"]);
+    assert!(
+        code == Some(1)
+            && told.contains("li-lei is taken")
+            && told.contains("--user-name li-lei-2"),
+        "{told}"
+    );
+    assert_eq!(add(&["Li Lei", "--user-name", "li-lei-2"]).0, Some(0));
+    assert!(add(&["José"]).1.contains("The user name of José is jose;"));
+    assert!(!add(&["Kim", "--display-name", "김"]).1.contains("user name"));
+    assert_eq!(add(&["bob"]).0, Some(0));
+    assert_eq!(add(&["a\u{1b}[2J"]).0, Some(2));
+
+    let mut anna =
+        Terminal::start(&address, "anna-schmidt", &["--change-password"], PASSWORD, true);
+    for prompt in ["new password of anna-schmidt: ", "the same again: "] {
+        anna.shows(prompt);
+        anna.types("another one\n");
+    }
+    anna.shows("* you joined lobby");
+    anna.types("/people\r");
+    let people = anna.shows("li-lei-2").split_whitespace().collect::<Vec<_>>().join(" ");
+    let expected = "anna-schmidt anna.schmidt member online bob member jose José member kim 김 member li-lei 李雷 member";
+    assert!(people.contains(expected), "{people}");
+    let mut old = IrcClient::connect(cluster.address(0), "anna-schmidt");
+    assert!(old.log_in(PASSWORD).contains(" 904 ") && old.log_in("another one").contains(" 903 "));
+}
