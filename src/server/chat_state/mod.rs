@@ -52,6 +52,7 @@ pub mod messages;
 mod names;
 mod people;
 pub(crate) mod push;
+mod questions;
 mod removals;
 pub(crate) mod revisions;
 pub mod rooms;

@@ -19,7 +19,8 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-use super::LogEngine;
+use super::upkeep::Upkeep;
+use super::{LogEngine, LogReplica, ReplicatedStorage};
 use crate::domain::content::Release;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::webhook::OfWebhook;
@@ -39,7 +40,7 @@ mod keeping;
 mod skipping;
 
 /// The first release that has the store.
-const STORE_SINCE: Release = Release(0, 3);
+pub(super) const STORE_SINCE: Release = Release(0, 3);
 /// The size of one transaction, in bytes. The sync of a larger one would delay that of the log.
 const WRITTEN_BYTES: u64 = 1 << 20;
 /// How long fewer bytes wait. Meanwhile the log has them, and a block that changes again is written only once.
@@ -66,6 +67,8 @@ pub(super) struct Blocks {
     wanted: BTreeSet<BlockId>,
     /// The connections whose request waits for a block.
     waiting: BTreeSet<ConnId>,
+    /// The block that the next committed entry waits for.
+    pub(super) awaited: Option<BlockId>,
     is_writing: bool,
     /// When to write next, however few blocks wait.
     write_at: Option<Instant>,
@@ -132,6 +135,15 @@ impl Blocks {
         Blocked::WaitForAnswer(RequestError::NotReady { message_id, reason }, WAIT_MAX)
     }
 
+    /// Says so if the next entry waits for a block that this server lacks.
+    pub(super) fn waits_for_block(&self) -> Option<String> {
+        let id = self.awaited.filter(|id| self.fetching.lacks_any(&[*id]))?;
+        Some(format!(
+            "the next entry changes old messages whose block {id} is missing or damaged; start another server that has it, or \
+             restore a backup; a server without others goes on without these messages with --repair"
+        ))
+    }
+
     /// `conn` has ended.
     pub(super) fn forget(&mut self, conn: ConnId) {
         self.waiting.remove(&conn);
@@ -143,13 +155,33 @@ impl Blocks {
     }
 }
 
+/// Moves the blocks. It borrows the few parts of the engine that this needs.
+pub(super) struct Keeper<'a> {
+    blocks: &'a mut Blocks,
+    storage: &'a mut ReplicatedStorage,
+    log: &'a mut LogReplica,
+    upkeep: &'a mut Upkeep,
+}
+
 impl LogEngine {
+    pub(super) fn keeper(&mut self) -> Keeper<'_> {
+        let Self { blocks, storage, log, upkeep, .. } = self;
+        Keeper { blocks, storage, log, upkeep }
+    }
+
+    /// The number of blocks of the history that this server lacks, and tries to fetch.
+    pub fn count_missing_blocks(&self) -> usize {
+        self.blocks.fetching.count_missing()
+    }
+
     /// See [`ServerNode::tune_history`](crate::server::ServerNode::tune_history).
     pub(in crate::server) fn tune_history(&mut self, block_bytes: usize, cache_bytes: usize) {
         self.blocks.block_bytes = Some(block_bytes);
         self.storage.blocks().cache().set_bytes_max(cache_bytes);
     }
+}
 
+impl Keeper<'_> {
     /// Lets those that may wait read the store themselves.
     pub(super) fn attach_store(&self, step: &Step) {
         self.storage.blocks().cache().set_source(self.blocks.store(step).source());
@@ -278,17 +310,6 @@ impl LogEngine {
         self.convert(step);
     }
 
-    /// Refuses `msg`, which needs the [features for teams](crate::server::chat_state::ReplicatedStorage::has_teams), while a member lacks them.
-    pub(super) fn must_have_teams(&self, msg: &Message) -> Result<(), RequestError> {
-        let reason = (!self.storage.has_teams()).then(|| self.log.why_not_all_run(STORE_SINCE));
-        let Some(reason) = reason.flatten() else { return Ok(()) };
-        Err(RequestError::ChangeRefused {
-            message_id: msg.message_id.clone(),
-            reason,
-            later: false,
-        })
-    }
-
     /// Leader: appends the entries that switch on what `entry`, which follows, needs.
     pub(super) fn upgrade_for(&mut self, entry: &Message, step: &Step) {
         if self.storage.needs_upgrade(entry) && self.log.member_before(UPGRADE_SINCE).is_none() {
@@ -306,7 +327,7 @@ impl LogEngine {
     fn begin_teams_for(&mut self, entry: &Message, step: &Step) {
         let is_new_chat = || {
             (target_of(entry).is_some() || KeyedId::parse(&entry.message_id).is_some())
-                && self.must_have_teams(entry).is_ok()
+                && self.log.why_not_all_run(STORE_SINCE).is_none()
         };
         let is_webhook = || {
             entry.kind() == Kind::Account

@@ -4,10 +4,13 @@ use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::time::Instant;
 
-use super::LogEngine;
 use super::commands::account::operator_session;
-use super::commands::handler_of;
+use super::commands::{handler_of, must_have_teams};
+use super::login::validity::has_outlived_token;
 use super::pipeline::{is_forwarded, is_late};
+use super::queries::describe_room;
+use super::queries::history::could_join;
+use super::{LogEngine, is_used, keep_while_used};
 use crate::domain::content::{
     ClientJoin, ClusterStatus, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit,
     OrderStatus, Position, Presence, Release, Rule, Welcome,
@@ -36,12 +39,12 @@ impl Engine for LogEngine {
     }
 
     fn waits_for(&self) -> Option<String> {
-        self.log.waits_for().or_else(|| self.waits_for_block())
+        self.log.waits_for().or_else(|| self.blocks.waits_for_block())
     }
 
     fn admit(&mut self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled<bool> {
         let Request { session, msg, step, .. } = request;
-        if self.has_outlived_token(session, step) {
+        if has_outlived_token(&self.storage, session, step) {
             return Err(RequestError::SessionExpired { message_id: msg.message_id.clone() }.into());
         }
         self.check_login(core, Request { step: &self.clocks.corrected(step), ..request }, join)
@@ -51,13 +54,13 @@ impl Engine for LogEngine {
     fn welcome(&mut self, core: &Core, session: &str, join: &ClientJoin, welcome: &mut Welcome) {
         let mut position = self.storage.applied();
         if let Some(Position::Sequence(after)) = join.after {
-            welcome.starts = self.replay_private(session, after);
+            welcome.starts = self.feeds.replay_private(&self.storage, session, after);
             position = position.min(after);
         }
         welcome.log_time = Some(self.storage.log_time_ms());
         welcome.position = Some(Position::Sequence(position));
         if core.presence.get(session).is_some_and(SessionInfo::wants_missed) {
-            welcome.missed_since = self.missed_since(core, session);
+            welcome.missed_since = self.presence.missed_since(&self.storage, core, session);
         }
     }
 
@@ -88,7 +91,7 @@ impl Engine for LogEngine {
             return Err(core.must_read_first(session, &msg.message_id, reason));
         }
         if msg.rules().since.is_some() {
-            self.must_have_teams(msg)?;
+            must_have_teams(&self.storage, &self.log, msg)?;
         }
         (handler_of(msg).request)(self, core, request)
     }
@@ -160,7 +163,7 @@ impl Engine for LogEngine {
                 }
                 Ok(true)
             }
-            Kind::Sync => self.handle_transfer(core, peer).map(|()| true),
+            Kind::Sync => self.keeper().handle_transfer(core, peer).map(|()| true),
             Kind::Discovery => Ok(false),
             _ => self.log.handle_message(from, msg, step).map(|()| true),
         }
@@ -183,7 +186,7 @@ impl Engine for LogEngine {
                 self.forwards.drop_session(&session);
             }
             CoreEvent::Left { session, room_id } => self.end_replays(&session, room_id.as_deref()),
-            CoreEvent::RoomChanged(room_id) => self.keep_while_used(core, &room_id),
+            CoreEvent::RoomChanged(room_id) => keep_while_used(&self.storage, core, &room_id),
             CoreEvent::ClusterKnown(ids) => core.cluster.join(ids),
             CoreEvent::ServerReady(hello) => {
                 let voting = self.log.voting_disk(&hello.id).cloned();
@@ -195,7 +198,7 @@ impl Engine for LogEngine {
                 self.forwards.restart();
             }
             CoreEvent::ServerFailed(node_id) => {
-                self.note_lost(&node_id);
+                self.presence.note_lost(&self.storage, &self.log, &self.copies, &node_id);
                 self.log.node_failed(&node_id, step);
             }
             CoreEvent::ServerGone => self.check_log(core, step),
@@ -240,7 +243,7 @@ impl Engine for LogEngine {
         Settled {
             has_more_to_do: self.feeds.is_due()
                 || self.blocks.is_due()
-                || self.pipeline.waits_for.is_none() && self.log.has_committed(),
+                || self.blocks.awaited.is_none() && self.log.has_committed(),
             has_passwords: self.has_hash_job(),
             hands_over: self.log.hands_over(),
         }
@@ -251,7 +254,7 @@ impl Engine for LogEngine {
     }
 
     fn has_room(&self, core: &Core, room_id: &str) -> bool {
-        self.is_used(core, room_id)
+        is_used(&self.storage, core, room_id)
     }
 
     fn kept_apart(&self, _: &Core, named: Named, old: &str) -> Option<Name> {
@@ -278,8 +281,8 @@ impl Engine for LogEngine {
         let client = core.clients.get(session).filter(|it| self.listeners.is_visitor(it.conn));
         client.is_some_and(|client| self.storage.is_logged_in(session, &client.user))
             && Name::is_valid(room_id)
-            && self.is_used(core, room_id)
-            && self.could_join(core, session, room_id)
+            && is_used(&self.storage, core, room_id)
+            && could_join(&self.storage, core, session, room_id)
     }
 
     fn room_names(
@@ -303,7 +306,7 @@ impl Engine for LogEngine {
     }
 
     fn describe(&self, core: &Core, status: &mut ClusterStatus) {
-        status.storage = Some(self.storage_status());
+        status.storage = Some(self.storage.storage_status());
         status.order = Some(OrderStatus { waits_for: self.waits_for(), ..self.log.status() });
         status.logins = Some(self.logins.status());
         let (now, most) = (self.storage.count_accounts(), core.config.limits.accounts_max);
@@ -316,7 +319,7 @@ impl Engine for LogEngine {
             room.replicas = core.ring();
             room.messages =
                 self.storage.history().summary(&room.room_id).map_or(0, |it| it.messages);
-            self.describe_room(core, room, is_alone);
+            describe_room(&self.storage, core, room, is_alone);
         }
         for msg in self.forwards.messages().take(OWED_COUNTED) {
             let room = status.rooms.iter_mut().find(|room| room.room_id == msg.room_id);

@@ -76,7 +76,7 @@ pub struct LogEngine {
     logins: login::Logins,
     reads: queries::Reads,
     pub(super) searches: queries::search::Searches,
-    feeds: queries::feeds::Feeds,
+    pub(super) feeds: queries::feeds::Feeds,
     upkeep: upkeep::Upkeep,
     clocks: upkeep::clocks::Clocks,
     copies: upkeep::copies::Copies,
@@ -112,34 +112,34 @@ impl LogEngine {
         }
     }
 
-    /// Creates the rooms that have messages.
-    fn create_rooms(&self, core: &mut Core) {
-        for room_id in self.storage.rooms().filter(|room_id| partners(room_id).is_none()) {
-            core.create_room(room_id);
-        }
-    }
-
-    /// In these designs a room exists while it has members or messages.
-    fn keep_while_used(&mut self, core: &mut Core, room_id: &str) {
-        if self.is_used(core, room_id) {
-            core.create_room(room_id);
-        } else {
-            core.managed_rooms.swap_remove(room_id);
-        }
-    }
-
-    /// Whether a room has messages or members, or is in the configuration. A conversation exists if it has messages.
-    fn is_used(&self, core: &Core, room_id: &str) -> bool {
-        core.presence.count_in(room_id) > 0
-            || self.storage.has_room(room_id)
-            || core.config.rooms.iter().any(|name| name == room_id)
-    }
-
     /// How many entries of `session` wait for the leader, and how many for their answer.
     #[cfg(test)]
     pub(in crate::server) fn count_waiting(&self, session: &str) -> (usize, usize) {
         (self.forwards.waiting_of(session).0, self.feeds.count_answers(session))
     }
+}
+
+/// Creates the rooms that have messages.
+fn create_rooms(storage: &ReplicatedStorage, core: &mut Core) {
+    for room_id in storage.rooms().filter(|room_id| partners(room_id).is_none()) {
+        core.create_room(room_id);
+    }
+}
+
+/// In these designs a room exists while it has members or messages.
+fn keep_while_used(storage: &ReplicatedStorage, core: &mut Core, room_id: &str) {
+    if is_used(storage, core, room_id) {
+        core.create_room(room_id);
+    } else {
+        core.managed_rooms.swap_remove(room_id);
+    }
+}
+
+/// Whether a room has messages or members, or is in the configuration. A conversation exists if it has messages.
+fn is_used(storage: &ReplicatedStorage, core: &Core, room_id: &str) -> bool {
+    core.presence.count_in(room_id) > 0
+        || storage.has_room(room_id)
+        || core.config.rooms.iter().any(|name| name == room_id)
 }
 
 /// Tells the clients on `conns` that this server cannot serve them now, for this `reason`.

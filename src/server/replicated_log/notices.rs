@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
-use super::LogEngine;
 use super::commands::push::PushNotes;
 use crate::domain::content::{Accepts, Visits};
 use crate::domain::{Frame, Index, Kind, Message};
 use crate::network::ConnId;
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
 use crate::server::core::{Core, Request};
 use crate::server::step::Step;
@@ -86,28 +86,32 @@ impl Listeners {
     pub(super) fn ask_all_again(&self, core: &Core, kind: Kind, step: &Step) {
         self.send(self.accepted.keys().copied(), &Message::of(kind, core.server_id.as_str()), step);
     }
-}
 
-impl LogEngine {
     /// Tells the clients of accounts whose rooms or inbox the applied entries have changed.
-    pub(super) fn tell_changed_accounts(&mut self, core: &Core, step: &Step) {
-        for user in self.storage.take_changed_accounts() {
+    pub(super) fn tell_changed_accounts(
+        &mut self,
+        storage: &mut ReplicatedStorage,
+        core: &Core,
+        step: &Step,
+    ) {
+        for user in storage.take_changed_accounts() {
             let notice = Message::of(Kind::Rooms, core.server_id.as_str());
-            self.listeners.send(core.conns_of(core.presence.sessions_of(&user)), &notice, step);
+            self.send(core.conns_of(core.presence.sessions_of(&user)), &notice, step);
         }
     }
 
     /// Sends `request` its `answer`, and before that the details of the messages that this has, each given by room and index.
     pub(super) fn send_with_details<'a>(
         &self,
+        storage: &ReplicatedStorage,
         request: Request,
         answer: &Frame,
         messages: impl IntoIterator<Item = (&'a str, Index)>,
     ) -> Read<()> {
         let Request { conn, step, .. } = request;
-        let wanted = self.listeners.accepts(conn, Kind::Update).then_some(messages);
+        let wanted = self.accepts(conn, Kind::Update).then_some(messages);
         let updates =
-            wanted.into_iter().flatten().map(|(room_id, at)| self.storage.update_of(room_id, at));
+            wanted.into_iter().flatten().map(|(room_id, at)| storage.update_of(room_id, at));
         for update in updates.collect::<Read<Vec<_>>>()?.into_iter().flatten() {
             step.cm.send_to_conn(conn, &update.to_frame());
         }

@@ -11,6 +11,7 @@
 use std::borrow::Cow;
 use std::collections::VecDeque;
 
+use self::changes::arrival_of;
 use super::LogEngine;
 use super::commands::handler_of;
 use super::forwarding::{ForwardReceiver, Outgoing};
@@ -23,7 +24,6 @@ use crate::server::chat_state::{Effect, SESSION_IDS_MAX};
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
 use crate::server::core::{Core, Handled, PeerMessage, Request, not_ready};
 use crate::server::step::Step;
-use crate::storage::history::BlockId;
 
 mod answers;
 mod changes;
@@ -45,8 +45,6 @@ pub(super) struct Pipeline {
     acked_early: Index,
     /// The committed entries that are not applied yet, because the first one waits for a block of the history.
     unapplied: VecDeque<Entry>,
-    /// That block.
-    pub(super) waits_for: Option<BlockId>,
 }
 
 /// An entry that has just been applied.
@@ -162,7 +160,7 @@ impl LogEngine {
     /// Queues `entry` of `session` for the leader. `conn` is answered when it is applied.
     pub(super) fn forward(&mut self, conn: ConnId, session: &str, mut entry: Message, step: &Step) {
         entry.session.get_or_insert_with(|| session.into());
-        entry.arrival = self.arrival_of(&entry);
+        entry.arrival = arrival_of(&self.storage, &entry);
         self.forwards.push(session, Outgoing { conn, since: step.now, msg: entry });
     }
 
@@ -202,11 +200,13 @@ impl LogEngine {
 
     /// Leader: appends `msg`, which `from` has forwarded, unless it is a copy. Returns false if the log cannot take it now.
     fn append(&mut self, from: &NodeId, mut msg: Cow<Message>, step: &Step) -> bool {
-        if self.is_superseded(&msg) || !(handler_of(&msg).append)(self, &mut msg) {
+        if self.pipeline.is_superseded(&self.storage, &self.log, &msg)
+            || !(handler_of(&msg).append)(self, &mut msg)
+        {
             return true;
         }
         // First, because that entry may fill the log.
-        self.upgrade_for(&msg, step);
+        self.keeper().upgrade_for(&msg, step);
         if !step.log.takes_more() || !self.log.takes_proposals() {
             self.pipeline.intake.refused(from);
             return false;
@@ -224,7 +224,7 @@ impl LogEngine {
     pub(super) fn settle_log(&mut self, core: &mut Core, step: &Step) {
         self.write_presence(core, step);
         self.pass_on(core, step);
-        self.hear_store(core, step);
+        self.keeper().hear_store(core, step);
         self.log.settle(step);
         self.take_over_snapshot(core, step);
         self.ack_early(core, step);
@@ -241,18 +241,18 @@ impl LogEngine {
             core.agenda.note_progress();
         }
         self.send_applied(core, &mut unsent, step);
-        self.tell_changed_accounts(core, step);
+        self.listeners.tell_changed_accounts(&mut self.storage, core, step);
         core.tell_departures(step);
         self.pump_feeds(core, step);
         self.keep_up(core, step);
-        self.ask_store(core, step);
+        self.keeper().ask_store(core, step);
     }
 
     /// The next committed entry, unless it needs a block that is not in memory.
     fn next_prepared(&mut self) -> Option<Entry> {
         let missed =
             self.pipeline.unapplied.front().and_then(|next| self.storage.prepare(next).err());
-        self.pipeline.waits_for = missed.map(|miss| miss.0);
+        self.blocks.awaited = missed.map(|miss| miss.0);
         self.pipeline.unapplied.pop_front_if(|_| missed.is_none())
     }
 

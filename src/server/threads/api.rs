@@ -82,7 +82,7 @@ impl Server for ApiLink<'_> {
             Some(LogSince {
                 cluster: engine.log.cluster_id()?,
                 applied: engine.storage.applied(),
-                time_ms: engine.share_log_time().clone(),
+                time_ms: engine.feeds.share_log_time(&engine.storage).clone(),
                 last_earlier: then.up_to,
                 // A message from the future had a wrong clock.
                 first_later: Some(then.next).filter(|next| *next <= now.up_to),

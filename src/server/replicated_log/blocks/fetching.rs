@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Core, LogEngine, Purpose, Step};
+use super::{Core, Keeper, Purpose, Step};
 use crate::domain::raft_content::{HexBytes, SnapshotHead};
 use crate::domain::request_checks::parse;
 use crate::domain::{Index, Kind, Message, NodeId, RequestError};
@@ -208,21 +208,7 @@ impl Fetching {
     }
 }
 
-impl LogEngine {
-    /// The number of blocks of the history that this server lacks, and tries to fetch.
-    pub fn count_missing_blocks(&self) -> usize {
-        self.blocks.fetching.count_missing()
-    }
-
-    /// Says so if the next entry waits for a block that this server lacks.
-    pub(in super::super) fn waits_for_block(&self) -> Option<String> {
-        let id = self.pipeline.waits_for.filter(|id| self.blocks.fetching.missing.contains(id))?;
-        Some(format!(
-            "the next entry changes old messages whose block {id} is missing or damaged; start another server that has it, or \
-             restore a backup; a server without others goes on without these messages with --repair"
-        ))
-    }
-
+impl Keeper<'_> {
     /// Sends the next request, if one is due.
     pub(super) fn fetch_blocks(&mut self, core: &Core, step: &Step) {
         let fetching = &mut self.blocks.fetching;
@@ -290,7 +276,7 @@ impl LogEngine {
             }
             Transfer::Want(..) => {}
             Transfer::Blocks(pieces) => {
-                let is_needed = |id: &BlockId| self.pipeline.waits_for == Some(*id);
+                let is_needed = |id: &BlockId| self.blocks.awaited == Some(*id);
                 if pieces
                     .iter()
                     .any(|(id, piece)| matches!(piece, Piece::Replaced) && is_needed(id))

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use super::{LogEngine, Purpose, Step};
+use super::{Keeper, Purpose, Step};
 use crate::domain::Index;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::storage::history::{BlockId, BlockIds, Job, union};
@@ -36,7 +36,7 @@ pub(super) struct Keeping {
     read_at: Option<Instant>,
 }
 
-impl LogEngine {
+impl Keeper<'_> {
     /// The lists of the blocks that must be kept, `with_unsaved` ones or without.
     fn kept_blocks(&self, with_unsaved: bool) -> Vec<BlockIds> {
         let Keeping { named, incoming, .. } = &self.blocks.keeping;
@@ -47,7 +47,7 @@ impl LogEngine {
     /// Makes new snapshots while a missing block is named only by old ones. No other server may have it any more, and a follower could never
     /// complete such a snapshot.
     pub(in super::super) fn outlive_broken_snapshots(&mut self) {
-        if self.count_missing_blocks() > 0 {
+        if self.blocks.fetching.count_missing() > 0 {
             let incoming = self.blocks.keeping.incoming.iter().map(|(_, ids)| ids.clone());
             let needed: Vec<BlockIds> =
                 incoming.chain([self.storage.blocks().block_ids(true)]).collect();
@@ -98,9 +98,9 @@ impl LogEngine {
 
     /// A read has not found the blocks `ids`. If that is news, the store may have lost others with them.
     pub(super) fn note_unreadable(&mut self, ids: Vec<BlockId>, step: &Step) {
-        let was_whole = self.count_missing_blocks() == 0;
+        let was_whole = self.blocks.fetching.count_missing() == 0;
         self.note_missing(ids);
-        if was_whole && self.count_missing_blocks() > 0 {
+        if was_whole && self.blocks.fetching.count_missing() > 0 {
             self.check_blocks(self.storage.blocks().block_ids(false), step);
         }
     }
@@ -159,7 +159,10 @@ impl LogEngine {
     /// Reads the next blocks of this day's round. After an error of the system it also tries the missing ones again.
     pub(in super::super) fn read_next_blocks(&mut self, step: &Step) {
         let is_idle = self.blocks.pending == 0;
-        if is_idle && self.count_missing_blocks() > 0 && self.blocks.store(step).has_failed() {
+        if is_idle
+            && self.blocks.fetching.count_missing() > 0
+            && self.blocks.store(step).has_failed()
+        {
             let ids = self.blocks.fetching.next_to_read_again();
             self.blocks.read(ids, super::READ_BYTES, Purpose::Again, step);
         }

@@ -6,7 +6,7 @@
 use std::time::{Duration, Instant};
 
 use super::fetching::{Transfer, send};
-use super::{Core, LogEngine, Step};
+use super::{Core, Keeper, Step};
 use crate::domain::NodeId;
 use crate::domain::raft_content::{HexBytes, SnapshotHead};
 
@@ -17,11 +17,10 @@ const ASK_AGAIN: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(super) struct Skipping(Option<Instant>);
 
-impl LogEngine {
+impl Keeper<'_> {
     /// Tells the log whether the next entry waits for a block that this server lacks.
     pub(super) fn note_stuck(&mut self) {
-        let is_stuck =
-            self.pipeline.waits_for.is_some_and(|id| self.blocks.fetching.lacks_any(&[id]));
+        let is_stuck = self.blocks.awaited.is_some_and(|id| self.blocks.fetching.lacks_any(&[id]));
         self.log.set_stuck(is_stuck.then_some(self.storage.applied()));
     }
 

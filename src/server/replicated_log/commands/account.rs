@@ -13,7 +13,7 @@
 
 use std::borrow::Cow;
 
-use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN};
+use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN, must_have_teams};
 use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, Position, Role};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse};
@@ -22,11 +22,13 @@ use crate::domain::webhook::{Listed, OfWebhook, Webhook, WebhookStatus};
 use crate::domain::{Content, Entry, Kind, Message, RequestError, Secret};
 use crate::network::ConnId;
 use crate::server::chat_state::accounts::AccountEntry;
-use crate::server::chat_state::not_allowed;
+use crate::server::chat_state::{ReplicatedStorage, not_allowed};
+use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::login::password::is_verifier;
+use crate::server::replicated_log::upkeep::erasure::why_not_erase;
 use crate::server::step::Step;
 
 /// The most accounts in one answer.
@@ -47,13 +49,13 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if let AccountContent::List { after } = asked {
         // On a server that lags, the list would be old, and the admin's rights may have ended.
         engine.must_be_current(&conn.to_string(), msg)?;
-        engine.list_accounts(core, request, after.as_deref().unwrap_or_default());
+        list_accounts(&engine.storage, core, request, after.as_deref().unwrap_or_default());
         return Ok(());
     }
-    engine.check_change(core, msg, &asked)?;
+    check_change(&engine.storage, &engine.log, core, msg, &asked)?;
     let OfWebhook { webhook } = parse(msg)?;
     if let Some(webhook) = &webhook {
-        engine.check_webhook(core, msg, &asked, webhook)?;
+        check_webhook(&engine.storage, &engine.log, core, msg, &asked, webhook)?;
     }
     // Others at the same address can use up the allowance. That must not stop an admin, or the closing of a room.
     if let AccountContent::Access { change: AccessChange::Invite(_), .. } = asked {
@@ -139,97 +141,99 @@ impl LogEngine {
             Some(not_before(self.storage.log_time_ms(), self.clocks.corrected(step).wall_ms));
         self.log.propose(entry, step);
     }
+}
 
-    /// Refuses a change that no server should apply.
-    fn check_change(
-        &self,
-        core: &Core,
-        msg: &Message,
-        change: &AccountContent,
-    ) -> Result<(), RequestError> {
-        check_id(msg)?;
-        if let AccountContent::Add { login, .. } | AccountContent::Reset { login, .. } = change
-            && matches!(login, NewLogin::Verifier(verifier) if !is_verifier(verifier))
+/// Refuses a change that no server should apply.
+fn check_change(
+    storage: &ReplicatedStorage,
+    log: &LogReplica,
+    core: &Core,
+    msg: &Message,
+    change: &AccountContent,
+) -> Result<(), RequestError> {
+    check_id(msg)?;
+    if let AccountContent::Add { login, .. } | AccountContent::Reset { login, .. } = change
+        && matches!(login, NewLogin::Verifier(verifier) if !is_verifier(verifier))
+    {
+        return Err(invalid(msg, "the verifier is not an Argon2id hash of the usual cost"));
+    }
+    let ClientLimits { accounts_max, rooms_max, .. } = core.config.limits;
+    match change {
+        AccountContent::Add { .. } if storage.count_accounts() >= accounts_max => {
+            let reason = format!("there are {accounts_max} accounts (--accounts-max)");
+            Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason })
+        }
+        AccountContent::Access { room, .. }
+            if !storage.has_space_for_access_list(room, rooms_max) =>
         {
-            return Err(invalid(msg, "the verifier is not an Argon2id hash of the usual cost"));
+            let reason = format!("{rooms_max} rooms have an access list (--rooms-max)");
+            Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason })
         }
-        let ClientLimits { accounts_max, rooms_max, .. } = core.config.limits;
-        match change {
-            AccountContent::Add { .. } if self.storage.count_accounts() >= accounts_max => {
-                let reason = format!("there are {accounts_max} accounts (--accounts-max)");
-                Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason })
-            }
-            AccountContent::Access { room, .. }
-                if !self.storage.has_space_for_access_list(room, rooms_max) =>
-            {
-                let reason = format!("{rooms_max} rooms have an access list (--rooms-max)");
-                Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason })
-            }
-            AccountContent::Revoke { token: Some(digits), .. } if digits.len() > 32 => {
-                Err(invalid(msg, "the id of a token has 32 digits"))
-            }
-            AccountContent::Add { name, .. } if self.storage.is_erasing(name) => Err(invalid(
+        AccountContent::Revoke { token: Some(digits), .. } if digits.len() > 32 => {
+            Err(invalid(msg, "the id of a token has 32 digits"))
+        }
+        AccountContent::Add { name, .. } if storage.is_erasing(name) => {
+            Err(invalid(msg, "the messages of this name are still being deleted; try again soon"))
+        }
+        AccountContent::Erase { .. } => {
+            why_not_erase(log).map_or(Ok(()), |reason| Err(invalid(msg, &reason)))
+        }
+        AccountContent::Listed { .. } | AccountContent::Done => {
+            Err(invalid(msg, "this is an answer, and nothing was asked"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks what the `change` that adds `webhook` also does: it may add an account, and it invites that to the room.
+fn check_webhook(
+    storage: &ReplicatedStorage,
+    log: &LogReplica,
+    core: &Core,
+    msg: &Message,
+    change: &AccountContent,
+    webhook: &Webhook,
+) -> Result<(), RequestError> {
+    must_have_teams(storage, log, msg)?;
+    let AccountContent::Token { name, token } = change.clone() else {
+        return Err(invalid(msg, "only a token can be that of a webhook"));
+    };
+    match storage.account(&name) {
+        Some(account) if account.takes_webhooks() => {}
+        Some(_) => {
+            let reason = format!("the account {name} is in other use; choose another name");
+            return Err(invalid(msg, &reason));
+        }
+        None => {
+            let (name, login) = (name.clone(), NewLogin::Invitation(token));
+            check_change(
+                storage,
+                log,
+                core,
                 msg,
-                "the messages of this name are still being deleted; try again soon",
-            )),
-            AccountContent::Erase { .. } => {
-                self.why_not_erase().map_or(Ok(()), |reason| Err(invalid(msg, &reason)))
-            }
-            AccountContent::Listed { .. } | AccountContent::Done => {
-                Err(invalid(msg, "this is an answer, and nothing was asked"))
-            }
-            _ => Ok(()),
+                &AccountContent::Add { name, role: Role::Member, login },
+            )?;
         }
     }
+    let (room, change) = (webhook.room.clone(), AccessChange::Invite(name));
+    check_change(storage, log, core, msg, &AccountContent::Access { room, change })
+}
 
-    /// Checks what the `change` that adds `webhook` also does: it may add an account, and it invites that to the room.
-    fn check_webhook(
-        &self,
-        core: &Core,
-        msg: &Message,
-        change: &AccountContent,
-        webhook: &Webhook,
-    ) -> Result<(), RequestError> {
-        self.must_have_teams(msg)?;
-        let AccountContent::Token { name, token } = change.clone() else {
-            return Err(invalid(msg, "only a token can be that of a webhook"));
-        };
-        match self.storage.account(&name) {
-            Some(account) if account.takes_webhooks() => {}
-            Some(_) => {
-                let reason = format!("the account {name} is in other use; choose another name");
-                return Err(invalid(msg, &reason));
-            }
-            None => {
-                let (name, login) = (name.clone(), NewLogin::Invitation(token));
-                self.check_change(
-                    core,
-                    msg,
-                    &AccountContent::Add { name, role: Role::Member, login },
-                )?;
-            }
-        }
-        let (room, change) = (webhook.room.clone(), AccessChange::Invite(name));
-        self.check_change(core, msg, &AccountContent::Access { room, change })
-    }
-
-    fn list_accounts(&self, core: &mut Core, request: Request, after: &str) {
-        let found = self.storage.accounts_after(after, ACCOUNTS_TOLD + 1);
-        let (accounts, has_more) =
-            first_page(found.map(|(name, it)| it.status(name)), ACCOUNTS_TOLD);
-        let last = accounts.last().filter(|_| has_more);
-        let next = last.and_then(|account| account.name.parse::<Name>().ok());
-        core.charge_told(request.conn, accounts.len(), request.step);
-        let listed = self.storage.accounts_after(after, accounts.len());
-        let webhooks = listed.flat_map(|(name, account)| {
-            account.webhooks().map(|(id, it)| WebhookStatus {
-                name: name.clone(),
-                room: it.room.clone(),
-                id,
-            })
-        });
-        request.reply(core, &Listed { webhooks: webhooks.collect(), accounts, next });
-    }
+fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Request, after: &str) {
+    let found = storage.accounts_after(after, ACCOUNTS_TOLD + 1);
+    let (accounts, has_more) = first_page(found.map(|(name, it)| it.status(name)), ACCOUNTS_TOLD);
+    let last = accounts.last().filter(|_| has_more);
+    let next = last.and_then(|account| account.name.parse::<Name>().ok());
+    core.charge_told(request.conn, accounts.len(), request.step);
+    let listed = storage.accounts_after(after, accounts.len());
+    let webhooks = listed.flat_map(|(name, account)| {
+        account.webhooks().map(|(id, it)| WebhookStatus {
+            name: name.clone(),
+            room: it.room.clone(),
+            id,
+        })
+    });
+    request.reply(core, &Listed { webhooks: webhooks.collect(), accounts, next });
 }
 
 impl Core {

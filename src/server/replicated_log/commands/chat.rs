@@ -1,18 +1,23 @@
 //! CHAT: a message to a room, or a private message. The core has checked it already.
 
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, must_have_teams};
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::mentions::HERE;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, RequestError};
-use crate::server::chat_state::not_allowed;
 use crate::server::chat_state::{Effect, mentioned_in};
+use crate::server::chat_state::{ReplicatedStorage, not_allowed};
+use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
 
-pub(super) const HANDLER: Handler =
-    Handler { append: |engine, msg| !engine.has_stored(msg), is_certain: true, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler {
+    append: |engine, msg| !engine.storage.has_stored(msg),
+    is_certain: true,
+    tell,
+    ..PLAIN
+};
 
 impl LogEngine {
     /// Submits a client's CHAT. A message that was committed before is acknowledged at once.
@@ -28,7 +33,9 @@ impl LogEngine {
         let conn = client.conn;
         let mut entry = Message::of(Kind::Chat, &*client.user).with_id(message_id).in_room(room_id);
         entry.session = Some(session.into());
-        if self.has_stored(&entry) || self.has_stored_key(&entry, step)? {
+        if self.storage.has_stored(&entry)
+            || has_stored_key(&self.storage, &self.log, &entry, step)?
+        {
             self.send_ack(core, conn, &entry, step);
             core.charge(conn, REQUEST_WORK, step);
             return Ok(());
@@ -54,23 +61,6 @@ impl LogEngine {
         Ok(())
     }
 
-    /// Whether `msg` is a CHAT that was applied before.
-    pub(crate) fn has_stored(&self, msg: &Message) -> bool {
-        let is_known = |(session, message_id)| self.storage.contains(session, message_id);
-        msg.kind() == Kind::Chat && msg.duplicate_key().is_some_and(is_known)
-    }
-
-    /// Whether the CHAT `msg` repeats one with the same [key](crate::domain::keyed_id).
-    fn has_stored_key(&self, msg: &Message, step: &Step) -> Result<bool, RequestError> {
-        if KeyedId::parse(&msg.message_id).is_none() {
-            return Ok(false);
-        }
-        self.must_have_teams(msg)?;
-        // In a quiet cluster the log time stands still.
-        let found = self.storage.find_keyed(msg, self.storage.log_time_ms().max(step.wall_ms));
-        Ok(found.transpose().map_err(|it| it.to_error(&msg.message_id, msg))?.is_some())
-    }
-
     /// Refuses the private message `msg` unless its sender is one of the two users, and the other one exists.
     fn check_private(&mut self, core: &mut Core, session: &str, msg: &Message) -> Handled {
         let (message_id, room_id) = (msg.message_id.clone(), &msg.room_id);
@@ -88,6 +78,22 @@ impl LogEngine {
         }
         Ok(())
     }
+}
+
+/// Whether the CHAT `msg` repeats one with the same [key](crate::domain::keyed_id).
+fn has_stored_key(
+    storage: &ReplicatedStorage,
+    log: &LogReplica,
+    msg: &Message,
+    step: &Step,
+) -> Result<bool, RequestError> {
+    if KeyedId::parse(&msg.message_id).is_none() {
+        return Ok(false);
+    }
+    must_have_teams(storage, log, msg)?;
+    // In a quiet cluster the log time stands still.
+    let found = storage.find_keyed(msg, storage.log_time_ms().max(step.wall_ms));
+    Ok(found.transpose().map_err(|it| it.to_error(&msg.message_id, msg))?.is_some())
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {

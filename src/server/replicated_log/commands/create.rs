@@ -1,11 +1,12 @@
 //! CREATE: an account makes a private room, or finds or makes a group.
 
-use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step, invite};
+use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step, invite, must_have_account};
 use crate::domain::RequestError;
 use crate::domain::content::Create;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::server::chat_state::{Denial, members_of};
 use crate::server::core::Request;
+use crate::server::replicated_log::is_used;
 
 /// The most members of a group, and the most first members of a private room.
 const MEMBERS_MAX: usize = 50;
@@ -15,7 +16,7 @@ pub(super) const HANDLER: Handler = Handler { request, tell: invite::tell, answe
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { session, msg, .. } = request;
     check_id(msg)?;
-    engine.must_have_account(request)?;
+    must_have_account(&engine.storage, request)?;
     let entry = request.entry(&parse::<Create>(msg)?).in_room(&msg.room_id);
     let (members, is_group) = (members_of(&entry), msg.room_id.is_empty());
     if members.len() > MEMBERS_MAX || is_group && members.len() < 3 {
@@ -35,7 +36,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     if is_new && !is_group {
         check_name(msg, "room name", &msg.room_id)?;
-        if engine.is_used(core, &msg.room_id) {
+        if is_used(&engine.storage, core, &msg.room_id) {
             return Err(Denial::RoomExists.to_error(&msg.message_id, msg).into());
         }
     }

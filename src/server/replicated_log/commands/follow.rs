@@ -1,9 +1,10 @@
 //! FOLLOW and READ_THREAD: an account changes its list of rooms, or what is unread there. Its clients are told to ask again.
 
-use super::{Core, Handled, Handler, LogEngine, PLAIN};
+use super::{Core, Handled, Handler, LogEngine, PLAIN, must_have_account};
 use crate::domain::content::{Follow, ReadThread};
 use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, check_name, parse};
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Request;
 use crate::server::core::limits::REQUEST_WORK;
 
@@ -12,7 +13,7 @@ pub(super) const READ_THREAD: Handler = Handler { request: read_thread, ..PLAIN 
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, user, msg, step, .. } = request;
-    engine.must_name_own_room(request)?;
+    must_name_own_room(&engine.storage, request)?;
     let follow: Follow = parse(msg)?;
     let follows = engine.storage.follows(user, &msg.room_id);
     if !follows && !follow.remove {
@@ -30,18 +31,16 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 fn read_thread(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    engine.must_name_own_room(request)?;
+    must_name_own_room(&engine.storage, request)?;
     let entry = request.entry(&parse::<ReadThread>(request.msg)?);
     engine.submit_note(core, request, entry.in_room(&request.msg.room_id), 1)
 }
 
-impl LogEngine {
-    /// Refuses `request` unless it has an id and a room or a conversation, and comes from an account.
-    fn must_name_own_room(&self, request: Request) -> Handled {
-        check_id(request.msg)?;
-        if partners(&request.msg.room_id).is_none() {
-            check_name(request.msg, "room name", &request.msg.room_id)?;
-        }
-        Ok(self.must_have_account(request)?)
+/// Refuses `request` unless it has an id and a room or a conversation, and comes from an account.
+fn must_name_own_room(storage: &ReplicatedStorage, request: Request) -> Handled {
+    check_id(request.msg)?;
+    if partners(&request.msg.room_id).is_none() {
+        check_name(request.msg, "room name", &request.msg.room_id)?;
     }
+    Ok(must_have_account(storage, request)?)
 }

@@ -19,9 +19,9 @@ use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
 use crate::domain::{Kind, Message, RequestError};
-use crate::server::chat_state::Denial;
 use crate::server::chat_state::imports::item_of;
 use crate::server::chat_state::store::{MessageStore, Rooms};
+use crate::server::chat_state::{Denial, ReplicatedStorage};
 use crate::server::core::{Request, not_ready};
 
 /// The most facts of a page.
@@ -43,7 +43,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let Import { items, survey, access, after } = parse(msg)?;
     if survey {
         engine.must_be_current(&conn.to_string(), msg)?;
-        request.reply(core, &engine.survey(core, access, after));
+        request.reply(core, &survey_page(&engine.storage, core, access, after));
         return Ok(());
     }
     let Some(last) = items.len().checked_sub(1) else {
@@ -94,21 +94,6 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
 }
 
 impl LogEngine {
-    /// The page of facts `after` another one, with or without those about `access`.
-    fn survey(&self, core: &Core, access: bool, after: Option<Fact>) -> Survey {
-        let entered = core.presence.rooms_in((Unbounded, Unbounded)).chain(&core.config.rooms);
-        let empty = entered.filter(|name| self.storage.is_unused(name));
-        let facts = self.storage.import_facts().chain(empty.map(|it| Fact::Room(it.clone(), true)));
-        let facts = facts.chain(access.then(|| self.storage.access_facts()).into_iter().flatten());
-        let later: BTreeSet<Fact> = facts.filter(|fact| Some(fact) > after.as_ref()).collect();
-        let files = &core.limits.files;
-        Survey {
-            facts: later.into_iter().take(PAGE_FACTS).collect(),
-            file_bytes_max: files.free_bytes.map(|_| files.bytes_max),
-            access,
-        }
-    }
-
     /// Refuses `items` unless all are valid, and within the limits of this server.
     fn check_items(&self, core: &Core, msg: &Message, items: &[ImportItem]) -> Handled {
         if items.len() > Import::ITEMS_MAX
@@ -154,6 +139,26 @@ impl LogEngine {
             return Ok(());
         };
         Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason }.into())
+    }
+}
+
+/// The page of facts `after` another one, with or without those about `access`.
+fn survey_page(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    access: bool,
+    after: Option<Fact>,
+) -> Survey {
+    let entered = core.presence.rooms_in((Unbounded, Unbounded)).chain(&core.config.rooms);
+    let empty = entered.filter(|name| storage.is_unused(name));
+    let facts = storage.import_facts().chain(empty.map(|it| Fact::Room(it.clone(), true)));
+    let facts = facts.chain(access.then(|| storage.access_facts()).into_iter().flatten());
+    let later: BTreeSet<Fact> = facts.filter(|fact| Some(fact) > after.as_ref()).collect();
+    let files = &core.limits.files;
+    Survey {
+        facts: later.into_iter().take(PAGE_FACTS).collect(),
+        file_bytes_max: files.free_bytes.map(|_| files.bytes_max),
+        access,
     }
 }
 

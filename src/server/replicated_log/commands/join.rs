@@ -18,6 +18,7 @@ use crate::server::chat_state::store::{MessageStore, Seek};
 use crate::server::core::clients::HISTORY_DEFAULT;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Request, not_ready};
+use crate::server::replicated_log::is_used;
 use crate::server::replicated_log::queries::replay::OrderedReplay;
 
 pub(super) const HANDLER: Handler = Handler { answer: resume, ..presence::HANDLER };
@@ -66,7 +67,7 @@ impl LogEngine {
         core.create_room(room_id).remove_client(session);
         self.feeds.begin(session, room_id, replay);
         // Said if the request reaches further back than what is kept.
-        let starts = self.history_start([room_id], after.unwrap_or(0));
+        let starts = self.storage.history_start([room_id], after.unwrap_or(0));
         let joined = Joined {
             topic: self.storage.rules(room_id).and_then(|rules| rules.topic.clone()),
             read_until: self.storage.read_until(user, room_id),
@@ -100,7 +101,7 @@ impl LogEngine {
             applied.refusal().or((!may_read).then_some(Denial::NotAllowed))
         } else if own.is_some() || is_seen {
             if own.is_none() {
-                let is_used = self.is_used(core, room_id);
+                let is_used = is_used(&self.storage, core, room_id);
                 let unused_at = (!is_used).then_some(self.storage.applied());
                 // A longer key opens no room, and would only fill the log.
                 let key_given = join.key.clone().filter(|key| key.len() <= RULE_BYTES_MAX);
@@ -114,7 +115,7 @@ impl LogEngine {
             return Err(Blocked::WaitForAnswer(error, WAIT_MAX));
         } else {
             // Others do not see this client: it can only read. If they see it at its former server, it reads the rooms that it had there.
-            if !self.is_used(core, room_id) || online.is_some() && !is_in {
+            if !is_used(&self.storage, core, room_id) || online.is_some() && !is_in {
                 return Err(not_ready(&message_id, "a new room cannot be written to the log now"));
             }
             self.must_be_current(session, msg)?;

@@ -1,6 +1,8 @@
 //! KICK: a moderator removes a user from a room.
 
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step};
+use super::{
+    Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step, notice_of,
+};
 use crate::domain::content::Kick;
 use crate::domain::{Index, Kind, Message, RequestError};
 use crate::server::chat_state::not_allowed;
@@ -25,8 +27,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 
 /// Removes the user's sessions, on all servers, from the room.
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    engine.end_unseen_sessions(core, done.step);
-    let Some(notice) = engine.notice_of(done) else { return };
+    engine.logins.end_unseen_sessions(core, done.step);
+    let Some(notice) = notice_of(&engine.storage, done) else { return };
     let Ok(Kick { user, .. }) = notice.content.parse() else { return };
     let (sessions, room_id) = (core.presence.sessions_of(&user).iter(), &notice.room_id);
     let sessions: Vec<String> =

@@ -17,8 +17,8 @@ use crate::domain::content::{
 use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{Address, Kind, Message, NodeId, RequestError};
 use crate::network::ConnId;
-use crate::server::consensus::MemberView;
 use crate::server::consensus::raft::{ChangeRefused, MembershipChange};
+use crate::server::consensus::{LogReplica, MemberView};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
@@ -133,35 +133,6 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
 }
 
 impl LogEngine {
-    /// A removed server receives no more entries, so its clients are sent to other servers.
-    pub(crate) fn part_when_removed(&mut self, core: &mut Core, step: &Step) {
-        if !self.log.is_removed() || !core.lifecycle.end_readiness() {
-            return;
-        }
-        let reason = "this server was removed from the cluster";
-        log::warn!("{reason}; its clients are sent to others");
-        refuse_all(core, core.conns_of(core.clients.keys()), reason, step);
-    }
-
-    /// Marks the known servers that were removed, by the disk that they had when they connected. Those that are also
-    /// disconnected are no longer dialled or listed.
-    pub(crate) fn forget_removed(&self, core: &mut Core) {
-        for (id, info) in &mut core.servers {
-            let disk = info.disk_id.as_ref();
-            info.is_removed = disk.is_some_and(|disk| self.log.has_removed(id, disk));
-        }
-        let is_gone = |info: &ServerInfo| info.is_removed && info.conn.is_none() && !info.is_live();
-        let gone = core.servers.iter().filter(|(_, info)| is_gone(info));
-        let gone: Vec<(NodeId, Address)> =
-            gone.map(|(id, info)| (id.clone(), info.address.clone())).collect();
-        for (id, address) in gone {
-            log::info!("{id} was removed and is gone: it is forgotten");
-            core.servers.remove(&id);
-            core.failure_detector.forget(id.as_str(), TimerType::Server);
-            core.cluster.dials.forget(&address);
-        }
-    }
-
     /// MEMBER from another server: a forwarded request, or the answer to one.
     pub(crate) fn handle_member(
         &mut self,
@@ -217,49 +188,14 @@ impl LogEngine {
                 let seq = self.log.add_member(id, &disk, step).map_err(refused)?;
                 log::info!("an operator adds {id} (entry {seq}): it votes when it has caught up");
             } else if let MemberContent::Remove { id } = asked {
-                self.can_do_without(core, id).map_err(refused)?;
+                can_do_without(&self.log, core, id).map_err(refused)?;
                 let change = MembershipChange::Remove { node_id: id.clone() };
                 let seq = self.log.change_membership(&change, step).map_err(refused)?;
                 log::info!("an operator removes {id} (entry {seq})");
             }
             Ok(())
         };
-        change().err().unwrap_or_else(|| MemberContent::Listed(self.member_list(core)))
-    }
-
-    /// Checks that a majority of the voters without `id` is connected to this leader. The log would only notice silent
-    /// voters after a while.
-    fn can_do_without(&self, core: &Core, id: &NodeId) -> Result<(), ChangeRefused> {
-        let list = self.member_list(core);
-        let votes = |role| matches!(role, MemberRole::Voter | MemberRole::Wiped);
-        let voters: Vec<&MemberStatus> =
-            list.members.iter().filter(|member| votes(member.role)).collect();
-        let leads = list.leader.as_ref() == Some(&core.server_id);
-        if !leads || voters.len() < 2 || voters.iter().all(|voter| voter.id != *id) {
-            return Ok(());
-        }
-        let left: Vec<&MemberStatus> =
-            voters.into_iter().filter(|member| member.id != *id).collect();
-        let counts = |member: &MemberStatus| member.connected && member.role == MemberRole::Voter;
-        let missing: Vec<NodeId> =
-            left.iter().filter(|member| !counts(member)).map(|member| member.id.clone()).collect();
-        if (left.len() - missing.len()) * 2 > left.len() {
-            return Ok(());
-        }
-        let left = left.into_iter().map(|member| member.id.clone()).collect();
-        Err(ChangeRefused::NoMajority { left, missing })
-    }
-
-    /// The members, as this server sees them.
-    fn member_list(&self, core: &Core) -> MemberList {
-        let (members, settled) = self.log.members();
-        MemberList {
-            node: core.server_id.clone(),
-            leader: self.log.leader(),
-            term: self.log.term().map_or(0, |term| term.counter),
-            settled,
-            members: members.into_iter().map(|member| core.member_status(member)).collect(),
-        }
+        change().err().unwrap_or_else(|| MemberContent::Listed(member_list(&self.log, core)))
     }
 
     /// Returns the leader's answer, or sends it the request. If the leader changes, a list is requested again. A change
@@ -290,6 +226,69 @@ impl LogEngine {
         let arrival = (*asked != MemberContent::List).then(|| arrival.into());
         step.cm.send_to_node(leader, &Message { position, arrival, ..request.with_content(asked) });
         None
+    }
+}
+
+/// A removed server receives no more entries, so its clients are sent to other servers.
+pub(crate) fn part_when_removed(log: &LogReplica, core: &mut Core, step: &Step) {
+    if !log.is_removed() || !core.lifecycle.end_readiness() {
+        return;
+    }
+    let reason = "this server was removed from the cluster";
+    log::warn!("{reason}; its clients are sent to others");
+    refuse_all(core, core.conns_of(core.clients.keys()), reason, step);
+}
+
+/// Marks the known servers that were removed, by the disk that they had when they connected. Those that are also
+/// disconnected are no longer dialled or listed.
+pub(crate) fn forget_removed(log: &LogReplica, core: &mut Core) {
+    for (id, info) in &mut core.servers {
+        let disk = info.disk_id.as_ref();
+        info.is_removed = disk.is_some_and(|disk| log.has_removed(id, disk));
+    }
+    let is_gone = |info: &ServerInfo| info.is_removed && info.conn.is_none() && !info.is_live();
+    let gone = core.servers.iter().filter(|(_, info)| is_gone(info));
+    let gone: Vec<(NodeId, Address)> =
+        gone.map(|(id, info)| (id.clone(), info.address.clone())).collect();
+    for (id, address) in gone {
+        log::info!("{id} was removed and is gone: it is forgotten");
+        core.servers.remove(&id);
+        core.failure_detector.forget(id.as_str(), TimerType::Server);
+        core.cluster.dials.forget(&address);
+    }
+}
+
+/// Checks that a majority of the voters without `id` is connected to this leader. The log would only notice silent
+/// voters after a while.
+fn can_do_without(log: &LogReplica, core: &Core, id: &NodeId) -> Result<(), ChangeRefused> {
+    let list = member_list(log, core);
+    let votes = |role| matches!(role, MemberRole::Voter | MemberRole::Wiped);
+    let voters: Vec<&MemberStatus> =
+        list.members.iter().filter(|member| votes(member.role)).collect();
+    let leads = list.leader.as_ref() == Some(&core.server_id);
+    if !leads || voters.len() < 2 || voters.iter().all(|voter| voter.id != *id) {
+        return Ok(());
+    }
+    let left: Vec<&MemberStatus> = voters.into_iter().filter(|member| member.id != *id).collect();
+    let counts = |member: &MemberStatus| member.connected && member.role == MemberRole::Voter;
+    let missing: Vec<NodeId> =
+        left.iter().filter(|member| !counts(member)).map(|member| member.id.clone()).collect();
+    if (left.len() - missing.len()) * 2 > left.len() {
+        return Ok(());
+    }
+    let left = left.into_iter().map(|member| member.id.clone()).collect();
+    Err(ChangeRefused::NoMajority { left, missing })
+}
+
+/// The members, as this server sees them.
+fn member_list(log: &LogReplica, core: &Core) -> MemberList {
+    let (members, settled) = log.members();
+    MemberList {
+        node: core.server_id.clone(),
+        leader: log.leader(),
+        term: log.term().map_or(0, |term| term.counter),
+        settled,
+        members: members.into_iter().map(|member| core.member_status(member)).collect(),
     }
 }
 

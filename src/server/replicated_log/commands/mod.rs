@@ -8,14 +8,16 @@ use std::borrow::Cow;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::blocks::STORE_SINCE;
 use super::pipeline::{Answer, Committed};
 use super::upkeep::retention;
 use super::{LogEngine, queries};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Entry, Kind, Message, RequestError};
-use crate::server::chat_state::Effect;
 use crate::server::chat_state::rooms::RoomRules;
+use crate::server::chat_state::{Effect, ReplicatedStorage};
+use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::{Blocked, Core, Handled, Request};
 use crate::server::step::Step;
@@ -39,7 +41,7 @@ pub(super) mod presence;
 pub(super) mod push;
 mod react;
 mod read;
-mod rename;
+pub(super) mod rename;
 mod topic;
 mod typing;
 mod upload;
@@ -105,7 +107,10 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Rename => &rename::HANDLER,
         T::Account => &account::HANDLER,
         T::JoinRoom => &join::HANDLER,
-        T::ClientJoin => &Handler { answer: LogEngine::answer_login, ..presence::HANDLER },
+        T::ClientJoin => &Handler {
+            answer: |engine, core, answer, step| engine.logins.answer_login(core, answer, step),
+            ..presence::HANDLER
+        },
         T::LeaveRoom | T::ClientLeave => &presence::HANDLER,
         T::Member => &Handler { request: member::request, ..PLAIN },
 
@@ -160,15 +165,6 @@ impl Request<'_> {
 }
 
 impl LogEngine {
-    /// Refuses `request` unless its client has logged in to an account.
-    pub(super) fn must_have_account(&self, request: Request) -> Result<(), RequestError> {
-        if self.storage.is_logged_in(request.session, request.user) {
-            return Ok(());
-        }
-        let reason = "this needs an account".into();
-        Err(RequestError::NotAllowed { message_id: request.msg.message_id.clone(), reason })
-    }
-
     /// Submits `entry`, of which `told` sessions will be told, and charges its sender.
     fn submit_note(
         &mut self,
@@ -198,10 +194,33 @@ impl LogEngine {
         let told = core.presence.count_sessions_in(room_id) + rules;
         self.submit_note(core, request, request.entry(change).in_room(room_id), told)
     }
+}
 
-    /// What users are told about an entry. `None` if it has changed nothing.
-    fn notice_of(&self, done: &Committed) -> Option<Message> {
-        let timestamp = Some(self.storage.log_time_ms());
-        (done.applied == Effect::Noted).then(|| Message { timestamp, ..as_shown(done.entry) })
+/// Refuses `msg`, which needs the [features for teams](crate::server::chat_state::ReplicatedStorage::has_teams), while a member lacks them.
+pub(super) fn must_have_teams(
+    storage: &ReplicatedStorage,
+    log: &LogReplica,
+    msg: &Message,
+) -> Result<(), RequestError> {
+    let reason = (!storage.has_teams()).then(|| log.why_not_all_run(STORE_SINCE));
+    let Some(reason) = reason.flatten() else { return Ok(()) };
+    Err(RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false })
+}
+
+/// Refuses `request` unless its client has logged in to an account.
+pub(super) fn must_have_account(
+    storage: &ReplicatedStorage,
+    request: Request,
+) -> Result<(), RequestError> {
+    if storage.is_logged_in(request.session, request.user) {
+        return Ok(());
     }
+    let reason = "this needs an account".into();
+    Err(RequestError::NotAllowed { message_id: request.msg.message_id.clone(), reason })
+}
+
+/// What users are told about an entry. `None` if it has changed nothing.
+fn notice_of(storage: &ReplicatedStorage, done: &Committed) -> Option<Message> {
+    let timestamp = Some(storage.log_time_ms());
+    (done.applied == Effect::Noted).then(|| Message { timestamp, ..as_shown(done.entry) })
 }

@@ -1,6 +1,6 @@
 //! MODE: a moderator changes the rules of a room.
 
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, notice_of};
 use crate::domain::Content;
 use crate::domain::content::{Mode, ModeChange, Rule};
 use crate::domain::request_checks::{invalid, parse};
@@ -35,8 +35,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    engine.end_unseen_sessions(core, done.step);
-    let Some(mut notice) = engine.notice_of(done) else { return };
+    engine.logins.end_unseen_sessions(core, done.step);
+    let Some(mut notice) = notice_of(&engine.storage, done) else { return };
     if let Ok(Mode { change: ModeChange::Rule(Rule::Key(_)) }) = notice.content.parse() {
         // A user who was removed could return with it.
         notice = notice.with_content(&Mode { change: ModeChange::Rule(Rule::Key(String::new())) });

@@ -22,9 +22,10 @@ use crate::domain::content::{
 use crate::domain::ids::Name;
 use crate::domain::request_checks::check_id;
 use crate::domain::{Kind, Message, RequestError, TokenId};
-use crate::server::chat_state::Account;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::not_allowed;
+use crate::server::chat_state::{Account, ReplicatedStorage};
+use crate::server::consensus::LogReplica;
 use crate::server::core::{Core, Handled, Request};
 
 /// The first release that ends these tokens with the password.
@@ -58,7 +59,7 @@ impl LogEngine {
         let Request { conn, session, msg, step, .. } = request;
         check_id(msg)?;
         let refused = || not_allowed(msg.message_id.clone());
-        let (name, account, used) = self.own_login(session).ok_or_else(refused)?;
+        let (name, account, used) = self.storage.own_login(session).ok_or_else(refused)?;
         let device = match &asked {
             OwnLogin::Remember { device, .. } => {
                 device[..device.floor_char_boundary(DEVICE_BYTES_MAX)].into()
@@ -76,7 +77,7 @@ impl LogEngine {
                 return Ok(());
             }
             (OwnLogin::Remember { token: Some(id), .. }, None) => {
-                self.check_space(account, msg)?;
+                check_space(&self.storage, &self.log, account, msg)?;
                 lasting(name, id.lasting())
             }
             (OwnLogin::Remember { .. }, Some(id)) if id.is_lasting() => {
@@ -105,29 +106,23 @@ impl LogEngine {
         entry.position = Some(Position::Sequence(self.storage.applied()));
         self.submit_change(core, request, &operator_session(core, conn), entry)
     }
+}
 
-    /// The account that `session` is logged in to, and the token that it used.
-    fn own_login(&self, session: &str) -> Option<(Name, &Account, Option<TokenId>)> {
-        let known = self.storage.session(session)?;
-        let login = known.login.filter(|_| self.storage.is_logged_in(session, &known.user))?;
-        Some((known.user.parse().ok()?, self.storage.account(&known.user)?, login.token()))
-    }
-
-    /// Refuses a new lasting login to `account` if a server would not end it with the password, or if there are too many.
-    fn check_space(&self, account: &Account, msg: &Message) -> Result<(), RequestError> {
-        let reason = if let Some(old) = self.log.member_before(LASTING_SINCE) {
-            format!("logins last once all servers are upgraded; {old} is not")
-        } else if account.count_tokens(self.storage.log_time_ms()) >= LASTING_MAX {
-            format!("this account has {LASTING_MAX} tokens; an admin can revoke some")
-        } else {
-            return Ok(());
-        };
-        Err(RequestError::ChangeRefused {
-            message_id: msg.message_id.clone(),
-            reason,
-            later: false,
-        })
-    }
+/// Refuses a new lasting login to `account` if a server would not end it with the password, or if there are too many.
+fn check_space(
+    storage: &ReplicatedStorage,
+    log: &LogReplica,
+    account: &Account,
+    msg: &Message,
+) -> Result<(), RequestError> {
+    let reason = if let Some(old) = log.member_before(LASTING_SINCE) {
+        format!("logins last once all servers are upgraded; {old} is not")
+    } else if account.count_tokens(storage.log_time_ms()) >= LASTING_MAX {
+        format!("this account has {LASTING_MAX} tokens; an admin can revoke some")
+    } else {
+        return Ok(());
+    };
+    Err(RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false })
 }
 
 /// The change that makes the token `id` valid for [`LASTS_MS`] from now.

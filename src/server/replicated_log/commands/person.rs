@@ -2,7 +2,9 @@
 
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::{Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, Step};
+use super::{
+    Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, Step, must_have_account,
+};
 use crate::domain::Kind;
 use crate::domain::content::{Naming, Profile};
 use crate::domain::request_checks::{check_id, invalid, parse};
@@ -24,7 +26,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Err(invalid(msg, &reason).into());
     }
     if !request.session.is_empty() {
-        engine.must_have_account(request)?;
+        must_have_account(&engine.storage, request)?;
         core.may_write(session, &msg.message_id, request.step)?;
     }
     let request = Request { session, ..request };

@@ -39,14 +39,17 @@
 use std::collections::BTreeMap;
 use std::mem;
 
+use self::missed::received_until;
+use super::away::tell_if_away;
 use super::{Committed, Handler, LogEngine, PLAIN};
 use crate::domain::content::{Connection, Entrance, Presence, Registration, SessionPresence};
 use crate::domain::{Entry, Incarnation, Kind, Message, NodeId};
 use crate::network::ConnId;
 use crate::server::ServerState;
-use crate::server::chat_state::{Denial, Effect, Online};
+use crate::server::chat_state::{Denial, Effect, Online, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::core::presence::SessionInfo;
+use crate::server::replicated_log::login::validity::end_former_owners;
 use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
 
@@ -102,7 +105,7 @@ impl LogEngine {
                 && let Some(info) = core.presence.get(&session).filter(|info| info.wants_missed())
                 && let Ok(presence) = msg.content.parse::<Presence>()
             {
-                let received = Some(self.received_until(core, info.away_since, step));
+                let received = Some(received_until(&self.storage, core, info.away_since, step));
                 msg = msg.with_content(&Presence { received, ..presence });
             }
             self.change_presence(core, NOBODY, &session, msg, step);
@@ -162,7 +165,7 @@ impl LogEngine {
             Kind::ClientLeave => {
                 self.storage.note_received(session, said.received);
                 core.presence.set_reason(session, said.reason);
-                Self::end_session(core, session, step);
+                end_session(core, session, step);
             }
             _ => {}
         }
@@ -192,7 +195,7 @@ impl LogEngine {
         if !stays {
             self.pipeline.note_connection(entry, step.now);
         }
-        self.end_former_owners(core, user, step);
+        end_former_owners(&self.storage, core, user, step);
         core.note_profile(session, connection.profile, step);
         core.presence.set_server(session, Some(origin.clone()), number_of(entry));
         let is_here = *origin == core.config.incarnation;
@@ -219,7 +222,7 @@ impl LogEngine {
         }
         if !core.presence.is_in(session, room_id) {
             core.entered(session, room_id, step);
-            self.tell_if_away(core, session, room_id, step);
+            tell_if_away(&self.storage, core, session, room_id, step);
         }
         if core.clients.contains_key(session)
             && !core.is_member_here(session, room_id)
@@ -230,13 +233,6 @@ impl LogEngine {
             core.announce(Kind::LeaveRoom, session, room_id, step);
         }
         Effect::Registered
-    }
-
-    /// Ends `session` for good. A client that is still connected here was taken for lost. It returns by itself.
-    fn end_session(core: &mut Core, session: &str, step: &Step) {
-        let conn = core.conn_of(session);
-        core.remove_session(session);
-        refuse_all(core, conn, "the other servers have ended this session", step);
     }
 
     /// Marks the sessions as away that are connected here according to the log, but whose clients have gone: a client can close its
@@ -270,48 +266,55 @@ impl LogEngine {
                 continue;
             }
             let received =
-                Some(info).filter(|it| it.wants_missed()).and_then(|it| self.lost_at(it));
+                Some(info).filter(|it| it.wants_missed()).and_then(|it| self.presence.lost_at(it));
             let presence = Presence { received, ..info.announced(&session) };
             let mut entry = Message::of(Kind::ClientLeave, &*info.user);
             entry.origin.clone_from(&info.server);
             self.change_presence(core, NOBODY, &session, entry.with_content(&presence), step);
         }
     }
+}
 
-    /// The state of presence, for a snapshot.
-    pub(crate) fn online(core: &Core) -> BTreeMap<String, Online> {
-        let online = |(session, info): (&String, &SessionInfo)| {
-            let away = info.away_since.is_some() && !info.has_lost_server;
-            let (server, change) = (info.server.clone()?, info.change);
-            Some((session.clone(), Online { server, change, away, presence: info.told() }))
-        };
-        core.presence.all().filter_map(online).collect()
+/// Ends `session` for good. A client that is still connected here was taken for lost. It returns by itself.
+fn end_session(core: &mut Core, session: &str, step: &Step) {
+    let conn = core.conn_of(session);
+    core.remove_session(session);
+    refuse_all(core, conn, "the other servers have ended this session", step);
+}
+
+/// The state of presence, for a snapshot.
+pub(crate) fn online(core: &Core) -> BTreeMap<String, Online> {
+    let online = |(session, info): (&String, &SessionInfo)| {
+        let away = info.away_since.is_some() && !info.has_lost_server;
+        let (server, change) = (info.server.clone()?, info.change);
+        Some((session.clone(), Online { server, change, away, presence: info.told() }))
+    };
+    core.presence.all().filter_map(online).collect()
+}
+
+/// Follows the state of presence in a snapshot that was loaded.
+pub(crate) fn follow_presence(storage: &mut ReplicatedStorage, core: &mut Core, step: &Step) {
+    let online = mem::take(&mut storage.online);
+    let gone = core.presence.all().map(|(session, _)| session);
+    let gone: Vec<String> = gone.filter(|it| !online.contains_key(*it)).cloned().collect();
+    for session in gone {
+        end_session(core, &session, step);
     }
-
-    /// Follows the state of presence in a snapshot that was loaded.
-    pub(crate) fn follow_presence(&mut self, core: &mut Core, step: &Step) {
-        let online = mem::take(&mut self.storage.online);
-        let gone = core.presence.all().map(|(session, _)| session);
-        let gone: Vec<String> = gone.filter(|it| !online.contains_key(*it)).cloned().collect();
-        for session in gone {
-            Self::end_session(core, &session, step);
+    for (session, Online { server, change, away, presence }) in online {
+        let SessionPresence { user, epoch, logged_in, rooms, profile } = presence;
+        core.joined(&server.node_id(), &session, (&user, logged_in), epoch, step);
+        core.note_profile(&session, profile, step);
+        let before = core.presence.get(&session).map(|it| it.rooms.clone()).unwrap_or_default();
+        core.follow_rooms(&session, &before, &rooms, step);
+        core.presence.set_server(&session, Some(server), change);
+        if away {
+            core.presence.set_away(&session, step.now);
         }
-        for (session, Online { server, change, away, presence }) in online {
-            let SessionPresence { user, epoch, logged_in, rooms, profile } = presence;
-            core.joined(&server.node_id(), &session, (&user, logged_in), epoch, step);
-            core.note_profile(&session, profile, step);
-            let before = core.presence.get(&session).map(|it| it.rooms.clone()).unwrap_or_default();
-            core.follow_rooms(&session, &before, &rooms, step);
-            core.presence.set_server(&session, Some(server), change);
-            if away {
-                core.presence.set_away(&session, step.now);
-            }
-        }
-        let nodes: Vec<_> = core.servers.keys().cloned().chain([core.server_id.clone()]).collect();
-        for node in nodes {
-            let running = core.running_at(&node);
-            core.presence.follow_server(&node, running.as_ref(), step.now);
-        }
+    }
+    let nodes: Vec<_> = core.servers.keys().cloned().chain([core.server_id.clone()]).collect();
+    for node in nodes {
+        let running = core.running_at(&node);
+        core.presence.follow_server(&node, running.as_ref(), step.now);
     }
 }
 

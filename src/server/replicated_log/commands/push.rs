@@ -2,7 +2,7 @@
 //!
 //! The cluster has no key until somebody asks for it. Then the server that is asked submits the one that its shell has drawn.
 
-use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step};
+use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step, must_have_account};
 use crate::domain::content::{Push, PushStatus};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Kind, Message, RequestError};
@@ -26,7 +26,7 @@ pub(crate) struct PushNotes {
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
     check_id(msg)?;
-    engine.must_have_account(request)?;
+    must_have_account(&engine.storage, request)?;
     let refused = |reason: &str| {
         let (message_id, reason) = (msg.message_id.clone(), reason.into());
         RequestError::ChangeRefused { message_id, reason, later: false }

@@ -1,6 +1,6 @@
 //! READ: a user has read a room up to a time. All sessions of the user are told.
 
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, notice_of};
 use crate::domain::content::ReadMarker;
 use crate::domain::request_checks::{check_id, parse};
 use crate::server::core::Request;
@@ -16,7 +16,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    let Some(notice) = engine.notice_of(done) else { return };
+    let Some(notice) = notice_of(&engine.storage, done) else { return };
     let user = &done.entry.sender_id;
     // The requested time may be in the future.
     let until = engine.storage.read_until(user, &notice.room_id).unwrap_or_default();

@@ -12,15 +12,17 @@
 //! the right to moderate a room. The name of an account never changes.
 
 use super::join::resume;
-use super::{Committed, Handler, LogEngine, PLAIN};
+use super::{Committed, Handler, LogEngine, PLAIN, notice_of};
 use crate::domain::content::{NewName, Rename};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, parse};
 use crate::domain::{Kind, Message, RequestError};
-use crate::server::chat_state::Effect;
+use crate::server::chat_state::{Effect, ReplicatedStorage};
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::replicated_log::create_rooms;
+use crate::server::replicated_log::login::validity::end_former_owners;
 use crate::server::step::Step;
 
 /// A RENAME has no room. Under this name its progress is kept in [`own_entries`](LogEngine::own_entries).
@@ -59,12 +61,13 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 
 /// The session has its new name here, too.
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    let (Some(notice), Some(session)) = (engine.notice_of(done), &done.entry.session) else {
+    let (Some(notice), Some(session)) = (notice_of(&engine.storage, done), &done.entry.session)
+    else {
         return;
     };
     if let Ok(rename) = done.entry.content.parse::<Rename>() {
         core.rename(session, &notice.with_content(&rename), &rename.name, done.step);
-        engine.end_former_owners(core, &rename.name, done.step);
+        end_former_owners(&engine.storage, core, &rename.name, done.step);
     }
 }
 
@@ -76,25 +79,23 @@ pub(super) fn follow_converted_names(
 ) {
     if done.applied == Effect::Renamed {
         core.managed_rooms.retain(|room_id, _| Name::is_valid(room_id));
-        engine.create_rooms(core);
+        create_rooms(&engine.storage, core);
     }
 }
 
-impl LogEngine {
-    /// Gives each session the name that it has in the replicated state. The state may come from a snapshot, and another
-    /// server may have told an earlier name.
-    pub(crate) fn follow_names(&self, core: &mut Core, step: &Step) {
-        let new_name = |(session, info): (&String, &SessionInfo)| {
-            let user = &self.storage.session(session)?.user;
-            let name: Name = user.parse().ok().filter(|_| *user != info.user)?;
-            Some((session.clone(), info.user.clone(), name))
-        };
-        let renamed: Vec<_> = core.presence.all().filter_map(new_name).collect();
-        for (session, former, name) in renamed {
-            let notice = Message::of(Kind::Rename, former);
-            let notice = notice.with_content(&Rename { name: name.clone() });
-            core.rename(&session, &notice, &name, step);
-        }
+/// Gives each session the name that it has in the replicated state. The state may come from a snapshot, and another
+/// server may have told an earlier name.
+pub(crate) fn follow_names(storage: &ReplicatedStorage, core: &mut Core, step: &Step) {
+    let new_name = |(session, info): (&String, &SessionInfo)| {
+        let user = &storage.session(session)?.user;
+        let name: Name = user.parse().ok().filter(|_| *user != info.user)?;
+        Some((session.clone(), info.user.clone(), name))
+    };
+    let renamed: Vec<_> = core.presence.all().filter_map(new_name).collect();
+    for (session, former, name) in renamed {
+        let notice = Message::of(Kind::Rename, former);
+        let notice = notice.with_content(&Rename { name: name.clone() });
+        core.rename(&session, &notice, &name, step);
     }
 }
 

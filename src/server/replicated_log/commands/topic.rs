@@ -1,6 +1,6 @@
 //! TOPIC: a member sets the topic of a room.
 
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, notice_of};
 use crate::domain::content::{Position, TopicChange};
 use crate::server::core::Request;
 
@@ -16,7 +16,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    let Some(mut notice) = engine.notice_of(done) else { return };
+    let Some(mut notice) = notice_of(&engine.storage, done) else { return };
     // The history has it too, so a client that returns does not need it again.
     notice.position = done.entry.seq.map(Position::Sequence);
     core.show(&notice.room_id, &notice.to_frame(), done.step);

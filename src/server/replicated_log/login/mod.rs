@@ -30,7 +30,10 @@ use std::time::Duration;
 
 use self::password::{HashJob, Hashed, Proof};
 use self::queue::{Guesses, LoginQueue};
+use self::registrations::{check_applied_login, registers};
+use self::validity::token_time_ms;
 use super::LogEngine;
+use super::commands::must_have_teams;
 use crate::domain::content::{ClientJoin, LoginStatus, Profile};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
@@ -38,7 +41,8 @@ use crate::domain::{Kind, Message, RequestError, Token, TokenId};
 use crate::fairness::source_of;
 use crate::gateway::first::FirstClient;
 use crate::network::ConnId;
-use crate::server::chat_state::{Account, Denial};
+use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
+use crate::server::consensus::LogReplica;
 use crate::server::core::connections::{HASH_WAIT_MAX, WAIT_MAX};
 use crate::server::core::limits::Writer;
 use crate::server::core::presence::SESSIONS_MAX;
@@ -48,7 +52,7 @@ use crate::server::step::Step;
 pub mod password;
 mod queue;
 mod registrations;
-mod validity;
+pub(super) mod validity;
 
 /// The longest password, in bytes. Longer ones would only fill the queue.
 const PASSWORD_BYTES_MAX: usize = 1024;
@@ -90,7 +94,7 @@ enum Login {
     /// The client may join. The entry of its session, with this id and number of the connection, is not applied yet.
     Placed { id: String, epoch: u64 },
     /// The entry was applied, or refused.
-    Effect { epoch: u64, outcome: Result<(), Denial> },
+    Applied { epoch: u64, outcome: Result<(), Denial> },
 }
 
 /// The password checks of this server.
@@ -120,7 +124,7 @@ impl Logins {
     pub(crate) fn awaits(&self, session: &str) -> bool {
         self.by_conn.values().any(|attempt| {
             let [_, its, _] = &attempt.request;
-            its == session && matches!(attempt.login, Login::Placed { .. } | Login::Effect { .. })
+            its == session && matches!(attempt.login, Login::Placed { .. } | Login::Applied { .. })
         })
     }
 
@@ -139,6 +143,73 @@ impl Logins {
     fn refuse(&mut self, msg: &Message, reason: &'static str, pause: Duration) -> RequestError {
         self.refused += 1;
         too_many(msg, reason, pause)
+    }
+
+    /// Queues the password of a client for checking, unless too many are waiting or this client is guessing. With an
+    /// invitation, queues the new password, which only has to be hashed.
+    fn queue_password(
+        &mut self,
+        storage: &ReplicatedStorage,
+        log: &LogReplica,
+        core: &Core,
+        request: Request,
+        join: &ClientJoin,
+    ) -> Result<(), RequestError> {
+        let Request { conn, msg, step, .. } = request;
+        let (message_id, name) = (msg.message_id.clone(), &msg.sender_id);
+        let invitation = token_of(storage, msg, join, step).map(|(id, _)| id);
+        if invitation.is_none() && join.password.as_deref().and_then(Token::parse).is_some() {
+            // A token that is not valid is no password either. Nobody can guess one, so this needs no pause.
+            self.wrong += 1;
+            return Err(RequestError::WrongPassword { message_id });
+        }
+        let (password, new_password) = passwords_of(storage, log, msg, join, invitation.is_some())?;
+        let Some(address) = core.conns.get(&conn).map(|conn| conn.addr.ip()) else { return Ok(()) };
+        let Some(attempt) = self.by_conn.get(&conn).map(|known| known.number) else {
+            return Ok(());
+        };
+        let registers = registers(storage, core, request, password)?;
+        let (source, logins) = (source_of(address), self);
+        // Nobody can guess an invitation.
+        if invitation.is_none()
+            && let Some(pause) = logins.guesses.pause(source, name, step.now)
+        {
+            let reason = "too many wrong passwords came from your address";
+            return Err(logins.refuse(msg, reason, pause));
+        }
+        let verifier = match invitation {
+            None => storage.account(name).and_then(Account::password).map(String::from),
+            Some(_) => None,
+        };
+        // Where guests are refused, clients must not find out which names have an account.
+        let has_queue = verifier.is_some() || !core.takes_guests();
+        let account = if has_queue { name.clone() } else { String::new() };
+        let job = HashJob {
+            conn,
+            attempt,
+            source,
+            name: name.clone(),
+            password: password.into(),
+            new_password: new_password.map(String::from),
+            verifier,
+            proof: Proof {
+                checked: storage.applied(),
+                token: invitation,
+                registers,
+                verifier: None,
+            },
+        };
+        let (is_taken, displaced) = logins.queue.push(&account, job);
+        if let Some(displaced) = displaced {
+            logins.set(displaced, Login::Displaced);
+            step.cm.resume(displaced);
+        }
+        if !is_taken {
+            let reason = "too many logins from your address wait already";
+            return Err(logins.refuse(msg, reason, TRY_AGAIN));
+        }
+        logins.set(conn, Login::Hashing(source));
+        Ok(())
     }
 }
 
@@ -162,12 +233,12 @@ impl LogEngine {
         let waits = RequestError::NotReady { message_id: message_id.clone(), reason };
         match self.attempt(core, request) {
             Login::Placed { .. } => return Err(Blocked::WaitForAnswer(waits, WAIT_MAX)),
-            &mut Login::Effect { outcome: Ok(()), epoch } => {
-                let is_known = self.check_applied_login(core, request, epoch)?;
+            &mut Login::Applied { outcome: Ok(()), epoch } => {
+                let is_known = check_applied_login(&self.storage, core, request, epoch)?;
                 self.logins.by_conn.remove(&conn);
                 return Ok(is_known);
             }
-            Login::Effect { outcome: Err(Denial::Expired), .. } => {
+            Login::Applied { outcome: Err(Denial::Expired), .. } => {
                 return Err(RequestError::SessionExpired { message_id }.into());
             }
             // If it was refused, the account or the owner of the name has changed since the check.
@@ -183,7 +254,7 @@ impl LogEngine {
             None
         };
         if !is_known && proof.is_none() {
-            self.check_guest(core, request, join)?;
+            check_guest(&self.storage, core, request, join)?;
         }
         let is_new = self.storage.session(session).is_none();
         let writer = Writer::new(session, user, is_known || proof.is_some());
@@ -233,31 +304,6 @@ impl LogEngine {
         &mut self.logins.by_conn.entry(conn).or_insert_with(begin).login
     }
 
-    /// Whether a client without a password may join as `session`, which has not logged in as far as this server knows.
-    fn check_guest(&self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled {
-        let Request { session, user, msg, step, .. } = request;
-        let message_id = msg.message_id.clone();
-        if self.storage.is_erasing(user) && core.takes_guests() {
-            return Err(not_ready(&message_id, "this name is not free yet"));
-        }
-        let known = self.storage.session(session);
-        if core.takes_guests() && self.storage.account(user).is_none() {
-            if known.is_some_and(|known| known.login.is_some()) {
-                // The account of this session was removed. Its client starts a new session as a guest.
-                return Err(RequestError::SessionExpired { message_id }.into());
-            }
-            let holder = core.presence.holder_of_name(user, session, step.now);
-            return match holder.map(|(holder, info)| (holder.to_string(), info.node.clone())) {
-                Some((holder, node)) => Err(core.await_name(request, &holder, &node)),
-                None => Ok(()),
-            };
-        }
-        let error = RequestError::PasswordNeeded { message_id, name: user.into() };
-        // The session may have logged in on another server, and that entry may not be applied here yet.
-        let may_follow = known.is_none() && join.since.is_some();
-        Err(if may_follow { Blocked::Wait(error) } else { error.into() })
-    }
-
     /// Advances the password check of `msg` by one step. Returns the proof once the password is known to be correct.
     fn check_password(
         &mut self,
@@ -274,124 +320,16 @@ impl LogEngine {
             Login::Hashed(None) => return Err(RequestError::WrongPassword { message_id }.into()),
             Login::Displaced => return Err(self.logins.refuse(msg, CROWDED, TRY_AGAIN).into()),
             hashing @ Login::Hashing(_) => attempt.login = hashing,
-            Login::Begun | Login::Placed { .. } | Login::Effect { .. } => {
+            Login::Begun | Login::Placed { .. } | Login::Applied { .. } => {
                 // This server must know the accounts and tokens that were committed before.
                 self.must_be_current(&conn.to_string(), msg)?;
-                if let Some(proof) = self.proof_of_token(msg, join, step) {
+                if let Some(proof) = proof_of_token(&self.storage, msg, join, step) {
                     return Ok(proof);
                 }
-                self.queue_password(core, request, join)?;
+                self.logins.queue_password(&self.storage, &self.log, core, request, join)?;
             }
         }
         Err(busy)
-    }
-
-    /// The proof of a client that gave a valid token instead of a password. Invitations need a new password as well.
-    fn proof_of_token(&self, msg: &Message, join: &ClientJoin, step: &Step) -> Option<Proof> {
-        let (token, invites) = self.token_of(msg, join, step)?;
-        let checked = self.storage.applied();
-        (!invites).then_some(Proof { checked, token: Some(token), ..Proof::default() })
-    }
-
-    /// The valid token that a client gave instead of a password, and whether it is an invitation.
-    fn token_of(&self, msg: &Message, join: &ClientJoin, step: &Step) -> Option<(TokenId, bool)> {
-        let id = Token::parse(join.password.as_deref()?)?.id();
-        let (account, now_ms) = (self.storage.account(&msg.sender_id)?, self.token_time_ms(step));
-        [id, id.lasting()].into_iter().find_map(|id| Some((id, account.token(&id, now_ms)?)))
-    }
-
-    /// Queues the password of a client for checking, unless too many are waiting or this client is guessing. With an
-    /// invitation, queues the new password, which only has to be hashed.
-    fn queue_password(
-        &mut self,
-        core: &Core,
-        request: Request,
-        join: &ClientJoin,
-    ) -> Result<(), RequestError> {
-        let Request { conn, msg, step, .. } = request;
-        let (message_id, name) = (msg.message_id.clone(), &msg.sender_id);
-        let invitation = self.token_of(msg, join, step).map(|(id, _)| id);
-        if invitation.is_none() && join.password.as_deref().and_then(Token::parse).is_some() {
-            // A token that is not valid is no password either. Nobody can guess one, so this needs no pause.
-            self.logins.wrong += 1;
-            return Err(RequestError::WrongPassword { message_id });
-        }
-        let (password, new_password) = self.passwords_of(msg, join, invitation.is_some())?;
-        let Some(address) = core.conns.get(&conn).map(|conn| conn.addr.ip()) else { return Ok(()) };
-        let Some(attempt) = self.logins.by_conn.get(&conn).map(|known| known.number) else {
-            return Ok(());
-        };
-        let registers = self.registers(core, request, password)?;
-        let (source, logins) = (source_of(address), &mut self.logins);
-        // Nobody can guess an invitation.
-        if invitation.is_none()
-            && let Some(pause) = logins.guesses.pause(source, name, step.now)
-        {
-            let reason = "too many wrong passwords came from your address";
-            return Err(logins.refuse(msg, reason, pause));
-        }
-        let verifier = match invitation {
-            None => self.storage.account(name).and_then(Account::password).map(String::from),
-            Some(_) => None,
-        };
-        // Where guests are refused, clients must not find out which names have an account.
-        let has_queue = verifier.is_some() || !core.takes_guests();
-        let account = if has_queue { name.clone() } else { String::new() };
-        let job = HashJob {
-            conn,
-            attempt,
-            source,
-            name: name.clone(),
-            password: password.into(),
-            new_password: new_password.map(String::from),
-            verifier,
-            proof: Proof {
-                checked: self.storage.applied(),
-                token: invitation,
-                registers,
-                verifier: None,
-            },
-        };
-        let (is_taken, displaced) = logins.queue.push(&account, job);
-        if let Some(displaced) = displaced {
-            logins.set(displaced, Login::Displaced);
-            step.cm.resume(displaced);
-        }
-        if !is_taken {
-            let reason = "too many logins from your address wait already";
-            return Err(logins.refuse(msg, reason, TRY_AGAIN));
-        }
-        logins.set(conn, Login::Hashing(source));
-        Ok(())
-    }
-
-    /// The password to hash, and the one that replaces it if it is right.
-    fn passwords_of<'a>(
-        &self,
-        msg: &Message,
-        join: &'a ClientJoin,
-        is_invited: bool,
-    ) -> Result<(&'a str, Option<&'a str>), RequestError> {
-        let given = join.password.as_deref().unwrap_or_default();
-        let chosen = join.new_password.as_deref().filter(|chosen| is_invited || *chosen != given);
-        if let Some(fault) = chosen.and_then(password_fault) {
-            return Err(invalid(msg, &fault));
-        }
-        let (password, new_password) = match chosen {
-            None if is_invited => {
-                return Err(RequestError::ChoosePassword { message_id: msg.message_id.clone() });
-            }
-            Some(chosen) if is_invited => (chosen, None),
-            Some(_) => self.must_have_teams(msg).map(|()| (given, chosen))?,
-            None => (given, None),
-        };
-        if password.len().max(new_password.map_or(0, str::len)) > PASSWORD_BYTES_MAX {
-            return Err(invalid(
-                msg,
-                &format!("a password has at most {PASSWORD_BYTES_MAX} bytes"),
-            ));
-        }
-        Ok((password, new_password))
     }
 
     /// The next password to check, on a worker thread, which then calls [`hashed`](Self::hashed).
@@ -445,10 +383,91 @@ impl LogEngine {
             Login::Hashing(source) => self.logins.queue.forget(source, conn),
             Login::Placed { id, .. } => _ = self.forwards.done(&session, &id),
             // All servers believe that the client is here.
-            Login::Effect { outcome: Ok(()), .. } if !core.clients.contains_key(&session) => {
+            Login::Applied { outcome: Ok(()), .. } if !core.clients.contains_key(&session) => {
                 core.announce_as(Kind::ClientLeave, &session, "", true, step);
             }
             _ => {}
         }
     }
+}
+
+/// Whether a client without a password may join as `session`, which has not logged in as far as this server knows.
+fn check_guest(
+    storage: &ReplicatedStorage,
+    core: &mut Core,
+    request: Request,
+    join: &ClientJoin,
+) -> Handled {
+    let Request { session, user, msg, step, .. } = request;
+    let message_id = msg.message_id.clone();
+    if storage.is_erasing(user) && core.takes_guests() {
+        return Err(not_ready(&message_id, "this name is not free yet"));
+    }
+    let known = storage.session(session);
+    if core.takes_guests() && storage.account(user).is_none() {
+        if known.is_some_and(|known| known.login.is_some()) {
+            // The account of this session was removed. Its client starts a new session as a guest.
+            return Err(RequestError::SessionExpired { message_id }.into());
+        }
+        let holder = core.presence.holder_of_name(user, session, step.now);
+        return match holder.map(|(holder, info)| (holder.to_string(), info.node.clone())) {
+            Some((holder, node)) => Err(core.await_name(request, &holder, &node)),
+            None => Ok(()),
+        };
+    }
+    let error = RequestError::PasswordNeeded { message_id, name: user.into() };
+    // The session may have logged in on another server, and that entry may not be applied here yet.
+    let may_follow = known.is_none() && join.since.is_some();
+    Err(if may_follow { Blocked::Wait(error) } else { error.into() })
+}
+
+/// The proof of a client that gave a valid token instead of a password. Invitations need a new password as well.
+fn proof_of_token(
+    storage: &ReplicatedStorage,
+    msg: &Message,
+    join: &ClientJoin,
+    step: &Step,
+) -> Option<Proof> {
+    let (token, invites) = token_of(storage, msg, join, step)?;
+    let checked = storage.applied();
+    (!invites).then_some(Proof { checked, token: Some(token), ..Proof::default() })
+}
+
+/// The valid token that a client gave instead of a password, and whether it is an invitation.
+fn token_of(
+    storage: &ReplicatedStorage,
+    msg: &Message,
+    join: &ClientJoin,
+    step: &Step,
+) -> Option<(TokenId, bool)> {
+    let id = Token::parse(join.password.as_deref()?)?.id();
+    let (account, now_ms) = (storage.account(&msg.sender_id)?, token_time_ms(storage, step));
+    [id, id.lasting()].into_iter().find_map(|id| Some((id, account.token(&id, now_ms)?)))
+}
+
+/// The password to hash, and the one that replaces it if it is right.
+fn passwords_of<'a>(
+    storage: &ReplicatedStorage,
+    log: &LogReplica,
+    msg: &Message,
+    join: &'a ClientJoin,
+    is_invited: bool,
+) -> Result<(&'a str, Option<&'a str>), RequestError> {
+    let given = join.password.as_deref().unwrap_or_default();
+    let chosen = join.new_password.as_deref().filter(|chosen| is_invited || *chosen != given);
+    if let Some(fault) = chosen.and_then(password_fault) {
+        return Err(invalid(msg, &fault));
+    }
+    let (password, new_password) = match chosen {
+        None if is_invited => {
+            return Err(RequestError::ChoosePassword { message_id: msg.message_id.clone() });
+        }
+        Some(chosen) if is_invited => (chosen, None),
+        Some(_) => must_have_teams(storage, log, msg).map(|()| (given, chosen))?,
+        None => (given, None),
+    };
+    if password.len().max(new_password.map_or(0, str::len)) > PASSWORD_BYTES_MAX {
+        return Err(invalid(msg, &format!("a password has at most {PASSWORD_BYTES_MAX} bytes")));
+    }
+    Ok((password, new_password))
 }

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use super::password::Proof;
-use super::{LogEngine, Login};
+use super::{LogEngine, Login, Logins};
 use crate::domain::content::{ClientJoin, Connection, Registration};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
 use crate::domain::timestamp::not_before;
 use crate::domain::{Kind, Message, RequestError};
-use crate::server::chat_state::SESSION_KEPT_MS;
+use crate::server::chat_state::{ReplicatedStorage, SESSION_KEPT_MS};
 use crate::server::core::limits::Writer;
 use crate::server::core::{Core, Request};
 use crate::server::replicated_log::forwarding::Outgoing;
@@ -53,73 +53,6 @@ impl LogEngine {
         self.logins.set(conn, Login::Placed { id, epoch });
     }
 
-    /// A CLIENT_JOIN of this server was applied: the login that waits for it goes on.
-    pub(crate) fn answer_login(&mut self, core: &mut Core, answer: &Answer, step: &Step) {
-        if let Some(attempt) = self.logins.by_conn.get_mut(&answer.conn)
-            && let Login::Placed { id, epoch } = &attempt.login
-            && *id == answer.entry.message_id
-        {
-            let outcome = answer.applied.refusal().map_or(Ok(()), Err);
-            attempt.login = Login::Effect { epoch: *epoch, outcome };
-            step.cm.resume(answer.conn);
-        } else if answer.is_connected(core) {
-            // The client did not send a renewal itself, so there is no request to name.
-            answer.refuse(core, "", step);
-        }
-    }
-
-    /// Whether the entry for `msg`, a CLIENT_JOIN, still counts. Later entries may have been applied before the request is handled again.
-    /// `epoch` is the number of its connection. Returns whether `session` has logged in to an account.
-    pub(crate) fn check_applied_login(
-        &self,
-        core: &Core,
-        request: Request,
-        epoch: u64,
-    ) -> Result<bool, RequestError> {
-        let Request { session, msg, .. } = request;
-        let (message_id, name) = (msg.message_id.clone(), msg.sender_id.clone());
-        let online = core.presence.get(session);
-        if let Some(later) = online.filter(|it| it.epoch > epoch) {
-            // The client has connected again, and that entry is applied too.
-            return Err(RequestError::SessionMoved { node: later.node.to_string() });
-        }
-        let is_known = self.storage.is_logged_in(session, &name);
-        if !is_known && (self.storage.account(&name).is_some() || !core.takes_guests()) {
-            // The account is newer than the entry, or the login no longer counts.
-            return Err(RequestError::PasswordNeeded { message_id, name });
-        }
-        if !self.storage.has_name(session, &name) || !self.storage.may_stay(session, &name) {
-            // A later entry has renamed the session, has given its name to another guest, or has removed its account.
-            return Err(RequestError::SessionExpired { message_id });
-        }
-        let here = Some(&core.config.incarnation);
-        if !online.is_some_and(|it| it.epoch == epoch && it.server.as_ref() == here) {
-            // Nobody would see this client, or could remove it from a room.
-            let reason = "the session has ended during the login; connect again".into();
-            return Err(RequestError::NotReady { message_id, reason });
-        }
-        Ok(is_known)
-    }
-
-    /// Whether the `password` in `msg`, a CLIENT_JOIN, creates an account. In the first protocol it may be short.
-    pub(crate) fn registers(
-        &self,
-        core: &Core,
-        request: Request,
-        password: &str,
-    ) -> Result<bool, RequestError> {
-        let Request { conn, msg, .. } = request;
-        let registers = core.limits.is_registration_open
-            && self.storage.account(&msg.sender_id).is_none()
-            && !self.storage.is_erasing(&msg.sender_id)
-            && self.storage.count_accounts() < core.config.limits.accounts_max;
-        let may_be_short = !password.is_empty() && core.first_client(conn).is_some();
-        match password_fault(password) {
-            Some(fault) if registers && !may_be_short => Err(invalid(msg, &fault)),
-            _ => Ok(registers),
-        }
-    }
-
     /// Renews the registration of connected sessions that have been silent for long.
     pub(crate) fn renew_sessions(&mut self, core: &mut Core, step: &Step) {
         if self.log.leader().is_none() {
@@ -137,5 +70,74 @@ impl LogEngine {
             let msg = Message { session: Some(session.clone()), ..msg };
             self.forwards.push(session, Outgoing { conn: client.conn, since: step.now, msg });
         }
+    }
+}
+
+impl Logins {
+    /// A CLIENT_JOIN of this server was applied: the login that waits for it goes on.
+    pub(crate) fn answer_login(&mut self, core: &mut Core, answer: &Answer, step: &Step) {
+        if let Some(attempt) = self.by_conn.get_mut(&answer.conn)
+            && let Login::Placed { id, epoch } = &attempt.login
+            && *id == answer.entry.message_id
+        {
+            let outcome = answer.applied.refusal().map_or(Ok(()), Err);
+            attempt.login = Login::Applied { epoch: *epoch, outcome };
+            step.cm.resume(answer.conn);
+        } else if answer.is_connected(core) {
+            // The client did not send a renewal itself, so there is no request to name.
+            answer.refuse(core, "", step);
+        }
+    }
+}
+
+/// Whether the entry for `msg`, a CLIENT_JOIN, still counts. Later entries may have been applied before the request is handled again.
+/// `epoch` is the number of its connection. Returns whether `session` has logged in to an account.
+pub(crate) fn check_applied_login(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    request: Request,
+    epoch: u64,
+) -> Result<bool, RequestError> {
+    let Request { session, msg, .. } = request;
+    let (message_id, name) = (msg.message_id.clone(), msg.sender_id.clone());
+    let online = core.presence.get(session);
+    if let Some(later) = online.filter(|it| it.epoch > epoch) {
+        // The client has connected again, and that entry is applied too.
+        return Err(RequestError::SessionMoved { node: later.node.to_string() });
+    }
+    let is_known = storage.is_logged_in(session, &name);
+    if !is_known && (storage.account(&name).is_some() || !core.takes_guests()) {
+        // The account is newer than the entry, or the login no longer counts.
+        return Err(RequestError::PasswordNeeded { message_id, name });
+    }
+    if !storage.has_name(session, &name) || !storage.may_stay(session, &name) {
+        // A later entry has renamed the session, has given its name to another guest, or has removed its account.
+        return Err(RequestError::SessionExpired { message_id });
+    }
+    let here = Some(&core.config.incarnation);
+    if !online.is_some_and(|it| it.epoch == epoch && it.server.as_ref() == here) {
+        // Nobody would see this client, or could remove it from a room.
+        let reason = "the session has ended during the login; connect again".into();
+        return Err(RequestError::NotReady { message_id, reason });
+    }
+    Ok(is_known)
+}
+
+/// Whether the `password` in `msg`, a CLIENT_JOIN, creates an account. In the first protocol it may be short.
+pub(crate) fn registers(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    request: Request,
+    password: &str,
+) -> Result<bool, RequestError> {
+    let Request { conn, msg, .. } = request;
+    let registers = core.limits.is_registration_open
+        && storage.account(&msg.sender_id).is_none()
+        && !storage.is_erasing(&msg.sender_id)
+        && storage.count_accounts() < core.config.limits.accounts_max;
+    let may_be_short = !password.is_empty() && core.first_client(conn).is_some();
+    match password_fault(password) {
+        Some(fault) if registers && !may_be_short => Err(invalid(msg, &fault)),
+        _ => Ok(registers),
     }
 }

@@ -4,10 +4,12 @@
 //! the change: normally a few milliseconds after its commit. A token expires by log time. So the leader of a quiet cluster appends a
 //! NOOP within a second after the expiry.
 
-use super::LogEngine;
+use super::{LogEngine, Logins};
 use crate::domain::RequestError;
 use crate::network::ConnId;
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Core;
+use crate::server::replicated_log::queries::feeds::Feeds;
 use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
 
@@ -21,41 +23,80 @@ impl LogEngine {
             .iter()
             .map(|(session, client)| (session.clone(), client.conn, client.user.to_string()))
             .collect();
-        self.end_unseen_sessions(core, step);
+        self.logins.end_unseen_sessions(core, step);
         for (session, conn, name) in clients {
             if self.storage.account(&name).is_none() {
-                self.end_former_owners(core, &name, step);
+                end_former_owners(&self.storage, core, &name, step);
             }
             if !core.clients.contains_key(&session) {
                 continue;
             }
-            if !self.storage.may_stay(&session, &name) || self.has_outlived_token(&session, step) {
+            if !self.storage.may_stay(&session, &name)
+                || has_outlived_token(&self.storage, &session, step)
+            {
                 log::info!("the login of {name} no longer counts: its session ends");
                 // Its name is free at once, and its memberships end.
                 core.session_left(&session, step);
                 let message_id = String::new();
                 core.refuse(conn, &RequestError::PasswordNeeded { message_id, name }, step);
-            } else if self.is_in_closed_room(core, &session) {
+            } else if is_in_closed_room(&self.storage, &self.feeds, core, &session) {
                 refuse_all(core, [conn], "you may no longer read one of your rooms", step);
             }
         }
     }
+}
 
-    /// The time by which tokens expire. It is the log time, unless that may stand still because the disk is full.
-    pub(crate) fn token_time_ms(&self, step: &Step) -> u64 {
-        let log_time_ms = self.storage.log_time_ms();
-        step.log.fault().map_or(log_time_ms, |_| log_time_ms.max(step.wall_ms))
+/// The time by which tokens expire. It is the log time, unless that may stand still because the disk is full.
+pub(crate) fn token_time_ms(storage: &ReplicatedStorage, step: &Step) -> u64 {
+    let log_time_ms = storage.log_time_ms();
+    step.log.fault().map_or(log_time_ms, |_| log_time_ms.max(step.wall_ms))
+}
+
+/// Whether the token of `session` has expired, although the log does not say so yet.
+pub(crate) fn has_outlived_token(storage: &ReplicatedStorage, session: &str, step: &Step) -> bool {
+    storage.is_logged_out_by(session, token_time_ms(storage, step))
+}
+
+/// Whether `session` is sent the messages of a room that it may not read.
+fn is_in_closed_room(
+    storage: &ReplicatedStorage,
+    feeds: &Feeds,
+    core: &Core,
+    session: &str,
+) -> bool {
+    let info = core.presence.get(session);
+    let rooms = info.map_or(&[] as &[String], |info| info.rooms.as_slice());
+    storage.has_access_lists()
+        && rooms.iter().any(|room_id| {
+            let is_told =
+                core.is_member_here(session, room_id) || feeds.is_replaying(session, room_id);
+            is_told && !storage.may_read(session, room_id)
+        })
+}
+
+/// A guest may have taken the name `user`: ends the sessions here that had it before. One of them may have returned while the entry
+/// was on its way.
+pub(crate) fn end_former_owners(
+    storage: &ReplicatedStorage,
+    core: &mut Core,
+    user: &str,
+    step: &Step,
+) {
+    let sessions = core.presence.sessions_of(user).iter();
+    let former = sessions.filter(|session| !storage.has_name(session, user));
+    let here =
+        former.filter_map(|session| Some((session.clone(), core.clients.get(session)?.conn)));
+    for (session, conn) in here.collect::<Vec<_>>() {
+        core.session_left(&session, step);
+        core.refuse(conn, &RequestError::SessionExpired { message_id: String::new() }, step);
     }
+}
 
-    /// Whether the token of `session` has expired, although the log does not say so yet.
-    pub(crate) fn has_outlived_token(&self, session: &str, step: &Step) -> bool {
-        self.storage.is_logged_out_by(session, self.token_time_ms(step))
-    }
-
+impl Logins {
     /// Disconnects clients that can only read, because the entry of their login could not be written. Nobody sees them or can remove
     /// them from a room. When they return, their rights are checked again.
     pub(crate) fn end_unseen_sessions(&mut self, core: &mut Core, step: &Step) {
-        if !std::mem::take(&mut self.logins.has_unseen) {
+        if !std::mem::take(&mut self.has_unseen) {
             return;
         }
         let unseen =
@@ -66,30 +107,5 @@ impl LogEngine {
             "rights have changed, and others do not see you; connect again",
             step,
         );
-    }
-
-    /// Whether `session` is sent the messages of a room that it may not read.
-    fn is_in_closed_room(&self, core: &Core, session: &str) -> bool {
-        let info = core.presence.get(session);
-        let rooms = info.map_or(&[] as &[String], |info| info.rooms.as_slice());
-        self.storage.has_access_lists()
-            && rooms.iter().any(|room_id| {
-                let is_told = core.is_member_here(session, room_id)
-                    || self.feeds.is_replaying(session, room_id);
-                is_told && !self.storage.may_read(session, room_id)
-            })
-    }
-
-    /// A guest may have taken the name `user`: ends the sessions here that had it before. One of them may have returned while the entry
-    /// was on its way.
-    pub(crate) fn end_former_owners(&self, core: &mut Core, user: &str, step: &Step) {
-        let sessions = core.presence.sessions_of(user).iter();
-        let former = sessions.filter(|session| !self.storage.has_name(session, user));
-        let here =
-            former.filter_map(|session| Some((session.clone(), core.clients.get(session)?.conn)));
-        for (session, conn) in here.collect::<Vec<_>>() {
-            core.session_left(&session, step);
-            core.refuse(conn, &RequestError::SessionExpired { message_id: String::new() }, step);
-        }
     }
 }

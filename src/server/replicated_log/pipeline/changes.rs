@@ -23,9 +23,11 @@ use std::collections::BTreeMap;
 use std::mem;
 use std::time::{Duration, Instant};
 
-use super::LogEngine;
+use super::{LogEngine, Pipeline};
 use crate::domain::content::Arrival;
 use crate::domain::{Index, Message, NodeId};
+use crate::server::chat_state::ReplicatedStorage;
+use crate::server::consensus::LogReplica;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::step::Step;
 
@@ -71,10 +73,25 @@ impl RecentChanges {
     }
 }
 
-impl super::Pipeline {
+impl Pipeline {
     /// Remembers the applied `entry`, with which a session has come to a server.
     pub(crate) fn note_connection(&mut self, entry: &Message, now: Instant) {
         self.recent.insert(entry, "", now);
+    }
+
+    /// Leader: whether the change `msg` may be a copy, or was overtaken. The forwarding knows the uncommitted entries of this term.
+    pub(super) fn is_superseded(
+        &self,
+        storage: &ReplicatedStorage,
+        log: &LogReplica,
+        msg: &Message,
+    ) -> bool {
+        let Some(arrival) = &msg.arrival else { return false };
+        let waiting = storage.applied().max(arrival.applied).saturating_add(1)..=log.last();
+        let entries = waiting.filter_map(|seq| log.log().read(seq));
+        let mut inherited = entries.take_while(|entry| entry.term.as_ref() != log.term());
+        self.recent.may_have(msg, arrival.applied)
+            || inherited.any(|entry| entry.duplicate_key() == msg.duplicate_key())
     }
 }
 
@@ -87,13 +104,6 @@ impl LogEngine {
         self.pipeline.intake.keep_only(later);
     }
 
-    /// The arrival of `msg`, if it is a change that arrives now. Its time is set when it is forwarded.
-    pub(super) fn arrival_of(&self, msg: &Message) -> Option<Box<Arrival>> {
-        msg.rules()
-            .is_timely
-            .then(|| Arrival { applied: self.storage.applied(), clock_ms: 0 }.into())
-    }
-
     /// Sets the time of arrival in `msg`, a waiting change that is about to be sent to `leader`.
     pub(super) fn set_arrival_time(&self, msg: &mut Message, leader: &NodeId, step: &Step) {
         let (Some(arrival), Some(session)) = (&mut msg.arrival, &msg.session) else { return };
@@ -101,17 +111,11 @@ impl LogEngine {
         let waited_ms = step.now.saturating_duration_since(since).as_millis() as u64;
         arrival.clock_ms = self.clocks.of(leader, step).saturating_sub(waited_ms);
     }
+}
 
-    /// Leader: whether the change `msg` may be a copy, or was overtaken. The forwarding knows the uncommitted entries of this term.
-    pub(super) fn is_superseded(&self, msg: &Message) -> bool {
-        let Some(arrival) = &msg.arrival else { return false };
-        let waiting =
-            self.storage.applied().max(arrival.applied).saturating_add(1)..=self.log.last();
-        let entries = waiting.filter_map(|seq| self.log.log().read(seq));
-        let mut inherited = entries.take_while(|entry| entry.term.as_ref() != self.log.term());
-        self.pipeline.recent.may_have(msg, arrival.applied)
-            || inherited.any(|entry| entry.duplicate_key() == msg.duplicate_key())
-    }
+/// The arrival of `msg`, if it is a change that arrives now. Its time is set when it is forwarded.
+pub(super) fn arrival_of(storage: &ReplicatedStorage, msg: &Message) -> Option<Box<Arrival>> {
+    msg.rules().is_timely.then(|| Arrival { applied: storage.applied(), clock_ms: 0 }.into())
 }
 
 /// Leader: whether the forwarded `msg` is a change that is too old. `clock_ms` is the time by the clock that its heartbeats have.

@@ -10,10 +10,11 @@ use crate::domain::content::{InboxItem, InboxPage, InboxRequest, Reason, RoomLis
 use crate::domain::ids::{partner, partners};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
-use crate::server::chat_state::not_allowed;
 use crate::server::chat_state::store::Read;
+use crate::server::chat_state::{ReplicatedStorage, not_allowed};
 use crate::server::core::status::{first_page, rooms_after};
 use crate::server::engine::{Engine, Reader};
+use crate::server::replicated_log::commands::must_have_account;
 
 /// The most rooms of a page. Each may need a block of the history.
 const PAGE_ROOMS: usize = 100;
@@ -24,7 +25,7 @@ const COUNT_WORK: u64 = 30;
 
 pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, user, msg, step } = request;
-    engine.must_have_account(request)?;
+    must_have_account(&engine.storage, request)?;
     let (storage, after) = (&engine.storage, rooms_after(msg)?);
     let unread: Vec<&InboxItem> = engine.inbox(core, request).filter(|it| !it.is_read).collect();
     let names: BTreeSet<&String> = if msg.room_id.is_empty() {
@@ -55,15 +56,18 @@ pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -
 }
 
 pub(crate) fn inbox(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    engine.must_have_account(request)?;
+    must_have_account(&engine.storage, request)?;
     let asked: InboxRequest = parse(request.msg)?;
     let items =
         engine.inbox(core, request).rev().filter(|it| asked.before.is_none_or(|at| it.index < at));
     let (items, has_more) = first_page(items, PAGE_ITEMS);
-    let sent = engine.fill(&items, has_more).and_then(|page| {
+    let sent = fill(&engine.storage, &items, has_more).and_then(|page| {
         let answer = request.answer(core, &page).to_frame();
         let all = page.items.iter().map(|item| (&*item.room_id, item.index));
-        engine.send_with_details(request, &answer, all).map(|()| (page.items.len(), answer.len()))
+        engine
+            .listeners
+            .send_with_details(&engine.storage, request, &answer, all)
+            .map(|()| (page.items.len(), answer.len()))
     });
     let (count, bytes) = sent.map_err(|_| engine.blocks.wait(request))?;
     core.charge(request.conn, (1 + count as u64) * UNPACK_WORK, request.step);
@@ -83,19 +87,19 @@ impl LogEngine {
             _ => item.index > self.readable_after(core, request.session, &item.room_id),
         })
     }
+}
 
-    /// The page that begins with `items`, with their messages.
-    fn fill(&self, items: &[&InboxItem], has_more: bool) -> Read<InboxPage> {
-        let (mut page, mut bytes) = (InboxPage::default(), 0);
-        for item in items {
-            if bytes < PAGE_BYTES {
-                let found = self.storage.message(&item.room_id, item.index)?;
-                let message = found.map(|said| Box::new(as_shown(&said)));
-                bytes += message.as_ref().map_or(0, |said| said.content.text().len());
-                page.items.push(InboxItem { message, ..(*item).clone() });
-            }
+/// The page that begins with `items`, with their messages.
+fn fill(storage: &ReplicatedStorage, items: &[&InboxItem], has_more: bool) -> Read<InboxPage> {
+    let (mut page, mut bytes) = (InboxPage::default(), 0);
+    for item in items {
+        if bytes < PAGE_BYTES {
+            let found = storage.message(&item.room_id, item.index)?;
+            let message = found.map(|said| Box::new(as_shown(&said)));
+            bytes += message.as_ref().map_or(0, |said| said.content.text().len());
+            page.items.push(InboxItem { message, ..(*item).clone() });
         }
-        let has_more = has_more || page.items.len() < items.len();
-        Ok(InboxPage { next: page.items.last().filter(|_| has_more).map(|it| it.index), ..page })
     }
+    let has_more = has_more || page.items.len() < items.len();
+    Ok(InboxPage { next: page.items.last().filter(|_| has_more).map(|it| it.index), ..page })
 }

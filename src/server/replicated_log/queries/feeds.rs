@@ -7,15 +7,17 @@ use std::mem;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::private::{PRIVATE, replay_of};
+use super::private::{PRIVATE, replay_of, rooms_to_replay};
 use super::replay::{Entries, OrderedReplay};
 use super::{Core, LogEngine};
 use crate::domain::{Index, Kind, Message};
-use crate::server::chat_state::Effect;
 use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::{Effect, ReplicatedStorage};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::limits::{TELL_WORK, Told};
 use crate::server::core::replays::{ReplayKey, RoundRobin, StepBudget, count_of};
+use crate::server::replicated_log::forwarding::ForwardQueue;
+use crate::server::replicated_log::notices::Listeners;
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
@@ -79,50 +81,43 @@ impl Feeds {
         let from_session = self.answers.range((session.to_string(), String::new())..);
         from_session.take_while(|((its, _), _)| its == session).map(|(_, held)| held.len()).sum()
     }
-}
 
-impl LogEngine {
     /// Brings the shared log time up to date, and returns it. Call it before an applied entry is sent.
-    pub(crate) fn share_log_time(&self) -> &Arc<AtomicU64> {
-        self.feeds.log_time_ms.store(self.storage.log_time_ms(), Ordering::Release);
-        &self.feeds.log_time_ms
-    }
-
-    /// Sends the next part of the histories, and the answers that need not wait any longer.
-    pub(crate) fn pump_feeds(&mut self, core: &mut Core, step: &Step) {
-        self.share_log_time();
-        self.pump_replays(core, step);
-        for key in mem::take(&mut self.feeds.ended) {
-            for answer in self.feeds.answers.remove(&key).unwrap_or_default() {
-                self.answer(core, answer, step);
-            }
-        }
+    pub(crate) fn share_log_time(&self, storage: &ReplicatedStorage) -> &Arc<AtomicU64> {
+        self.log_time_ms.store(storage.log_time_ms(), Ordering::Release);
+        &self.log_time_ms
     }
 
     /// Sends history to the sessions that wait for it, as much as their connections take and one step allows.
-    fn pump_replays(&mut self, core: &mut Core, step: &Step) {
+    fn pump_replays(
+        &mut self,
+        storage: &ReplicatedStorage,
+        listeners: &Listeners,
+        core: &mut Core,
+        step: &Step,
+    ) {
         let mut portion = StepBudget::of_a_step();
-        for _ in 0..self.feeds.replays.len() {
+        for _ in 0..self.replays.len() {
             if portion.is_used() {
                 break;
             }
-            let taken = self.feeds.turns.take(&mut self.feeds.replays);
+            let taken = self.turns.take(&mut self.replays);
             let Some(((session, room_id), mut replay)) = taken else { break };
             let Some(conn) = core.conn_of(&session) else {
-                self.feeds.ended.push((session, room_id));
+                self.ended.push((session, room_id));
                 continue;
             };
             let may_be_told = core.may_be_told(conn, replay.is_long, step);
             let mut spare = if may_be_told { step.cm.spare_bytes(conn) } else { 0 };
             if spare == 0 {
                 // A client that does not read costs nothing, however many conversations it has.
-                self.feeds.replays.insert((session, room_id), replay);
+                self.replays.insert((session, room_id), replay);
                 continue;
             }
-            let rooms = self.rooms_to_replay(&session, &room_id, replay.read);
-            let has_updates = self.listeners.accepts(conn, Kind::Update);
-            replay.has_all_changes = self.listeners.of_all_changes.contains(&conn);
-            let mut rest = Entries::new(&self.storage, rooms, &replay, has_updates);
+            let rooms = rooms_to_replay(storage, &session, &room_id, replay.read);
+            let has_updates = listeners.accepts(conn, Kind::Update);
+            replay.has_all_changes = listeners.of_all_changes.contains(&conn);
+            let mut rest = Entries::new(storage, rooms, &replay, has_updates);
             // Each step looks at all conversations again, even if the client reads a single message at a time.
             let looked_at = rest.rooms().saturating_sub(FEW_ROOMS) as u64;
             let mut told = Told::default();
@@ -145,19 +140,50 @@ impl LogEngine {
                 if replay.waits_since.is_some_and(|since| step.now >= since + WAIT_MAX) {
                     refuse_all(core, [conn], UNREADABLE, step);
                 }
-                self.feeds.replays.insert((session, room_id), replay);
+                self.replays.insert((session, room_id), replay);
             } else {
                 // Acknowledgements of the session's own messages may have waited for this.
                 step.cm.resume(conn);
                 if room_id != PRIVATE {
                     core.create_room(&room_id).add_client(&session);
                 }
-                self.feeds.ended.push((session, room_id));
+                self.ended.push((session, room_id));
             }
             core.charge_history(conn, told, step);
             core.charge(conn, looked_at * TELL_WORK, step);
         }
-        self.feeds.turns.end(&self.feeds.replays, &portion);
+        self.turns.end(&self.replays, &portion);
+    }
+
+    /// Acknowledges messages of clients here that the snapshot contains, like any others. The remaining ones are
+    /// forwarded again: those that were refused among the replaced entries are refused again.
+    fn ack_replaced(&mut self, storage: &ReplicatedStorage, forwards: &mut ForwardQueue) {
+        let done: Vec<Message> =
+            forwards.messages().filter(|msg| storage.has_stored(msg)).cloned().collect();
+        for msg in done {
+            let Some((session, message_id)) = msg.duplicate_key() else { continue };
+            let Some(outgoing) = forwards.done(session, message_id) else { continue };
+            let key = self.hold(Answer {
+                conn: outgoing.conn,
+                entry: msg.into(),
+                applied: Effect::Stored,
+            });
+            self.ended.push(key);
+        }
+        forwards.restart();
+    }
+}
+
+impl LogEngine {
+    /// Sends the next part of the histories, and the answers that need not wait any longer.
+    pub(crate) fn pump_feeds(&mut self, core: &mut Core, step: &Step) {
+        self.feeds.share_log_time(&self.storage);
+        self.feeds.pump_replays(&self.storage, &self.listeners, core, step);
+        for key in mem::take(&mut self.feeds.ended) {
+            for answer in self.feeds.answers.remove(&key).unwrap_or_default() {
+                self.answer(core, answer, step);
+            }
+        }
     }
 
     /// Ends the replays of `session` and its waiting joins, in one room or in all.
@@ -181,7 +207,7 @@ impl LogEngine {
         step: &Step,
     ) {
         let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
-            let mut rooms = self.rooms_to_replay(session, room_id, replay.read);
+            let mut rooms = rooms_to_replay(&self.storage, session, room_id, replay.read);
             only.is_none_or(|only| only == room_id)
                 && rooms.any(|room_id| {
                     self.storage.history().would_discard(room_id, replay.read, up_to)
@@ -205,32 +231,14 @@ impl LogEngine {
             }
         }
         for session in core.clients.keys() {
-            self.replay_private(session, shown);
+            self.feeds.replay_private(&self.storage, session, shown);
         }
-        if self.history_start(self.storage.rooms(), shown).is_some() {
+        if self.storage.history_start(self.storage.rooms(), shown).is_some() {
             refuse_all(core, core.conns_of(core.clients.keys()), DROPPED, step);
         }
-        self.ack_replaced();
+        self.feeds.ack_replaced(&self.storage, &mut self.forwards);
         for kind in [Kind::Rooms, Kind::People] {
             self.listeners.ask_all_again(core, kind, step);
         }
-    }
-
-    /// Acknowledges messages of clients here that the snapshot contains, like any others. The remaining ones are
-    /// forwarded again: those that were refused among the replaced entries are refused again.
-    fn ack_replaced(&mut self) {
-        let done: Vec<Message> =
-            self.forwards.messages().filter(|msg| self.has_stored(msg)).cloned().collect();
-        for msg in done {
-            let Some((session, message_id)) = msg.duplicate_key() else { continue };
-            let Some(outgoing) = self.forwards.done(session, message_id) else { continue };
-            let key = self.feeds.hold(Answer {
-                conn: outgoing.conn,
-                entry: msg.into(),
-                applied: Effect::Stored,
-            });
-            self.feeds.ended.push(key);
-        }
-        self.forwards.restart();
     }
 }

@@ -7,7 +7,8 @@ use crate::domain::ids::{Name, partners};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
 use crate::network::ConnId;
-use crate::server::chat_state::store::{MessageStore, Read, Seek};
+use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::store::MessageStore;
 use crate::server::core::Blocked;
 
 /// Maximum bytes of messages in one page of history, because others wait while it is made.
@@ -25,7 +26,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     // A member that is still sent the room's history is not in the list yet. This says nothing about conversations.
     let is_known = || {
         engine.feeds.is_replaying(session, &msg.room_id)
-            || engine.may_look_in(core, conn, session, &msg.room_id)
+            || may_look_in(&engine.storage, core, conn, session, &msg.room_id)
     };
     if !(Name::is_valid(&msg.room_id) && is_known()) {
         engine.must_be_in(core, request)?;
@@ -39,8 +40,10 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         Some(_) => engine.storage.reads_since(session).unwrap_or(Index::MAX),
         None => 0,
     };
-    let after =
-        engine.history_after(&msg.room_id, &asked).map_err(|_| engine.wait_as_current(request))?;
+    let after = engine
+        .storage
+        .history_after(&msg.room_id, &asked)
+        .map_err(|_| engine.wait_as_current(request))?;
     let paged = engine.storage.history().page(&msg.room_id, after.max(since), |seq, said| {
         read += said.as_ref().map_or(0, |said| said.content.text().len());
         if seq >= before {
@@ -58,11 +61,14 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         true
     });
     paged.map_err(|_| engine.wait_as_current(request))?;
-    let start = engine.history_start([&msg.room_id], since);
+    let start = engine.storage.history_start([&msg.room_id], since);
     page.starts = start.filter(|start| asked.after.is_none() && start.until >= asked.since);
     let answer = request.answer(core, &page).in_room(&msg.room_id).to_frame();
     let all = indexes.iter().map(|seq| (&*msg.room_id, *seq));
-    engine.send_with_details(request, &answer, all).map_err(|_| engine.wait_as_current(request))?;
+    engine
+        .listeners
+        .send_with_details(&engine.storage, request, &answer, all)
+        .map_err(|_| engine.wait_as_current(request))?;
     core.charge_bytes(conn, bytes.max(read).saturating_sub(PAGE_BYTES), step);
     // Reading deleted messages costs work as well, and so does decompressing old ones.
     core.charge_told(conn, indexes.len(), step);
@@ -78,27 +84,29 @@ impl LogEngine {
             .insert((request.session.into(), request.msg.room_id.clone()), (0, Some(0)));
         self.blocks.wait(request)
     }
+}
 
-    /// Whether `conn` uses the first protocol, in which HISTORY needs no JOIN_ROOM, and its `session` could join the room.
-    fn may_look_in(&self, core: &Core, conn: ConnId, session: &str, room_id: &str) -> bool {
-        core.first_client(conn).is_some() && self.could_join(core, session, room_id)
-    }
+/// Whether `conn` uses the first protocol, in which HISTORY needs no JOIN_ROOM, and its `session` could join the room.
+fn may_look_in(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    conn: ConnId,
+    session: &str,
+    room_id: &str,
+) -> bool {
+    core.first_client(conn).is_some() && could_join(storage, core, session, room_id)
+}
 
-    /// Whether the client of `session` could join the room without a key.
-    pub(crate) fn could_join(&self, core: &Core, session: &str, room_id: &str) -> bool {
-        core.clients.get(session).is_some_and(|client| {
-            let members = core.presence.count_in(room_id);
-            self.storage.denial_of_join((session, &client.user), room_id, None, members).is_none()
-                && self.storage.may_read(session, room_id)
-        })
-    }
-
-    /// The index after which the answer to `asked` begins.
-    fn history_after(&self, room_id: &str, asked: &HistoryRequest) -> Read<Index> {
-        let (history, before) = (self.storage.history(), asked.before.unwrap_or(Index::MAX));
-        let last = asked.last.map(|count| Seek::Last { count: count as usize, before });
-        let first = last.map_or(Ok(None), |last| history.seek(room_id, last))?;
-        let earlier = history.last_before(room_id, asked.since)?;
-        Ok(asked.after.unwrap_or(0).max(first.map_or(0, |first| first.seq() - 1)).max(earlier))
-    }
+/// Whether the client of `session` could join the room without a key.
+pub(crate) fn could_join(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    session: &str,
+    room_id: &str,
+) -> bool {
+    core.clients.get(session).is_some_and(|client| {
+        let members = core.presence.count_in(room_id);
+        storage.denial_of_join((session, &client.user), room_id, None, members).is_none()
+            && storage.may_read(session, room_id)
+    })
 }

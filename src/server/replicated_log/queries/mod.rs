@@ -6,6 +6,7 @@ use super::LogEngine;
 use crate::domain::content::{RoomStatus, UserStatus, UsersRequest};
 use crate::domain::request_checks::parse;
 use crate::domain::{Index, Message};
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
 use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::engine::{Engine, Reader};
@@ -90,18 +91,22 @@ impl LogEngine {
         }
         Err(not_ready(&msg.message_id, "this server does not know the latest entries yet"))
     }
+}
 
-    /// Adds to `room` its topic, its moderators, its rules, and who of the listed members is away. A room can have hundreds of
-    /// rules for some users, so these are only told if the room `is_alone` in the status.
-    pub(crate) fn describe_room(&self, core: &Core, room: &mut RoomStatus, is_alone: bool) {
-        room.moderators = self.storage.moderators(&room.room_id).cloned().collect();
-        room.rules = self.storage.told_rules(&room.room_id, is_alone);
-        room.topic = self.storage.rules(&room.room_id).and_then(|rules| rules.topic.clone());
-        let away = room.members.iter().filter_map(|user| {
-            let said = self.storage.user_notes(user).map_or("", |notes| &notes.away);
-            (!said.is_empty() || !core.presence.is_connected(user))
-                .then(|| (user.clone(), said.into()))
-        });
-        room.away = away.collect();
-    }
+/// Adds to `room` its topic, its moderators, its rules, and who of the listed members is away. A room can have hundreds of
+/// rules for some users, so these are only told if the room `is_alone` in the status.
+pub(crate) fn describe_room(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    room: &mut RoomStatus,
+    is_alone: bool,
+) {
+    room.moderators = storage.moderators(&room.room_id).cloned().collect();
+    room.rules = storage.told_rules(&room.room_id, is_alone);
+    room.topic = storage.rules(&room.room_id).and_then(|rules| rules.topic.clone());
+    let away = room.members.iter().filter_map(|user| {
+        let said = storage.user_notes(user).map_or("", |notes| &notes.away);
+        (!said.is_empty() || !core.presence.is_connected(user)).then(|| (user.clone(), said.into()))
+    });
+    room.away = away.collect();
 }

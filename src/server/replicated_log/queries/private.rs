@@ -15,13 +15,14 @@
 
 use std::iter;
 
+use super::feeds::Feeds;
 use super::replay::OrderedReplay;
 use super::{LogEngine, Request};
 use crate::domain::content::HistoryStart;
 use crate::domain::ids::{partner, partners};
 use crate::domain::{Index, RequestError};
 use crate::network::ConnId;
-use crate::server::chat_state::not_allowed;
+use crate::server::chat_state::{ReplicatedStorage, not_allowed};
 use crate::server::core::Core;
 use crate::server::engine::Engine;
 
@@ -55,32 +56,6 @@ impl LogEngine {
         core.conns_of(ready)
     }
 
-    /// Sends `session` the private messages after the index `after`, as far as it may read them. Returns where they begin,
-    /// if some of them were dropped.
-    pub(crate) fn replay_private(&mut self, session: &str, after: Index) -> Option<HistoryStart> {
-        let (read, rooms) = self.storage.readable_conversations(session, after);
-        let rooms: Vec<&String> = rooms.collect();
-        let is_due = !rooms.is_empty();
-        let starts = self.history_start(rooms, read);
-        if is_due {
-            let replay = OrderedReplay::new(read, after, self.storage.applied());
-            self.feeds.begin(session, PRIVATE, replay);
-        }
-        starts
-    }
-
-    /// The rooms with entries after the index `read` that a replay sends to `session`: `room_id`, or all its conversations.
-    pub(crate) fn rooms_to_replay<'a>(
-        &'a self,
-        session: &str,
-        room_id: &'a String,
-        read: Index,
-    ) -> impl Iterator<Item = &'a String> + use<'a> {
-        let private =
-            (room_id == PRIVATE).then(|| self.storage.readable_conversations(session, read).1);
-        iter::once(room_id).chain(private.into_iter().flatten())
-    }
-
     /// Refuses `request` unless its client is in the room and may read it, may visit it, or has a part in the conversation.
     pub(crate) fn must_be_in(&self, core: &Core, request: Request) -> Result<(), RequestError> {
         let Request { session, user, msg, .. } = request;
@@ -93,4 +68,36 @@ impl LogEngine {
         let may_read = self.storage.may_read(session, &msg.room_id);
         may_read.then_some(()).ok_or_else(|| not_allowed(msg.message_id.clone()))
     }
+}
+
+impl Feeds {
+    /// Sends `session` the private messages after the index `after`, as far as it may read them. Returns where they begin,
+    /// if some of them were dropped.
+    pub(crate) fn replay_private(
+        &mut self,
+        storage: &ReplicatedStorage,
+        session: &str,
+        after: Index,
+    ) -> Option<HistoryStart> {
+        let (read, rooms) = storage.readable_conversations(session, after);
+        let rooms: Vec<&String> = rooms.collect();
+        let is_due = !rooms.is_empty();
+        let starts = storage.history_start(rooms, read);
+        if is_due {
+            let replay = OrderedReplay::new(read, after, storage.applied());
+            self.begin(session, PRIVATE, replay);
+        }
+        starts
+    }
+}
+
+/// The rooms with entries after the index `read` that a replay sends to `session`: `room_id`, or all its conversations.
+pub(crate) fn rooms_to_replay<'a>(
+    storage: &'a ReplicatedStorage,
+    session: &str,
+    room_id: &'a String,
+    read: Index,
+) -> impl Iterator<Item = &'a String> + use<'a> {
+    let private = (room_id == PRIVATE).then(|| storage.readable_conversations(session, read).1);
+    iter::once(room_id).chain(private.into_iter().flatten())
 }

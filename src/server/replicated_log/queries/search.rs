@@ -123,7 +123,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let answer = Message::of(Kind::Search, core.server_id.as_str());
     let frame = answer.with_id(&msg.message_id).with_content(&page).to_frame();
     let all = page.messages.iter().map(|it| (&*it.room_id, it.seq.unwrap_or(0)));
-    if engine.send_with_details(request, &frame, all).is_err() {
+    if engine.listeners.send_with_details(&engine.storage, request, &frame, all).is_err() {
         engine.searches.pages.insert(conn, Some(page));
         return Err(engine.blocks.wait(request));
     }

@@ -8,6 +8,7 @@ use crate::domain::content::{HistoryPage, ThreadRequest};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Index, Kind, RequestError};
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{MessageStore, Read};
 
 /// The most messages of a page. Each may be in a block of its own.
@@ -22,7 +23,8 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     }
     let asked: ThreadRequest = parse(msg)?;
     engine.must_be_current(session, msg)?;
-    let found = engine.read_thread(room_id, asked).map_err(|_| engine.wait_as_current(request))?;
+    let found = read_thread(&engine.storage, room_id, asked)
+        .map_err(|_| engine.wait_as_current(request))?;
     let is_readable =
         |(root, _): &(Index, _)| *root > engine.readable_after(core, session, room_id);
     let Some((root, page)) = found.filter(is_readable) else {
@@ -32,36 +34,37 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let replies = page.messages.iter().filter_map(|it| it.seq).filter(|seq| *seq != root);
     let all = iter::once(root).chain(replies).map(|seq| (&**room_id, seq));
     let answer = request.answer(core, &page).in_room(room_id).to_frame();
-    engine.send_with_details(request, &answer, all).map_err(|_| engine.wait_as_current(request))?;
+    engine
+        .listeners
+        .send_with_details(&engine.storage, request, &answer, all)
+        .map_err(|_| engine.wait_as_current(request))?;
     core.charge(conn, (1 + page.messages.len() as u64) * UNPACK_WORK, step);
     core.charge_bytes(conn, answer.len(), step);
     Ok(())
 }
 
-impl LogEngine {
-    /// The root of the thread that is `asked` for, and the page. `None` if the room has no such message.
-    fn read_thread(
-        &self,
-        room_id: &str,
-        asked: ThreadRequest,
-    ) -> Read<Option<(Index, HistoryPage)>> {
-        let history = self.storage.history();
-        let root = history.details(room_id, asked.index)?.thread.unwrap_or(asked.index);
-        let all = iter::once(root).chain(history.details(room_id, root)?.replies);
-        let rest: Vec<Index> = all.filter(|seq| Some(*seq) > asked.after).collect();
-        let (mut page, mut bytes) = (HistoryPage::default(), 0);
-        // One block after the other, because the cache cannot hold many long messages.
-        for seq in rest.iter().take(PAGE_MESSAGES) {
-            let found = self.storage.message(room_id, *seq)?;
-            if let Some(said) = found.filter(|it| it.kind() == Kind::Chat) {
-                bytes += said.content.text().len();
-                page.messages.push(as_shown(&said));
-            }
-            page.next = Some(*seq).filter(|_| rest.last() != Some(seq));
-            if bytes >= PAGE_BYTES {
-                break;
-            }
+/// The root of the thread that is `asked` for, and the page. `None` if the room has no such message.
+fn read_thread(
+    storage: &ReplicatedStorage,
+    room_id: &str,
+    asked: ThreadRequest,
+) -> Read<Option<(Index, HistoryPage)>> {
+    let history = storage.history();
+    let root = history.details(room_id, asked.index)?.thread.unwrap_or(asked.index);
+    let all = iter::once(root).chain(history.details(room_id, root)?.replies);
+    let rest: Vec<Index> = all.filter(|seq| Some(*seq) > asked.after).collect();
+    let (mut page, mut bytes) = (HistoryPage::default(), 0);
+    // One block after the other, because the cache cannot hold many long messages.
+    for seq in rest.iter().take(PAGE_MESSAGES) {
+        let found = storage.message(room_id, *seq)?;
+        if let Some(said) = found.filter(|it| it.kind() == Kind::Chat) {
+            bytes += said.content.text().len();
+            page.messages.push(as_shown(&said));
         }
-        Ok(self.storage.message(room_id, root)?.map(|_| (root, page)))
+        page.next = Some(*seq).filter(|_| rest.last() != Some(seq));
+        if bytes >= PAGE_BYTES {
+            break;
+        }
     }
+    Ok(storage.message(room_id, root)?.map(|_| (root, page)))
 }

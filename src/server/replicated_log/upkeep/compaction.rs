@@ -32,6 +32,9 @@ use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::size_of_entry;
 use crate::server::core::Core;
 use crate::server::core::lifecycle::Stop;
+use crate::server::replicated_log::commands::presence::{follow_presence, online};
+use crate::server::replicated_log::commands::rename::follow_names;
+use crate::server::replicated_log::create_rooms;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 use crate::storage::LogEvent;
@@ -125,7 +128,7 @@ impl LogEngine {
     pub(crate) fn take_over_snapshot(&mut self, core: &mut Core, step: &Step) {
         let recovers = !std::mem::replace(&mut self.upkeep.compaction.has_begun, true);
         if recovers {
-            self.attach_store(step);
+            self.keeper().attach_store(step);
         }
         let Some(snapshot) = self.log.take_snapshot() else { return };
         let (seq, state) = (snapshot.seq(), snapshot.state());
@@ -146,18 +149,18 @@ impl LogEngine {
         log::info!("goes on from a snapshot of {} bytes, after entry {seq}", state.len());
         self.upkeep.compaction.begin_at(&self.storage);
         if recovers {
-            self.recover_blocks(step);
+            self.keeper().recover_blocks(step);
         } else {
-            self.mark_if_upgraded(step);
+            mark_if_upgraded(&self.storage, step);
         }
         self.managed_at = seq;
         self.skip_to(seq);
         self.snapshots.recovered += u64::from(recovers);
         self.snapshots.installed += u64::from(!recovers);
-        self.create_rooms(core);
-        self.follow_names(core, step);
+        create_rooms(&self.storage, core);
+        follow_names(&self.storage, core, step);
         self.follow_removals(core, shown, step);
-        self.follow_presence(core, step);
+        follow_presence(&mut self.storage, core, step);
         self.end_invalid_sessions(core, step);
         self.feed_from_snapshot(core, shown, step);
         core.agenda.note_progress();
@@ -179,7 +182,7 @@ impl LogEngine {
         {
             return;
         }
-        let frozen = self.storage.freeze().with_online(Self::online(core));
+        let frozen = self.storage.freeze().with_online(online(core));
         compaction.begin_at(&self.storage);
         compaction.bytes_since = 0;
         let Compaction { index, lines, .. } = *compaction;
@@ -187,23 +190,15 @@ impl LogEngine {
             log::info!("makes a snapshot of {lines} messages and blocks, after entry {index}");
             compaction.not_before = Some(step.now + SNAPSHOT_AGAIN);
             compaction.is_repaired = false;
-            self.name_blocks();
-            self.mark_if_upgraded(step);
-        }
-    }
-
-    /// A snapshot replaces the [UPGRADE](crate::server::chat_state::upgrade). So a record of that type follows it, which is no entry. It
-    /// makes version 0.3 refuse the folder before it changes anything.
-    fn mark_if_upgraded(&self, step: &Step) {
-        if self.storage.is_upgraded() {
-            step.log.append(&Message::of(Kind::Upgrade, ""));
+            self.keeper().name_blocks();
+            mark_if_upgraded(&self.storage, step);
         }
     }
 
     /// Notes whether the snapshot that was made here was saved.
     pub(crate) fn note_log_event(&mut self, event: &LogEvent) {
         if let LogEvent::SnapshotSaved(seq) = event {
-            self.note_snapshot_saved(*seq);
+            self.keeper().note_snapshot_saved(*seq);
         }
         let compaction = &mut self.upkeep.compaction;
         match event {
@@ -217,6 +212,14 @@ impl LogEngine {
             }
             _ => {}
         }
+    }
+}
+
+/// A snapshot replaces the [UPGRADE](crate::server::chat_state::upgrade). So a record of that type follows it, which is no entry. It
+/// makes version 0.3 refuse the folder before it changes anything.
+fn mark_if_upgraded(storage: &ReplicatedStorage, step: &Step) {
+    if storage.is_upgraded() {
+        step.log.append(&Message::of(Kind::Upgrade, ""));
     }
 }
 

@@ -16,10 +16,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::LogEngine;
 use crate::domain::content::{Release, StorageStatus, TermStart};
 use crate::domain::{Index, Kind, Message, NodeId};
 use crate::server::chat_state::ReplicatedStorage;
+use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::step::Step;
 
@@ -117,23 +117,26 @@ impl Copies {
         let is_outvoted = voters.iter().filter(differs).count() > (voters.len() / 2).max(1);
         is_outvoted.then(|| format!("most servers have applied other entries up to {seq}"))
     }
-}
 
-impl LogEngine {
     /// Leader: starts the hash chain again if a server has lost it in version 0.1, once no member runs that version.
-    pub(crate) fn start_chain_if_lost(&mut self, core: &Core, step: &Step) {
-        let is_lost = self.storage.chain_start().is_none_or(|since| {
-            self.copies.said.values().any(|said| said.head.is_none() && said.applied >= since)
+    pub(crate) fn start_chain_if_lost(
+        &mut self,
+        storage: &ReplicatedStorage,
+        log: &mut LogReplica,
+        core: &Core,
+        step: &Step,
+    ) {
+        let is_lost = storage.chain_start().is_none_or(|since| {
+            self.said.values().any(|said| said.head.is_none() && said.applied >= since)
         });
-        let is_under_way =
-            (self.storage.applied() + 1..=self.log.last()).contains(&self.copies.restarted);
-        if !is_lost || is_under_way || self.log.member_before(CHAIN_SINCE).is_some() {
+        let is_under_way = (storage.applied() + 1..=log.last()).contains(&self.restarted);
+        if !is_lost || is_under_way || log.member_before(CHAIN_SINCE).is_some() {
             return;
         }
         let start = TermStart { starts_chain: true, ..TermStart::default() };
         let entry = Message::of(Kind::Noop, core.server_id.as_str()).with_content(&start);
-        if let Some(index) = self.log.propose(entry, step) {
-            self.copies.restarted = index;
+        if let Some(index) = log.propose(entry, step) {
+            self.restarted = index;
             log::info!("the hash chain starts at entry {index}: all servers have it now");
         }
     }

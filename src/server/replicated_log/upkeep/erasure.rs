@@ -22,13 +22,14 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use super::LogEngine;
+use super::Upkeep;
 use crate::domain::content::Release;
 use crate::domain::raft_content::Erase;
 use crate::domain::{Index, Kind, Message};
-use crate::server::chat_state::Erasure;
 use crate::server::chat_state::former::EraseReactions;
 use crate::server::chat_state::store::{MessageStore, Rooms};
+use crate::server::chat_state::{Erasure, ReplicatedStorage};
+use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
@@ -67,22 +68,23 @@ pub(crate) fn period_of(ms: u64, config: &NodeConfig) -> u64 {
     ms / period_ms(config)
 }
 
-impl LogEngine {
-    /// Why the cluster cannot use ERASE yet, if that is so.
-    pub(crate) fn why_not_erase(&self) -> Option<String> {
-        self.log.why_not_all_run(ERASE_SINCE)
-    }
+/// Why the cluster cannot use ERASE yet, if that is so.
+pub(crate) fn why_not_erase(log: &LogReplica) -> Option<String> {
+    log.why_not_all_run(ERASE_SINCE)
+}
 
+impl Upkeep {
     /// Leader: appends an ERASE in `room_id`, if all servers know that type. Returns its index.
     pub(crate) fn propose_erase(
         &mut self,
+        log: &mut LogReplica,
         core: &Core,
         room_id: &str,
         erase: &impl Serialize,
         step: &Step,
     ) -> Option<Index> {
-        if let Some(reason) = self.why_not_erase() {
-            if !std::mem::replace(&mut self.upkeep.erased.has_warned, true) {
+        if let Some(reason) = why_not_erase(log) {
+            if !std::mem::replace(&mut self.erased.has_warned, true) {
                 log::warn!(
                     "cannot drop messages for --retain-room or of a removed account: {reason}"
                 );
@@ -91,30 +93,42 @@ impl LogEngine {
         }
         let entry = Message::of(Kind::Erase, core.server_id.as_str()).in_room(room_id);
         let entry = Message { session: Some("operator".into()), ..entry.with_content(erase) };
-        self.log.propose(entry, step)
+        log.propose(entry, step)
     }
 
     /// Leader: deletes the next messages or reactions of a removed account.
-    pub(crate) fn erase_next(&mut self, core: &Core, step: &Step) {
-        let is_due = self.storage.applied() >= self.upkeep.erased.proposed;
-        let Some(erasure) = self.storage.next_erasure().filter(|_| is_due).cloned() else { return };
-        if self.upkeep.erased.is_at_reactions {
-            self.erase_reactions(core, &erasure, step);
+    pub(crate) fn erase_next(
+        &mut self,
+        storage: &ReplicatedStorage,
+        log: &mut LogReplica,
+        core: &Core,
+        step: &Step,
+    ) {
+        let is_due = storage.applied() >= self.erased.proposed;
+        let Some(erasure) = storage.next_erasure().filter(|_| is_due).cloned() else { return };
+        if self.erased.is_at_reactions {
+            self.erase_reactions(storage, log, core, &erasure, step);
         } else {
-            self.erase_messages(core, &erasure, step);
+            self.erase_messages(storage, log, core, &erasure, step);
         }
     }
 
-    fn erase_messages(&mut self, core: &Core, erasure: &Erasure, step: &Step) {
-        let first = Rooms::FirstOf { user: &erasure.user, from: &self.upkeep.erased.room_id };
-        let Some(room_id) = self.storage.history().rooms(first).next().cloned() else {
-            self.upkeep.erased = Erased { is_at_reactions: true, ..Erased::default() };
+    fn erase_messages(
+        &mut self,
+        storage: &ReplicatedStorage,
+        log: &mut LogReplica,
+        core: &Core,
+        erasure: &Erasure,
+        step: &Step,
+    ) {
+        let first = Rooms::FirstOf { user: &erasure.user, from: &self.erased.room_id };
+        let Some(room_id) = storage.history().rooms(first).next().cloned() else {
+            self.erased = Erased { is_at_reactions: true, ..Erased::default() };
             return;
         };
-        let after =
-            if room_id == self.upkeep.erased.room_id { self.upkeep.erased.up_to } else { 0 };
+        let after = if room_id == self.erased.room_id { self.erased.up_to } else { 0 };
         let (mut own, mut read, mut bytes, mut last) = (Vec::new(), 0, 0, None);
-        let page = self.storage.history().page(&room_id, after.max(erasure.since), |seq, msg| {
+        let page = storage.history().page(&room_id, after.max(erasure.since), |seq, msg| {
             if seq > erasure.removed {
                 return false;
             }
@@ -124,11 +138,11 @@ impl LogEngine {
             read < READ_MAX && bytes < READ_BYTES_MAX && own.len() < ERASED_MAX
         });
         for seq in own {
-            let erased = self.propose_erase(core, &room_id, &Erase::Message(seq), step);
+            let erased = self.propose_erase(log, core, &room_id, &Erase::Message(seq), step);
             let Some(proposed) = erased else { return };
-            self.upkeep.erased.proposed = proposed;
+            self.erased.proposed = proposed;
         }
-        (self.upkeep.erased.room_id, self.upkeep.erased.up_to) = match last {
+        (self.erased.room_id, self.erased.up_to) = match last {
             Some(last) => (room_id, last),
             // The next tick finds the block in memory.
             None if page.is_err() => return,
@@ -138,32 +152,40 @@ impl LogEngine {
     }
 
     /// Returns `None` if it must go on at the same place at the next tick, because a block is not in memory or the log is full.
-    fn erase_reactions(&mut self, core: &Core, erasure: &Erasure, step: &Step) -> Option<()> {
-        let (user, erased) = (&erasure.user, &mut self.upkeep.erased);
-        let next = self.storage.blocks().first_with_reactions(user, &erased.room_id);
-        let Some(room_id) = next.filter(|_| self.storage.is_upgraded()).cloned() else {
-            let proposed = self.propose_erase(core, "", &Erase::Finished(erasure.removed), step)?;
-            self.upkeep.erased = Erased { proposed, ..Erased::default() };
+    fn erase_reactions(
+        &mut self,
+        storage: &ReplicatedStorage,
+        log: &mut LogReplica,
+        core: &Core,
+        erasure: &Erasure,
+        step: &Step,
+    ) -> Option<()> {
+        let (user, erased) = (&erasure.user, &mut self.erased);
+        let next = storage.blocks().first_with_reactions(user, &erased.room_id);
+        let Some(room_id) = next.filter(|_| storage.is_upgraded()).cloned() else {
+            let proposed =
+                self.propose_erase(log, core, "", &Erase::Finished(erasure.removed), step)?;
+            self.erased = Erased { proposed, ..Erased::default() };
             return Some(());
         };
         if erased.room_id != room_id {
             (erased.room_id, erased.up_to) = (room_id.clone(), 0);
         }
-        let found = self.storage.blocks().next_reactions(&room_id, user, erased.up_to).ok()?;
+        let found = storage.blocks().next_reactions(&room_id, user, erased.up_to).ok()?;
         let Some((own, last)) = found.filter(|_| erased.up_to < erasure.removed) else {
             erased.room_id.push('\0');
             return Some(());
         };
         let own: Vec<_> = own.into_iter().filter(|it| it.seq() < erasure.removed).collect();
         for entry in own.iter().take(ERASED_MAX / 2) {
-            self.storage.must_have_target(&room_id, entry.about()).ok()?;
+            storage.must_have_target(&room_id, entry.about()).ok()?;
             // The message comes first, because a new leader finds it only through the note of the change.
             for index in BTreeSet::from([entry.about(), entry.seq()]) {
                 let erase = EraseReactions { reactions_of: user.clone(), index };
-                self.upkeep.erased.proposed = self.propose_erase(core, &room_id, &erase, step)?;
+                self.erased.proposed = self.propose_erase(log, core, &room_id, &erase, step)?;
             }
-            self.upkeep.erased.up_to = entry.seq();
+            self.erased.up_to = entry.seq();
         }
-        (own.len() <= ERASED_MAX / 2).then(|| self.upkeep.erased.up_to = last)
+        (own.len() <= ERASED_MAX / 2).then(|| self.erased.up_to = last)
     }
 }

@@ -11,10 +11,13 @@ use std::time::{Duration, Instant};
 use self::compaction::Compaction;
 use self::copies::Hashes;
 use self::erasure::Erased;
+use super::blocks::Blocks;
+use super::commands::member::{forget_removed, part_when_removed};
 use super::{LogEngine, refuse_all};
-use crate::domain::content::StorageStatus;
 use crate::domain::{Entry, NodeId, Term};
 use crate::server::ServerState;
+use crate::server::chat_state::ReplicatedStorage;
+use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::step::Step;
@@ -61,6 +64,21 @@ impl Upkeep {
     pub(super) fn must_compact(&mut self) {
         self.compaction.is_repaired = true;
     }
+
+    /// Logs every few seconds what this server waits for, if anything.
+    fn tell_what_is_missing(&mut self, log: &LogReplica, blocks: &Blocks, now: Instant) {
+        let Some(missing) = log.waits_for().or_else(|| blocks.waits_for_block()) else {
+            if self.wait.take().is_some_and(|(_, told)| told) {
+                log::info!("what was missing is there");
+            }
+            return;
+        };
+        let (tell_at, _) = *self.wait.get_or_insert((now + WAIT_TOLD_AFTER, false));
+        if now >= tell_at {
+            self.wait = Some((now + WAIT_TOLD_EVERY, true));
+            log::warn!("{missing}");
+        }
+    }
 }
 
 /// Whether the time `at` has come. It is then moved by `interval`.
@@ -76,30 +94,30 @@ impl LogEngine {
     /// The regular check of the log and of what waits for it.
     pub(crate) fn check_log(&mut self, core: &mut Core, step: &Step) {
         let step = &self.clocks.corrected(step);
-        self.count_founders(core, step);
-        self.note_signs_of_life(core, step);
-        self.check_ready(core, step);
-        self.part_when_removed(core, step);
-        self.forget_removed(core);
+        count_founders(&mut self.log, core, step);
+        note_signs_of_life(&mut self.log, core, step);
+        check_ready(&self.storage, &self.log, core, step);
+        part_when_removed(&self.log, core, step);
+        forget_removed(&self.log, core);
         self.log.tick(step);
         let has_no_disk = step.log.fault().is_some() || core.heartbeat_stats.disk_hangs(step.now);
         if has_no_disk && self.log.state() == ServerState::Leader {
             // The disks of other servers may work.
             self.log.give_up_lead(step);
         }
-        self.tell_what_is_missing(step.now);
+        self.upkeep.tell_what_is_missing(&self.log, &self.blocks, step.now);
         if self.log.state() == ServerState::Leader {
             if is_due(&mut self.upkeep.forget_at, LOOK_INTERVAL, step.now) {
                 self.forget_when_due(core, step);
             }
-            self.erase_next(core, step);
-            self.start_chain_if_lost(core, step);
-            self.convert_when_due(step);
+            self.upkeep.erase_next(&self.storage, &mut self.log, core, step);
+            self.copies.start_chain_if_lost(&self.storage, &mut self.log, core, step);
+            self.keeper().convert_when_due(step);
         }
-        self.read_next_blocks(step);
+        self.keeper().read_next_blocks(step);
         if is_due(&mut self.upkeep.correct_at, LOOK_INTERVAL, step.now) {
             self.correct_presence(core, step);
-            self.outlive_broken_snapshots();
+            self.keeper().outlive_broken_snapshots();
         }
         self.end_lost_sessions(core, step);
         if self.logins.expires_by(self.storage.log_time_ms()) {
@@ -118,7 +136,7 @@ impl LogEngine {
 
     /// Notes an entry that was applied.
     pub(super) fn note_applied(&mut self, entry: &Entry) {
-        self.share_log_time();
+        self.feeds.share_log_time(&self.storage);
         self.upkeep.compaction.note_applied(entry);
         self.copies.applied(self.storage.applied(), Hashes::of(&self.storage));
     }
@@ -126,7 +144,7 @@ impl LogEngine {
     /// Follows the log at the end of a step.
     pub(super) fn keep_up(&mut self, core: &mut Core, step: &Step) {
         self.compact_when_due(core, step);
-        self.note_cluster(core);
+        note_cluster(&self.log, core);
         self.follow_leader(core, step);
     }
 
@@ -140,7 +158,7 @@ impl LogEngine {
         self.upkeep.acted_term = now;
         // Entries of the former term may be lost.
         self.upkeep.erased = Erased::default();
-        self.check_ready(core, step);
+        check_ready(&self.storage, &self.log, core, step);
         // Operators' requests to the former leader.
         self.passed_on.keys().for_each(|conn| step.cm.resume(*conn));
         // Clients' messages that waited for a leader.
@@ -148,74 +166,52 @@ impl LogEngine {
         self.log.settle(step);
     }
 
-    /// Logs every few seconds what this server waits for, if anything.
-    fn tell_what_is_missing(&mut self, now: Instant) {
-        let Some(missing) = self.log.waits_for().or_else(|| self.waits_for_block()) else {
-            if self.upkeep.wait.take().is_some_and(|(_, told)| told) {
-                log::info!("what was missing is there");
-            }
-            return;
-        };
-        let (tell_at, _) = *self.upkeep.wait.get_or_insert((now + WAIT_TOLD_AFTER, false));
-        if now >= tell_at {
-            self.upkeep.wait = Some((now + WAIT_TOLD_EVERY, true));
-            log::warn!("{missing}");
-        }
-    }
-
-    /// The last applied index and the hashes of this server's state.
-    pub(crate) fn storage_status(&self) -> StorageStatus {
-        let digest = format!("{:08x}", self.storage.digest());
-        StorageStatus { applied: self.storage.applied(), digest, head: self.storage.head() }
-    }
-
     /// Tells the other servers the state of this server's disk, chat and clock.
     pub(crate) fn send_heartbeat(&self, core: &mut Core, step: &Step) {
         let own = &mut core.failure_detector.own_status;
         own.synced = Some(self.log.membership.disks.synced());
         own.kept = self.log.kept();
-        own.storage = Some(self.storage_status());
+        own.storage = Some(self.storage.storage_status());
         own.clock_ms = Some(step.wall_ms);
         core.failure_detector.send_heartbeat(step.cm, None, None);
     }
+}
 
-    /// Once the cluster id is known, this server belongs to that cluster.
-    pub(crate) fn note_cluster(&self, core: &mut Core) {
-        if let Some(id) = self.log.cluster_id() {
-            core.cluster.fix_id(id);
-        }
+/// Once the cluster id is known, this server belongs to that cluster.
+pub(crate) fn note_cluster(log: &LogReplica, core: &mut Core) {
+    if let Some(id) = log.cluster_id() {
+        core.cluster.fix_id(id);
     }
+}
 
-    /// Accepts clients once this server can serve them.
-    fn check_ready(&self, core: &mut Core, step: &Step) {
-        // Clients are told the log time, so it must be known first.
-        let can_serve = self.storage.log_time_ms() > 0 && !self.log.is_removed();
-        let mut others = self.log.voters().into_iter().filter(|id| *id != core.server_id);
-        let is_alone = others.next().is_none() && core.servers.is_empty();
-        let leader =
-            self.log.leader().or_else(|| self.log.reads_alone().then(|| core.server_id.clone()));
-        core.note_ready(leader.as_ref(), can_serve, is_alone, step);
+/// Accepts clients once this server can serve them.
+fn check_ready(storage: &ReplicatedStorage, log: &LogReplica, core: &mut Core, step: &Step) {
+    // Clients are told the log time, so it must be known first.
+    let can_serve = storage.log_time_ms() > 0 && !log.is_removed();
+    let mut others = log.voters().into_iter().filter(|id| *id != core.server_id);
+    let is_alone = others.next().is_none() && core.servers.is_empty();
+    let leader = log.leader().or_else(|| log.reads_alone().then(|| core.server_id.clone()));
+    core.note_ready(leader.as_ref(), can_serve, is_alone, step);
+}
+
+/// Tells the log how many servers found the cluster, until it is founded.
+fn count_founders(log: &mut LogReplica, core: &Core, step: &Step) {
+    if log.cluster_id().is_some() {
+        return;
     }
+    let (founders, config) = (core.founders(), &core.config);
+    // A server that knows no others waits to be discovered first. One that joins a cluster founds none.
+    let waited = core.has_waited(step);
+    let may_join = config.bootstrap_expect.is_none() && config.discovery;
+    let looks = founders == 1 && may_join && !waited || core.cluster_id().is_some();
+    log.membership.expect_founders((!looks).then_some(founders));
+}
 
-    /// Tells the log how many servers found the cluster, until it is founded.
-    fn count_founders(&mut self, core: &Core, step: &Step) {
-        if self.log.cluster_id().is_some() {
-            return;
-        }
-        let (founders, config) = (core.founders(), &core.config);
-        // A server that knows no others waits to be discovered first. One that joins a cluster founds none.
-        let waited = core.has_waited(step);
-        let may_join = config.bootstrap_expect.is_none() && config.discovery;
-        let looks = founders == 1 && may_join && !waited || core.cluster_id().is_some();
-        self.log.membership.expect_founders((!looks).then_some(founders));
-    }
-
-    /// Tells the log when the connected servers were last heard.
-    fn note_signs_of_life(&mut self, core: &Core, step: &Step) {
-        for (node_id, info) in core.servers.iter().filter(|(_, info)| info.conn.is_some()) {
-            if let Some(silence) = core.failure_detector.last_heartbeat(node_id, step.now) {
-                self.log.note_heard(node_id, silence, info.is_receiving, step.now);
-            }
+/// Tells the log when the connected servers were last heard.
+fn note_signs_of_life(log: &mut LogReplica, core: &Core, step: &Step) {
+    for (node_id, info) in core.servers.iter().filter(|(_, info)| info.conn.is_some()) {
+        if let Some(silence) = core.failure_detector.last_heartbeat(node_id, step.now) {
+            log.note_heard(node_id, silence, info.is_receiving, step.now);
         }
     }
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::LogEngine;
 use super::compaction::snapshot_unreadable;
+use super::{LogEngine, note_cluster};
 use crate::domain::Message;
 use crate::server::core::Core;
 use crate::server::core::lifecycle::Stop;
@@ -28,7 +28,7 @@ impl Recovery for LogEngine {
         self.log.recovered()?;
         core.lifecycle.log_at_start =
             Some((self.log.membership.disks.at_start, self.log.log_end()));
-        self.note_cluster(core);
+        note_cluster(&self.log, core);
         core.presence.server_grace = Some(SERVER_GRACE);
         core.presence.entries = Some(Vec::new());
         Ok(())

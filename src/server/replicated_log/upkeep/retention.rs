@@ -20,12 +20,12 @@
 use std::time::Duration;
 
 use super::LogEngine;
+use super::clocks::Clocks;
 use super::erasure::{period_ms, period_of};
-use crate::domain::content::HistoryStart;
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Entry, Index, Kind, Message};
-use crate::server::chat_state::dropped_by;
 use crate::server::chat_state::store::{Count, End, MessageStore, Oldest};
+use crate::server::chat_state::{ReplicatedStorage, dropped_by};
 use crate::server::core::Core;
 use crate::server::settings::{NodeConfig, Retain, RoomAge};
 use crate::server::step::Step;
@@ -38,17 +38,6 @@ pub(crate) fn prepare(engine: &mut LogEngine, core: &mut Core, entry: &Entry, st
 }
 
 impl LogEngine {
-    /// Where the history of `rooms` begins, if entries after the index `read` were dropped.
-    pub(crate) fn history_start<'a>(
-        &self,
-        rooms: impl IntoIterator<Item = &'a String>,
-        read: Index,
-    ) -> Option<HistoryStart> {
-        let rooms = rooms.into_iter().filter_map(|room_id| self.storage.history().summary(room_id));
-        let after = rooms.map(|room| room.forgotten).max().filter(|after| *after > read)?;
-        Some(HistoryStart { after, until: self.storage.forgotten_ms() })
-    }
-
     /// Leader: lets the log time pass in a quiet cluster, and lets the servers drop old messages if there are enough of them.
     pub(crate) fn forget_when_due(&mut self, core: &Core, step: &Step) {
         let (config, me) = (&core.config, core.server_id.as_str());
@@ -65,60 +54,16 @@ impl LogEngine {
         if self.count_missing_blocks() > 0 {
             return;
         }
-        if let Some(forget) = self.to_forget(config, step) {
+        if let Some(forget) = to_forget(&self.storage, &self.clocks, config, step) {
             self.log.propose(Message::of(Kind::Forget, me).with_content(&forget), step);
         }
         for RoomAge { room_id, age } in &config.retain_rooms {
-            if let Some(forget) = self.to_forget_in(room_id, *age, config, step) {
-                self.propose_erase(core, room_id, &Erase::Old(forget), step);
+            if let Some(forget) =
+                to_forget_in(&self.storage, &self.clocks, room_id, *age, config, step)
+            {
+                self.upkeep.propose_erase(&mut self.log, core, room_id, &Erase::Old(forget), step);
             }
         }
-    }
-
-    /// What `--retain` allows to drop, if that is worth it.
-    fn to_forget(&self, config: &NodeConfig, step: &Step) -> Option<Forget> {
-        let history = self.storage.history();
-        let (Oldest { up_to, until_ms, bytes, .. }, overdue) = match config.retain {
-            Retain::Everything => return None,
-            Retain::Bytes(bytes) => (history.oldest(End::BeforeBytes(bytes)), 0),
-            Retain::Age(age) => {
-                let [old, overdue] = self.age_limits(age, config, step).map(End::BeforeMs);
-                (history.oldest(old), history.oldest(overdue).up_to)
-            }
-        };
-        let is_due = bytes > 0 && (bytes >= history.count(Count::DiskBytes) / 8 || overdue > 0);
-        is_due.then_some(Forget { up_to, until_ms })
-    }
-
-    /// The messages of `room_id` that are older than `age`, if it is worth it to drop them.
-    fn to_forget_in(
-        &self,
-        room_id: &str,
-        age: Duration,
-        config: &NodeConfig,
-        step: &Step,
-    ) -> Option<Forget> {
-        let (history, [old_ms, overdue_ms]) =
-            (self.storage.history(), self.age_limits(age, config, step));
-        // After a miss, the next look finds the block in memory.
-        let [up_to, overdue] = [old_ms, overdue_ms].map(|ms| history.last_before(room_id, ms).ok());
-        let [kept, not_overdue] = [up_to, overdue].map(|seq| history.following(room_id, seq?).ok());
-        let (up_to, all) = (up_to?, history.summary(room_id)?.entries);
-        let is_due = all - kept?.entries > all / 8 || not_overdue?.entries < all;
-        let known = history.oldest(End::BeforeMs(old_ms));
-        is_due.then_some(Forget {
-            up_to,
-            until_ms: if known.up_to == up_to { known.until_ms } else { old_ms },
-        })
-    }
-
-    /// The time before which messages are older than `age`, and that before which they are a period older still.
-    fn age_limits(&self, age: Duration, config: &NodeConfig, step: &Step) -> [u64; 2] {
-        let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
-        // A clock that is ahead must not make the servers drop too much.
-        let limit_ms =
-            self.storage.log_time_ms().min(self.clocks.earliest_ms(step)).saturating_sub(age_ms);
-        [limit_ms, limit_ms.saturating_sub(period_ms(config))]
     }
 
     /// The last applied index, and the state without messages. Equal on all servers that applied the same entries,
@@ -128,4 +73,61 @@ impl LogEngine {
         storage.forget_up_to(storage.applied());
         (storage.applied(), storage.to_snapshot())
     }
+}
+
+/// What `--retain` allows to drop, if that is worth it.
+fn to_forget(
+    storage: &ReplicatedStorage,
+    clocks: &Clocks,
+    config: &NodeConfig,
+    step: &Step,
+) -> Option<Forget> {
+    let history = storage.history();
+    let (Oldest { up_to, until_ms, bytes, .. }, overdue) = match config.retain {
+        Retain::Everything => return None,
+        Retain::Bytes(bytes) => (history.oldest(End::BeforeBytes(bytes)), 0),
+        Retain::Age(age) => {
+            let [old, overdue] = age_limits(storage, clocks, age, config, step).map(End::BeforeMs);
+            (history.oldest(old), history.oldest(overdue).up_to)
+        }
+    };
+    let is_due = bytes > 0 && (bytes >= history.count(Count::DiskBytes) / 8 || overdue > 0);
+    is_due.then_some(Forget { up_to, until_ms })
+}
+
+/// The messages of `room_id` that are older than `age`, if it is worth it to drop them.
+fn to_forget_in(
+    storage: &ReplicatedStorage,
+    clocks: &Clocks,
+    room_id: &str,
+    age: Duration,
+    config: &NodeConfig,
+    step: &Step,
+) -> Option<Forget> {
+    let (history, [old_ms, overdue_ms]) =
+        (storage.history(), age_limits(storage, clocks, age, config, step));
+    // After a miss, the next look finds the block in memory.
+    let [up_to, overdue] = [old_ms, overdue_ms].map(|ms| history.last_before(room_id, ms).ok());
+    let [kept, not_overdue] = [up_to, overdue].map(|seq| history.following(room_id, seq?).ok());
+    let (up_to, all) = (up_to?, history.summary(room_id)?.entries);
+    let is_due = all - kept?.entries > all / 8 || not_overdue?.entries < all;
+    let known = history.oldest(End::BeforeMs(old_ms));
+    is_due.then_some(Forget {
+        up_to,
+        until_ms: if known.up_to == up_to { known.until_ms } else { old_ms },
+    })
+}
+
+/// The time before which messages are older than `age`, and that before which they are a period older still.
+fn age_limits(
+    storage: &ReplicatedStorage,
+    clocks: &Clocks,
+    age: Duration,
+    config: &NodeConfig,
+    step: &Step,
+) -> [u64; 2] {
+    let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
+    // A clock that is ahead must not make the servers drop too much.
+    let limit_ms = storage.log_time_ms().min(clocks.earliest_ms(step)).saturating_sub(age_ms);
+    [limit_ms, limit_ms.saturating_sub(period_ms(config))]
 }
