@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use super::entry::{Entry, What, Who};
 use super::event::Run;
 use super::network::Traced;
-use crate::domain::{Chat, Frame, Incarnation, Message, MessageType, NodeId, ServerState, Term};
+use crate::domain::{self, Chat, Frame, Incarnation, Message, NodeId, ServerState, Term};
 use crate::network::{ConnId, Network};
 use crate::storage::LogIndex;
 
@@ -199,7 +199,7 @@ impl Tracer {
 
     /// Like [`received`](Self::received), for a client's CHAT. Strangers see only that something was said.
     pub(crate) fn received_chat(&self, conn: ConnId, chat: &Chat) {
-        let blank = || Message::new(MessageType::Chat, "");
+        let blank = || Message::of(domain::Kind::Chat, "");
         self.received(conn, &if self.shows_texts() { chat.to_message() } else { blank() });
     }
 
@@ -332,11 +332,11 @@ impl State {
     /// The sender of `msg`: the party of the connection or, if it is not identified yet, the sender that the message names.
     fn sender(&mut self, conn: ConnId, msg: &Message) -> Who {
         let known = self.who.entry(conn).or_default();
-        match msg.message_type {
-            MessageType::Hello if *known == Who::Unknown => {
+        match msg.kind() {
+            domain::Kind::Hello if *known == Who::Unknown => {
                 *known = msg.sender_id.parse().map_or(Who::Unknown, Who::Server);
             }
-            MessageType::ClientJoin if *known == Who::Unknown => {
+            domain::Kind::ClientJoin if *known == Who::Unknown => {
                 *known = Who::Client(msg.sender_id.as_str().into(), "".into());
             }
             _ => {}

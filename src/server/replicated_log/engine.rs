@@ -5,7 +5,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use std::time::Instant;
 
 use super::commands::account::operator_session;
-use super::commands::{handler_of, must_have_teams};
+use super::commands::{handler_of, must_all_run};
 use super::login::validity::has_outlived_token;
 use super::pipeline::{is_forwarded, is_late};
 use super::queries::describe_room;
@@ -90,8 +90,8 @@ impl Engine for LogEngine {
             let reason = "the history of a room is still being sent";
             return Err(core.must_read_first(session, &msg.message_id, reason));
         }
-        if msg.rules().since.is_some() {
-            must_have_teams(&self.storage, &self.log, msg)?;
+        if let Some(since) = msg.rules().since {
+            must_all_run(since, &self.storage, &self.log, msg)?;
         }
         (handler_of(msg).request)(self, core, request)
     }
@@ -174,7 +174,7 @@ impl Engine for LogEngine {
             CoreEvent::ConnectionEnded(conn) => {
                 self.forget_login(core, conn, step);
                 self.passed_on.remove(&conn);
-                self.searches.forget(conn);
+                self.services.forget(conn);
                 self.lookups.remove(&conn);
                 self.blocks.forget(conn);
                 self.listeners.forget(conn);
@@ -312,8 +312,7 @@ impl Engine for LogEngine {
         let (now, most) = (self.storage.count_accounts(), core.config.limits.accounts_max);
         let accounts = Limit { now: now as u64, most: most as u64, refused: 0 };
         status.limits.insert("accounts".into(), accounts);
-        status.missing_files = self.missing_files(core);
-        status.pushes = Some(self.failing_pushes());
+        self.services.describe(&self.storage, status);
         let is_alone = status.rooms.len() == 1;
         for room in &mut status.rooms {
             room.replicas = core.ring();

@@ -15,7 +15,8 @@
 //! | `engine` | takes the calls of the core |
 //! | `pipeline`, [`forwarding`] | the path of every command: to the leader, into the log, and back to the clients |
 //! | `commands` | one file for each command |
-//! | `queries` | history, search, statistics, and what else only reads |
+//! | `queries` | history, statistics, and what else only reads |
+//! | `services` | search, files and push |
 //! | `notices` | what a client gets only if it has asked for it |
 //! | [`login`] | who may use a name |
 //! | `blocks` | old messages on their way to the store, back, and between servers |
@@ -43,13 +44,14 @@ mod notices;
 pub mod offline;
 mod pipeline;
 mod queries;
+pub(super) mod services;
 pub(super) mod state_machine;
 mod upkeep;
 
 #[doc(hidden)]
 pub use crate::compat::paths::replicated_log::*;
 #[cfg(feature = "search")]
-pub(super) use queries::search::SearchJob;
+pub(super) use services::search::SearchJob;
 pub use upkeep::compaction::SnapshotCounts;
 #[cfg(any(feature = "search", feature = "web"))]
 pub(super) use upkeep::erasure::period_ms;
@@ -75,7 +77,7 @@ pub struct LogEngine {
     presence: commands::presence::PresenceNotes,
     logins: login::Logins,
     reads: queries::Reads,
-    pub(super) searches: queries::search::Searches,
+    pub(super) services: services::Services,
     pub(super) feeds: queries::feeds::Feeds,
     upkeep: upkeep::Upkeep,
     clocks: upkeep::clocks::Clocks,
@@ -101,7 +103,7 @@ impl LogEngine {
             presence: Default::default(),
             logins: Default::default(),
             reads: Default::default(),
-            searches: Default::default(),
+            services: Default::default(),
             feeds: Default::default(),
             upkeep: Default::default(),
             clocks: Default::default(),

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
-use super::commands::push::PushNotes;
 use crate::domain::content::{Accepts, Visits};
 use crate::domain::{Frame, Index, Kind, Message};
 use crate::network::ConnId;
@@ -29,8 +28,6 @@ pub(super) struct Listeners {
     visitors: BTreeSet<ConnId>,
     /// The connections that have asked for [`AllChanges`].
     pub(super) of_all_changes: BTreeSet<ConnId>,
-    /// About the devices without a connection.
-    pub(super) push: PushNotes,
 }
 
 impl Listeners {

@@ -25,6 +25,7 @@ use crate::gateway::web::transfer::{Download, Files, Refused};
 use crate::network::transfer;
 use crate::server::core::Core;
 use crate::server::replicated_log::LogEngine;
+use crate::server::replicated_log::services::files;
 use crate::server::server_node::ServerNode;
 use crate::storage::uploads::{FileId, Uploads};
 
@@ -56,16 +57,20 @@ pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> io::Result<()> {
     if let Err(error) = folder.remove_parts() {
         log::warn!("cannot remove unfinished files: {error}");
     }
-    let free_bytes = Some(folder.free_bytes());
-    shell.step(|node, _| {
-        (node.core.limits.files.free_bytes, node.core.limits.files.wake) = (free_bytes, Some(wake));
-    });
+    let free_bytes = folder.free_bytes();
+    shell.tell_files(|files| files.serve(free_bytes, wake));
     shell.uploads.get_or_init(|| (folder, Checks::default()));
     let running = shell.clone();
     shell.threads.spawn("files", move || running.files().into_iter().for_each(|it| it.keep(&woken)))
 }
 
 impl Shell {
+    /// Tells the engine about the folder, under the node's lock.
+    fn tell_files(&self, tell: impl FnOnce(&mut files::LocalFiles)) {
+        let mut node = self.node.lock();
+        tell(&mut node.parts::<LogEngine>().expect("only it has files").0.services.files);
+    }
+
     /// The files, if this server stores any.
     pub(super) fn files(&self) -> Option<FileService<'_>> {
         self.uploads.get().map(|(folder, checks)| FileService { shell: self, folder, checks })
@@ -111,7 +116,9 @@ impl Files for FileService<'_> {
         let stored = self.wait_for(MAJORITY_WAIT, |engine| match engine.storage.file(file) {
             None => Some(Err(gone())),
             Some(known) if known.hash.is_some_and(|first| first != hash) => Some(Err(differs())),
-            Some(known) => known.waiting().is_none_or(|it| engine.is_durable(it)).then_some(Ok(())),
+            Some(known) => {
+                known.waiting().is_none_or(|it| files::is_durable(engine, it)).then_some(Ok(()))
+            }
         });
         stored.unwrap_or_else(|| {
             Err((503, "A majority of the servers cannot store the file now.".into()))
@@ -131,8 +138,9 @@ impl Files for FileService<'_> {
                 Some(known) if known.waiting().is_some() => None,
                 known => Some(known.and_then(|it| it.hash)),
             });
-            let may_read =
-                self.look(|engine, core| engine.readable_message_of(core, holder, file).is_some());
+            let may_read = self.look(|engine, core| {
+                files::readable_message_of(engine, core, holder, file).is_some()
+            });
             let hash = known.flatten().filter(|_| may_read).ok_or_else(gone)?;
             (hash, self.mend((file, hash)))
         };
@@ -162,7 +170,7 @@ impl FileService<'_> {
     }
 
     fn key(&self) -> Key {
-        self.look(LogEngine::ticket_key)
+        self.look(files::ticket_key)
     }
 
     /// The ticket in `path`, and the name of the file. For a client, waits until this server knows the file.
@@ -193,9 +201,8 @@ impl FileService<'_> {
         }
         self.shell.step(|node: &mut ServerNode, step| {
             let Some((engine, core)) = node.parts::<LogEngine>() else { return };
-            core.limits.files.arrived.insert(file);
             let (media, node) = (media_of(&first).map(String::from), core.server_id.clone());
-            engine.report_synced(core, &FileSynced { file, hash, media, node }, step);
+            files::report_synced(engine, core, &FileSynced { file, hash, media, node }, step);
         });
     }
 

@@ -49,7 +49,7 @@ pub(super) fn start(shell: &Arc<Shell>) -> std::io::Result<()> {
     }
     let (secret, public) = draw_key()?;
     let pushing = shell.clone();
-    shell.with_engine(|engine, _| engine.push_notes().drawn = Some(PushKey { secret, public }));
+    shell.with_engine(|engine, _| engine.services.push.serve(PushKey { secret, public }));
     shell.threads.spawn("push", move || pushing.push())
 }
 
@@ -88,7 +88,7 @@ impl Shell {
         while self.threads.wait(TICK) {
             let led = self.with_engine(|engine, _| {
                 ages.note(engine.storage.applied());
-                engine.push_notes().failing = 0;
+                engine.services.push.report(0, 0);
                 let key = engine.storage.pushes().key.as_ref()?;
                 Some((term_led_by(engine)?.clone(), engine.log.last(), key.secret))
             });
@@ -144,8 +144,7 @@ impl Leader<'_> {
                 if is_tick && applied >= self.inherited {
                     self.schedule.follow(engine.storage.pushes(), ages.note(applied));
                 }
-                engine.push_notes().failures += failures;
-                engine.push_notes().failing = self.schedule.count_failing();
+                engine.services.push.report(self.schedule.count_failing(), failures);
                 term_led_by(engine) == Some(&self.term)
             });
             if !leads {

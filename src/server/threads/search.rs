@@ -55,7 +55,7 @@ struct Search {
 pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> std::io::Result<()> {
     let wake = bounded(1);
     let serve = |(engine, _): (&mut LogEngine, _)| {
-        engine.searches.serve(wake.0.clone());
+        engine.services.search.serve(wake.0.clone());
         engine.storage.blocks().cache().clone()
     };
     let Some(cache) = shell.node.lock().parts().map(serve) else { return Ok(()) };
@@ -95,8 +95,11 @@ impl Search {
         let (shell, mut reader) = (&self.shell, None);
         while shell.threads.next(&self.wake.1).is_some() {
             while !shell.threads.is_stopped() {
-                let job =
-                    shell.node.lock().parts::<LogEngine>().and_then(|it| it.0.searches.next_job());
+                let job = shell
+                    .node
+                    .lock()
+                    .parts::<LogEngine>()
+                    .and_then(|it| it.0.services.search.next_job());
                 // In this order, so that the reader is not older than what is known about it.
                 let complete = *self.complete.lock();
                 reader = self.readers.1.try_iter().last().unwrap_or(reader);
@@ -107,7 +110,7 @@ impl Search {
                 let work = begin.elapsed().as_micros() as u64;
                 shell.step(|node, step| {
                     let (engine, core) = node.parts::<LogEngine>()?;
-                    engine.searches.searched(core, &job, (page, work), step);
+                    engine.services.search.searched(core, &job, (page, work), step);
                     Some(())
                 });
             }

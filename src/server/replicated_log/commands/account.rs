@@ -13,7 +13,7 @@
 
 use std::borrow::Cow;
 
-use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN, must_have_teams};
+use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN, must_all_run};
 use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, Position, Role};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse};
@@ -27,6 +27,7 @@ use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
 use crate::server::core::{Core, Handled, Request};
+use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::login::password::is_verifier;
 use crate::server::replicated_log::upkeep::erasure::why_not_erase;
 use crate::server::step::Step;
@@ -194,7 +195,7 @@ fn check_webhook(
     change: &AccountContent,
     webhook: &Webhook,
 ) -> Result<(), RequestError> {
-    must_have_teams(storage, log, msg)?;
+    must_all_run(STORE_SINCE, storage, log, msg)?;
     let AccountContent::Token { name, token } = change.clone() else {
         return Err(invalid(msg, "only a token can be that of a webhook"));
     };

@@ -1,6 +1,6 @@
 //! CHAT: a message to a room, or a private message. The core has checked it already.
 
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, must_have_teams};
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, must_all_run};
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::mentions::HERE;
@@ -11,6 +11,8 @@ use crate::server::chat_state::{ReplicatedStorage, not_allowed};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
+use crate::server::replicated_log::blocks::STORE_SINCE;
+use crate::server::replicated_log::services::files;
 
 pub(super) const HANDLER: Handler = Handler {
     append: |engine, msg| !engine.storage.has_stored(msg),
@@ -47,7 +49,7 @@ impl LogEngine {
             self.check_private(core, session, &entry)?;
         }
         self.may_forward(session, message_id)?;
-        self.must_have_files(&entry, chat.text)?;
+        files::must_have_files(self, &entry, chat.text)?;
         if let Some(index) = ChatText::parse(chat.text).reply_to() {
             let found = self.storage.must_have_target(room_id, index);
             found.map_err(|_| self.blocks.wait_on(conn, message_id.into()))?;
@@ -90,7 +92,7 @@ fn has_stored_key(
     if KeyedId::parse(&msg.message_id).is_none() {
         return Ok(false);
     }
-    must_have_teams(storage, log, msg)?;
+    must_all_run(STORE_SINCE, storage, log, msg)?;
     // In a quiet cluster the log time stands still.
     let found = storage.find_keyed(msg, storage.log_time_ms().max(step.wall_ms));
     Ok(found.transpose().map_err(|it| it.to_error(&msg.message_id, msg))?.is_some())

@@ -11,7 +11,6 @@
 use std::collections::BTreeSet;
 use std::ops::Bound::Unbounded;
 
-use super::upload::check_upload;
 use super::{Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, Step, account};
 use crate::domain::content::Profile;
 use crate::domain::content::import::{Fact, Import, ImportItem, Readers, Survey};
@@ -19,10 +18,11 @@ use crate::domain::ids::partners;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
 use crate::domain::{Kind, Message, RequestError};
+use crate::server::chat_state::Denial;
 use crate::server::chat_state::imports::item_of;
 use crate::server::chat_state::store::{MessageStore, Rooms};
-use crate::server::chat_state::{Denial, ReplicatedStorage};
 use crate::server::core::{Request, not_ready};
+use crate::server::replicated_log::services::files;
 
 /// The most facts of a page.
 const PAGE_FACTS: usize = 2000;
@@ -43,7 +43,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let Import { items, survey, access, after } = parse(msg)?;
     if survey {
         engine.must_be_current(&conn.to_string(), msg)?;
-        request.reply(core, &survey_page(&engine.storage, core, access, after));
+        request.reply(core, &survey_page(engine, core, access, after));
         return Ok(());
     }
     let Some(last) = items.len().checked_sub(1) else {
@@ -86,8 +86,9 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
     } else if is_last {
         let reserved = matches!(item_of(entry), Some(ImportItem::File(..)))
             .then(|| engine.storage.reserved_by(entry));
-        let path =
-            reserved.flatten().map(|it| engine.file_path(core, IMPORTER, it.shared.file, ""));
+        let path = reserved
+            .flatten()
+            .map(|it| files::file_path(engine, core, IMPORTER, it.shared.file, ""));
         let ack = path.iter().fold(core.ack(entry), Message::with_content);
         step.cm.send_to_conn(*conn, &ack.to_frame());
     }
@@ -117,7 +118,9 @@ impl LogEngine {
                         room.archived || matches!(room.readers, Readers::Private | Readers::Group);
                     lists += usize::from(has_list && self.storage.is_unused(&room.name));
                 }
-                ImportItem::File(_, upload) => check_upload(core, msg, upload)?,
+                ImportItem::File(_, upload) => {
+                    self.services.files.check_upload(core, msg, upload)?
+                }
                 ImportItem::Post(_) => {}
             }
         }
@@ -143,21 +146,16 @@ impl LogEngine {
 }
 
 /// The page of facts `after` another one, with or without those about `access`.
-fn survey_page(
-    storage: &ReplicatedStorage,
-    core: &Core,
-    access: bool,
-    after: Option<Fact>,
-) -> Survey {
+fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact>) -> Survey {
+    let storage = &engine.storage;
     let entered = core.presence.rooms_in((Unbounded, Unbounded)).chain(&core.config.rooms);
     let empty = entered.filter(|name| storage.is_unused(name));
     let facts = storage.import_facts().chain(empty.map(|it| Fact::Room(it.clone(), true)));
     let facts = facts.chain(access.then(|| storage.access_facts()).into_iter().flatten());
     let later: BTreeSet<Fact> = facts.filter(|fact| Some(fact) > after.as_ref()).collect();
-    let files = &core.limits.files;
     Survey {
         facts: later.into_iter().take(PAGE_FACTS).collect(),
-        file_bytes_max: files.free_bytes.map(|_| files.bytes_max),
+        file_bytes_max: engine.services.files.free_bytes.map(|_| core.limits.files.bytes_max),
         access,
     }
 }

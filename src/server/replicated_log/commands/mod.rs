@@ -10,8 +10,10 @@ use serde::de::DeserializeOwned;
 
 use super::blocks::STORE_SINCE;
 use super::pipeline::{Answer, Committed};
+use super::services::{files, push, search};
 use super::upkeep::retention;
 use super::{LogEngine, queries};
+use crate::domain::content::Release;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Entry, Kind, Message, RequestError};
@@ -38,19 +40,17 @@ mod mode;
 mod own_login;
 mod person;
 pub(super) mod presence;
-pub(super) mod push;
 mod react;
 mod read;
 pub(super) mod rename;
 mod topic;
 mod typing;
-mod upload;
 
 /// The longest reason of a KICK, and the longest text of an AWAY, in bytes.
 const REASON_BYTES_MAX: usize = 500;
 
 /// What the engine does with one type of message, in the order of the pipeline.
-pub(super) struct Handler {
+pub(crate) struct Handler {
     /// At the client's server: checks the request, and answers it or submits an entry.
     pub(super) request: fn(&mut LogEngine, &mut Core, Request) -> Handled,
     /// At the leader: whether to append the entry, which it may change.
@@ -66,7 +66,7 @@ pub(super) struct Handler {
 }
 
 /// No client may request it. Its entry is appended as it is, is told to nobody, and is acknowledged or refused.
-const PLAIN: Handler = Handler {
+pub(super) const PLAIN: Handler = Handler {
     request: |_, _, request| Err(request.out_of_place()),
     append: |_, _| true,
     is_certain: false,
@@ -87,10 +87,10 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Typing => &typing::HANDLER,
         T::Import => &import::HANDLER,
 
-        T::Upload => &upload::HANDLER,
-        T::CancelUpload => &upload::CANCEL,
-        T::Download => &upload::DOWNLOAD,
-        T::FileSynced => &upload::SYNCED,
+        T::Upload => &files::UPLOAD,
+        T::CancelUpload => &files::CANCEL,
+        T::Download => &files::DOWNLOAD,
+        T::FileSynced => &files::SYNCED,
 
         T::Create => &create::HANDLER,
         T::Invite => &invite::HANDLER,
@@ -115,7 +115,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Member => &Handler { request: member::request, ..PLAIN },
 
         T::History => &Handler { request: queries::history::request, ..PLAIN },
-        T::Search => &Handler { request: queries::search::request, ..PLAIN },
+        T::Search => &Handler { request: search::request, ..PLAIN },
         T::Thread => &Handler { request: queries::thread::request, ..PLAIN },
         T::Rooms => &Handler { request: queries::account_rooms::rooms, ..PLAIN },
         T::Inbox => &Handler { request: queries::account_rooms::inbox, ..PLAIN },
@@ -138,7 +138,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
 
 impl Request<'_> {
     /// The entry for this request, with `content` and without a room.
-    fn entry(&self, content: &impl Serialize) -> Message {
+    pub(super) fn entry(&self, content: &impl Serialize) -> Message {
         let entry = Message::of(self.msg.kind(), self.user).with_id(&self.msg.message_id);
         Message { session: Some(self.session.into()), ..entry.with_content(content) }
     }
@@ -166,7 +166,7 @@ impl Request<'_> {
 
 impl LogEngine {
     /// Submits `entry`, of which `told` sessions will be told, and charges its sender.
-    fn submit_note(
+    pub(super) fn submit_note(
         &mut self,
         core: &mut Core,
         request: Request,
@@ -196,14 +196,17 @@ impl LogEngine {
     }
 }
 
-/// Refuses `msg`, which needs the [features for teams](crate::server::chat_state::ReplicatedStorage::has_teams), while a member lacks them.
-pub(super) fn must_have_teams(
+/// Refuses `msg` while a member runs a release before `since`.
+pub(super) fn must_all_run(
+    since: Release,
     storage: &ReplicatedStorage,
     log: &LogReplica,
     msg: &Message,
 ) -> Result<(), RequestError> {
-    let reason = (!storage.has_teams()).then(|| log.why_not_all_run(STORE_SINCE));
-    let Some(reason) = reason.flatten() else { return Ok(()) };
+    let is_in_use = since <= STORE_SINCE && storage.has_teams();
+    let Some(reason) = (!is_in_use).then(|| log.why_not_all_run(since)).flatten() else {
+        return Ok(());
+    };
     Err(RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false })
 }
 

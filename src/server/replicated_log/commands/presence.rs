@@ -59,7 +59,7 @@ mod missed;
 const ENDED_MAX: usize = 200;
 
 /// No connection waits for the entry.
-pub(super) const NOBODY: ConnId = ConnId(0);
+pub(crate) const NOBODY: ConnId = ConnId(0);
 
 pub(super) const HANDLER: Handler = Handler {
     tell: |engine, core, done| done.applied = engine.apply_presence(core, done),

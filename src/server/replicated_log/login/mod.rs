@@ -33,7 +33,7 @@ use self::queue::{Guesses, LoginQueue};
 use self::registrations::{check_applied_login, registers};
 use self::validity::token_time_ms;
 use super::LogEngine;
-use super::commands::must_have_teams;
+use super::commands::must_all_run;
 use crate::domain::content::{ClientJoin, LoginStatus, Profile};
 use crate::domain::request_checks::invalid;
 use crate::domain::secret::password_fault;
@@ -47,6 +47,7 @@ use crate::server::core::connections::{HASH_WAIT_MAX, WAIT_MAX};
 use crate::server::core::limits::Writer;
 use crate::server::core::presence::SESSIONS_MAX;
 use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
+use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::step::Step;
 
 pub mod password;
@@ -463,7 +464,7 @@ fn passwords_of<'a>(
             return Err(RequestError::ChoosePassword { message_id: msg.message_id.clone() });
         }
         Some(chosen) if is_invited => (chosen, None),
-        Some(_) => must_have_teams(storage, log, msg).map(|()| (given, chosen))?,
+        Some(_) => must_all_run(STORE_SINCE, storage, log, msg).map(|()| (given, chosen))?,
         None => (given, None),
     };
     if password.len().max(new_password.map_or(0, str::len)) > PASSWORD_BYTES_MAX {

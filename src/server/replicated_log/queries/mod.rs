@@ -17,7 +17,6 @@ pub(super) mod history;
 pub(super) mod people;
 mod private;
 pub(super) mod replay;
-pub(super) mod search;
 pub(super) mod stats;
 pub(super) mod thread;
 

@@ -22,9 +22,10 @@ use crate::domain::content::HistoryStart;
 use crate::domain::ids::{partner, partners};
 use crate::domain::{Index, RequestError};
 use crate::network::ConnId;
+use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{ReplicatedStorage, not_allowed};
 use crate::server::core::Core;
-use crate::server::engine::Engine;
+use crate::server::engine::{Engine, Reader};
 
 /// The key of a session's private messages among its [feeds](super::feeds). No room has this name.
 pub(super) const PRIVATE: &str = "";
@@ -54,6 +55,33 @@ impl LogEngine {
         });
         let ready = sessions.filter(|session| !self.feeds.is_replaying(session, PRIVATE));
         core.conns_of(ready)
+    }
+
+    /// The index after which `session` may read messages of `room_id`, and their files; [`Index::MAX`] if it may read none. The session need
+    /// not be connected here.
+    pub(crate) fn readable_after(&self, core: &Core, session: &str, room_id: &str) -> Index {
+        let (storage, summary) = (&self.storage, self.storage.history().summary(room_id));
+        let here = core.clients.get(session).map(|client| &*client.user);
+        let user = here.or_else(|| Some(&storage.session(session)?.user));
+        let Some((user, room)) = user.filter(|it| storage.may_stay(session, it)).zip(summary)
+        else {
+            return Index::MAX;
+        };
+        let after = if partners(room_id).is_some() {
+            let is_own = partner(room_id, user).is_some() && storage.has_name(session, user);
+            storage.reads_since(session).filter(|_| is_own)
+        } else if core.is_member_here(session, room_id)
+            || self.feeds.is_replaying(session, room_id)
+            || core.presence.is_in(session, room_id)
+        {
+            storage.may_read(session, room_id).then_some(0)
+        } else {
+            let members = core.presence.count_in(room_id);
+            let could_join = self.may_know(core, Reader::Session(session), room_id)
+                && storage.denial_of_join((session, user), room_id, None, members).is_none();
+            could_join.then_some(0)
+        };
+        after.map_or(Index::MAX, |after| after.max(room.forgotten))
     }
 
     /// Refuses `request` unless its client is in the room and may read it, may visit it, or has a part in the conversation.

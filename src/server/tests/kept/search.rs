@@ -13,7 +13,9 @@ fn search(cluster: &mut TestCluster, client: &End, query: &str) {
 /// A server that queues searches.
 fn serving() -> TestCluster {
     let (mut cluster, (wake, _)) = (open(), crossbeam_channel::bounded(1));
-    cluster.step(&"n1".into(), |node, _| node.parts::<LogEngine>().unwrap().0.searches.serve(wake));
+    cluster.step(&"n1".into(), |node, _| {
+        node.parts::<LogEngine>().unwrap().0.services.search.serve(wake)
+    });
     cluster
 }
 
@@ -23,8 +25,8 @@ fn finish(cluster: &mut TestCluster, messages: Vec<Message>) -> Option<Vec<Strin
     let page = SearchPage { messages, marks, ..SearchPage::default() };
     let rooms = cluster.step(&"n1".into(), |node, step| {
         let (engine, core) = node.parts::<LogEngine>()?;
-        let job = engine.searches.next_job()?;
-        engine.searches.searched(core, &job, (page, 1), step);
+        let job = engine.services.search.next_job()?;
+        engine.services.search.searched(core, &job, (page, 1), step);
         Some(job.query.rooms)
     });
     cluster.advance(100);

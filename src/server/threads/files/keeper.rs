@@ -53,7 +53,7 @@ impl FileService<'_> {
     /// Fetches the uploads that other servers have synced, the smallest first, and reports them.
     fn fetch_uploads(&self) {
         let free_bytes = Some(self.folder.free_bytes());
-        self.shell.node.lock().core.limits.files.free_bytes = free_bytes;
+        self.shell.tell_files(|files| files.free_bytes = free_bytes);
         let wanted: BTreeSet<(u64, FileId)> = self.look(|engine, core| {
             let wanted = engine.storage.waiting_files().filter_map(|(number, known)| {
                 let is_here = known.waiting()?.holders.contains(&core.server_id);
@@ -101,11 +101,7 @@ impl FileService<'_> {
         let is_due = |id: &&FileId| is_new_day && id.0 % CHECK_DAYS == day % CHECK_DAYS;
         let mut missing = wanted.difference(&present).count() as u64;
         let swept_to = wanted.last().map_or(0, |id| id.0);
-        let tell = |missing| {
-            let files = &mut self.shell.node.lock().core.limits.files;
-            (files.missing, files.swept_to) = (missing, swept_to);
-            files.arrived = files.arrived.split_off(&(swept_to + 1));
-        };
+        let tell = |missing| self.shell.tell_files(|files| files.note_sweep(swept_to, missing));
         // The newest first: people look at those.
         let absent = wanted.iter().rev().filter(|id| !present.contains(id));
         for id in absent.chain(wanted.intersection(&present).filter(is_due)) {

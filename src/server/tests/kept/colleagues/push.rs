@@ -17,7 +17,7 @@ impl Team {
         for id in IDS {
             team.cluster.step(&id.into(), |node, _| {
                 let key = PushKey { secret: [7; 32], public: id.into() };
-                node.parts::<LogEngine>().unwrap().0.push_notes().drawn = Some(key);
+                node.parts::<LogEngine>().unwrap().0.services.push.serve(key);
             });
         }
         let [alice, bob, _] = team.users.clone();

@@ -18,9 +18,7 @@ use std::sync::Arc;
 
 use crossbeam_channel::Sender;
 
-use super::LogEngine;
 use crate::domain::content::{SearchPage, SearchRequest};
-use crate::domain::ids::{partner, partners};
 use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{Index, Kind, Message};
 use crate::error::RequestError;
@@ -30,7 +28,7 @@ use crate::search::Query;
 use crate::server::chat_state::store::{End, MessageStore, Read};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Handled, Request};
-use crate::server::engine::{Engine, Reader};
+use crate::server::replicated_log::LogEngine;
 use crate::server::step::Step;
 
 /// The searches that are not answered yet.
@@ -94,9 +92,9 @@ impl Searches {
 /// Waits like HISTORY, so that earlier deletions and changes of rights count. Then it waits for its page.
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
-    let page = match engine.searches.pages.get_mut(&conn) {
+    let page = match engine.services.search.pages.get_mut(&conn) {
         Some(page) => page.take(),
-        None => engine.begin_search(core, request)?,
+        None => begin_search(engine, core, request)?,
     };
     let Some(mut page) = page else {
         let (message_id, reason) = (msg.message_id.clone(), "too many searches wait".into());
@@ -114,7 +112,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     // A vector first, so that all missing blocks are read at once.
     let readable: Vec<Read<bool>> = page.messages.iter().map(is_readable).collect();
     if readable.iter().any(Result::is_err) {
-        engine.searches.pages.insert(conn, Some(page));
+        engine.services.search.pages.insert(conn, Some(page));
         return Err(engine.blocks.wait(request));
     }
     let found = page.messages.into_iter().zip(page.marks).zip(readable);
@@ -124,76 +122,51 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let frame = answer.with_id(&msg.message_id).with_content(&page).to_frame();
     let all = page.messages.iter().map(|it| (&*it.room_id, it.seq.unwrap_or(0)));
     if engine.listeners.send_with_details(&engine.storage, request, &frame, all).is_err() {
-        engine.searches.pages.insert(conn, Some(page));
+        engine.services.search.pages.insert(conn, Some(page));
         return Err(engine.blocks.wait(request));
     }
-    engine.searches.pages.remove(&conn);
+    engine.services.search.pages.remove(&conn);
     core.charge_told(conn, page.messages.len(), step);
     core.charge_bytes(conn, frame.len(), step);
     Ok(())
 }
 
-impl LogEngine {
-    /// Queues the search of `request`. Returns its page instead if nothing can match.
-    fn begin_search(&mut self, core: &Core, request: Request) -> Handled<Option<SearchPage>> {
-        let Request { conn, session, user, msg, .. } = request;
-        let Some(wake) = self.searches.wake.clone() else {
-            return Err(core.unsupported(msg, "search index on this server").into());
-        };
-        let asked: SearchRequest = parse(msg)?;
-        let mut query = Query::parse(&asked.query, user, asked.utc_offset_min.unwrap_or(0))
-            .map_err(|fault| invalid(msg, &fault.to_string()))?;
-        self.must_be_current(session, msg)?;
-        // The time of a search must not tell whether a closed room exists, or has a word.
-        let names_rooms = !query.rooms.is_empty();
-        query.rooms.retain(|room_id| self.readable_after(core, session, room_id) < Index::MAX);
-        if query.is_empty() || names_rooms && query.rooms.is_empty() {
-            return Ok(Some(SearchPage::default()));
-        }
-        // The range may be a little too wide. The query checks the time of each message.
-        let (before, all) =
-            (|ms| self.storage.history().oldest(End::BeforeMs(ms)), self.storage.applied() + 1);
-        let end = query.before_ms.map_or(all, |ms| {
-            before(ms).next.max(self.storage.last_imported_before(ms) + 1).min(all)
-        });
-        let range = query.since_ms.map_or(0, |ms| before(ms).up_to + 1)
-            ..end.min(asked.before.unwrap_or(end));
-        let owner = core.conns.get(&conn).map(|known| match &known.login {
-            Some(user) => (Some(user.clone()), None),
-            None => (None, Some(source_of(known.addr.ip()))),
-        });
-        let (owner, session) = (owner.unwrap_or_default(), session.into());
-        self.searches.queue.push_back(SearchJob { conn, owner, session, query, range });
-        self.searches.pages.insert(conn, None);
-        // If the channel is full, the thread will look at the queue anyway.
-        let _ = wake.try_send(());
-        Ok(None)
+/// Queues the search of `request`. Returns its page instead if nothing can match.
+fn begin_search(
+    engine: &mut LogEngine,
+    core: &Core,
+    request: Request,
+) -> Handled<Option<SearchPage>> {
+    let Request { conn, session, user, msg, .. } = request;
+    let Some(wake) = engine.services.search.wake.clone() else {
+        return Err(core.unsupported(msg, "search index on this server").into());
+    };
+    let asked: SearchRequest = parse(msg)?;
+    let mut query = Query::parse(&asked.query, user, asked.utc_offset_min.unwrap_or(0))
+        .map_err(|fault| invalid(msg, &fault.to_string()))?;
+    engine.must_be_current(session, msg)?;
+    // The time of a search must not tell whether a closed room exists, or has a word.
+    let names_rooms = !query.rooms.is_empty();
+    query.rooms.retain(|room_id| engine.readable_after(core, session, room_id) < Index::MAX);
+    if query.is_empty() || names_rooms && query.rooms.is_empty() {
+        return Ok(Some(SearchPage::default()));
     }
-
-    /// The index after which `session` may read messages of `room_id`, and their files; [`Index::MAX`] if it may read none. The session need
-    /// not be connected here.
-    pub(crate) fn readable_after(&self, core: &Core, session: &str, room_id: &str) -> Index {
-        let (storage, summary) = (&self.storage, self.storage.history().summary(room_id));
-        let here = core.clients.get(session).map(|client| &*client.user);
-        let user = here.or_else(|| Some(&storage.session(session)?.user));
-        let Some((user, room)) = user.filter(|it| storage.may_stay(session, it)).zip(summary)
-        else {
-            return Index::MAX;
-        };
-        let after = if partners(room_id).is_some() {
-            let is_own = partner(room_id, user).is_some() && storage.has_name(session, user);
-            storage.reads_since(session).filter(|_| is_own)
-        } else if core.is_member_here(session, room_id)
-            || self.feeds.is_replaying(session, room_id)
-            || core.presence.is_in(session, room_id)
-        {
-            storage.may_read(session, room_id).then_some(0)
-        } else {
-            let members = core.presence.count_in(room_id);
-            let could_join = self.may_know(core, Reader::Session(session), room_id)
-                && storage.denial_of_join((session, user), room_id, None, members).is_none();
-            could_join.then_some(0)
-        };
-        after.map_or(Index::MAX, |after| after.max(room.forgotten))
-    }
+    // The range may be a little too wide. The query checks the time of each message.
+    let (before, all) =
+        (|ms| engine.storage.history().oldest(End::BeforeMs(ms)), engine.storage.applied() + 1);
+    let end = query.before_ms.map_or(all, |ms| {
+        before(ms).next.max(engine.storage.last_imported_before(ms) + 1).min(all)
+    });
+    let range =
+        query.since_ms.map_or(0, |ms| before(ms).up_to + 1)..end.min(asked.before.unwrap_or(end));
+    let owner = core.conns.get(&conn).map(|known| match &known.login {
+        Some(user) => (Some(user.clone()), None),
+        None => (None, Some(source_of(known.addr.ip()))),
+    });
+    let (owner, session) = (owner.unwrap_or_default(), session.into());
+    engine.services.search.queue.push_back(SearchJob { conn, owner, session, query, range });
+    engine.services.search.pages.insert(conn, None);
+    // If the channel is full, the thread will look at the queue anyway.
+    let _ = wake.try_send(());
+    Ok(None)
 }

@@ -2,25 +2,44 @@
 //!
 //! The cluster has no key until somebody asks for it. Then the server that is asked submits the one that its shell has drawn.
 
-use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Step, must_have_account};
 use crate::domain::content::{Push, PushStatus};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Kind, Message, RequestError};
 use crate::server::chat_state::push::{PushEntry, PushKey};
-use crate::server::core::Request;
 use crate::server::core::limits::REQUEST_WORK;
+use crate::server::core::{Core, Handled, Request};
+use crate::server::replicated_log::commands::{Handler, PLAIN, must_have_account};
+use crate::server::replicated_log::pipeline::Answer;
+use crate::server::replicated_log::{LogEngine, ReplicatedStorage, Step};
 
-pub(super) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
+pub(crate) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
 
 /// What the thread `push` tells the engine. It is not replicated.
 #[derive(Debug, Default)]
 pub(crate) struct PushNotes {
     /// A random key, in case the cluster has none. `None` if this server cannot push.
-    pub(crate) drawn: Option<PushKey>,
+    drawn: Option<PushKey>,
     /// The devices whose last push has failed.
-    pub(crate) failing: u64,
+    failing: u64,
     /// The attempts that have failed since the start.
-    pub(crate) failures: u64,
+    failures: u64,
+}
+
+impl PushNotes {
+    /// From now on a thread pushes. It has `drawn` a key.
+    pub(crate) fn serve(&mut self, drawn: PushKey) {
+        self.drawn = Some(drawn);
+    }
+
+    /// The last push to `failing` devices has failed, and there were `failures` since the last report.
+    pub(crate) fn report(&mut self, failing: u64, failures: u64) {
+        (self.failing, self.failures) = (failing, self.failures + failures);
+    }
+
+    pub(super) fn status(&self, storage: &ReplicatedStorage) -> PushStatus {
+        let devices = storage.pushes().subscribed.len() as u64;
+        PushStatus { devices, failing: self.failing.min(devices), failures: self.failures }
+    }
 }
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
@@ -33,12 +52,12 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     };
     let entry = match parse(msg)? {
         Push::Key { .. } => {
-            if let Some(key) = engine.public_key(core, msg) {
+            if let Some(key) = public_key(&engine.storage, core, msg) {
                 request.send(&key);
                 core.charge(conn, REQUEST_WORK, step);
                 return Ok(());
             }
-            let drawn = engine.listeners.push.drawn.clone();
+            let drawn = engine.services.push.drawn.clone();
             PushEntry::Key(drawn.ok_or_else(|| refused("this server was built without push"))?)
         }
         Push::Subscribe(to) => {
@@ -64,30 +83,17 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
     let asks_key = matches!(answer.entry.content.parse(), Ok(PushEntry::Key(_)));
-    match engine.public_key(core, &answer.entry).filter(|_| asks_key && answer.is_connected(core)) {
+    match public_key(&engine.storage, core, &answer.entry)
+        .filter(|_| asks_key && answer.is_connected(core))
+    {
         Some(key) => step.cm.send_to_conn(answer.conn, &key.to_frame()),
         None => engine.acknowledge(core, answer, step),
     }
 }
 
-impl LogEngine {
-    /// The answer to the `question` for the key, if there is one.
-    fn public_key(&self, core: &Core, question: &Message) -> Option<Message> {
-        let key = self.storage.pushes().key.as_ref()?.public.clone();
-        let answer = Message::of(Kind::Push, core.server_id.as_str());
-        Some(answer.with_id(&question.message_id).with_content(&Push::Key { key }))
-    }
-
-    /// For the thread `push`.
-    #[cfg(any(feature = "push", test))]
-    pub(in crate::server) fn push_notes(&mut self) -> &mut PushNotes {
-        &mut self.listeners.push
-    }
-
-    /// For STATUS: how many of the subscribed devices are failing, and how many attempts have failed.
-    pub(crate) fn failing_pushes(&self) -> PushStatus {
-        let PushNotes { failing, failures, .. } = self.listeners.push;
-        let devices = self.storage.pushes().subscribed.len() as u64;
-        PushStatus { devices, failing: failing.min(devices), failures }
-    }
+/// The answer to the `question` for the key, if there is one.
+fn public_key(storage: &ReplicatedStorage, core: &Core, question: &Message) -> Option<Message> {
+    let key = storage.pushes().key.as_ref()?.public.clone();
+    let answer = Message::of(Kind::Push, core.server_id.as_str());
+    Some(answer.with_id(&question.message_id).with_content(&Push::Key { key }))
 }

@@ -1,0 +1,197 @@
+//! UPLOAD, CANCEL_UPLOAD, DOWNLOAD and FILE_SYNCED: what the log knows of [files](crate::server::chat_state::files). A thread of the shell moves
+//! their bytes.
+
+use std::collections::BTreeSet;
+
+use crossbeam_channel::Sender;
+use sha2::{Digest, Sha256};
+
+use crate::domain::content::{FileNumber, FilePath, FileSynced, Upload};
+use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::ticket::Ticket;
+use crate::domain::{Index, Key, Kind, Message, RequestError};
+use crate::input::quantity::size_text;
+use crate::server::chat_state::Denial;
+use crate::server::chat_state::files::{NAME_BYTES_MAX, Reservation, Waiting};
+use crate::server::chat_state::store::MessageStore;
+use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
+use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::replicated_log::commands::{
+    Handler, PLAIN, account::operator_session, presence::NOBODY,
+};
+use crate::server::replicated_log::pipeline::{Answer, Committed};
+use crate::server::replicated_log::{LogEngine, ReplicatedStorage, Step};
+
+pub(crate) const UPLOAD: Handler = Handler { request, answer, ..PLAIN };
+pub(crate) const CANCEL: Handler = Handler { request: cancel, ..PLAIN };
+pub(crate) const DOWNLOAD: Handler = Handler { request: download, ..PLAIN };
+pub(crate) const SYNCED: Handler = Handler { tell: wake_fetcher, ..PLAIN };
+
+/// What the thread `files` has found on this server's disk.
+#[derive(Debug, Default)]
+pub(crate) struct LocalFiles {
+    /// How many more bytes the disk takes. `None` if this server stores no files.
+    pub(crate) free_bytes: Option<u64>,
+    /// The last file that the latest sweep has looked for.
+    swept_to: Index,
+    /// The number of files up to that one that this server lacks.
+    missing: u64,
+    /// The later files that it has.
+    arrived: BTreeSet<Index>,
+    /// Wakes the thread that fetches them.
+    wake: Option<Sender<()>>,
+}
+
+impl LocalFiles {
+    /// From now on a thread fetches uploads when it is woken by `wake`.
+    pub(crate) fn serve(&mut self, free_bytes: u64, wake: Sender<()>) {
+        (self.free_bytes, self.wake) = (Some(free_bytes), Some(wake));
+    }
+
+    /// This server lacks `missing` of the files up to `swept_to`.
+    pub(crate) fn note_sweep(&mut self, swept_to: Index, missing: u64) {
+        (self.swept_to, self.missing) = (swept_to, missing);
+        self.arrived = self.arrived.split_off(&(swept_to + 1));
+    }
+
+    /// For STATUS: how many files this server lacks. A file that is newer than the last sweep counts until it has arrived, so a
+    /// server that has just caught up never looks complete.
+    pub(super) fn count_missing(&self, storage: &ReplicatedStorage) -> u64 {
+        let newer = storage.files_after(self.swept_to);
+        let awaited = newer.filter(|(at, it)| it.hash.is_some() && !self.arrived.contains(at));
+        self.missing + awaited.count() as u64
+    }
+
+    /// Refuses `msg` unless this server can store `upload`.
+    pub(crate) fn check_upload(&self, core: &Core, msg: &Message, upload: &Upload) -> Handled {
+        let limits = &core.limits.files;
+        let Some(free_bytes) = self.free_bytes else {
+            return Err(core.unsupported(msg, "files on this server").into());
+        };
+        let (message_id, size) = (msg.message_id.clone(), size_text(upload.size));
+        if upload.name.is_empty() || upload.name.len() > NAME_BYTES_MAX {
+            return Err(invalid(
+                msg,
+                &format!("the name of a file has 1 to {NAME_BYTES_MAX} bytes"),
+            )
+            .into());
+        }
+        if upload.size > limits.bytes_max {
+            let reason = format!(
+                "the file has {size}, and the limit is {} (--file-bytes-max)",
+                size_text(limits.bytes_max)
+            );
+            return Err(RequestError::LimitReached { message_id, reason }.into());
+        }
+        if upload.size > free_bytes {
+            let reason = format!(
+                "the file has {size}, and the server's disk has room for {}",
+                size_text(free_bytes)
+            );
+            return Err(RequestError::LimitReached { message_id, reason }.into());
+        }
+        Ok(())
+    }
+}
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    check_id(request.msg)?;
+    let upload: Upload = parse(request.msg)?;
+    engine.services.files.check_upload(core, request.msg, &upload)?;
+    let entry = request.entry(&Reservation { upload, quota: core.limits.files.quota });
+    engine.submit_note(core, request, entry, 0)?;
+    // Each server adds up the files of the account.
+    core.charge(request.conn, REWRITE_WORK, request.step);
+    Ok(())
+}
+
+/// The answer has the path for the bytes.
+fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
+    let entry = &answer.entry;
+    if !answer.is_connected(core) || answer.refuse(core, &entry.message_id, step) {
+        return;
+    }
+    let Some(Waiting { shared, .. }) = engine.storage.reserved_by(entry) else {
+        core.refuse(answer.conn, &Denial::NoFile.to_error(&entry.message_id, entry), step);
+        return;
+    };
+    let path = file_path(engine, core, answer.session(), shared.file, &shared.upload.name);
+    let told = Message::of(entry.kind(), core.server_id.as_str()).with_id(&entry.message_id);
+    step.cm.send_to_conn(answer.conn, &told.with_content(&path).to_frame());
+}
+
+fn cancel(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    check_id(request.msg)?;
+    engine.submit_note(core, request, request.entry(&parse::<FileNumber>(request.msg)?), 0)
+}
+
+fn download(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, session, msg, step, .. } = request;
+    let FileNumber { file } = parse(msg)?;
+    let readable = readable_message_of(engine, core, session, file);
+    let (room_id, index) = readable.ok_or_else(|| Denial::NoFile.to_error(&msg.message_id, msg))?;
+    let Ok(details) = engine.storage.history().details(room_id, index) else {
+        return Err(engine.blocks.wait(request));
+    };
+    let name =
+        details.files.iter().find(|it| it.file == file).map_or("preview", |it| &it.upload.name);
+    request.reply(core, &file_path(engine, core, session, file, name));
+    core.charge(conn, 2 * REQUEST_WORK, step);
+    Ok(())
+}
+
+fn wake_fetcher(engine: &mut LogEngine, _: &mut Core, _: &mut Committed) {
+    // If the channel is full, the thread will look anyway.
+    let _ = engine.services.files.wake.as_ref().map(|wake| wake.try_send(()));
+}
+
+/// The room and the index of the message that has `file`, if `session` may read it. That decides about a new link, and each use of one.
+pub(crate) fn readable_message_of<'a>(
+    engine: &'a LogEngine,
+    core: &Core,
+    session: &str,
+    file: Index,
+) -> Option<(&'a str, Index)> {
+    let message = engine.storage.file(file)?.message();
+    message.filter(|(room_id, at)| *at > engine.readable_after(core, session, room_id))
+}
+
+/// The key that seals the paths of files. Without the cluster's key anybody may act as a server anyway.
+pub(crate) fn ticket_key(engine: &LogEngine, core: &Core) -> Key {
+    let of_id = || Sha256::digest(engine.log.cluster_id().unwrap_or_default().to_string());
+    core.config.key.clone().unwrap_or_else(|| Key::new(of_id().into()))
+}
+
+pub(crate) fn file_path(
+    engine: &LogEngine,
+    core: &Core,
+    session: &str,
+    file: Index,
+    name: &str,
+) -> FilePath {
+    let ticket = Ticket::of_session(file, session, engine.storage.log_time_ms());
+    FilePath { file, path: ticket.to_path(name, &ticket_key(engine, core)) }
+}
+
+/// Tells all servers that this one has synced an upload.
+pub(crate) fn report_synced(engine: &mut LogEngine, core: &Core, synced: &FileSynced, step: &Step) {
+    engine.services.files.arrived.insert(synced.file);
+    let entry = Message::of(Kind::FileSynced, "").with_id(format!("file-{}", synced.file));
+    engine.forward(NOBODY, &operator_session(core, NOBODY), entry.with_content(synced), step);
+}
+
+/// Whether a majority of the voters has synced `upload`.
+pub(crate) fn is_durable(engine: &LogEngine, upload: &Waiting) -> bool {
+    let voters = engine.log.voters();
+    voters.iter().filter(|id| upload.holders.contains(*id)).count() > voters.len() / 2
+}
+
+/// Makes the CHAT `entry` with this `text` wait until its files are durable.
+pub(crate) fn must_have_files(engine: &LogEngine, entry: &Message, text: &str) -> Handled {
+    let found = engine.storage.uploads_named(&entry.sender_id, text);
+    let (named, previews) = found.map_err(|it| it.to_error(&entry.message_id, entry))?;
+    if named.iter().chain(&previews).all(|upload| is_durable(engine, upload)) {
+        return Ok(());
+    }
+    Err(not_ready(&entry.message_id, "a majority does not have its files yet"))
+}

@@ -1,0 +1,31 @@
+//! The features that have a thread of their own. Each keeps what it shares with that thread, and handles its requests. What all servers must
+//! agree on is in [`chat_state`](crate::server::chat_state).
+
+use super::ReplicatedStorage;
+use crate::domain::content::ClusterStatus;
+use crate::network::ConnId;
+
+pub(crate) mod files;
+pub(super) mod push;
+pub(crate) mod search;
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct Services {
+    pub(crate) search: search::Searches,
+    pub(crate) files: files::LocalFiles,
+    pub(crate) push: push::PushNotes,
+}
+
+impl Services {
+    /// `conn` has ended.
+    pub(super) fn forget(&mut self, conn: ConnId) {
+        self.search.forget(conn);
+    }
+
+    /// Adds their figures to `status`.
+    pub(super) fn describe(&self, storage: &ReplicatedStorage, status: &mut ClusterStatus) {
+        status.missing_files = self.files.count_missing(storage);
+        status.pushes = Some(self.push.status(storage));
+    }
+}
