@@ -1,4 +1,4 @@
-//! Checks the structure of the code: short files, small structs, no import cycles, the floors of the server, and short reading lists.
+//! Checks the structure of the code: short files, small structs, no import cycles, the floors of the server, short reading lists, and the public items.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -14,6 +14,15 @@ const RING_LINES_MAX: usize = 3_000;
 const REPLICATED_LOG_LINES_MAX: usize = 5_000;
 /// The most fields of a struct in the server.
 const FIELDS_MAX: usize = 20;
+/// The most methods of `LogEngine`, with those of its traits.
+const ENGINE_METHODS_MAX: usize = 110;
+/// The public items that no release has, sorted. Add one only if a user of the library needs it: the next release freezes it.
+const NEW_PUBLIC_ITEMS: &[&str] =
+    &["Kind::ALL", "Kind::as_str", "Message::kind", "Message::of", "definition"];
+/// Public items that the guards cannot name: they need a feature, come from a macro, or have no public path under this name.
+const UNGUARDED: &str = "$is_planted plant plant_everywhere fuzzing History::iter as_str InviteArgs Removal run_filter run_interactive run_user";
+/// The number of public structs and enums without `#[non_exhaustive]`. All are released, so it never changes.
+const FIXED_TYPES: usize = 372;
 
 /// The modules of `src/server/` by floor, the lowest first. Each imports only from lower floors and from its own group.
 const FLOORS: [&[&str]; 6] = [
@@ -239,4 +248,133 @@ fn the_oldest_supported_rust_is_the_one_that_is_tested() {
         |file: &str, text: &str| fs::read_to_string(root().join(file)).unwrap().contains(text);
     assert!(has("rust-toolchain.toml", &format!("channel = \"{version}.")), "{version}");
     assert!(has("lab/Cargo.toml", &format!("rust-version = \"{version}\"")), "{version}");
+}
+
+/// The files of the program without tests: each one's path below `src/`, and its code without comments and re-exports.
+fn program_code() -> Vec<(String, String)> {
+    let src = root().join("src");
+    let all = files(&src).into_iter().map(|path| {
+        let text = fs::read_to_string(&path).unwrap();
+        let mut lines = text.lines().take_while(|line| *line != "mod tests {");
+        let mut code = Vec::new();
+        while let Some(line) = lines.next() {
+            if line.trim_start().starts_with("pub use ") {
+                [line].into_iter().chain(&mut lines).find(|line| line.ends_with(';'));
+            } else if !line.trim_start().starts_with("//") {
+                code.push(line);
+            }
+        }
+        (path.strip_prefix(&src).unwrap().display().to_string(), code.join("\n"))
+    });
+    all.filter(|(path, _)| !path.contains("test") && !path.contains("fuzzing")).collect()
+}
+
+fn words(code: &str) -> impl Iterator<Item = &str> {
+    code.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty())
+}
+
+#[test]
+fn released_types_stay_at_the_boundary() {
+    let released = ["compat", "TeamType", "team_type", "MessageType", "Refusal", "News"];
+    // `Message` and `RequestError` have a field of the type `MessageType`.
+    let homes = ["compat/", "lib.rs", "domain/message", "domain/request_error"];
+    let mut faults = BTreeSet::new();
+    for (path, code) in program_code() {
+        let is_by_release = |part: &str| part.starts_with("team") || part.starts_with("more");
+        assert!(!path.split('/').any(is_by_release), "name {path} after its topic");
+        if !homes.iter().any(|home| path.starts_with(home)) {
+            // The last sentence of a help text.
+            let code = code.replace("More: docs/", "");
+            let found = words(&code).filter(|it| released.contains(it) || it.starts_with("More"));
+            faults.extend(found.map(|word| format!("{path}: {word}")));
+            let reads_type =
+                code.contains("msg.message_type") || code.contains("entry.message_type");
+            faults.extend(reads_type.then(|| format!("{path}: message_type")));
+        }
+    }
+    assert!(faults.is_empty(), "{faults:#?}");
+}
+
+/// The public items that `code` declares, as `name` or `Type::name`, and whether each is a type that cannot grow.
+fn public_items(code: &str) -> Vec<(String, bool)> {
+    let (mut owner, mut can_grow, mut items) = (String::new(), false, Vec::new());
+    for line in code.lines() {
+        if let Some(head) = line.strip_prefix("impl") {
+            let head = if head.starts_with('<') {
+                head.split_once("> ").map_or("", |it| it.1)
+            } else {
+                head
+            };
+            owner =
+                format!("{}::", words(head.split('<').next().unwrap()).last().unwrap_or_default());
+        }
+        if !line.starts_with(' ') && line.ends_with('}') {
+            owner.clear();
+        }
+        can_grow |= line.trim() == "#[non_exhaustive]";
+        let line = line.trim().replace("const fn", "fn");
+        let head: Vec<&str> = line.split([' ', '(', '<', ':', ';']).collect();
+        let is_type = head.iter().take(3).any(|word| ["struct", "enum"].contains(word));
+        if let [
+            "pub",
+            "struct" | "enum" | "fn" | "const" | "static" | "trait" | "type" | "mod",
+            name,
+            ..,
+        ] = head[..]
+        {
+            items.push((format!("{owner}{name}"), is_type && !can_grow));
+        }
+        can_grow &= !is_type;
+    }
+    items
+}
+
+#[test]
+fn every_form_of_a_public_item_is_seen() {
+    let code = "#[non_exhaustive]\npub enum A {}\npub struct B(u8);\npub(crate) struct C;\n\
+                impl<'a> D<'a> {\n    pub const fn e() {\n    }\n}\npub fn f<T>() {}";
+    let items = [("A", false), ("B", true), ("D::e", false), ("f", false)];
+    assert_eq!(public_items(code), items.map(|(name, is_fixed)| (name.to_string(), is_fixed)));
+}
+
+#[test]
+fn the_public_items_grow_only_on_purpose() {
+    let guards = files(&root().join("tests/releases"));
+    let guards: String = guards.iter().map(|path| fs::read_to_string(path).unwrap()).collect();
+    let mut released: BTreeSet<String> = UNGUARDED.split(' ').map(String::from).collect();
+    for rest in guards.split("use roundtable::").skip(1) {
+        released.extend(words(rest.split(';').next().unwrap()).last().map(String::from));
+    }
+    for rest in guards.split(" <roundtable::").skip(1) {
+        let Some((owner, member)) = rest.split_once(">::") else { continue };
+        let owner = words(owner.split('<').next().unwrap()).last().unwrap();
+        released.extend(words(member).next().map(|member| format!("{owner}::{member}")));
+    }
+    let items: Vec<_> = program_code().iter().flat_map(|(_, code)| public_items(code)).collect();
+    let new: BTreeSet<_> =
+        items.iter().map(|it| &it.0).filter(|it| !released.contains(*it)).collect();
+    assert_eq!(Vec::from_iter(new), NEW_PUBLIC_ITEMS, "make a new item pub(crate), or list it");
+    let fixed = items.iter().filter(|(_, is_fixed)| *is_fixed).count();
+    assert_eq!(fixed, FIXED_TYPES, "a new public type must be #[non_exhaustive]");
+}
+
+#[test]
+fn the_log_engine_leaves_the_work_to_its_parts() {
+    let mut methods = 0;
+    for (module, code) in server_code() {
+        for block in code
+            .split("\nimpl ")
+            .skip(1)
+            .filter(|it| it.lines().next().unwrap().ends_with("LogEngine {"))
+        {
+            let body = block.lines().take_while(|line| *line != "}");
+            methods += body.filter(|line| line.contains(" fn ")).count();
+        }
+        if module.iter().any(|part| part == "pipeline") {
+            let feature =
+                words(&code).find(|it| ["Kind", "services", "search", "files"].contains(it));
+            assert_eq!(feature, None, "{module:?}");
+        }
+    }
+    assert!((20..=ENGINE_METHODS_MAX).contains(&methods), "LogEngine has {methods} methods");
 }
