@@ -20,8 +20,7 @@ use crate::domain::content::{SearchPage, SearchRequest, search_frame};
 use crate::domain::{Address, Content, Incarnation, Kind, Message, content, raft_content};
 use crate::error::RequestError;
 
-const MESSAGES: &str =
-    concat!(include_str!("../../docs/team-messages.md"), include_str!("../../docs/messages.md"));
+const MESSAGES: &str = include_str!("../../docs/messages.md");
 const PROTOCOL: &str = include_str!("../../docs/protocol.md");
 
 /// The code block of the protocol's page that begins with `start`, without `start`.

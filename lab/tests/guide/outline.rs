@@ -6,13 +6,12 @@ use crate::page::{Page, assert_none, manual, read};
 /// The most words of a page that is read from top to bottom. A longer one has two topics.
 const PAGE_WORDS_MAX: usize = 1_200;
 /// The course and the reference pages, which have no limit.
-const UNLIMITED: [&str; 8] = [
+const UNLIMITED: [&str; 7] = [
     "course",
     "docs/learn",
     "docs/api.md",
     "docs/protocol.md",
     "docs/messages.md",
-    "docs/team-messages.md",
     "docs/settings.md",
     "CHANGELOG.md",
 ];

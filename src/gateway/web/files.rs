@@ -74,7 +74,7 @@ const FILES: &[File] = &[
     // A service worker controls only the pages below its own folder.
     File { path: "/service_worker.js", bytes: include_bytes!("chat/service_worker.js") },
     file!("/chat/chat.css"),
-    file!("/chat/team.css"),
+    file!("/chat/threads.css"),
     file!("/chat/icon.png"),
     file!("/chat/icon.svg"),
     file!("/chat/parts.css"),
