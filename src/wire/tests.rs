@@ -59,7 +59,7 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "Joined" => rewrite::<Joined>(content),
         "ErrorContent" => rewrite::<ErrorContent>(content),
         "DiscoveryContent" => rewrite::<DiscoveryContent>(content),
-        "Status" => rewrite::<ClusterStatus>(content),
+        "ClusterStatus" => rewrite::<ClusterStatus>(content),
         "StatusRequest" => rewrite::<StatusRequest>(content),
         "MemberContent" => rewrite::<MemberContent>(content),
         "Deletion" => rewrite::<Deletion>(content),
