@@ -74,7 +74,6 @@ pub enum Refusal {
     RoomFull,
 }
 
-#[allow(clippy::match_wildcard_for_single_variants, reason = "a new reason needs no row here")]
 fn released(denial: Denial) -> Refusal {
     match denial {
         Denial::Expired => Refusal::Expired,

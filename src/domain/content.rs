@@ -27,6 +27,7 @@ pub(crate) mod import;
 mod limits;
 mod link;
 mod member;
+pub(crate) mod membership;
 mod people;
 mod push;
 mod revision;

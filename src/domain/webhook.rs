@@ -68,4 +68,7 @@ pub(crate) struct Listed {
     pub(crate) next: Option<Name>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) webhooks: Vec<WebhookStatus>,
+    /// The restricted guests among them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) restricted: Vec<String>,
 }

@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use deunicode::deunicode;
-
 use crate::domain::ids::Name;
+pub(super) use crate::input::name::readable;
 
 /// The names of users, or those of rooms.
 #[derive(Debug, Default)]
@@ -12,16 +11,6 @@ pub(super) struct Names {
     pub(super) taken: BTreeSet<String>,
     /// For each name that was wanted twice: the last number that was tried after it.
     numbers: BTreeMap<Name, u32>,
-}
-
-/// A readable name for the first of `texts` that has letters or digits in any script.
-pub(super) fn readable(texts: &[&str]) -> Name {
-    let mut names = texts.iter().filter_map(|text| {
-        let latin = deunicode(text).replace('\'', "");
-        let is_readable = latin.contains(|c: char| c.is_ascii_alphanumeric());
-        is_readable.then(|| latin.parse().unwrap_or_else(|_| Name::resembling(&latin)))
-    });
-    names.next().unwrap_or_else(|| Name::resembling("unnamed"))
 }
 
 impl Names {

@@ -205,22 +205,23 @@ impl<'a> Planner<'a> {
     }
 
     /// The sources of the members of the new `room`.
-    fn members_of(&mut self, room: &Room, readers: Readers, name: &str) -> Vec<String> {
-        let (mut members, is_closed) =
-            (BTreeSet::new(), matches!(readers, Readers::Private | Readers::Group));
-        for id in &room.members {
-            let Some(person) = self.plan.people.get(id) else { continue };
+    fn members_of(&mut self, room: &Room, name: &str) -> Vec<String> {
+        let mut members = BTreeSet::new();
+        for id in room.members.iter().filter(|id| self.plan.people.contains_key(*id)) {
             if members.len() >= MEMBERS_MAX {
                 self.plan.report.left_out.add("members of a room after the first 25,000", name);
-            } else if members.insert(self.source_of("person", id))
-                && is_closed
-                && person.kind == PersonKind::Guest
-            {
-                let what = "memberships of guests in private rooms, which count once they have the role member";
-                self.plan.report.changed.add(what, name);
+            } else {
+                members.insert(self.source_of("person", id));
             }
         }
         members.into_iter().collect()
+    }
+
+    /// Whether all people of the export are in `room`, apart from guests, bots and former colleagues.
+    fn has_everybody(&self, room: &Room) -> bool {
+        let members: BTreeSet<&String> = room.members.iter().collect();
+        let mut colleagues = self.plan.people.iter().filter(|it| it.1.kind == PersonKind::Member);
+        !members.is_empty() && colleagues.all(|(id, _)| members.contains(id))
     }
 }
 
@@ -247,8 +248,7 @@ impl Sink for Planner<'_> {
             let name = same.unwrap_or_else(|| self.new_user_name(&person));
             self.plan.report.added.people += 1;
             if is_guest && !exists {
-                let what =
-                    "guests, as disabled accounts (once enabled, they read all public rooms)";
+                let what = "guests, as disabled accounts (once enabled, they see only their own rooms, unless a server runs 0.3)";
                 self.plan.report.changed.add(what, &name);
             }
             self.plan.items.push(ImportItem::Person(ImportedPerson {
@@ -302,10 +302,13 @@ impl Sink for Planner<'_> {
                     .into(),
                 _ => self.new_room_name(&room),
             });
-            let members = self.members_of(&room, readers, &name);
+            let members = self.members_of(&room, &name);
             let (topic, archived) =
                 (one_line(&room.topic, TOPIC_BYTES_MAX), room.is_archived && !is_conversation);
+            let default =
+                readers == Readers::Public && !room.is_archived && self.has_everybody(&room);
             let room = ImportedRoom {
+                default,
                 source: source.clone(),
                 name: name.clone(),
                 readers,

@@ -61,6 +61,16 @@ pub(crate) fn server<T: FromStr<Err = Fault>>(text: &str) -> Result<T, Fault> {
     if text.chars().all(is_plain) && !text.starts_with('.') { id(text) } else { text.parse() }
 }
 
+/// A readable name for the first of `texts` that has letters or digits in any script.
+pub(crate) fn readable(texts: &[&str]) -> Name {
+    let mut names = texts.iter().filter_map(|text| {
+        let latin = deunicode::deunicode(text).replace('\'', "");
+        let is_readable = latin.contains(|c: char| c.is_ascii_alphanumeric());
+        is_readable.then(|| latin.parse().unwrap_or_else(|_| Name::resembling(&latin)))
+    });
+    names.next().unwrap_or_else(|| Name::resembling("unnamed"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

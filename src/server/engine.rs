@@ -128,7 +128,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
     fn request(&mut self, core: &mut Core, request: Request) -> Handled {
         match request.msg.kind() {
             Kind::Heartbeat => Ok(()),
-            Kind::Users => core.answer_users(request, |_, _| {}),
+            Kind::Users => core.answer_users(request, |_| true, |_, _| {}),
             _ => Err(core.unsupported(request.msg, request.msg.rules().feature).into()),
         }
     }

@@ -33,6 +33,7 @@ use crate::domain::{Chat, Message, NodeId, ServerState, Term};
 use crate::network::ConnId;
 use crate::server::core::connections::Role;
 use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
+use crate::server::core::replays::REPLAYS_MAX;
 use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
 use crate::server::engine::{CoreEvent, Engine};
 use crate::server::step::{Flow, Step};
@@ -49,9 +50,6 @@ mod steps;
 
 #[doc(hidden)]
 pub use crate::compat::paths::server_node::*;
-
-/// The most rooms whose history one session is sent at the same time. Each step looks at all of them.
-const REPLAYS_MAX: usize = 16;
 
 /// The most servers named in an answer over UDP. The client learns the others from the first one.
 const ANSWER_SERVERS_MAX: usize = 8;

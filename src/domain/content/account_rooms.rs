@@ -49,6 +49,18 @@ pub struct RoomList {
 pub struct ListedRoom {
     /// Its name.
     pub room_id: String,
+    /// How it is shown; empty for its name.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    /// What it is for.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub description: String,
+    /// The number of its members, online or not.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub members: u64,
+    /// Whether each new account becomes a member.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub default: bool,
     /// Whether it is on the account's list.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub followed: bool,

@@ -68,6 +68,9 @@ pub(crate) struct ImportedRoom {
     pub(crate) topic: String,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) archived: bool,
+    /// Whether it is a default room. Version 0.3 ignores this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) default: bool,
 }
 
 /// Who may read an imported room.

@@ -33,6 +33,12 @@ pub struct PeopleRequest {
 pub struct People {
     /// The accounts, by name.
     pub people: Vec<Person>,
+    /// On the first page of a ROSTER: some users who are in the room now, and are no members.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guests: Vec<String>,
+    /// On that page: the moderators of the room.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub moderators: Vec<String>,
     /// Present if there are more: send it back as `after`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
@@ -51,6 +57,9 @@ pub struct Person {
     /// What it may do.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
+    /// Whether it is a guest that knows only the rooms to which it was invited.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restricted: bool,
     /// Whether logins are refused.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,

@@ -81,6 +81,8 @@ fn host_of(address: &str) -> &str {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Notification {
     pub(crate) room_id: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) title: String,
     /// The index of the message.
     pub(crate) index: Index,
     /// Its time, in milliseconds since 1970.

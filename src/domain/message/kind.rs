@@ -116,6 +116,16 @@ pub enum Kind {
     Inbox,
     /// An account makes a private room or a group.
     Create,
+    /// An account makes a room, changes it, or leaves it.
+    Room,
+    /// An account asks for the rooms that it may know, and the answer.
+    Directory,
+    /// An account asks for the members of a room, or looks for people; and the answer.
+    Roster,
+    /// A client asks which of some people are online; the answer; and the notice of changes.
+    Presence,
+    /// A client that has moved asks for all its rooms from one position, and the answer.
+    Resume,
     /// An account invites another one to a room.
     Invite,
     /// An account subscribes a device to notifications, or asks for the key that this needs.
@@ -246,6 +256,8 @@ impl Kind {
             T::History => Rules { feature: "history since a time", ..QUESTION },
             T::Search => Rules { feature: "search", ..QUESTION },
             T::Thread | T::Rooms | T::Inbox | T::People | T::Typing => QUESTION.since(3),
+            // Only the server that is asked has to know these.
+            T::Directory | T::Roster | T::Presence | T::Resume => QUESTION.since(3),
             T::Stats => Rules { feature: "statistics", ..QUESTION },
 
             T::Delete => {
@@ -262,6 +274,7 @@ impl Kind {
 
             T::Create => Rules { effort: ALL_CLIENTS, ..COMMAND }.since(3),
             T::Invite => Rules { effort: ALL_CLIENTS, ..CHANGE }.since(3),
+            T::Room => Rules { effort: ALL_CLIENTS, ..CHANGE }.since(4),
             T::Follow => CHANGE.since(3),
             T::Topic | T::Mode | T::Kick => Rules { is_timely: true, effort: ONE_ROOM, ..NOTE },
             T::Away => Rules { is_timely: true, effort: MANY_ROOMS, ..NOTE },

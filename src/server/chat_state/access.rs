@@ -7,13 +7,14 @@
 //! ```
 //!
 //! A room without a list is public and open. A room that a user may not read appears in no list, status or search of that
-//! user.
+//! user. A *restricted guest* reads only the rooms to which it is invited, public or not.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Denial, ReplicatedStorage};
+use super::lasting::About;
+use super::{Account, Denial, ReplicatedStorage};
 use crate::domain::content::import::Readers;
 use crate::domain::content::{AccessChange, ListedRoom, Role};
 use crate::domain::ids::{partner, partners};
@@ -21,7 +22,7 @@ use crate::domain::ids::{partner, partners};
 /// Who may write in a room, among those who may read it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Writers {
+pub(super) enum Writers {
     #[default]
     Readers,
     Invited,
@@ -32,9 +33,9 @@ enum Writers {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Access {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_private: bool,
+    pub(super) is_private: bool,
     #[serde(default)]
-    writers: Writers,
+    pub(super) writers: Writers,
     /// The names of accounts.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) invited: BTreeSet<String>,
@@ -43,7 +44,9 @@ pub struct Access {
     pub(super) is_created: bool,
     /// Whether it is a [group](super::invitations).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_group: bool,
+    pub(super) is_group: bool,
+    #[serde(default, skip_serializing_if = "About::is_empty")]
+    pub(super) about: About,
 }
 
 /// The access lists by room.
@@ -52,15 +55,15 @@ pub(super) type AccessLists = BTreeMap<String, Access>;
 impl Access {
     /// That of a private room which a CREATE makes.
     pub(super) fn created(invited: BTreeSet<String>, is_group: bool) -> Self {
-        Self { is_private: true, invited, is_created: true, is_group, writers: Writers::Readers }
+        Self { is_private: true, invited, is_created: true, is_group, ..Self::default() }
     }
 
-    /// That of an imported room; `None` if it needs none.
+    /// That of an imported room.
     pub(super) fn imported(
         readers: Readers,
         members: &BTreeSet<String>,
         is_archived: bool,
-    ) -> Option<Self> {
+    ) -> Self {
         let access = match readers {
             Readers::Public | Readers::Partners => Self::default(),
             Readers::Private | Readers::Group => {
@@ -68,63 +71,63 @@ impl Access {
             }
         };
         let writers = if is_archived { Writers::Nobody } else { Writers::Readers };
-        Some(Self { writers, ..access }).filter(|access| *access != Self::default())
+        Self { writers, ..access }
     }
 
-    /// Whether an account with this name and role may read the room. Without an account the role is `None`.
-    fn may_read(&self, name: &str, role: Option<Role>) -> bool {
-        !self.is_private || role == Some(Role::Admin) && !self.is_group || self.invites(name, role)
-    }
-
-    /// Like [`may_read`](Self::may_read), for writing.
-    fn may_write(&self, name: &str, role: Option<Role>) -> bool {
-        self.may_read(name, role)
-            && match self.writers {
-                Writers::Readers => true,
-                Writers::Invited => role >= Some(Role::Moderator) || self.invites(name, role),
-                Writers::Nobody => false,
-            }
-    }
-
-    /// The account `name` was removed from the room. In a public room it may still write.
-    pub(super) fn shut_out(&mut self, name: &str) {
-        if self.is_private {
-            self.invited.remove(name);
-        }
-    }
-
-    fn invites(&self, name: &str, role: Option<Role>) -> bool {
-        role >= Some(Role::Member) && self.invited.contains(name)
+    /// Whether the room is public, and not archived.
+    pub(super) fn is_open(&self) -> bool {
+        !self.is_private && self.writers != Writers::Nobody
     }
 }
 
 impl ReplicatedStorage {
+    /// Whether the user `name`, with its `account` if it has logged in, may read `room_id`. Every check of this right ends here. That a user
+    /// has a part in a conversation follows from its name.
+    fn grants_reading(&self, name: &str, account: Option<&Account>, room_id: &str) -> bool {
+        let access = self.access.get(room_id);
+        let is_invited = || access.is_some_and(|access| access.invited.contains(name));
+        match (account, access.filter(|access| access.is_private)) {
+            (Some(account), _) if account.is_restricted => {
+                is_invited() || partners(room_id).is_some()
+            }
+            (_, None) => true,
+            (None, Some(_)) => false,
+            (Some(Account { role, .. }), Some(private)) => {
+                *role == Role::Admin && !private.is_group || *role >= Role::Member && is_invited()
+            }
+        }
+    }
+
     /// Whether `session` may read `room_id`. An unknown session is a stranger's.
     pub fn may_read(&self, session: &str, room_id: &str) -> bool {
-        self.access.get(room_id).is_none_or(|access| {
-            let (name, role) = self.account_of(session);
-            access.may_read(name, role)
-        })
+        // Each CHAT asks, so the account is looked up only if it can matter.
+        let matters = self.is_upgraded || self.access.contains_key(room_id);
+        let name = if matters { self.account_of(session).0 } else { "" };
+        self.grants_reading(name, self.accounts.get(name), room_id)
     }
 
     /// Whether `session` may write in `room_id`.
     pub fn may_write(&self, session: &str, room_id: &str) -> bool {
-        self.access.get(room_id).is_none_or(|access| {
-            let (name, role) = self.account_of(session);
-            access.may_write(name, role)
-        })
+        self.may_read(session, room_id)
+            && self.access.get(room_id).is_none_or(|access| match access.writers {
+                Writers::Readers => true,
+                Writers::Invited => {
+                    let (name, role) = self.account_of(session);
+                    role >= Some(Role::Moderator)
+                        || role >= Some(Role::Member) && access.invited.contains(name)
+                }
+                Writers::Nobody => false,
+            })
     }
 
     /// Whether `user` is an account that may read the room or conversation `room_id`.
     pub(super) fn is_reader(&self, user: &str, room_id: &str) -> bool {
-        self.accounts.get(user).is_some_and(|account| match self.access.get(room_id) {
-            Some(access) => access.may_read(user, Some(account.role)),
-            None => partners(room_id).is_none() || partner(room_id, user).is_some(),
-        })
+        self.accounts.get(user).is_some_and(|it| self.grants_reading(user, Some(it), room_id))
+            && (partners(room_id).is_none() || partner(room_id, user).is_some())
     }
 
     /// The members of `room_id`, if it is a group.
-    pub(super) fn group_members(&self, room_id: &str) -> Option<&BTreeSet<String>> {
+    pub(crate) fn group_members(&self, room_id: &str) -> Option<&BTreeSet<String>> {
         self.access.get(room_id).filter(|access| access.is_group).map(|access| &access.invited)
     }
 
@@ -143,6 +146,9 @@ impl ReplicatedStorage {
         };
         let invited = if access.is_group { self.invited(room_id) } else { Vec::new() };
         ListedRoom {
+            title: access.about.title.clone(),
+            description: access.about.description.clone(),
+            default: access.about.is_default && access.is_open(),
             private: access.is_private,
             group: access.is_group,
             writers,
@@ -177,10 +183,12 @@ impl ReplicatedStorage {
         let name = name.to_string();
         let mut access = self.access.get(room_id).cloned().unwrap_or_default();
         if access.is_group
-            || session.is_some() && !(role >= Some(Role::Moderator) && access.may_read(&name, role))
+            || session.is_some()
+                && !(role >= Some(Role::Moderator) && self.is_reader(&name, room_id))
         {
             return Err(Denial::NotAllowed);
         }
+        let mut excluded = None;
         match change {
             AccessChange::Public => access.is_private = false,
             AccessChange::Private => {
@@ -195,13 +203,14 @@ impl ReplicatedStorage {
                 return Err(Denial::NoAccount);
             }
             AccessChange::Invite(guest) => _ = access.invited.insert(guest.into()),
-            AccessChange::Exclude(guest) => _ = access.invited.remove(&*guest),
+            AccessChange::Exclude(guest) => excluded = access.invited.take(&*guest),
         }
         if access == Access::default() {
             self.access.remove(room_id);
         } else {
             self.access.insert(room_id.into(), access);
         }
+        excluded.iter().for_each(|user| self.confine(user));
         Ok(())
     }
 

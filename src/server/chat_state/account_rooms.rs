@@ -40,6 +40,10 @@ pub(super) struct AllAccountRooms {
     pub(super) by_user: BTreeMap<String, Arc<AccountRooms>>,
     /// The accounts whose clients are not told of a change yet. No part of the replicated state.
     changed: BTreeSet<String>,
+    /// The same for the rooms that have gained or lost a follower.
+    changed_rooms: BTreeSet<String>,
+    /// An index of `by_user`: the accounts that follow each room, without conversations.
+    pub(super) followers: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl AllAccountRooms {
@@ -47,6 +51,32 @@ impl AllAccountRooms {
     pub(super) fn change(&mut self, user: &str) -> &mut AccountRooms {
         self.changed.insert(user.into());
         Arc::make_mut(self.by_user.entry(user.into()).or_default())
+    }
+
+    /// Replaces all rooms of `user`.
+    pub(super) fn replace(&mut self, user: &str, rooms: Option<Arc<AccountRooms>>) {
+        let former = self.by_user.remove(user);
+        former.iter().flat_map(|it| it.followed.keys()).for_each(|it| self.index(user, it, false));
+        rooms.iter().flat_map(|it| it.followed.keys()).for_each(|it| self.index(user, it, true));
+        self.by_user.extend(rooms.map(|rooms| (user.into(), rooms)));
+    }
+
+    /// Notes whether `user` `follows` the room now.
+    fn index(&mut self, user: &str, room_id: &str, follows: bool) {
+        if partners(room_id).is_some() {
+            return;
+        }
+        let users = self.followers.entry(room_id.into()).or_default();
+        let is_news = if follows { users.insert(user.into()) } else { users.remove(user) };
+        self.changed_rooms.extend(is_news.then(|| room_id.into()));
+        if users.is_empty() {
+            self.followers.remove(room_id);
+        }
+    }
+
+    pub(super) fn followers_of(&self, room_id: &str) -> &BTreeSet<String> {
+        static NOBODY: BTreeSet<String> = BTreeSet::new();
+        self.followers.get(room_id).unwrap_or(&NOBODY)
     }
 
     pub(super) fn followed(&self, user: &str, room_id: &str) -> Option<Followed> {
@@ -85,14 +115,17 @@ impl ReplicatedStorage {
         }
         let notify = self.default_notify(room_id);
         let followed = &mut self.account_rooms.change(user).followed;
-        followed.len() < FOLLOWED_MAX
-            && followed.insert(room_id.into(), Followed { since, notify }).is_none()
+        let is_added = followed.len() < FOLLOWED_MAX
+            && followed.insert(room_id.into(), Followed { since, notify }).is_none();
+        self.account_rooms.index(user, room_id, is_added);
+        is_added
     }
 
     /// Takes `room_id` off the list of `user`. What its inbox has of the room counts as read.
     pub(super) fn unfollow(&mut self, user: &str, room_id: &str) {
         if self.account_rooms.by_user.contains_key(user) {
             self.account_rooms.change(user).followed.remove(room_id);
+            self.account_rooms.index(user, room_id, false);
             self.mark_read(user, |item| item.room_id == room_id);
         }
     }
@@ -110,9 +143,8 @@ impl ReplicatedStorage {
 
     /// The followers of `room_id` may see it differently now, or not at all.
     pub(super) fn note_access_changed(&mut self, room_id: &str) {
-        let AllAccountRooms { by_user, changed } = &mut self.account_rooms;
-        let followers = by_user.iter().filter(|(_, rooms)| rooms.followed.contains_key(room_id));
-        changed.extend(followers.map(|(user, _)| user.clone()));
+        let followers = self.account_rooms.followers_of(room_id).clone();
+        self.account_rooms.changed.extend(followers);
     }
 
     fn default_notify(&self, room_id: &str) -> Notify {
@@ -130,10 +162,25 @@ impl ReplicatedStorage {
         std::mem::take(&mut self.account_rooms.changed)
     }
 
+    /// Takes the rooms whose followers have changed since the last call.
+    pub(crate) fn take_changed_rooms(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.account_rooms.changed_rooms)
+    }
+
+    /// The rooms on the list of `user`.
+    pub(super) fn followed_by(&self, user: &str) -> impl Iterator<Item = &String> + use<'_> {
+        self.account_rooms.by_user.get(user).into_iter().flat_map(|rooms| rooms.followed.keys())
+    }
+
+    /// `room_id` as a directory shows it to `user`.
+    pub(crate) fn outline(&self, user: &str, room_id: &str) -> ListedRoom {
+        let (followed, members) = (self.follows(user, room_id), self.members(room_id).len() as u64);
+        ListedRoom { room_id: room_id.into(), followed, members, ..self.access_of(room_id) }
+    }
+
     /// The rooms that the account of `session` follows, and its conversations.
     pub(crate) fn listed_rooms(&self, session: &str) -> impl Iterator<Item = &String> {
-        let rooms = self.account_rooms.by_user.get(self.account_of(session).0);
-        let followed = rooms.into_iter().flat_map(|rooms| rooms.followed.keys());
+        let followed = self.followed_by(self.account_of(session).0);
         let readable = followed.filter(move |room_id| self.may_read(session, room_id));
         readable.chain(self.readable_conversations(session, 0).1)
     }
@@ -152,12 +199,11 @@ impl ReplicatedStorage {
             known.since = known.since.max(self.reads_since(session).unwrap_or(Index::MAX));
         }
         let mut room = ListedRoom {
-            room_id: room_id.into(),
             followed: followed.is_some(),
             notify: followed.map_or_else(|| self.default_notify(room_id), |it| it.notify),
             last_ms: self.history().summary(room_id).and_then(|it| it.last_ms),
             moderates: partners(room_id).is_none() && self.moderates(session, room_id),
-            ..self.access_of(room_id)
+            ..self.outline(user, room_id)
         };
         if let Some(Followed { since, .. }) = followed {
             let marker = self.read_until(user, room_id).map_or(0, |ms| ms.saturating_add(1));

@@ -43,6 +43,9 @@ pub struct Account {
     /// What it may do. Accounts of version 0.1 are members.
     #[serde(default)]
     pub role: Role,
+    /// Whether it is a guest that reads only the rooms to which it is invited.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_restricted: bool,
     /// Whether logins are refused.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_disabled: bool,
@@ -82,6 +85,9 @@ pub(crate) struct AccountEntry {
     pub(crate) device: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) webhook: Option<Webhook>,
+    /// Beside the role `guest`: whether the account is a restricted guest.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) restricted: bool,
 }
 
 impl KnownToken {
@@ -118,6 +124,7 @@ impl Account {
             verifier,
             since,
             role,
+            is_restricted: false,
             is_disabled: false,
             password_since: since,
             tokens,
@@ -286,6 +293,7 @@ impl ReplicatedStorage {
                 let account = Account::new(seq, Role::default());
                 let account = Account { verifier: Some(verifier), password_since, ..account };
                 self.add_account(user, account);
+                self.enter_default_rooms(user);
                 Ok(login)
             }
             // With the invitation, or with the password that is replaced.
@@ -299,7 +307,7 @@ impl ReplicatedStorage {
 
     /// Applies an ACCOUNT entry. One without a sender is an operator's.
     pub(super) fn manage(&mut self, entry: &Message) -> Effect {
-        let (Some(seq), Ok(AccountEntry { change, device, webhook })) =
+        let (Some(seq), Ok(AccountEntry { change, device, webhook, restricted })) =
             (entry.seq, entry.content.parse())
         else {
             return Effect::Nothing;
@@ -316,12 +324,25 @@ impl ReplicatedStorage {
                     _ => self.note_access_changed(&room),
                 })
             }
+            AccountContent::Add { ref name, .. } | AccountContent::Role { ref name, .. }
+                if self.is_upgraded && webhook.is_none() =>
+            {
+                self.change_account(change.clone(), device, seq)
+                    .and_then(|()| self.restrict(name, restricted))
+            }
             change => match webhook {
                 Some(webhook) => self.add_webhook(change, webhook, seq),
                 None => self.change_account(change, device, seq),
             },
         };
         changed.map_or_else(Effect::Refused, |()| Effect::Managed)
+    }
+
+    fn restrict(&mut self, name: &str, is_restricted: bool) -> Result<(), Denial> {
+        let account = self.account_mut(name)?;
+        account.is_restricted = is_restricted && account.role == Role::Guest;
+        self.confine(name);
+        Ok(())
     }
 
     fn change_account(
@@ -339,6 +360,7 @@ impl ReplicatedStorage {
                     let mut account = Account::new(seq, role);
                     account.set_login(&login, seq, now_ms);
                     self.add_account(&name, account);
+                    self.enter_default_rooms(&name);
                     Ok(())
                 }
             },

@@ -58,6 +58,7 @@ pub(crate) enum Denial {
     TooManyDevices,
 
     RoomExists,
+    ClosedDefault,
     TooManyRooms,
     TooManyRules,
     Banned,
@@ -116,6 +117,7 @@ impl Denial {
             }
 
             Self::RoomExists => no_change("there is a room with this name already"),
+            Self::ClosedDefault => no_change("a default room must be public, and not archived"),
             Self::TooManyRooms => limit(format!("an account follows at most {FOLLOWED_MAX} rooms")),
             Self::TooManyRules => {
                 no_change("the room has too many rules; remove some of them first")

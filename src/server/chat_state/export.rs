@@ -41,6 +41,9 @@ impl ReplicatedStorage {
     fn export_account(&self, name: &str, account: &Account, write: &mut impl FnMut(Value)) {
         write(json!({ "account": account.status(name) }));
         self.user_notes(name).into_iter().for_each(|notes| write(json!({ "notes": notes })));
+        if account.is_restricted {
+            write(json!({ "restricted": true }));
+        }
         if !account.display_name.is_empty() {
             write(json!({ "display_name": account.display_name }));
         }

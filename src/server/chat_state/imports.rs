@@ -116,6 +116,7 @@ impl ReplicatedStorage {
             None if !exists && !self.is_erasing(&name) => {
                 let mut account = Account::new(seq, role);
                 (account.is_disabled, account.display_name) = (disabled, display_name);
+                account.is_restricted = role == Role::Guest && self.is_upgraded;
                 self.add_account(&name, account);
                 seq
             }
@@ -132,7 +133,7 @@ impl ReplicatedStorage {
     }
 
     fn import_room(&mut self, room: ImportedRoom, seq: Index) -> Noted {
-        let ImportedRoom { source, name, readers, members, topic, archived } = room;
+        let ImportedRoom { source, name, readers, members, topic, archived, default } = room;
         if let Some(known) = self.imports.rooms.get(&source) {
             return if known.name == name { Ok(false) } else { Err(Denial::NameInUse) };
         }
@@ -148,8 +149,10 @@ impl ReplicatedStorage {
                 return Err(Denial::NameInUse);
             }
             self.notes.rooms.remove(&name);
-            let access = Access::imported(readers, &members, archived);
-            self.access.extend(access.map(|access| (name.clone(), access)));
+            let mut access = Access::imported(readers, &members, archived);
+            access.about.is_default = default && self.is_upgraded;
+            access.invited.extend(members.iter().filter(|it| self.is_restricted(it)).cloned());
+            self.access.extend((access != Access::default()).then(|| (name.clone(), access)));
             let topic = Topic { text: topic, by: "import".into(), at_ms: self.log_time_ms };
             self.change_rules(&name, |rules| {
                 rules.topic = Some(topic).filter(|topic| !topic.text.is_empty());

@@ -24,7 +24,7 @@ pub(crate) fn mentioned_in(msg: &Message) -> Vec<String> {
 
 impl ReplicatedStorage {
     /// The accounts that the CHAT `msg` mentions by name.
-    pub(super) fn mentioned_accounts(&self, msg: &Message) -> Vec<String> {
+    pub(crate) fn mentioned_accounts(&self, msg: &Message) -> Vec<String> {
         mentioned_in(msg).into_iter().filter(|name| self.accounts.contains_key(name)).collect()
     }
 

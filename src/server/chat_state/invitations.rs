@@ -49,7 +49,7 @@ impl ReplicatedStorage {
     }
 
     /// Makes `room_id` anew, without the rules of an earlier room with this name.
-    fn found_room(&mut self, room_id: &str, access: Access, moderator: Option<&String>) {
+    pub(super) fn found_room(&mut self, room_id: &str, access: Access, moderator: Option<&String>) {
         let seq = self.applied;
         self.access.insert(room_id.into(), access);
         self.notes.rooms.remove(room_id);
@@ -61,7 +61,9 @@ impl ReplicatedStorage {
     /// Applies an INVITE.
     pub(super) fn invite(&mut self, entry: &Message, id: &str) -> Noted {
         let Ok(Invite { user, remove }) = entry.content.parse() else { return Ok(false) };
-        let (room_id, is_private) = (&entry.room_id, !self.may_read("", &entry.room_id));
+        let room_id = &entry.room_id;
+        // To a restricted guest, every room is private.
+        let is_private = !self.may_read("", room_id) || self.is_restricted(&user);
         let may_invite = self.account_of(id).1 >= Some(Role::Member)
             && self.may_read(id, room_id)
             && (!is_private || self.moderates(id, room_id));
@@ -73,13 +75,12 @@ impl ReplicatedStorage {
         } else if !self.accounts.contains_key(&*user) {
             return Err(Denial::NoAccount);
         }
-        if let Some(access) = self.access.get_mut(room_id).filter(|_| is_private) {
-            access.shut_out(&user);
-            access.invited.extend((!remove).then(|| user.to_string()));
-        }
         if remove {
-            self.unfollow(&user, room_id);
+            self.end_membership(&user, room_id);
         } else {
+            if is_private {
+                self.access.entry(room_id.clone()).or_default().invited.insert(user.to_string());
+            }
             self.tell_invited(&user, room_id, entry);
         }
         Ok(true)
@@ -88,7 +89,11 @@ impl ReplicatedStorage {
     /// Refuses a `user` that cannot be in a private room.
     fn must_be_invitable(&self, user: &str) -> Result<(), Denial> {
         let role = self.accounts.get(user).ok_or(Denial::NoAccount)?.role;
-        if role < Role::Member { Err(Denial::NotAllowed) } else { Ok(()) }
+        if role < Role::Member && !self.is_restricted(user) {
+            Err(Denial::NotAllowed)
+        } else {
+            Ok(())
+        }
     }
 
     /// Puts `room_id` on the list of `user`, and the invitation by `entry` into its inbox, unless it follows the room already.

@@ -48,6 +48,8 @@ pub(crate) mod imports;
 mod inbox;
 mod invitations;
 mod keys;
+mod lasting;
+mod members;
 pub mod messages;
 mod names;
 mod people;
@@ -205,6 +207,7 @@ impl ReplicatedStorage {
             T::Follow => self.of_user(entry, seq, |it, id| it.follow(entry, seq, id)),
             T::Create => self.of_user(entry, seq, |it, id| it.create(entry, seq, id)),
             T::Invite => self.of_user(entry, seq, |it, id| it.invite(entry, id)),
+            T::Room => self.of_user(entry, seq, |it, id| it.change_room(entry, id)),
             T::Upload => self.of_user(entry, seq, |it, _| it.reserve(entry, seq)),
             T::CancelUpload => self.of_user(entry, seq, |it, _| it.cancel_upload(entry)),
             T::FileSynced => self.of_operator(entry, seq, |it| noted(Ok(it.note_synced(entry)))),
@@ -220,6 +223,7 @@ impl ReplicatedStorage {
             T::Heartbeat | T::Status | T::Discovery | T::Member => return None,
             T::Users | T::History | T::Search | T::Stats | T::Thread | T::Rooms => return None,
             T::Inbox | T::People | T::Download | T::Typing | T::Update => return None,
+            T::Directory | T::Roster | T::Presence | T::Resume => return None,
             // Links, elections and replication.
             T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => return None,
             T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => return None,

@@ -30,10 +30,7 @@ impl ReplicatedStorage {
             return Err(Denial::NotAllowed);
         }
         let Ok(Kick { user, .. }) = entry.content.parse() else { return Ok(false) };
-        if let Some(access) = self.access.get_mut(&entry.room_id) {
-            access.shut_out(&user);
-        }
-        self.unfollow(&user, &entry.room_id);
+        self.end_membership(&user, &entry.room_id);
         self.change_rules(&entry.room_id, |rules| {
             rules.remove(&Rule::Invited(user.clone()));
             let removed = &mut rules.removed;

@@ -305,7 +305,7 @@ impl ReplicatedStorage {
     /// The name `user` has another owner from now on.
     pub(super) fn forget_notes(&mut self, user: &str) {
         self.notes.users.remove(user);
-        self.account_rooms.by_user.remove(user);
+        self.account_rooms.replace(user, None);
     }
 
     /// The index since which the name `user` has its present owner: an account, or else a guest.

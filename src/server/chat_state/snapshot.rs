@@ -301,7 +301,7 @@ impl ReplicatedStorage {
             match line {
                 Line::Session(id, session) => storage.sessions.restore(id, session),
                 Line::User(user, notes) => _ = storage.notes.users.insert(user, notes),
-                Line::AccountRooms(user, it) => _ = storage.account_rooms.by_user.insert(user, it),
+                Line::AccountRooms(user, it) => storage.account_rooms.replace(&user, Some(it)),
                 Line::File(number, file) => storage.files.insert(number, file),
                 Line::Push(saved) => storage.pushes.restore(saved),
                 Line::Rules(room_id, it) => _ = storage.notes.rooms.insert(room_id, it),

@@ -9,6 +9,7 @@ use crate::domain::{Content, Message};
 mod files;
 mod guests;
 mod random;
+mod rights;
 mod upgrade;
 
 fn entry(seq: Index, message_type: Kind, session: &str, id: &str, at_ms: u64) -> Message {

@@ -1,13 +1,17 @@
 //! UPGRADE: the entry from which on the rules of version 0.4 apply.
 //!
 //! These rules give some entries another effect than they have in version 0.3: a [key](super::keys) counts for each change, and a
-//! [removed account](super::former) is remembered and erased more fully. All servers must switch at the same index, and old logs must
+//! [removed account](super::former) is remembered and erased more fully. Titles, default rooms and restricted guests begin here, too.
+//! All servers must switch at the same index, and old logs must
 //! replay as before. So the leader appends an UPGRADE before the first entry that needs it, once all members run 0.4.
 //!
 //! Version 0.3 knows neither this type nor the snapshots after it. It refuses them, and so cannot diverge.
 
 use super::ReplicatedStorage;
-use crate::domain::content::{AccountContent, Release};
+use super::accounts::AccountEntry;
+use super::imports::item_of;
+use crate::domain::content::import::ImportItem;
+use crate::domain::content::{AccountContent, Release, Role};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Kind, Message};
 
@@ -32,9 +36,15 @@ impl ReplicatedStorage {
         match entry.kind() {
             _ if self.is_upgraded => false,
             Kind::Chat => false,
-            Kind::Account => {
-                matches!(entry.content.parse(), Ok(Remove { .. } | Erase { .. }))
-            }
+            Kind::Room => true,
+            Kind::Account => entry.content.parse().is_ok_and(|it: AccountEntry| {
+                it.restricted || matches!(it.change, Remove { .. } | Erase { .. })
+            }),
+            Kind::Import => match item_of(entry) {
+                Some(ImportItem::Person(person)) => person.role == Role::Guest,
+                Some(ImportItem::Room(room)) => room.default,
+                _ => false,
+            },
             _ => KeyedId::parse(&entry.message_id).is_some(),
         }
     }

@@ -1,11 +1,17 @@
 //! The work that the core leaves for the end of the step, or for a later one.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::network::ConnId;
+use crate::server::core::presence::GRACE;
 use crate::server::core::sessions::Departure;
 use crate::server::engine::CoreEvent;
+
+/// A server has a queue if more connections than this are new, or have a request that waits.
+const QUEUE_LEAST: usize = 64;
+/// How long a queue delays the end of a session at most, because anybody can make one.
+const QUEUE_DELAY_MAX: Duration = Duration::from_secs(60);
 
 /// The work that is not done yet.
 #[derive(Debug, Default)]
@@ -21,6 +27,8 @@ pub(crate) struct Agenda {
     pub(super) resumed: BTreeMap<String, Instant>,
     /// Sessions that left rooms, where the members still have to be notified.
     pub(super) departures: VecDeque<Departure>,
+    /// When the present queue was seen first, and last.
+    queued: Option<(Instant, Instant)>,
 }
 
 impl Agenda {
@@ -42,6 +50,27 @@ impl Agenda {
     /// Whether there was progress since the last call.
     pub(super) fn take_progress(&mut self) -> bool {
         std::mem::take(&mut self.has_progress)
+    }
+
+    /// Notes whether there is a queue. It counts for the usual grace time after its end.
+    pub(super) fn note_queue(&mut self, now: Instant) {
+        self.queued.take_if(|(_, last)| now >= *last + GRACE);
+        if self.unsettled.len() > QUEUE_LEAST {
+            self.queued.get_or_insert((now, now)).1 = now;
+        }
+    }
+
+    /// The time by which an absence is measured. It stands still during a queue: the absent client may be waiting in it, and notices about
+    /// its leaving would make the queue longer.
+    pub(crate) fn time_for_absence(&self, now: Instant) -> Instant {
+        self.queued.map_or(now, |(first, _)| {
+            first + now.saturating_duration_since(first + QUEUE_DELAY_MAX)
+        })
+    }
+
+    /// `session` asks for a room. Returns whether it has just reconnected, and if so gives it more time for its other rooms.
+    pub(crate) fn note_rejoining(&mut self, session: &str, now: Instant) -> bool {
+        self.resumed.get_mut(session).map(|since| *since = now).is_some()
     }
 
     /// The number of sessions whose departure the members here still have to be told.

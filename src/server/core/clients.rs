@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::domain::content::Accepts;
 use crate::domain::{Kind, Message, RequestError};
 use crate::network::ConnId;
 use crate::server::core::connections::{LocalClient, Role};
@@ -43,6 +44,13 @@ impl Core {
             gaps: BTreeMap::new(),
         };
         self.clients.insert(session.into(), client);
+        let asks = |Accepts { accepts }| accepts.iter().any(|name| name == Kind::Presence.as_str());
+        if !(logged_in
+            && self.presence.entries.is_some()
+            && request.msg.content.parse().is_ok_and(asks))
+        {
+            self.presence.watchers.of_everybody.insert(session.into());
+        }
         if let Some(conn) = self.conns.get_mut(&conn) {
             conn.role = Role::Client(session.into());
             conn.login = logged_in.then(|| user.into());

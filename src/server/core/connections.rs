@@ -285,6 +285,7 @@ impl Core {
         self.limits.work.expire(drain);
         let conns = &mut self.conns;
         let is_unsettled = |conn: &Conn| conn.role == Role::New || conn.waiting.is_some();
+        self.agenda.note_queue(step.now);
         self.agenda.unsettled.retain(|id| conns.get(id).is_some_and(is_unsettled));
         for id in &self.agenda.unsettled {
             let Some(conn) = conns.get_mut(id) else { continue };

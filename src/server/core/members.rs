@@ -25,13 +25,33 @@ impl Core {
     /// Sends `notice`, which is about the user of the session `except`, to the other members of its room here. Nothing is
     /// sent while another session of the user is in the room.
     pub(crate) fn notify_members(&self, notice: &Message, except: &str, step: &Step) {
+        let logged_in = self.presence.get(except).is_some_and(|info| info.logged_in);
+        self.notify_about(notice, (except, logged_in), step);
+    }
+
+    /// The same for a session that may have ended, and has `logged_in` or not. Returns how many clients were told.
+    pub(super) fn notify_about(
+        &self,
+        notice: &Message,
+        (except, logged_in): (&str, bool),
+        step: &Step,
+    ) -> usize {
         let (room_id, user) = (&notice.room_id, &notice.sender_id);
-        let Some(room) = self.managed_rooms.get(room_id) else { return };
+        let Some(room) = self.managed_rooms.get(room_id) else { return 0 };
         if self.presence.has_other_session(user, room_id, except) {
-            return;
+            return 0;
         }
-        let others = room.client_ids.iter().filter(|session| *session != except);
-        step.cm.send_deferred(&self.conns_of(others), &notice.to_frame());
+        let (told, members) = (&self.presence.watchers.of_everybody, room.client_ids.iter());
+        // The shorter list is read, so that a room with everybody costs nothing while nobody wants its notices.
+        let conns = if !logged_in || told.len() == self.clients.len() {
+            self.conns_of(members.filter(|it| *it != except))
+        } else if told.len() < members.len() {
+            self.conns_of(told.iter().filter(|it| *it != except && room.has_client(it)))
+        } else {
+            self.conns_of(members.filter(|it| *it != except && told.contains(*it)))
+        };
+        step.cm.send_deferred(&conns, &notice.to_frame());
+        conns.len()
     }
 
     /// Tells the other members of `room_id` here that `user` has entered it with `session`.

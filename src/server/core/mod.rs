@@ -179,6 +179,7 @@ impl Core {
             step.cm.resume(id);
         }
         self.clients.clear();
+        self.presence.watchers.of_everybody.clear();
     }
 
     /// The other servers that are not dead, connected or not.

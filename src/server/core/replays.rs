@@ -7,6 +7,8 @@
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
+/// The most rooms whose history one session is sent at the same time. Each step looks at all of them.
+pub(crate) const REPLAYS_MAX: usize = 16;
 /// The most messages of histories processed in one step.
 pub(crate) const STEP_MESSAGES: usize = 256;
 /// The most bytes of frames sent for histories in one step. The last frame may exceed it.

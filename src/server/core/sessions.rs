@@ -45,6 +45,7 @@ const DEPARTURES_TOLD: usize = 500;
 pub(crate) struct Departure {
     session: String,
     user: String,
+    logged_in: bool,
     leave: Leave,
     rooms: std::vec::IntoIter<String>,
 }
@@ -57,12 +58,13 @@ impl Core {
         is_replaying: impl Fn(&str, &str) -> bool,
         step: &Step,
     ) {
+        let now = self.agenda.time_for_absence(step.now);
         if self.presence.entries.is_none() {
-            for session in self.presence.expired(step.now) {
+            for session in self.presence.expired(now) {
                 self.remove_session(&session);
             }
         }
-        let over = self.agenda.resumed.iter().filter(|(_, since)| step.now >= **since + GRACE);
+        let over = self.agenda.resumed.iter().filter(|(_, since)| now >= **since + GRACE);
         let over: Vec<String> = over.map(|(session, _)| session.clone()).collect();
         let mut count = 0;
         for session in over {
@@ -74,7 +76,7 @@ impl Core {
                 continue;
             }
             let Some(info) = self.presence.get(&session) else { continue };
-            let (user, mut left) = (info.user.clone(), info.rooms.clone());
+            let (user, mut left) = ((info.user.clone(), info.logged_in), info.rooms.clone());
             left.retain(|room_id| {
                 !is_replaying(&session, room_id) && !self.is_member_here(&session, room_id)
             });
@@ -193,6 +195,7 @@ impl Core {
     /// The client of `session` is no longer connected here.
     fn detach(&mut self, session: &str) {
         self.clients.swap_remove(session);
+        self.presence.watchers.of_everybody.remove(session);
         self.failure_detector.forget(session, TimerType::Client);
         self.end_memberships(session);
     }
@@ -203,12 +206,18 @@ impl Core {
         self.presence.watchers.watch(session, BTreeSet::new());
         let Some(info) = self.presence.remove(session) else { return };
         let leave = Leave { reason: info.reason, quits: true };
-        self.departs(session, info.user, leave, info.rooms);
+        self.departs(session, (info.user, info.logged_in), leave, info.rooms);
     }
 
-    fn departs(&mut self, session: &str, user: String, leave: Leave, rooms: Vec<String>) {
+    fn departs(
+        &mut self,
+        session: &str,
+        (user, logged_in): (String, bool),
+        leave: Leave,
+        rooms: Vec<String>,
+    ) {
         let (session, rooms) = (session.into(), rooms.into_iter());
-        self.agenda.departures.push_back(Departure { session, user, leave, rooms });
+        self.agenda.departures.push_back(Departure { session, user, logged_in, leave, rooms });
     }
 
     /// Notifies members here of sessions that left, up to the limit for one step.
@@ -218,12 +227,14 @@ impl Core {
             && let Some(mut departure) = self.agenda.departures.pop_front()
         {
             let Some(room_id) = departure.rooms.next() else { continue };
-            let Departure { session, user, leave, .. } = &departure;
+            let Departure { session, user, logged_in, leave, .. } = &departure;
             // The session may have rejoined since.
             if !self.presence.is_in(session, &room_id) {
-                told +=
-                    1 + self.managed_rooms.get(&room_id).map_or(0, |room| room.client_ids.len());
-                self.notify_members(&left(user, &room_id, leave), session, step);
+                told += 1 + self.notify_about(
+                    &left(user, &room_id, leave),
+                    (session, *logged_in),
+                    step,
+                );
                 self.agenda.push(CoreEvent::RoomChanged(room_id));
             }
             self.agenda.departures.push_front(departure);
@@ -248,6 +259,7 @@ impl Core {
         }
         let Some(client) = self.clients.swap_remove(session) else { return };
         log::info!("{} disconnected", client.user);
+        self.presence.watchers.of_everybody.remove(session);
         self.failure_detector.forget(session, TimerType::Client);
         self.agenda.push(CoreEvent::ClientGone(session.into()));
         if !client.may_return {

@@ -19,11 +19,13 @@ const USERS_TOLD: usize = 100;
 const ROOMS_TOLD: usize = 20;
 
 impl Core {
-    /// Answers USERS of `session`. `complete` removes the rooms that the session may not know from the status of each user,
+    /// Answers USERS of `session`, about the users that it `may_know`.
+    /// `complete` removes the rooms that the session may not know from the status of each user,
     /// and adds what only the engine knows.
     pub(crate) fn answer_users(
         &mut self,
         request: Request,
+        may_know: impl Fn(&str) -> bool,
         complete: impl Fn(&Self, &mut UserStatus),
     ) -> Handled {
         let Request { conn, session, user, msg, step } = request;
@@ -33,7 +35,9 @@ impl Core {
         }
         let names = names.map(|names| {
             let names = names.into_iter().take(USERS_TOLD).map(|name| name.to_ascii_lowercase());
-            names.filter(|name| Name::is_valid(name)).collect::<BTreeSet<String>>()
+            names
+                .filter(|name| Name::is_valid(name) && may_know(name))
+                .collect::<BTreeSet<String>>()
         });
         if let Some(names) = names.as_ref().filter(|_| watch) {
             self.presence.watchers.watch(session, names.clone());
@@ -41,7 +45,10 @@ impl Core {
         let presence = &self.presence;
         let (found, has_more) = match &names {
             Some(names) => (names.iter().cloned().collect(), false),
-            None => first_page(presence.users_after(&after.unwrap_or_default()), USERS_TOLD),
+            None => first_page(
+                presence.users_after(&after.unwrap_or_default()).filter(|it| may_know(it)),
+                USERS_TOLD,
+            ),
         };
         let next = found.last().filter(|_| has_more).cloned();
         let users = if former {

@@ -14,6 +14,8 @@ pub struct Watchers {
     by_name: BTreeMap<String, BTreeSet<String>>,
     /// The names that each session watches.
     by_session: BTreeMap<String, BTreeSet<String>>,
+    /// The sessions here that are told whenever an account enters or leaves one of their rooms: all that do not ask for PRESENCE.
+    pub(crate) of_everybody: BTreeSet<String>,
     /// The watched names that came or went.
     news: BTreeSet<String>,
     /// The last users that went, the latest first.

@@ -326,7 +326,10 @@ impl Keeper<'_> {
     /// Leader: appends the first conversion if `entry`, which follows, needs these features. A second one does no harm.
     fn begin_teams_for(&mut self, entry: &Message, step: &Step) {
         let is_new_chat = || {
-            (target_of(entry).is_some() || KeyedId::parse(&entry.message_id).is_some())
+            (target_of(entry).is_some()
+                || KeyedId::parse(&entry.message_id).is_some()
+                || self.storage.count_accounts() > 0
+                    && !self.storage.mentioned_accounts(entry).is_empty())
                 && self.log.why_not_all_run(STORE_SINCE).is_none()
         };
         let is_webhook = || {

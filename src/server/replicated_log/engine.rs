@@ -1,7 +1,6 @@
 //! The designs with a replicated log as an [`Engine`]: handles each call of the core.
 
 use std::collections::BTreeSet;
-use std::ops::Bound::{Excluded, Unbounded};
 use std::time::Instant;
 
 use super::commands::account::operator_session;
@@ -9,6 +8,7 @@ use super::commands::{handler_of, must_all_run};
 use super::login::validity::has_outlived_token;
 use super::pipeline::{is_forwarded, is_late};
 use super::queries::describe_room;
+use super::queries::directory::first_rooms;
 use super::queries::history::could_join;
 use super::{LogEngine, is_used, keep_while_used};
 use crate::domain::content::{
@@ -292,13 +292,7 @@ impl Engine for LogEngine {
         after: &str,
         most: usize,
     ) -> BTreeSet<String> {
-        let wanted = (Excluded(after), Unbounded);
-        let may_know = |name: &&String| self.may_know(core, reader, name);
-        // The first names overall are among the first of each source.
-        let entered = core.presence.rooms_in(wanted).filter(may_know).take(most);
-        let stored = self.storage.rooms_in(wanted).filter(may_know).take(most);
-        let named = core.config.rooms.iter().filter(|name| name.as_str() > after).filter(may_know);
-        entered.chain(stored).chain(named).cloned().collect()
+        first_rooms(self, core, after, most, |name| self.may_know(core, reader, name))
     }
 
     fn view(&self, _core: &Core, now: Instant) -> DesignView {

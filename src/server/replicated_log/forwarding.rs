@@ -96,6 +96,12 @@ impl ForwardQueue {
         self.sessions.get(session).map_or((0, 0), |(numbers, bytes)| (numbers.len(), *bytes))
     }
 
+    /// Whether a change of the [presence](super::commands::presence) of `session` waits.
+    pub(crate) fn changes_presence_of(&self, session: &str) -> bool {
+        let mut numbers = self.sessions.get(session).into_iter().flat_map(|it| it.0.values());
+        numbers.any(|number| self.queue.get(number).is_some_and(|it| it.msg.origin.is_some()))
+    }
+
     /// When a waiting message arrived.
     pub fn since(&self, session: &str, message_id: &str) -> Option<Instant> {
         let number = self.sessions.get(session)?.0.get(message_id)?;

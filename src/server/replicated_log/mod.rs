@@ -24,6 +24,7 @@
 //! | [`offline`] | reads a log without a server, to restore a cluster or to export an account |
 
 use std::collections::BTreeMap;
+use std::ops::Bound::Unbounded;
 
 use crate::domain::RequestError;
 use crate::domain::ids::partners;
@@ -121,9 +122,10 @@ impl LogEngine {
     }
 }
 
-/// Creates the rooms that have messages.
+/// Creates the rooms that have messages, or last without them.
 fn create_rooms(storage: &ReplicatedStorage, core: &mut Core) {
-    for room_id in storage.rooms().filter(|room_id| partners(room_id).is_none()) {
+    let lasting = storage.lasting_rooms((Unbounded, Unbounded), usize::MAX, |_| true);
+    for room_id in storage.rooms().chain(lasting).filter(|room_id| partners(room_id).is_none()) {
         core.create_room(room_id);
     }
 }
@@ -141,6 +143,7 @@ fn keep_while_used(storage: &ReplicatedStorage, core: &mut Core, room_id: &str) 
 fn is_used(storage: &ReplicatedStorage, core: &Core, room_id: &str) -> bool {
     core.presence.count_in(room_id) > 0
         || storage.has_room(room_id)
+        || storage.is_lasting(room_id)
         || core.config.rooms.iter().any(|name| name == room_id)
 }
 

@@ -1,9 +1,11 @@
-//! The notices that a client gets only if it has [asked for them](Accepts): UPDATE, TYPING, ROOMS and PEOPLE.
+//! The notices that a client gets only if it has [asked for them](Accepts): UPDATE, TYPING, ROOMS, PEOPLE and PRESENCE.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
+use super::keep_while_used;
+use super::queries::{hints::Watching, people::PAGE_MEMBERS};
 use crate::domain::content::{Accepts, Visits};
 use crate::domain::{Frame, Index, Kind, Message};
 use crate::network::ConnId;
@@ -28,6 +30,7 @@ pub(super) struct Listeners {
     visitors: BTreeSet<ConnId>,
     /// The connections that have asked for [`AllChanges`].
     pub(super) of_all_changes: BTreeSet<ConnId>,
+    pub(super) watching: Watching,
 }
 
 impl Listeners {
@@ -51,6 +54,7 @@ impl Listeners {
     pub(super) fn forget(&mut self, conn: ConnId) {
         self.accepted.remove(&conn);
         self.visitors.remove(&conn);
+        self.watching.forget(conn);
         self.of_all_changes.remove(&conn);
     }
 
@@ -84,16 +88,26 @@ impl Listeners {
         self.send(self.accepted.keys().copied(), &Message::of(kind, core.server_id.as_str()), step);
     }
 
-    /// Tells the clients of accounts whose rooms or inbox the applied entries have changed.
+    /// Tells the clients of accounts whose rooms or inbox the applied entries have changed, and those that show all members of a room.
     pub(super) fn tell_changed_accounts(
-        &mut self,
+        &self,
         storage: &mut ReplicatedStorage,
-        core: &Core,
+        core: &mut Core,
         step: &Step,
     ) {
-        for user in storage.take_changed_accounts() {
-            let notice = Message::of(Kind::Rooms, core.server_id.as_str());
-            self.send(core.conns_of(core.presence.sessions_of(&user)), &notice, step);
+        let users = storage.take_changed_accounts();
+        let mut conns: BTreeSet<_> =
+            users.iter().flat_map(|it| core.conns_of(core.presence.sessions_of(it))).collect();
+        for room_id in storage.take_changed_rooms() {
+            keep_while_used(storage, core, &room_id);
+            if storage.members(&room_id).len() <= PAGE_MEMBERS {
+                conns.extend(
+                    core.conns_in(&room_id).iter().filter(|it| self.accepts(**it, Kind::Presence)),
+                );
+            }
+        }
+        if !conns.is_empty() {
+            self.send(conns, &Message::of(Kind::Rooms, core.server_id.as_str()), step);
         }
     }
 

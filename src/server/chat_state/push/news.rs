@@ -42,7 +42,7 @@ impl ReplicatedStorage {
         let mut last: Vec<(Index, &str)> = last.into_iter().map(|(room, at)| (at, room)).collect();
         last.sort_unstable();
         for (index, room_id) in last {
-            if self.is_reader(user, room_id)
+            if self.is_notified(user, room_id)
                 && (is_in(room_id) || self.is_open_to(user, room_id))
                 && let Some(msg) = self.message(room_id, index)?
                 && msg.timestamp >= Some(oldest_ms)
@@ -123,6 +123,7 @@ impl ReplicatedStorage {
             partners(&msg.room_id).is_some() || self.group_members(&msg.room_id).is_some();
         Notification {
             room_id: msg.room_id.clone(),
+            title: self.about(&msg.room_id).title.clone(),
             index,
             ms: msg.timestamp.unwrap_or_default(),
             by: name.filter(|name| !name.is_empty()).unwrap_or(&msg.sender_id).clone(),

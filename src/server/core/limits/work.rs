@@ -360,7 +360,12 @@ impl Core {
 
     /// Charges `conn` for joining or leaving `room_id`, because all members are notified.
     pub(crate) fn charge_notices(&mut self, conn: ConnId, room_id: &str, step: &Step) {
-        let told = self.presence.count_sessions_in(room_id) as u64;
+        let mut told = self.presence.count_sessions_in(room_id) as u64;
+        if self.conns.get(&conn).is_some_and(|conn| conn.login.is_some()) {
+            // The clients here show which share of all clients wants notices about accounts.
+            told = told * self.presence.watchers.of_everybody.len() as u64
+                / self.clients.len().max(1) as u64;
+        }
         self.charge(conn, REQUEST_WORK + told * NOTICE_WORK, step);
         self.charge_user(conn, ENTRY_WORK, step);
     }

@@ -18,10 +18,11 @@ use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, P
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::timestamp::not_before;
-use crate::domain::webhook::{Listed, OfWebhook, Webhook, WebhookStatus};
+use crate::domain::webhook::{Listed, Webhook, WebhookStatus};
 use crate::domain::{Content, Entry, Kind, Message, RequestError, Secret};
 use crate::network::ConnId;
 use crate::server::chat_state::accounts::AccountEntry;
+use crate::server::chat_state::upgrade::UPGRADE_SINCE;
 use crate::server::chat_state::{ReplicatedStorage, not_allowed};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
@@ -54,7 +55,17 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Ok(());
     }
     check_change(&engine.storage, &engine.log, core, msg, &asked)?;
-    let OfWebhook { webhook } = parse(msg)?;
+    let AccountEntry { webhook, restricted, .. } = parse(msg)?;
+    if restricted {
+        if !matches!(
+            asked,
+            AccountContent::Add { role: Role::Guest, .. }
+                | AccountContent::Role { role: Role::Guest, .. }
+        ) {
+            return Err(invalid(msg, "only the role guest can be restricted").into());
+        }
+        must_all_run(UPGRADE_SINCE, &engine.storage, &engine.log, msg)?;
+    }
     if let Some(webhook) = &webhook {
         check_webhook(&engine.storage, &engine.log, core, msg, &asked, webhook)?;
     }
@@ -62,14 +73,18 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if let AccountContent::Access { change: AccessChange::Invite(_), .. } = asked {
         core.may_write(session, &msg.message_id, step)?;
     }
-    let content = AccountEntry { change: asked, device: String::new(), webhook };
+    let content = AccountEntry { change: asked, device: String::new(), webhook, restricted };
     let mut entry = Message::of(Kind::Account, user).with_content(&content);
     entry.position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
     engine.submit_change(core, Request { session, ..request }, session, entry)
 }
 
 fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
-    if engine.is_outdated(entry) {
+    // An older member would make an ordinary guest.
+    let is_early = engine.log.member_before(UPGRADE_SINCE).is_some()
+        && !engine.storage.is_upgraded()
+        && entry.content.parse().is_ok_and(|it: AccountEntry| it.restricted);
+    if is_early || engine.is_outdated(entry) {
         // It changes nothing then, and tells its server so.
         entry.to_mut().content = Content::Empty;
     }
@@ -79,13 +94,15 @@ fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied == Effect::Managed {
         engine.managed_at = engine.storage.applied();
-        engine.end_invalid_sessions(core, done.step);
-        // A webhook may be a new account.
-        let entry = done.entry.content.parse();
-        if !matches!(
-            entry,
-            Ok(AccountEntry { change: AccountContent::Token { .. }, webhook: None, .. })
-        ) {
+        // A browser's login adds a token, which ends no session and is no news. A webhook may be a new account.
+        if let Ok(AccountEntry {
+            change: AccountContent::Token { token, .. }, webhook: None, ..
+        }) = done.entry.content.parse()
+        {
+            let now_ms = engine.storage.log_time_ms();
+            engine.logins.note_expiry(token.lasts_ms.map(|ms| now_ms.saturating_add(ms)));
+        } else {
+            engine.end_invalid_sessions(core, done.step);
             engine.listeners.ask_all_again(core, Kind::People, done.step);
         }
     }
@@ -234,7 +251,9 @@ fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Request,
             id,
         })
     });
-    request.reply(core, &Listed { webhooks: webhooks.collect(), accounts, next });
+    let restricted =
+        accounts.iter().map(|it| it.name.clone()).filter(|it| storage.is_restricted(it)).collect();
+    request.reply(core, &Listed { webhooks: webhooks.collect(), accounts, next, restricted });
 }
 
 impl Core {

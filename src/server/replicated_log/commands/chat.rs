@@ -69,7 +69,9 @@ impl LogEngine {
         let Some(other) = partner(room_id, &msg.sender_id) else {
             return Err(RequestError::NotAMember { message_id, room_id: room_id.clone() }.into());
         };
-        if self.storage.account(other).is_none() && !core.presence.is_online(other) {
+        if self.storage.account(other).is_none() && !core.presence.is_online(other)
+            || !self.storage.may_know_user(&msg.sender_id, other)
+        {
             // The account may be new.
             self.must_be_current(session, msg)?;
             let reason = format!("there is no account and no connected user {other:?}");

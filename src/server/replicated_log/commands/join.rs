@@ -46,7 +46,19 @@ impl LogEngine {
                 return Err(invalid(msg, "content.after is of another design").into());
             }
         };
-        self.must_enter(core, request, join)?;
+        let returns = core.agenda.note_rejoining(session, step.now)
+            && after.is_some()
+            && core.presence.is_in(session, room_id)
+            && core
+                .presence
+                .get(session)
+                .is_some_and(|it| it.server.as_ref() == Some(&core.config.incarnation))
+            && presence::is_settled(self, core, session)
+            && self.storage.may_read(session, room_id)
+            && !self.own_entries.contains_key(&(session.into(), room_id.clone()));
+        if !returns {
+            self.must_enter(core, request, join)?;
+        }
         let applied = self.storage.applied();
         let gap = after.filter(|after| *after > applied);
         if let Some(after) = gap.filter(|_| !join.accept_gap) {
@@ -80,7 +92,9 @@ impl LogEngine {
         ack.position = Some(Position::Sequence(before));
         request.send(&ack);
         core.charge_told(conn, looked_at, step);
-        core.charge_notices(conn, room_id, step);
+        if !returns {
+            core.charge_notices(conn, room_id, step);
+        }
         Ok(())
     }
 

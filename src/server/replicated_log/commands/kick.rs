@@ -15,7 +15,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     request.must_be_of_member(core)?;
     let kick = request.parse(|it: &Kick| &it.reason, REASON_BYTES_MAX)?;
     let (message_id, room_id) = (request.msg.message_id.clone(), &request.msg.room_id);
-    if !core.presence.has_other_session(&kick.user, room_id, "") {
+    if !core.presence.has_other_session(&kick.user, room_id, "")
+        && !engine.storage.members(room_id).contains(&*kick.user)
+    {
         let reason = format!("{} is not in {room_id}", kick.user);
         return Err(RequestError::UnknownUser { message_id, reason }.into());
     }

@@ -43,6 +43,7 @@ pub(super) mod presence;
 mod react;
 mod read;
 pub(super) mod rename;
+mod room;
 mod topic;
 mod typing;
 
@@ -93,6 +94,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::FileSynced => &files::SYNCED,
 
         T::Create => &create::HANDLER,
+        T::Room => &room::HANDLER,
         T::Invite => &invite::HANDLER,
         T::Follow => &follow::HANDLER,
         T::Topic => &topic::HANDLER,
@@ -120,6 +122,10 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Rooms => &Handler { request: queries::account_rooms::rooms, ..PLAIN },
         T::Inbox => &Handler { request: queries::account_rooms::inbox, ..PLAIN },
         T::People => &Handler { request: queries::people::request, ..PLAIN },
+        T::Directory => &Handler { request: queries::directory::request, ..PLAIN },
+        T::Roster => &Handler { request: queries::people::roster, ..PLAIN },
+        T::Presence => &Handler { request: queries::hints::request, ..PLAIN },
+        T::Resume => &Handler { request: queries::resume::request, ..PLAIN },
         T::Stats => &Handler { request: queries::stats::request, ..PLAIN },
         T::Users => &Handler { request: queries::users, ..PLAIN },
         T::Heartbeat => &Handler { request: queries::latest, ..PLAIN },

@@ -102,6 +102,7 @@ impl LogEngine {
             change,
             device,
             webhook: None,
+            restricted: false,
         });
         entry.position = Some(Position::Sequence(self.storage.applied()));
         self.submit_change(core, request, &operator_session(core, conn), entry)

@@ -5,9 +5,9 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::{
     Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, Step, must_have_account,
 };
-use crate::domain::Kind;
 use crate::domain::content::{Naming, Profile};
 use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::{Kind, Message, RequestError};
 use crate::server::core::Request;
 use crate::visible::visible;
 
@@ -18,19 +18,31 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     check_id(msg)?;
     let session = &core.author_of(request)?;
     let naming: Naming = parse(msg)?;
-    let words: Vec<&str> = naming.display_name.split_whitespace().collect();
-    let display_name: String = words.join(" ").nfc().collect();
-    if display_name.len() > Profile::TEXT_BYTES_MAX || visible(&display_name) != display_name {
-        let most = Profile::TEXT_BYTES_MAX;
-        let reason = format!("a display name has at most {most} bytes, and no control character");
-        return Err(invalid(msg, &reason).into());
-    }
+    let display_name =
+        one_line(msg, "a display name", &naming.display_name, Profile::TEXT_BYTES_MAX)?;
     if !request.session.is_empty() {
         must_have_account(&engine.storage, request)?;
         core.may_write(session, &msg.message_id, request.step)?;
     }
     let request = Request { session, ..request };
     engine.submit_change(core, request, session, request.entry(&Naming { display_name, ..naming }))
+}
+
+/// `text` on one line, in Unicode's composed form. `what` names it in the error for `msg`.
+pub(super) fn one_line(
+    msg: &Message,
+    what: &str,
+    text: &str,
+    bytes_max: usize,
+) -> Result<String, RequestError> {
+    let line: String = text.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect();
+    if line.len() > bytes_max || visible(&line) != line {
+        return Err(invalid(
+            msg,
+            &format!("{what} has at most {bytes_max} bytes, and no control character"),
+        ));
+    }
+    Ok(line)
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {

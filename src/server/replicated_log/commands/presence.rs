@@ -17,7 +17,7 @@
 //! **Order.** A login and a JOIN_ROOM are answered when their entry is applied. So a client that was answered is seen by
 //! everyone who asks later: a HEARTBEAT with `latest`, the PING of IRC, waits until its server has applied everything that
 //! was committed before, and the requests of its own session. The entry also proves that this server has all earlier ones,
-//! so a JOIN_ROOM needs no read index.
+//! so a JOIN_ROOM needs no read index. A session that has just moved is still in its rooms, and returns to them without an entry.
 //!
 //! **Lost servers.** Nothing in this state depends on a clock. Each server notes by itself since when a session is away, and
 //! marks the sessions of servers that it does not reach. Only the leader acts on that: it ends sessions that were away for
@@ -259,7 +259,12 @@ impl LogEngine {
         }
         // Some may be sessions that ended here a moment ago.
         self.write_presence(core, step);
-        for session in core.presence.expired(step.now).into_iter().take(ENDED_MAX) {
+        for session in core
+            .presence
+            .expired(core.agenda.time_for_absence(step.now))
+            .into_iter()
+            .take(ENDED_MAX)
+        {
             let Some(info) = core.presence.get(&session) else { continue };
             // It is queued already.
             if self.forwards.waiting_of(&session).0 > 0 {
@@ -316,6 +321,13 @@ pub(crate) fn follow_presence(storage: &mut ReplicatedStorage, core: &mut Core, 
         let running = core.running_at(&node);
         core.presence.follow_server(&node, running.as_ref(), step.now);
     }
+}
+
+/// Whether all changes of `session` that this server has requested are applied.
+pub(crate) fn is_settled(engine: &LogEngine, core: &Core, session: &str) -> bool {
+    let mut unwritten = core.presence.entries.iter().flatten();
+    !unwritten.any(|it| it.session.as_deref() == Some(session))
+        && !engine.forwards.changes_presence_of(session)
 }
 
 /// The number of the change in `entry`, which is the last part of its id.

@@ -134,6 +134,11 @@ impl Logins {
         self.next_expiry_ms.is_some_and(|expiry_ms| expiry_ms <= ms)
     }
 
+    /// A new token expires at the log time `ms`, if ever.
+    pub(crate) fn note_expiry(&mut self, ms: Option<u64>) {
+        self.next_expiry_ms = self.next_expiry_ms.into_iter().chain(ms).min();
+    }
+
     fn set(&mut self, conn: ConnId, login: Login) {
         if let Some(attempt) = self.by_conn.get_mut(&conn) {
             attempt.login = login;
@@ -271,6 +276,10 @@ impl LogEngine {
                 .is_some_and(|it| !self.storage.accepts_login(user, it.checked, it.token))
             {
                 return Err(RequestError::WrongPassword { message_id }.into());
+            }
+            if !is_known && self.storage.is_restricted(user) {
+                // Without an entry it would read what a stranger reads.
+                return Err(Blocked::Wait(waits));
             }
             // The client can still read. Others do not see it.
             self.logins.has_unseen = true;

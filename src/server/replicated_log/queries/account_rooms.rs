@@ -84,6 +84,7 @@ impl LogEngine {
     ) -> impl DoubleEndedIterator<Item = &'a InboxItem> {
         self.storage.inbox(request.user).iter().filter(move |item| match item.reason {
             Reason::Invitation => self.storage.may_read(request.session, &item.room_id),
+            _ if !self.storage.is_notified(request.user, &item.room_id) => false,
             _ => item.index > self.readable_after(core, request.session, &item.room_id),
         })
     }

@@ -222,6 +222,13 @@ impl LogEngine {
     /// A snapshot replaced the entries after `shown`. The clients here are sent those as if they had returned with that position. If
     /// messages among them were dropped, the clients would miss them, and are disconnected.
     pub(crate) fn feed_from_snapshot(&mut self, core: &mut Core, shown: Index, step: &Step) {
+        // These have one position for all rooms, which must therefore arrive in the order of the log.
+        let in_order = core
+            .clients
+            .values()
+            .map(|it| it.conn)
+            .filter(|it| self.listeners.accepts(*it, Kind::Presence));
+        refuse_all(core, in_order.collect::<Vec<_>>(), "this server has skipped entries", step);
         for (room_id, room) in &mut core.managed_rooms {
             if self.storage.history().summary(room_id).is_some_and(|it| it.has_entry_after(shown)) {
                 let replay = OrderedReplay::new(shown, shown, self.storage.applied());

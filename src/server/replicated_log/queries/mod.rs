@@ -12,11 +12,14 @@ use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::engine::{Engine, Reader};
 
 pub(super) mod account_rooms;
+pub(super) mod directory;
 pub(super) mod feeds;
+pub(super) mod hints;
 pub(super) mod history;
 pub(super) mod people;
 mod private;
 pub(super) mod replay;
+pub(super) mod resume;
 pub(super) mod stats;
 pub(super) mod thread;
 
@@ -66,7 +69,7 @@ pub(super) fn users(engine: &mut LogEngine, core: &mut Core, request: Request) -
         let away = engine.storage.user_notes(&user.name).map(|notes| notes.away.clone());
         user.away = away.filter(|text| !text.is_empty());
     };
-    core.answer_users(request, complete)
+    core.answer_users(request, |other| engine.storage.may_know_user(request.user, other), complete)
 }
 
 impl LogEngine {

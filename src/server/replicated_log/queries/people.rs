@@ -1,43 +1,112 @@
-//! PEOPLE: the accounts with their display names. Only members can list them.
+//! PEOPLE and ROSTER: the accounts with their display names, and the members of a room. A guest cannot list all accounts.
 
-use super::{Core, Handled, LogEngine, Request};
+use std::collections::BTreeSet;
+use std::ops::Bound::{Excluded, Unbounded};
+
+use super::directory::matcher;
+use super::{Core, Engine, Handled, LogEngine, Reader, Request};
+use crate::domain::content::membership::Listing;
 use crate::domain::content::{People, PeopleRequest, Person, Role};
 use crate::domain::request_checks::{invalid, parse};
-use crate::server::chat_state::Account;
-use crate::server::chat_state::not_allowed;
+use crate::server::chat_state::{Account, ReplicatedStorage, not_allowed};
 use crate::server::core::status::first_page;
+use crate::server::replicated_log::commands::must_have_account;
 
-/// The most accounts in one answer.
+/// The most accounts in one answer to PEOPLE.
 const PAGE_PEOPLE: usize = 200;
+/// The same for ROSTER.
+pub(crate) const PAGE_MEMBERS: usize = 50;
+/// Among how many sessions of a room ROSTER looks for users who are no members.
+const SESSIONS_SEARCHED: usize = 200;
 
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
-    let (storage, asked) = (&engine.storage, parse::<PeopleRequest>(msg)?);
-    let own = storage.account(user).filter(|_| storage.is_logged_in(session, user));
-    let is_member = own.is_some_and(|own| own.role >= Role::Member);
-    let person = |(name, account): (&String, &Account)| Person {
-        name: name.clone(),
-        display_name: account.display_name.clone(),
-        role: is_member.then_some(account.role),
-        disabled: is_member && account.is_disabled,
-        online: is_member && core.presence.is_connected(name),
-    };
-    let (people, has_more) = match &asked.names {
+    let (storage, msg) = (&engine.storage, request.msg);
+    let asked: PeopleRequest = parse(msg)?;
+    let page = match &asked.names {
         Some(names) if names.len() > PAGE_PEOPLE => {
             return Err(invalid(msg, &format!("ask for at most {PAGE_PEOPLE} names")).into());
         }
-        Some(names) => {
-            let known = names.iter().filter_map(|name| Some((name, storage.account(name)?)));
-            first_page(known.map(person), PAGE_PEOPLE)
-        }
-        None if is_member => {
-            let after = asked.after.as_deref().unwrap_or_default();
-            first_page(storage.accounts_after(after, PAGE_PEOPLE + 1).map(person), PAGE_PEOPLE)
+        Some(names) => page_of(storage, core, request, with_accounts(storage, names), PAGE_PEOPLE),
+        None if is_colleague(storage, request) => {
+            let all =
+                storage.accounts_after(asked.after.as_deref().unwrap_or_default(), usize::MAX);
+            page_of(storage, core, request, all, PAGE_PEOPLE)
         }
         None => return Err(not_allowed(msg.message_id.clone()).into()),
     };
-    let next = people.last().filter(|_| has_more).map(|last| last.name.clone());
-    core.charge_told(conn, people.len(), step);
-    request.reply(core, &People { people, next });
+    core.charge_told(request.conn, page.people.len(), request.step);
+    request.reply(core, &page);
     Ok(())
+}
+
+pub(crate) fn roster(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, session, user, msg, step } = request;
+    let (storage, room_id) = (&engine.storage, &msg.room_id);
+    must_have_account(storage, request)?;
+    let Listing { query, after } = parse(msg)?;
+    let (matches, mut looked_at) = (matcher(&query), 0);
+    let is_wanted = |(name, account): &(&String, &Account)| {
+        looked_at += 1;
+        matches(&[name, &account.display_name])
+    };
+    let page = if room_id.is_empty()
+        && (is_colleague(storage, request) || storage.is_restricted(user))
+    {
+        let all = storage.accounts_after(&after, usize::MAX);
+        page_of(storage, core, request, all.filter(is_wanted), PAGE_MEMBERS)
+    } else if !room_id.is_empty() && engine.may_know(core, Reader::Session(session), room_id) {
+        let members = storage.members(room_id);
+        let later = with_accounts(storage, members.range::<str, _>((Excluded(&*after), Unbounded)));
+        let mut page = page_of(storage, core, request, later.filter(is_wanted), PAGE_MEMBERS);
+        if after.is_empty() {
+            let present =
+                core.presence.sessions_in(room_id).take(SESSIONS_SEARCHED).map(|it| &it.1.user);
+            let guests: BTreeSet<_> =
+                present.filter(|it| !members.contains(*it) && matches(&[it])).collect();
+            page.guests = guests.into_iter().take(PAGE_MEMBERS).cloned().collect();
+            page.moderators = storage.moderators(room_id).cloned().collect();
+        }
+        page
+    } else {
+        return Err(not_allowed(msg.message_id.clone()).into());
+    };
+    core.charge_told(conn, looked_at, step);
+    request.send(&request.answer(core, &page).in_room(room_id));
+    Ok(())
+}
+
+/// Whether the sender has at least the role `member`.
+fn is_colleague(storage: &ReplicatedStorage, Request { session, user, .. }: Request) -> bool {
+    storage.is_logged_in(session, user)
+        && storage.account(user).is_some_and(|own| own.role >= Role::Member)
+}
+
+fn with_accounts<'a>(
+    storage: &'a ReplicatedStorage,
+    names: impl IntoIterator<Item = &'a String>,
+) -> impl Iterator<Item = (&'a String, &'a Account)> {
+    names.into_iter().filter_map(|name| Some((name, storage.account(name)?)))
+}
+
+/// The first `most` of `accounts` that the sender of `request` may know, as it may see them.
+fn page_of<'a>(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    request: Request,
+    accounts: impl Iterator<Item = (&'a String, &'a Account)>,
+    most: usize,
+) -> People {
+    let is_told = is_colleague(storage, request);
+    let known = accounts.filter(|(name, _)| is_told || storage.may_know_user(request.user, name));
+    let people = known.map(|(name, account)| Person {
+        name: name.clone(),
+        display_name: account.display_name.clone(),
+        role: is_told.then_some(account.role),
+        restricted: account.is_restricted && (is_told || name == request.user),
+        disabled: is_told && account.is_disabled,
+        online: is_told && core.presence.is_connected(name),
+    });
+    let (people, has_more) = first_page(people, most);
+    let next = people.last().filter(|_| has_more).map(|last| last.name.clone());
+    People { people, next, ..People::default() }
 }

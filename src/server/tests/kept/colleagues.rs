@@ -2,7 +2,9 @@
 
 mod former;
 mod import;
+mod lasting;
 mod messages;
+mod moving;
 mod people;
 mod push;
 mod rooms;

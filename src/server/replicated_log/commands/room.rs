@@ -1,0 +1,94 @@
+//! ROOM: an account makes a room, changes it, or leaves it. Whether it may is decided when the entry is applied.
+
+use super::person::one_line;
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, invite, must_have_account};
+use crate::domain::content::membership::RoomChange;
+use crate::domain::ids::Name;
+use crate::domain::request_checks::{check_id, check_name, invalid, parse};
+use crate::domain::{Message, RequestError};
+use crate::input::name::readable;
+use crate::server::chat_state::{Denial, not_allowed};
+use crate::server::core::Request;
+use crate::server::replicated_log::{is_used, keep_while_used};
+
+/// The longest title, in bytes.
+const TITLE_BYTES_MAX: usize = 200;
+/// The longest description, in bytes.
+const DESCRIPTION_BYTES_MAX: usize = 1000;
+
+pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let (msg, storage) = (request.msg, &engine.storage);
+    check_id(msg)?;
+    must_have_account(storage, request)?;
+    let change = checked_change(msg)?;
+    let title = change.title.as_deref().filter(|title| !title.is_empty());
+    let exists = |room_id: &str| is_used(storage, core, room_id) || !storage.is_unused(room_id);
+    // A room without a title is shown by its name.
+    let namesake = title.and_then(|title| {
+        let name = Some(title.to_lowercase())
+            .filter(|it| Name::is_valid(it) && exists(it) && storage.about(it).title.is_empty());
+        storage.room_with_title(title).cloned().or(name)
+    });
+    let is_repeat = storage.contains(request.session, &msg.message_id)
+        || storage.find_keyed(&request.entry(&change), 0).is_some();
+    let room_id = match (change.is_new, namesake, title) {
+        (true, Some(made), _) if is_repeat => made,
+        (_, Some(other), _) if other != msg.room_id => {
+            return Err(Denial::RoomExists.to_error(&msg.message_id, msg).into());
+        }
+        (true, _, Some(title)) => free_name(title, exists),
+        (true, _, None) => return Err(invalid(msg, "a new room needs a title").into()),
+        (false, ..) => {
+            check_name(msg, "room name", &msg.room_id)?;
+            let known = Some(msg.room_id.clone()).filter(|it| change.leave || exists(it));
+            known.ok_or_else(|| not_allowed(msg.message_id.clone()))?
+        }
+    };
+    let most = core.config.limits.rooms_max;
+    if !change.leave && !storage.has_space_for_access_list(&room_id, most) {
+        let reason = format!("{most} rooms have a title or an access list (--rooms-max)");
+        return Err(
+            RequestError::LimitReached { message_id: msg.message_id.clone(), reason }.into()
+        );
+    }
+    let entry = request.entry(&change).in_room(room_id);
+    if change.is_new {
+        core.may_enter(Request { msg: &entry, ..request }, is_repeat, core.managed_rooms.len())?;
+    }
+    // Each server then checks all its clients.
+    engine.submit_note(core, request, entry, core.presence.count_users())
+}
+
+/// The content of `msg`, as the log gets it.
+fn checked_change(msg: &Message) -> Result<RoomChange, RequestError> {
+    let (asked, is_new) = (parse::<RoomChange>(msg)?, msg.room_id.is_empty());
+    if asked.leave {
+        return Ok(RoomChange { leave: true, ..RoomChange::default() });
+    }
+    // People type the sign before a room's name.
+    let title = asked.title.as_deref().map(|it| it.trim().trim_start_matches('#'));
+    let title = title.map(|it| one_line(msg, "a title", it, TITLE_BYTES_MAX)).transpose()?;
+    let description = asked
+        .description
+        .as_deref()
+        .map(|it| one_line(msg, "a description", it, DESCRIPTION_BYTES_MAX));
+    Ok(RoomChange { title, description: description.transpose()?, is_new, ..asked })
+}
+
+/// A name that resembles `title`, with a number if a room of that name `exists`.
+fn free_name(title: &str, exists: impl Fn(&str) -> bool) -> String {
+    let stem = String::from(readable(&[title]));
+    let (mut name, mut number) = (stem.clone(), 1);
+    while exists(&name) {
+        number += 1;
+        name = format!("{stem:.24}-{number}");
+    }
+    name
+}
+
+fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    invite::tell(engine, core, done);
+    keep_while_used(&engine.storage, core, &done.entry.room_id);
+}

@@ -1,0 +1,104 @@
+//! PRESENCE: whether the people whom a client shows are online.
+//!
+//! It is a hint. Once a second a server looks at the watched people, and sends each client one notice with all its changes. So a login
+//! costs a notice only for those who show that person, and a short absence, such as a move to another server, costs none.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Core, Handled, LogEngine, Request};
+use crate::domain::content::membership::{Hints, Watched};
+use crate::domain::request_checks::{invalid, parse};
+use crate::domain::{Kind, Message};
+use crate::network::ConnId;
+use crate::server::chat_state::ReplicatedStorage;
+use crate::server::core::presence::GRACE;
+use crate::server::replicated_log::commands::must_have_account;
+use crate::server::step::Step;
+
+/// The most people whom one connection watches.
+const WATCHED_MAX: usize = 500;
+
+/// The text of a user's AWAY, which may be empty; `None` if the user is offline.
+type Hint = Option<String>;
+
+/// Who watches whom.
+#[derive(Debug, Default)]
+pub(crate) struct Watching {
+    /// For each watched user: the hint that its watchers have, and their connections.
+    by_name: BTreeMap<String, (Hint, BTreeSet<ConnId>)>,
+    by_conn: BTreeMap<ConnId, Vec<String>>,
+}
+
+impl Watching {
+    /// `conn` watches nobody any more.
+    pub(crate) fn forget(&mut self, conn: ConnId) {
+        for name in self.by_conn.remove(&conn).unwrap_or_default() {
+            if self
+                .by_name
+                .get_mut(&name)
+                .is_some_and(|(_, conns)| conns.remove(&conn) && conns.is_empty())
+            {
+                self.by_name.remove(&name);
+            }
+        }
+    }
+
+    /// Tells each connection what has changed since the last call.
+    pub(crate) fn tell_changes(&mut self, storage: &ReplicatedStorage, core: &Core, step: &Step) {
+        let mut news: BTreeMap<ConnId, Hints> = BTreeMap::new();
+        for (name, (told, conns)) in &mut self.by_name {
+            let hint = hint_of(storage, core, name, step);
+            if hint != *told {
+                conns
+                    .iter()
+                    .for_each(|conn| add(news.entry(*conn).or_default(), name, hint.clone()));
+                *told = hint;
+            }
+        }
+        for (conn, hints) in news {
+            let notice = Message::of(Kind::Presence, core.server_id.as_str()).with_content(&hints);
+            step.cm.send_deferred(&[conn], &notice.to_frame());
+        }
+    }
+}
+
+pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, user, msg, step, .. } = request;
+    let (storage, watching) = (&engine.storage, &mut engine.listeners.watching);
+    must_have_account(storage, request)?;
+    let Watched { names } = parse(msg)?;
+    if names.len() > WATCHED_MAX {
+        return Err(invalid(msg, &format!("ask for at most {WATCHED_MAX} names")).into());
+    }
+    core.charge_told(conn, names.len(), step);
+    watching.forget(conn);
+    // Made-up names would cost time each second.
+    let exists = |name: &str| storage.account(name).is_some() || core.presence.is_online(name);
+    let (known, offline): (Vec<_>, _) =
+        names.into_iter().partition(|it| exists(it) && storage.may_know_user(user, it));
+    let mut hints = Hints { offline, ..Hints::default() };
+    for name in &known {
+        let first = || (hint_of(storage, core, name, step), BTreeSet::new());
+        let (told, conns) = watching.by_name.entry(name.clone()).or_insert_with(first);
+        conns.insert(conn);
+        add(&mut hints, name, told.clone());
+    }
+    watching.by_conn.insert(conn, known);
+    request.reply(core, &hints);
+    Ok(())
+}
+
+fn hint_of(storage: &ReplicatedStorage, core: &Core, user: &str, step: &Step) -> Hint {
+    let now = core.agenda.time_for_absence(step.now);
+    let mut sessions =
+        core.presence.sessions_of(user).iter().filter_map(|it| core.presence.get(it));
+    let is_online = sessions.any(|it| it.away_since.is_none_or(|since| now < since + GRACE));
+    is_online.then(|| storage.user_notes(user).map(|notes| notes.away.clone()).unwrap_or_default())
+}
+
+fn add(hints: &mut Hints, name: &str, hint: Hint) {
+    match hint {
+        Some(away) => _ = hints.online.insert(name.into(), away),
+        None => hints.offline.push(name.into()),
+    }
+}
