@@ -86,6 +86,23 @@ fn every_design_makes_progress_while_one_link_stays_cut() {
     }
 }
 
+/// The check of linearizable reads is meaningful only if a replaced leader also receives reads. Random faults seldom cause that, so
+/// here each server is paused in turn, for longer than an election.
+#[test]
+fn reads_from_a_replaced_leader_are_not_stale() {
+    let options = Options { nodes: Some(3), faults: Faults::NONE, ..raft() };
+    let was_asked = (0..10).any(|seed| {
+        let pause = |host| Fault { pause: 0, lasts: 3 * SECOND, kind: FaultKind::Sleep(host) };
+        let (class, faults) = (Class::OneAtATime, (0..3).map(pause).collect());
+        let mut plan = Plan { class, lasts: 20 * SECOND, faults, ..Plan::draw(seed, &options) };
+        plan.habits.reads = 300;
+        let report = run_plan(seed, plan, &options);
+        assert_eq!(report.violation, None, "seed {seed}");
+        report.counters.contains_key("deposed leader asked")
+    });
+    assert!(was_asked, "no replaced leader received a read");
+}
+
 /// Two weeks of a year, with `--retain 2d`.
 fn two_weeks() -> Options {
     let retain = Retain::Age(Duration::from_secs(2 * 24 * 60 * 60));
@@ -137,8 +154,7 @@ fn soak_the_sequencer_survives_every_fault() {
 #[ignore = "takes minutes: make soak"]
 fn soak_raft_survives_every_fault() {
     let coverage = run_every_fault(&raft());
-    // The check of linearizable reads is meaningful only if a replaced leader also received reads.
-    for what in ["history read", "room read again", "room read elsewhere", "deposed leader asked"] {
+    for what in ["history read", "room read again", "room read elsewhere"] {
         assert!(coverage.counters.contains_key(what), "never happened: {what}");
     }
     for what in ["voter removed", "leader removed", "voter added"] {
