@@ -40,6 +40,8 @@ PREVIOUS_RELEASE = e7d39548
 THIRD_RELEASE = db16485d
 WITHOUT_ERASE = 2a139b9
 TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
+# Always both packages: each alone would build the library with other features.
+RELEASE_TEST = cargo test --locked --release --package roundtable --package roundtable-lab
 # Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 BROWSER_TEST = python3 -B -m unittest discover --start-directory tests/browser --verbose
@@ -299,14 +301,14 @@ year: ## simulate 365 days of raft with faults, and check that memory and disks 
 	$(LABORATORY) -- sim --design raft --days 365 --seeds 4
 
 planted: ## check that the simulator and real servers detect each planted fault
-	cargo test --locked --release --package roundtable-lab --lib sim::tests -- --ignored --nocapture
-	cargo test --locked --package roundtable-lab --features planted-faults --test processes torture::a_planted
+	$(RELEASE_TEST) --lib sim::tests -- --ignored --nocapture
+	$(TEST) --features roundtable-lab/planted-faults --test processes torture::a_planted
 
 soak: ## kill, pause and cut off servers for a long time; ROUNDS=2 SOAK_SECONDS=30 is shorter
-	cargo test --locked --package roundtable-lab --test processes soak -- --ignored --nocapture --test-threads 1
-	cargo test --locked --release --test processes soak -- --ignored --nocapture
-	cargo test --locked --release --package roundtable-lab --test simulation soak -- --ignored --nocapture
-	cargo test --locked --release --lib -- --ignored --skip in_many_seeds
+	$(TEST) --test processes soak -- --ignored --nocapture --test-threads 1 --skip catch_up::
+	$(RELEASE_TEST) --test processes catch_up::soak -- --ignored --nocapture
+	$(RELEASE_TEST) --test simulation soak -- --ignored --nocapture
+	$(RELEASE_TEST) --lib -- --ignored --skip in_many_seeds --skip sim::tests
 
 torture: ## break real servers of each design for FOR=60s, by a random seed
 	@for design in ring sequencer raft; do \
