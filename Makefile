@@ -380,7 +380,7 @@ pages: ## measure the chat page in a browser: the time until the first messages,
 bench-peers: ## run Roundtable in turn with Debian's redis-server, nats-server, etcd-server and inspircd, for some eight minutes
 	@$(MEASURE) -- bench peers $(WORKLOADS) $(OPTIONS)
 
-bench-team: ## measure the delay for people with accounts, WebSocket and TLS, and how many three servers carry
+bench-team: ## measure the delay for people with accounts, WebSocket and TLS, how many three servers carry, and the failover of a crowd
 	@$(MEASURE) -- bench team $(OPTIONS)
 
 growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg

@@ -42,7 +42,7 @@
 //!
 //! `roundtable-lab bench growth` uses the same clients to measure how the cost per unit changes as one quantity grows: [`growth`].
 //! `roundtable-lab bench history` measures servers with millions of messages, `bench peers` runs them in turn with other programs
-//! ([`peers`]), and `bench team` finds how many people they carry ([`team`]).
+//! ([`peers`]), and `bench team` finds how many people they carry ([`team`]) and how fast these fail over ([`crowd`]).
 //!
 //! Reading order: [`speech`] (frames), [`dialect`] (other protocols), [`poller`], [`links`] (connections), [`gather`] (joining), [`load`] (messages), [`chat`], [`idle`],
 //! [`failover`], [`bare`], [`gauge`] (CPU and memory), [`figures`], [`growth`].
@@ -59,6 +59,7 @@ use roundtable::server::Design;
 
 mod bare;
 mod chat;
+mod crowd;
 mod dialect;
 mod failover;
 pub mod figures;

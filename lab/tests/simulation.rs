@@ -71,6 +71,20 @@ fn raft_keeps_its_promises() {
 }
 
 #[test]
+fn members_make_rename_leave_and_resume_rooms() {
+    let mut missing =
+        vec!["room made", "room renamed", "room followed", "membership ended", "room resumed"];
+    for seed in (3..100).step_by(4) {
+        let reports = run_seeds(seed..seed + 1, &Options { nodes: Some(3), ..raft() });
+        missing.retain(|what| !reports[0].counters.contains_key(what));
+        if missing.is_empty() {
+            return;
+        }
+    }
+    panic!("never happened: {missing:?}");
+}
+
+#[test]
 fn every_design_makes_progress_while_one_link_stays_cut() {
     for design in Design::ALL {
         let options =

@@ -20,6 +20,8 @@ pub(super) enum Dialect {
     Json,
     /// The same as the chat page speaks it: in WebSocket frames, and with an account.
     WebSocket,
+    /// The same frames, which the caller writes and scans by itself.
+    Frames,
     /// IRC.
     Irc,
     /// Publish and subscribe of Redis.
@@ -62,6 +64,7 @@ impl Dialect {
     pub(super) fn join(self, seat: &Seat, place: usize, out: &mut Unsent) {
         match self {
             Self::Json => put_joins(&seat.user, &seat.room, 0, &mut out.now),
+            Self::Frames => {}
             Self::WebSocket => web_socket::join(seat, out),
             Self::Irc => irc::join(&seat.room, place, out),
             Self::Redis => redis::join(&seat.room, &mut out.now),
@@ -84,7 +87,7 @@ impl Dialect {
         let text = text(sender, text_bytes);
         match self {
             Self::Json => Template::new(room, sender, text_bytes),
-            Self::WebSocket => web_socket::template(room, &text),
+            Self::WebSocket | Self::Frames => web_socket::template(room, &text),
             Self::Irc => Template::of(format!("PRIVMSG #{room} :{text}\r\n").into(), None),
             Self::Redis => Template::of(redis::command(&["PUBLISH", room, &text]), None),
             Self::Nats => Template::of(nats::publish(room, &text), None),
@@ -121,6 +124,9 @@ impl Dialect {
                 Some((PREFIX_BYTES + body.len(), heard))
             }
             Self::WebSocket => web_socket::hear(bytes, place, ear, out),
+            Self::Frames => {
+                web_socket::first_frame(bytes).map(|(length, body)| (length, Heard::Frame(body)))
+            }
             Self::Irc => irc::hear(bytes, ear, out),
             Self::Redis => redis::hear(bytes, ear),
             Self::Nats | Self::JetStream => nats::hear(bytes, ear, &mut out.now),

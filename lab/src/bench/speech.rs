@@ -136,6 +136,8 @@ pub(super) enum Heard<'a> {
     Refused(&'a [u8]),
     /// The connection was closed.
     Gone,
+    /// A frame that the caller scans by itself.
+    Frame(&'a [u8]),
     /// Any other frame.
     Other,
 }

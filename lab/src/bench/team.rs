@@ -9,6 +9,7 @@
 //!
 //! The people send in turn, at fixed times. The delay is from the planned time to each delivery. Each number of people gets new servers.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -23,7 +24,7 @@ use super::dialect::Dialect;
 use super::dialect::web_socket::{ROOMS_OF_PERSON, token_of};
 use super::figures::Times;
 use super::format::{aligned, bytes, duration, grouped, or_dash};
-use super::gather::{Seat, enter, gather, reason, seats};
+use super::gather::{enter, gather, reason, seats};
 use super::gauge::{Gauge, raise_open_files};
 use super::idle::hold;
 use super::links::Links;
@@ -52,6 +53,10 @@ pub(crate) struct Settings {
     pub(crate) people: Vec<usize>,
     /// The time in which as many messages are sent as there are people.
     pub(crate) every: Duration,
+    /// The numbers of people in the [crowds](super::crowd).
+    pub(crate) crowds: Vec<usize>,
+    /// The mean time between two messages of a person in a crowd.
+    pub(crate) crowd_every: Duration,
     /// The measured time for each number.
     pub(crate) lasts: Duration,
     /// The number of servers. Those beyond the third do not vote.
@@ -60,8 +65,19 @@ pub(crate) struct Settings {
     pub(crate) program: Option<PathBuf>,
 }
 
-/// Measures, and returns the table.
+/// Measures, and returns the tables.
 pub(crate) fn run(settings: &Settings, watch: &mut Watch) -> Result<String, Halt> {
+    let mut tables = Vec::new();
+    if !settings.people.is_empty() {
+        tables.push(delays(settings, watch)?);
+    }
+    if !settings.crowds.is_empty() {
+        tables.push(super::crowd::run(settings, watch)?);
+    }
+    Ok(tables.join("\n"))
+}
+
+fn delays(settings: &Settings, watch: &mut Watch) -> Result<String, Halt> {
     let header = [
         "PEOPLE",
         "ROOMS",
@@ -113,7 +129,8 @@ fn measure(settings: &Settings, people: usize, watch: &mut Watch) -> Result<Outc
     let rooms: Vec<String> = (0..groups * ROOMS_OF_PERSON).map(|it| format!("r{it}")).collect();
     let seats = seats(&rooms[..groups], MEMBERS, &addresses);
     watch.begin("accounts are created")?;
-    create_accounts(&seats, ClientTls::with_key(key)?, watch)?;
+    let users = seats.iter().map(|seat| seat.user.as_str());
+    create_accounts(users, addresses[0], ClientTls::with_key(key)?, watch)?;
     watch.begin("people log in")?;
     let tls = ClientTls::new(Trust::Cluster(Authority::new(key)?.fingerprint()))?;
     let mut links = Links::speaking(Dialect::WebSocket, Some(tls))?;
@@ -142,7 +159,7 @@ fn measure(settings: &Settings, people: usize, watch: &mut Watch) -> Result<Outc
     load::run(&mut links, &rooms, plan, &Gauge::start(pids, Vec::new())?, watch)?.checked()
 }
 
-fn start(settings: &Settings, watch: &mut Watch) -> Result<LocalCluster, Halt> {
+pub(super) fn start(settings: &Settings, watch: &mut Watch) -> Result<LocalCluster, Halt> {
     watch.begin("servers start")?;
     let flags = ["--log=warn", "--guests=no", "--bootstrap-expect=3"].map(String::from).into();
     let common =
@@ -153,25 +170,32 @@ fn start(settings: &Settings, watch: &mut Watch) -> Result<LocalCluster, Halt> {
     }))
 }
 
-/// Creates the accounts of `seats`, with their tokens, as an operator.
-fn create_accounts(seats: &[Seat], tls: ClientTls, watch: &mut Watch) -> Result<(), Halt> {
+/// Creates the accounts of `users`, with their tokens, as an operator.
+pub(super) fn create_accounts<'a>(
+    users: impl Iterator<Item = &'a str>,
+    address: SocketAddr,
+    tls: ClientTls,
+    watch: &mut Watch,
+) -> Result<(), Halt> {
     let verifier = verifier_of("not a secret", &Random::default(), &mut HashMemory::default());
     let mut links = Links::speaking(Dialect::Json, Some(tls))?;
-    let names: Vec<Name> = seats.iter().filter_map(|seat| seat.user.parse().ok()).collect();
+    let names: Vec<Name> = users.filter_map(|user| user.parse().ok()).collect();
     let login = NewLogin::Verifier(verifier);
     let accounts = names.iter().cloned().map(|name| AccountContent::Add {
         name,
         role: Role::Member,
         login: login.clone(),
     });
-    let tokens = names.iter().cloned().map(|name| {
-        let token = NewToken { id: token_of(name.as_str()).id(), lasts_ms: None };
-        AccountContent::Token { name, token }
+    let tokens = names.iter().cloned().filter_map(|name| {
+        // The id of a browser's token ends with the bytes of "last".
+        let id = format!("{:.24}6c617374", token_of(name.as_str()).id());
+        let token = NewToken { id: serde_json::from_value(id.into()).ok()?, lasts_ms: None };
+        Some(AccountContent::Token { name, token })
     });
     let (accounts, tokens): (Vec<_>, Vec<_>) = (accounts.collect(), tokens.collect());
     let rounds = accounts.chunks(ACCOUNTS_AT_ONCE).chain(tokens.chunks(ACCOUNTS_AT_ONCE));
     for (round, requests) in rounds.enumerate() {
-        let place = links.open(seats[0].address)?;
+        let place = links.open(address)?;
         for (id, request) in requests.iter().enumerate() {
             let request = Message::new(MessageType::Account, "").with_content(request);
             links.say(place, |out| put(&request.with_id(format!("account-{id}")).serialize(), out));
@@ -189,7 +213,7 @@ fn create_accounts(seats: &[Seat], tls: ClientTls, watch: &mut Watch) -> Result<
                 return Err(Halt::failed(format!("cannot create an account: {failure}")));
             }
             watch
-                .go_on((round * ACCOUNTS_AT_ONCE) as f64 / (2 * seats.len()) as f64, String::new)?;
+                .go_on((round * ACCOUNTS_AT_ONCE) as f64 / (2 * names.len()) as f64, String::new)?;
         }
         links.close(place);
     }

@@ -28,7 +28,8 @@ const TEAM_EXAMPLES: &str = "\
 Use a release build and an idle machine. Exit code 1 if a message was lost, repeated or not acknowledged.
 
 Examples:
-  roundtable-lab bench team                                1,000 people and more, about five minutes
+  roundtable-lab bench team                                delays and crowds, about seven minutes
+  roundtable-lab bench team --crowd 8000                   only the logins and the failover of one crowd
   roundtable-lab bench team --people 200 --every 5s";
 
 /// The commands.
@@ -62,10 +63,15 @@ pub(super) struct PeersArgs {
 /// The options of `roundtable-lab bench team`.
 #[derive(Args, Clone, Debug)]
 pub(super) struct TeamArgs {
-    /// Numbers of people, each a multiple of 50; the first that misses the goal ends the measurement
+    /// Numbers of people, each a multiple of 50; the first that misses the goal ends the measurement [default: 1000 to 16000]
     #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = people)]
-    #[arg(default_value = "1000,2000,4000,8000,12000,16000")]
     people: Vec<usize>,
+    /// Sizes of the crowds whose leader is killed. With only one of --people and --crowd, the other part is left out [default: 800,8000]
+    #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = people)]
+    crowd: Vec<usize>,
+    /// Mean time between two messages of a person in a crowd
+    #[arg(long, value_name = "TIME", default_value = "5m", value_parser = some_time)]
+    crowd_every: Duration,
     /// Mean time between two messages of a person
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = some_time)]
     every: Duration,
@@ -103,8 +109,21 @@ pub(super) fn run(command: Comparison) -> Result<Outcome, StartError> {
             let settings = peers::Settings { only: loads, pairs: pairs.into(), lasts, program };
             peers::run(&settings, &mut Watch::new("peers", &stopping, tell))
         }
-        Comparison::Team(TeamArgs { people, every, lasts, nodes, program }) => {
-            let settings = team::Settings { people, every, lasts, servers: nodes.into(), program };
+        Comparison::Team(TeamArgs { people, crowd, crowd_every, every, lasts, nodes, program }) => {
+            let (people, crowds) = if people.is_empty() && crowd.is_empty() {
+                (vec![1000, 2000, 4000, 8000, 12_000, 16_000], vec![800, 8000])
+            } else {
+                (people, crowd)
+            };
+            let settings = team::Settings {
+                people,
+                every,
+                crowds,
+                crowd_every,
+                lasts,
+                servers: nodes.into(),
+                program,
+            };
             team::run(&settings, &mut Watch::new("team", &stopping, tell))
         }
     };

@@ -77,6 +77,7 @@ pub(super) struct World {
     operator: operator::Operator,
     clerk: clerk::Clerk,
     drafting: people::drafts::Drafting,
+    members: people::clubs::Members,
     /// One for each machine, in the designs that have them.
     stores: Vec<stores::Store>,
     calendar: nights::Calendar,
@@ -151,6 +152,7 @@ impl World {
             operator: operator::Operator::new(seed, options, nodes),
             clerk: clerk::Clerk::new(seed, options),
             drafting: people::drafts::Drafting::new(seed, options),
+            members: people::clubs::Members::new(seed, options),
             stores: stores::Store::all(seed, &plan, options),
             calendar: nights::Calendar::new(options.year),
             routes,

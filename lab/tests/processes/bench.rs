@@ -261,3 +261,12 @@ fn a_team_logs_in_over_tls_and_gets_every_message() {
     let row: Vec<_> = table.lines().nth(2).unwrap().split_whitespace().collect();
     assert_eq!(row[..3], ["50", "10", "10"], "{table}");
 }
+
+#[test]
+fn a_crowd_moves_from_a_killed_leader_and_gets_every_message_once() {
+    let output = bench(&["team", "--crowd", "50", "--crowd-every", "5s", "--for", "1s"]);
+    let table = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let row: Vec<_> = table.lines().nth(2).unwrap().split_whitespace().collect();
+    assert!(matches!(row[..4], ["50", moved, "0", "0"] if moved != "0"), "{table}");
+}

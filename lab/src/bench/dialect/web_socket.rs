@@ -1,5 +1,7 @@
 //! A person with the chat page: logs in with a token, announces each message with TYPING, and marks as read what the open room shows.
 
+use std::net::SocketAddr;
+
 use sha2::{Digest as _, Sha256};
 
 use super::{Ear, Heard, Seat, Template, Unsent};
@@ -16,7 +18,7 @@ pub(in crate::bench) fn token_of(user: &str) -> Token {
 }
 
 /// Appends a text frame of less than 64 KiB. Its mask is 0, so that a template can be filled in.
-fn put(body: &str, out: &mut Vec<u8>) {
+pub(in crate::bench) fn put(body: &str, out: &mut Vec<u8>) {
     match body.len() {
         length @ ..126 => out.extend([0x81, 0x80 | length as u8]),
         length => out.extend([0x81, 0xfe, (length >> 8) as u8, length as u8]),
@@ -25,13 +27,16 @@ fn put(body: &str, out: &mut Vec<u8>) {
     out.extend(body.bytes());
 }
 
-pub(super) fn join(seat: &Seat, out: &mut Unsent) {
-    let Seat { address, user, room } = seat;
+/// The request for a WebSocket.
+pub(in crate::bench) fn upgrade(address: SocketAddr) -> String {
     let upgrade = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13";
     let key = "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==";
-    out.now.extend(
-        format!("GET /ws HTTP/1.1\r\nHost: {address}\r\n{upgrade}\r\n{key}\r\n\r\n").bytes(),
-    );
+    format!("GET /ws HTTP/1.1\r\nHost: {address}\r\n{upgrade}\r\n{key}\r\n\r\n")
+}
+
+pub(super) fn join(seat: &Seat, out: &mut Unsent) {
+    let Seat { address, user, room } = seat;
+    out.now.extend(upgrade(*address).bytes());
     let content = serde_json::json!({
         "secret": format!("{:032x}", fastrand::Rng::new().u128(..)),
         "password": token_of(user).reveal(),
@@ -59,24 +64,32 @@ pub(super) fn template(room: &str, text: &str) -> Template {
     Template::of(frames, id_at.map(|at| at + id.len() - NO_NUMBER.len()))
 }
 
-pub(super) fn hear<'a>(
-    bytes: &'a [u8],
-    place: usize,
-    ear: &mut Ear,
-    out: &mut Unsent,
-) -> Option<(usize, Heard<'a>)> {
-    if !out.after_welcome.is_empty() {
-        let head = &bytes[..memchr::memmem::find(bytes, b"\r\n\r\n")? + 4];
-        out.welcomed();
-        let is_upgraded = head.starts_with(b"HTTP/1.1 101");
-        return Some((head.len(), if is_upgraded { Heard::Other } else { Heard::Refused(head) }));
+/// The length and the body of the first frame in `bytes`, or of the answer to [`upgrade`], if it is complete.
+pub(super) fn first_frame(bytes: &[u8]) -> Option<(usize, &[u8])> {
+    if bytes.starts_with(b"H") {
+        let length = memchr::memmem::find(bytes, b"\r\n\r\n")? + 4;
+        return Some((length, &bytes[..length]));
     }
     let (start, length) = match *bytes.get(1)? {
         126 => (4, u16::from_be_bytes(*bytes[2..].first_chunk()?).into()),
         127 => (10, u64::from_be_bytes(*bytes[2..].first_chunk()?) as usize),
         length => (2, length.into()),
     };
-    let body = bytes[start..].get(..length)?;
+    Some((start + length, bytes[start..].get(..length)?))
+}
+
+pub(super) fn hear<'a>(
+    bytes: &'a [u8],
+    place: usize,
+    ear: &mut Ear,
+    out: &mut Unsent,
+) -> Option<(usize, Heard<'a>)> {
+    let (length, body) = first_frame(bytes)?;
+    if !out.after_welcome.is_empty() {
+        out.welcomed();
+        let is_upgraded = body.starts_with(b"HTTP/1.1 101");
+        return Some((length, if is_upgraded { Heard::Other } else { Heard::Refused(body) }));
+    }
     let heard = ear.hear(body);
     match heard {
         Heard::Asked => put(r#"{"type":"HEARTBEAT"}"#, &mut out.now),
@@ -87,7 +100,7 @@ pub(super) fn hear<'a>(
         }
         _ => {}
     }
-    Some((start + length, heard))
+    Some((length, heard))
 }
 
 /// Appends READ for the delivered message `body`.

@@ -14,8 +14,10 @@ use roundtable::client::session::{Next, Question, Session, Step};
 use roundtable::domain::content::JoinRoom;
 use roundtable::domain::{Frame, Message, MessageType, NodeId};
 
+pub(super) mod clubs;
 pub(super) mod drafts;
 mod rereading;
+mod resuming;
 
 /// How many unacknowledged messages a user may have.
 const AHEAD_MAX: usize = 20;
@@ -25,23 +27,11 @@ impl World {
     fn session(&mut self, host: Host, body: impl FnOnce(&mut Session) -> Step) {
         let person = self.person(host);
         let was_online = person.session.is_online();
-        let step = body(&mut person.session);
-        let conn = person.conn();
-        for msg in step.send {
-            let Some(conn) = conn else { continue };
-            match msg.message_type {
-                MessageType::JoinRoom => self.asks_to_join(host, &msg),
-                MessageType::History => self.asks_for_history(host),
-                _ => {}
-            }
-            let msg = self.sends_for_drafts(host, msg);
-            let frame = msg.to_frame();
-            if msg.message_type == MessageType::Chat && self.repeats(host) {
-                self.count("message repeated");
-                self.push(conn, 0, Packet::Frame(frame.clone()));
-            }
-            self.push(conn, 0, Packet::Frame(frame));
+        let mut step = body(&mut person.session);
+        if !was_online && person.session.is_online() {
+            self.may_resume(host, &mut step.send);
         }
+        self.send_all(host, step.send);
         self.told(host, step.events);
         let now = self.agenda.now();
         let person = self.person(host);
@@ -57,6 +47,27 @@ impl World {
                 self.try_later(host);
             }
             Next::End { .. } => self.hang_up(host),
+        }
+    }
+
+    fn send_all(&mut self, host: Host, messages: Vec<Message>) {
+        let Some(conn) = self.person(host).conn() else { return };
+        for msg in messages {
+            if self.holds_back(host, &msg) {
+                continue;
+            }
+            match msg.message_type {
+                MessageType::JoinRoom => self.asks_to_join(host, &msg),
+                MessageType::History => self.asks_for_history(host),
+                _ => {}
+            }
+            let msg = self.sends_for_drafts(host, msg);
+            let frame = msg.to_frame();
+            if msg.message_type == MessageType::Chat && self.repeats(host) {
+                self.count("message repeated");
+                self.push(conn, 0, Packet::Frame(frame.clone()));
+            }
+            self.push(conn, 0, Packet::Frame(frame));
         }
     }
 
@@ -264,6 +275,7 @@ impl World {
 
     pub(super) fn person_connected(&mut self, host: Host, conn: u64, address: &str) {
         self.person(host).line = Line::Up(conn);
+        self.members.resuming.remove(&host);
         let now = instant(self.agenda.now());
         self.session(host, |session| session.connected(address, now));
     }
@@ -302,6 +314,10 @@ impl World {
             self.violate("wire", detail, &[]);
             return;
         };
+        if self.receives_for_resume(host, conn, &msg) {
+            return;
+        }
+        self.receives_as_member(&msg);
         let (room, text) = (msg.room_id.clone(), msg.content.text().to_string());
         if let Some(place) = msg.seq.filter(|_| msg.message_type == MessageType::Chat) {
             self.history.places.insert(text.clone(), place);
@@ -344,6 +360,7 @@ impl World {
             return;
         }
         self.use_drafts(host);
+        self.act_as_member(host);
         let habits = self.plan.habits;
         let person = self.person(host);
         let pause = person.rng.u64(0..2 * habits.pause);

@@ -20,6 +20,11 @@ impl World {
             let Some((applied, state)) = log.map(LogEngine::state_without_messages) else {
                 continue;
             };
+            if let Err(why) = self.members.check(&state) {
+                self.violation =
+                    Some(Violation::new("state", format!("{} {why}", machine.id), &[]));
+                return;
+            }
             let (first, same) =
                 known.entry(applied).or_insert_with(|| (machine.id.clone(), state.clone()));
             if *same != state {
