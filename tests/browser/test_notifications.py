@@ -15,6 +15,12 @@ STAND_IN = """
 """
 SHOWN = """return navigator.serviceWorker.ready.then((worker) => worker.getNotifications())
   .then((all) => all.map(({ title, body, tag, data, renotify }) => ({ title, body, tag, data, renotify })))"""
+# Chromium can drop a notification if the list is read while it is being displayed. So the worker reports when it is ready, and each one shown.
+REPORT = """
+  const [channel, show] = [new BroadcastChannel("test"), registration.showNotification.bind(registration)];
+  registration.showNotification = (...all) => show(...all).then(() => channel.postMessage("shown"));
+  channel.postMessage("ready");
+"""
 # No tool can tap a notification of the system. So the worker's script runs once more, with the page's registration and a window that is this page.
 TAP = """return (async (isOpen) => {
   const [registration, listeners] = [await navigator.serviceWorker.ready, {}];
@@ -29,6 +35,18 @@ TAP = """return (async (isOpen) => {
 
 @unittest.skipIf(IS_FIREFOX, "needs DevTools")
 class Notifications(Case):
+    def watch_worker(self, page):
+        page.js("window.reports = []; (window.channel = new BroadcastChannel('test')).onmessage = ({ data }) => reports.push(data)")
+        page.devtools("ServiceWorker.startWorker", scopeURL=page.js("return location.origin + '/'"))
+
+        def workers():
+            return [one for one in page.devtools("Target.getTargets")["targetInfos"] if one["url"].endswith("/service_worker.js")]
+
+        session = page.devtools("Target.attachToTarget", targetId=page.until("the worker runs", workers)[0]["targetId"])
+        command = {"id": 1, "method": "Runtime.evaluate", "params": {"expression": REPORT}}
+        page.devtools("Target.sendMessageToTarget", message=json.dumps(command), **session)
+        page.until("the worker reports", lambda: page.js("return reports.shift()") == "ready")
+
     def test_the_bell_subscribes_and_a_push_leads_to_its_message(self):
         cluster = self.cluster(["127.0.0.1"])
         cluster.add_user("bob", PASSWORD)
@@ -51,9 +69,11 @@ class Notifications(Case):
         def push(text, expected):
             data = json.dumps({"room_id": "tea", "index": index, "ms": 1, "by": "<b>李雷", "text": text, "is_private": False})
             page.devtools("ServiceWorker.deliverPushMessage", origin=origin, registrationId="0", data=data)
+            page.until("the worker has shown it", lambda: page.js("return reports.shift()") == "shown")
             page.until(f"{expected} is the only notification", lambda: page.js(SHOWN) == [expected])
 
         page.devtools("ServiceWorker.enable")
+        self.watch_worker(page)
         shown = {"title": "\u2068<b>李雷\u2069 in #tea", "body": "the first", "tag": "tea", "data": {"seq": index}, "renotify": True}
         push("the first", shown)
         push("the first", {**shown, "renotify": False})
