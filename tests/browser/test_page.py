@@ -149,6 +149,9 @@ class Guests(Case):
         page.log_in("alice")
         page.say("hello")
         self.check_keyboard(page)
+        page.click("#find")
+        page.type("#finder-field", "<b>room</b>")
+        page.wait_for("#finder-note", "A name has")
 
     def check_keyboard(self, page):
         """A guest replies to the last message but one, without a mouse."""

@@ -114,7 +114,7 @@ class WorkingDay(TeamCase):
         jose.type("#finder-field", "<img")
         jose.wait_for("#finder-list", MARKUP)
         jose.type("#finder-field", CONTROL + "a" + RELEASE + "<b>room</b>")
-        jose.wait_for("#finder-note")
+        jose.wait_for("#finder-list", "Make #<b>room</b>")
         jose.type("#finder-field", ESCAPE)
         self.assertFalse(jose.js("return window.ran ?? document.querySelector('img')"))
         self.rename(anna, "Anna Schmidt")
@@ -151,6 +151,7 @@ class WorkingDay(TeamCase):
         anna, jose, li = self.pages
         anna.type("#field", CONTROL + "k" + RELEASE)
         anna.type("#finder-field", "design" + ENTER)
+        anna.wait_for("#title", "design")
         anna.wait_for("#empty")
         anna.type("#field", f"/topic {MARKUP}{ENTER}")
         anna.type("#field", "@李")

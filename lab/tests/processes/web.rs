@@ -138,7 +138,7 @@ fn a_page_goes_on_after_a_reload_and_runs_nothing_that_others_wrote() {
         "({})((name) => import(`/chat/${{name}}`))",
         include_str!("web/session.js").trim_end()
     ));
-    assert_eq!(held.as_array().map(Vec::len), Some(12), "{held}");
+    assert_eq!(held.as_array().map(Vec::len), Some(14), "{held}");
 
     let payloads: Vec<&str> = include_str!("web/payloads.txt").lines().collect();
     let mut mallory = RawClient::join(cluster.address(0), "mallory");

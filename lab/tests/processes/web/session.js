@@ -143,6 +143,40 @@ async (load) => {
     same([session.connected("n1:1", 0).send[0].sender_id, session.secret === secret], ["ally", true]);
     held.push("a new name is requested again and kept, and a topic is not");
   }
+  // An account's session in the lobby and in two quiet rooms, which has seen position 7 and lost its connection.
+  const moving = () => {
+    const session = joined();
+    session.receive({ type: "PRESENCE", content: {} }, 0);
+    const joins = ["tea", "ops"].flatMap((room) => session.join(room, 0).send);
+    const barriers = joins.flatMap((join) => session.receive(ack(join, { position: 2 }), 0).send);
+    same(kinds(barriers), ["RESUME"]);
+    same(session.receive({ ...barriers[0], content: { rooms: ["lobby", "ops", "tea"] }, position: 2 }, 0).send, []);
+    session.receive(chat("last", 7), 0);
+    session.lost();
+    return session;
+  };
+  const targets = (messages) => messages.map(({ type, room_id: room, content }) => [type, room, content?.after]);
+  {
+    const session = moving();
+    same(targets(welcome(session, "n2:1")), [["RESUME", undefined, 7]]);
+    same(kinds(session.receive(chat("missed", 9), 0).events), ["message"]);
+    session.lost();
+    const [resume] = welcome(session, "n1:1");
+    same([resume.content, session.leave("ops").send, session.say("tea", "hi", 0).send], [{ after: 7 }, [], []]);
+    same(session.receive(chat("later", 10), 0).events, []);
+    const { send } = session.receive({ ...resume, content: { rooms: ["lobby", "ops", "tea"] }, position: 11 }, 0);
+    same(targets(send), [["LEAVE_ROOM", "ops", undefined], ["JOIN_ROOM", "lobby", 9], ["CHAT", "tea", undefined]]);
+    same(kinds(session.receive(ack(send[1], { content: { history: 1 }, position: 9 }), 0).events), ["joined", "moved"]);
+    same(kinds(session.receive(chat("later", 10), 0).events), ["message"]);
+    held.push("one request resumes the rooms that share a position, and the others are joined");
+  }
+  {
+    const session = moving();
+    const [{ message_id }] = welcome(session, "n2:1");
+    const { send } = session.receive({ type: "ERROR", message_id, content: { code: "UNKNOWN_TYPE" } }, 0);
+    same([targets(send), session.hasMembers], [["lobby", "tea", "ops"].map((room) => ["JOIN_ROOM", room, 7]), false]);
+    held.push("an older server gets a join for each room");
+  }
   {
     const { actionOf, parse } = await load("commands.js");
     same(["/usr/bin", "//me", "hi"].map((line) => parse(line).text), ["/usr/bin", "/me", "hi"]);

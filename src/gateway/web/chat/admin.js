@@ -4,11 +4,12 @@ import { invitationView, personView } from "./admin_people.js";
 import { roomView } from "./admin_rooms.js";
 import { webhooksView } from "./admin_webhooks.js";
 import { Sheet, button, hint } from "./dialog.js";
+import { isArchived, labelOf, titles } from "./directory.js";
 import { element } from "./dom.js";
 import { isName } from "./text.js";
 
 /**
- * @typedef {{name: string, display_name?: string, role: string, disabled?: boolean, has_password?: boolean, tokens?: object[]}} Person
+ * @typedef {{name: string, display_name?: string, role: string, restricted?: boolean, disabled?: boolean, has_password?: boolean, tokens?: object[]}} Person
  * @typedef {{title: string, note: string, open: () => void}} Row
  */
 
@@ -51,14 +52,16 @@ export class Administration {
   async accounts() {
     // While an older server is a member, there are accounts but no display names.
     const [accounts, people] = await Promise.all([this.all("accounts", "ACCOUNT", { kind: "list" }), this.all("people", "PEOPLE").catch(() => [])]);
-    const names = new Map(people.map((person) => [person.name, person.display_name]));
-    return accounts.map((account) => ({ ...account, display_name: names.get(account.name) }));
+    const known = new Map(people.map(({ name, display_name, restricted }) => [name, { display_name, restricted }]));
+    return accounts.map((account) => ({ ...account, ...known.get(account.name) }));
   }
 
-  /** @returns {Promise<string[]>} */
-  async roomNames() {
-    const lists = await Promise.all([this.all("rooms", "STATUS"), this.all("rooms", "ROOMS").catch(() => [])]);
-    return [...new Set(lists.flat().filter((room) => !room.group).map((room) => room.room_id))].filter(isName).sort();
+  /** @returns {Promise<Map<string, import("./directory.js").Entry>>} by id, in the order of their titles */
+  async rooms() {
+    const withoutDirectory = () => Promise.all([this.all("rooms", "STATUS"), this.all("rooms", "ROOMS").catch(() => [])]);
+    const rooms = (await this.all("rooms", "DIRECTORY").catch(withoutDirectory)).flat().filter((room) => !room.group && isName(room.room_id));
+    for (const { room_id: id, title } of rooms) titles.set(id, title);
+    return new Map(rooms.map((room) => [room.room_id, room]).sort(([a], [b]) => labelOf(a).localeCompare(labelOf(b))));
   }
 
   showPeople() {
@@ -67,7 +70,7 @@ export class Administration {
       const rows = people.map((person) => {
         const title = person.display_name ?? person.name;
         const open = () => this.sheet.show(title, () => personView(this, person), () => this.showPeople());
-        return { title, note: [`@${person.name}`, person.role, stateOf(person)].filter(Boolean).join(" · "), open };
+        return { title, note: [`@${person.name}`, person.restricted ? "restricted guest" : person.role, stateOf(person)].filter(Boolean).join(" · "), open };
       });
       rows.sort((a, b) => a.title.localeCompare(b.title));
       const invite = () => this.sheet.show("Invite a person", () => invitationView(this, people), () => this.showPeople());
@@ -77,17 +80,19 @@ export class Administration {
 
   showRooms() {
     this.sheet.show("Administration", async () => {
-      const names = await this.roomNames();
-      const row = (name, note = "") => ({ title: `#${name}`, note, open: () => this.showRoom(name) });
+      const rooms = await this.rooms();
+      const noteOf = (room) => [room.title && room.room_id, room.default && "default", room.private && "private", isArchived(room) && "archived"];
+      const row = (name, note) => ({ title: `#${labelOf(name)}`, note, open: () => this.showRoom(name) });
+      const known = [...rooms].map(([name, room]) => row(name, noteOf(room).filter(Boolean).join(" · ")));
       // A room can get its settings before anybody enters it.
-      const rows = (typed) => [...names.map((name) => row(name)), ...(isName(typed) && !names.includes(typed) ? [row(typed, "Not in this list")] : [])];
+      const rows = (typed) => [...known, ...(isName(typed) && !rooms.has(typed) ? [row(typed, "Not in this list")] : [])];
       return [this.#tabs("Rooms"), ...filtered("Find a room", rows)];
     });
   }
 
   /** @param {string} name */
   showRoom(name) {
-    this.sheet.show(`#${name}`, () => roomView(this, name), () => this.showRooms());
+    this.sheet.show(`#${labelOf(name)}`, () => roomView(this, name), () => this.showRooms());
   }
 
   showWebhooks() {

@@ -5,6 +5,7 @@ import { choice, confirmed, copyForm, form, hint, labelled } from "./dialog.js";
 import { element } from "./dom.js";
 import { newToken } from "./errands.js";
 import { hex } from "./session_state.js";
+import { chat } from "./state.js";
 import { isName } from "./text.js";
 
 /**
@@ -21,6 +22,16 @@ const ROLES = {
   moderator: "Moderator: manages rooms",
   admin: "Admin: manages everything",
 };
+
+// A server of version 0.3 would ignore the flag, and make an ordinary guest.
+const roles = () => ({ ...(chat.session.hasMembers && { restricted: "Restricted guest: only rooms it is invited to" }), ...ROLES });
+const roleOf = (person) => (person.restricted ? "restricted" : person.role);
+
+// The fields of ACCOUNT for a choice of `roles`. The page may have moved to an older server since it was offered.
+function fieldsOf(role) {
+  if (!(role in roles())) throw new Error("This server has no restricted guests yet.");
+  return role === "restricted" ? { role: "guest", restricted: true } : { role, restricted: undefined };
+}
 
 // The user name that the page's server proposes for `fullName`. Without that server, it is made of the Latin letters.
 async function proposal(fullName) {
@@ -69,7 +80,7 @@ export function invitationView(admin, people) {
   const taken = new Set(people.map(({ name }) => name));
   const full = element("input", { name: "full", dir: "auto", autocomplete: "off", autofocus: true, maxLength: 200 });
   const user = element("input", { name: "user", autocomplete: "off", autocapitalize: "none", spellcheck: false, maxLength: NAME_MAX });
-  const role = choice("role", ROLES, "member");
+  const role = choice("role", roles(), "member");
   // A name that the admin has typed is not replaced.
   let [isTyped, proposing] = [false, undefined];
   user.oninput = () => {
@@ -88,7 +99,7 @@ export function invitationView(admin, people) {
     const [name, shown] = [user.value.trim().toLowerCase(), displayNameIn(full)];
     if (!isName(name)) throw new Error("A user name has up to 32 of the characters a-z, 0-9, - and _, and begins with a letter.");
     if (taken.has(name)) throw new Error(`@${name} is taken. @${unused(name, taken)} is free.`);
-    const link = await invite(admin, { kind: "add", name, role: role.value });
+    const link = await invite(admin, { kind: "add", name, ...fieldsOf(role.value) });
     // The link must be shown even if the display name is refused.
     const unnamed = ({ reason }) => [element("p", { className: "error" }, `The display name was not saved: ${reason}`)];
     const more = shown ? await admin.ask("PERSON", { user: name, display_name: shown }).then(() => [], unnamed) : [];
@@ -109,19 +120,20 @@ export function personView(admin, person) {
 
 function roleForm(admin, person) {
   const { name } = person;
-  const role = choice("role", ROLES, person.role);
+  const role = choice("role", roles(), roleOf(person));
   return form({ name: "role", verb: "Save" }, [labelled("Role", role)], async () => {
     const resigns = name === admin.me && role.value !== "admin";
     const question = [
       resigns && "Give up your role? Only another admin or an operator can give it back.",
       role.value === "admin" && `Make @${name} an admin? Admins manage all accounts, and can read private rooms.`,
       role.value === "guest" && `Make @${name} a guest? Guests cannot be in private rooms.`,
+      role.value === "restricted" && `Make @${name} a restricted guest? It sees only the rooms to which it is invited, and their members.`,
     ].find(Boolean);
-    if (question && role.value !== person.role && !(await confirmed(question, "Change the role"))) return undefined;
-    await admin.ask("ACCOUNT", { kind: "role", name, role: role.value });
-    person.role = role.value;
+    if (question && role.value !== roleOf(person) && !(await confirmed(question, "Change the role"))) return undefined;
+    await admin.ask("ACCOUNT", { kind: "role", name, ...fieldsOf(role.value) });
+    Object.assign(person, fieldsOf(role.value));
     if (resigns) admin.sheet.dialog.close();
-    return `The role is ${role.value} now.`;
+    return `The role is ${person.restricted ? "restricted guest" : role.value} now.`;
   });
 }
 

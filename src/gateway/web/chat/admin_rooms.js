@@ -1,7 +1,9 @@
 // The view in which an admin or a moderator sets who reads and writes in a room.
 
 import { choice, confirmed, form, hint, labelled } from "./dialog.js";
+import { labelOf } from "./directory.js";
 import { element } from "./dom.js";
+import { people } from "./people.js";
 
 /** @typedef {import("./admin.js").Administration} Administration */
 
@@ -14,14 +16,15 @@ const WRITERS = { open: "Everybody who can read", read_only: "Read-only: invited
  * @param {string} name
  */
 export async function roomView(admin, name) {
-  const [{ rooms: [room = {}] = [] }, people] = await Promise.all([admin.ask("ROOMS", undefined, name), admin.all("people", "PEOPLE")]);
+  const { rooms: [room = {}] = [] } = await admin.ask("ROOMS", undefined, name);
+  await people.learn(room.invited ?? []);
   const change = (what) => admin.ask("ACCOUNT", { kind: "access", room: name, change: what });
-  const invited = new Invited(admin, name, people, change);
+  const invited = new Invited(admin, name, change);
   for (const user of room.invited ?? []) invited.show(user);
   const questions = {
-    public: `Make #${name} public? Everybody can then read all its messages, also the earlier ones.`,
-    private: `Make #${name} private? People who are not invited have to leave it.`,
-    archived: `Archive #${name}? Nobody can write there until you open it again.`,
+    public: `Make #${labelOf(name)} public? Everybody can then read all its messages, also the earlier ones.`,
+    private: `Make #${labelOf(name)} private? People who are not invited have to leave it.`,
+    archived: `Archive #${labelOf(name)}? Nobody can write there until you open it again.`,
   };
   const setting = (kind, label, texts, first) => {
     const select = choice(kind, texts, first);
@@ -54,21 +57,24 @@ class Invited {
   /**
    * @param {Administration} admin
    * @param {string} room
-   * @param {import("./admin.js").Person[]} people
    * @param {(what: object) => Promise<object>} change
    */
-  constructor(admin, room, people, change) {
-    Object.assign(this, { admin, room, change, people: new Map(people.map((person) => [person.name, person])) });
+  constructor(admin, room, change) {
+    Object.assign(this, { admin, room, change });
   }
 
   form() {
-    const options = [...this.people.values()].map(({ name, display_name: shown }) => element("option", { value: name }, shown ?? ""));
-    const names = element("datalist", { id: "invitable" }, ...options);
+    const names = element("datalist", { id: "invitable" });
     const field = element("input", { name: "user", autocomplete: "off", autocapitalize: "none", spellcheck: false, required: true });
     field.setAttribute("list", names.id);
+    field.onfocus = field.oninput = async () => {
+      await people.search(field.value);
+      names.replaceChildren(...people.find(field.value).map(({ name, display_name: shown }) => element("option", { value: name }, shown ?? "")));
+    };
     return form({ name: "invite", verb: "Invite" }, [labelled("User name", field), names], async () => {
       const name = field.value.trim().replace(/^@/, "").toLowerCase();
-      if (!this.people.has(name)) throw new Error(`There is no account @${name}.`);
+      await people.learn([name]);
+      if (!people.accounts.has(name)) throw new Error(`There is no account @${name}.`);
       // INVITE tells the person, but does not change the access list of a public room.
       const untold = await this.admin.ask("INVITE", { user: name }, this.room).then(() => "", ({ reason }) => `, but was not told: ${reason}`);
       await this.change({ invite: name });
@@ -80,9 +86,9 @@ class Invited {
 
   /** @param {string} name */
   show(name) {
-    const about = element("p", {}, element("bdi", {}, this.people.get(name)?.display_name ?? name), element("small", {}, `@${name}`));
+    const about = element("p", {}, element("bdi", {}, people.accounts.get(name)?.display_name ?? name), element("small", {}, `@${name}`));
     const remove = form({ name: "exclude", verb: "Remove" }, [about], async () => {
-      if (!(await confirmed(`Take back the invitation of @${name} to #${this.room}?`, "Remove"))) return undefined;
+      if (!(await confirmed(`Take back the invitation of @${name} to #${labelOf(this.room)}?`, "Remove"))) return undefined;
       await this.change({ exclude: name });
       remove.querySelector("button").remove();
       return "Removed.";

@@ -1,6 +1,7 @@
 // The views in which an admin makes and revokes incoming webhooks. src/domain/webhook.rs explains their secrets.
 
 import { confirmed, copyForm, form, hint, labelled } from "./dialog.js";
+import { labelOf } from "./directory.js";
 import { element } from "./dom.js";
 import { newWebhook } from "./errands.js";
 import { isName } from "./text.js";
@@ -11,7 +12,7 @@ const all = (admin) => admin.all("webhooks", "ACCOUNT", { kind: "list" });
 
 /** @param {Administration} admin */
 export async function webhooksView(admin) {
-  const [webhooks, rooms] = await Promise.all([all(admin), admin.roomNames()]);
+  const [webhooks, rooms] = await Promise.all([all(admin), admin.rooms()]);
   webhooks.sort((a, b) => a.name.localeCompare(b.name) || a.room.localeCompare(b.room));
   const list = element("ul", { className: "rows invited" }, ...webhooks.map((webhook) => element("li", {}, revokeForm(admin, webhook))));
   const about = hint("A tool that posts to Slack can post here with the address of a webhook. The address allows nothing else.");
@@ -21,7 +22,7 @@ export async function webhooksView(admin) {
 function addForm(admin, rooms) {
   const field = (name, placeholder) => element("input", { name, placeholder, autocomplete: "off", autocapitalize: "none", spellcheck: false, required: true });
   const [sender, target] = [field("sender", "alerts"), field("room", "ops")];
-  const names = element("datalist", { id: "webhook-rooms" }, ...rooms.map((value) => element("option", { value })));
+  const names = element("datalist", { id: "webhook-rooms" }, ...[...rooms].map(([value, { title = "" }]) => element("option", { value }, title)));
   target.setAttribute("list", names.id);
   const fields = [labelled("User name of the sender", sender), labelled("Room", target), names];
   return form({ name: "webhook", verb: "Make the webhook", className: "primary" }, fields, async () => {
@@ -37,12 +38,12 @@ function addForm(admin, rooms) {
     }
     const address = String(new URL(`hooks/${name}/${made.secret}`, location.href));
     const about = hint("Give it to the tool in place of Slack's address. Keep it secret: it is shown only now.");
-    admin.sheet.show("The new webhook", () => [copyForm(`The address for @${name} in #${room}`, address), about], () => admin.showWebhooks());
+    admin.sheet.show("The new webhook", () => [copyForm(`The address for @${name} in #${labelOf(room)}`, address), about], () => admin.showWebhooks());
   });
 }
 
 function revokeForm(admin, { name, room, id }) {
-  const about = element("p", {}, element("bdi", {}, `@${name} in #${room}`), element("small", {}, id.slice(0, 8)));
+  const about = element("p", {}, element("bdi", {}, `@${name} in #${labelOf(room)}`), element("small", {}, id.slice(0, 8)));
   const made = form({ name: "revoke", verb: "Revoke" }, [about], async () => {
     if (!(await confirmed(`Revoke this webhook of @${name}? Its address stops working. Its messages stay.`, "Revoke"))) return undefined;
     await admin.ask("ACCOUNT", { kind: "revoke", name, token: id });

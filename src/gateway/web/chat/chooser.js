@@ -1,7 +1,7 @@
 // The list of colleagues, as a dialog in which the user ticks some: to write to them, to invite them, or to make a room with them.
 
 import { $, element, place, walk } from "./dom.js";
-import { nameOf, people } from "./people.js";
+import { nameOf, notesOf, people } from "./people.js";
 import { chat } from "./state.js";
 
 // More are found by typing.
@@ -12,6 +12,7 @@ const SHOWN_MAX = 200;
  * @property {string} title
  * @property {(names: string[]) => string} verb the label of the button; empty if it cannot be pressed
  * @property {(names: string[]) => Promise<void> | void} use may reject with {reason}
+ * @property {string} [note]
  * @property {string[]} [without] users that are not offered
  */
 
@@ -19,6 +20,14 @@ const SHOWN_MAX = 200;
 let question;
 let ticked = new Set();
 let rows = new Map();
+
+const typed = () => $("chooser-field").value.trim().replace(/^@/, "");
+
+async function search() {
+  drawChooser();
+  $("chooser-more").hidden = !(await people.search(typed()));
+  drawChooser();
+}
 
 function row(name) {
   const box = element("input", { type: "checkbox", value: name, checked: ticked.has(name) });
@@ -34,13 +43,14 @@ function row(name) {
 export function drawChooser() {
   if (!$("chooser").open) return;
   const { without = [], verb } = question;
-  const found = people.find($("chooser-field").value.replace(/^@/, "")).filter(({ name }) => name !== chat.session.name && !without.includes(name));
-  const nodes = found.slice(0, SHOWN_MAX).map(({ name, role, online, display_name: shown }) => {
+  const found = people.find(typed()).filter(({ name }) => name !== chat.session.name && !without.includes(name));
+  const nodes = found.slice(0, SHOWN_MAX).map((person) => {
+    const { name, online, display_name: shown } = person;
     if (!rows.has(name)) rows.set(name, row(name));
     const node = rows.get(name);
     node.className = online ? "here" : "away";
     node.querySelector("b").textContent = shown ?? nameOf(name);
-    node.querySelector("small").textContent = [`@${name}`, role !== "member" && role, online && "online"].filter(Boolean).join(" · ");
+    node.querySelector("small").textContent = notesOf(person);
     return node;
   });
   place($("chooser-list"), nodes);
@@ -65,30 +75,33 @@ async function submit(event) {
   drawChooser();
 }
 
-function onKey(event) {
-  const boxes = [...$("chooser-list").querySelectorAll("input")];
+async function onKey(event) {
+  const boxes = () => [...$("chooser-list").querySelectorAll("input")];
   const field = $("chooser-field");
-  walk(event, [field, ...boxes]);
+  walk(event, [field, ...boxes()]);
   // Enter ticks the first match. In the empty field it submits.
   if (event.key !== "Enter" || event.isComposing || event.target !== field || field.value === "") return;
   event.preventDefault();
-  if (boxes.length === 0) return;
+  if (boxes().length === 0) await search();
+  const [first] = boxes();
+  if (!first) return;
   field.value = "";
-  if (!boxes[0].checked) boxes[0].click();
-  drawChooser();
+  if (!first.checked) first.click();
+  search();
 }
 
 /** @param {Question} asked */
 export function choosePeople(asked) {
   [question, ticked, rows] = [asked, new Set(), new Map()];
   $("chooser-title").textContent = asked.title;
+  $("chooser-note").textContent = asked.note ?? "";
   $("chooser-field").value = $("chooser-error").textContent = "";
-  $("chooser-field").oninput = drawChooser;
+  $("chooser-field").oninput = search;
   $("chooser-form").onsubmit = submit;
   $("chooser").onkeydown = onKey;
   $("chooser").showModal();
   // The keyboard of a phone would hide the list.
   if (matchMedia("(hover: hover)").matches) $("chooser-field").focus();
-  drawChooser();
+  search();
   people.refresher.now();
 }

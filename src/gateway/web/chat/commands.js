@@ -20,6 +20,8 @@ export const numbered = (text, files) => text.replace("files=", `files=${files.m
 export const rootOf = (text) => Number(/^\u0001TAGS \+draft\/reply=(\d+)/.exec(text)?.[1]) || undefined;
 // The words of a text, as its sender typed them.
 export const wordsOf = (text) => withoutCommand(actionOf(text) ?? text);
+// The new topic, if a server has written that into the history.
+export const topicOf = (text) => /^\u0001TOPIC ([^]*)\u0001$/.exec(text)?.[1];
 // What the sender does, if the text says that; as in src/domain/chat_text.rs.
 export function actionOf(text) {
   const said = withoutTags(text);

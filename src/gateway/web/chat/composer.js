@@ -18,10 +18,12 @@ const EVERYBODY = [
 ];
 
 // The users whom the text before the cursor begins to mention. Those in the room come first.
-function userNames(before) {
+async function userNames(before) {
   const typed = /(?:^|[\s(])@([\p{L}\p{M}\p{N}_-]*)$/u.exec(before)?.[1].toLowerCase();
   if (typed === undefined) return undefined;
-  const { members, me, isConversation } = chat.present;
+  const { me, isConversation } = chat.present;
+  const members = new Set([...chat.present.members, ...chat.members.of(chat.present)]);
+  await people.search(typed);
   const found = people.find(typed);
   const all = isConversation ? [] : EVERYBODY.filter(({ label }) => label.startsWith(`@${typed}`));
   // After a whole name, Enter sends.

@@ -7,6 +7,8 @@ const TICK_MS = 250;
 const HIDDEN_TICK_MS = 1000;
 const BACKOFF_MS_MIN = 50;
 const BACKOFF_MS_MAX = 2000;
+// Each wait is longer by a random part of this. An election takes longer, and one user does not notice it.
+const SPREAD_MS = 200;
 const PAUSE_MS_MAX = 60_000;
 // After a connection that lasted longer, the next wait is short again.
 const LASTED_MS = 5000;
@@ -98,8 +100,9 @@ export class Connection {
 
   #connectLater() {
     if (Date.now() - this.#openedAt > LASTED_MS) this.#backoff = BACKOFF_MS_MIN;
-    // The random part prevents that all pages of a dead server connect at the same time.
-    const wait = Math.max(this.#backoff * (0.5 + Math.random() / 2), Math.min(this.session.pause, PAUSE_MS_MAX));
+    // The pages of a dead server must not all connect at the same time, nor those that a busy one has told to wait.
+    const [random, pause] = [Math.random(), Math.min(this.session.pause, PAUSE_MS_MAX)];
+    const wait = Math.max(this.#backoff * (0.5 + random / 2), pause * (1 + random / 2)) + random * SPREAD_MS;
     this.#backoff = Math.min(this.#backoff * 2, BACKOFF_MS_MAX);
     this.#cancelAttempt = after(wait, () => this.#connect());
   }

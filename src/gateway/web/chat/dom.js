@@ -1,5 +1,6 @@
 // Helpers to build elements. Texts become text nodes, never markup.
 
+/** @type {(id: string) => HTMLElement} */
 export const $ = (id) => document.getElementById(id);
 
 // What the server has written into the page: {guests, proxy, authority}, each "yes" or "no".
@@ -9,6 +10,7 @@ export const facts = document.body.dataset;
 export const isComposing = (event) => event.isComposing || event.keyCode === 229;
 
 // An element `name` with properties, attributes of accessibility (in `aria`) and children.
+/** @type {<Name extends keyof HTMLElementTagNameMap>(name: Name, properties?: object, ...children: (Node | string)[]) => HTMLElementTagNameMap[Name]} */
 export function element(name, { aria = {}, ...properties } = {}, ...children) {
   const made = Object.assign(document.createElement(name), properties);
   for (const [key, value] of Object.entries(aria)) made.setAttribute(`aria-${key}`, value);

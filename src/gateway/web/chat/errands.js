@@ -7,6 +7,7 @@ import { Connection } from "./connection.js";
 import { deviceName } from "./device.js";
 import { HOME } from "./dial.js";
 import { ofAll } from "./memory.js";
+import * as questions from "./questions.js";
 import { Session } from "./session.js";
 import { hex, partner, randomHex } from "./session_state.js";
 
@@ -43,7 +44,7 @@ function changing(session, change) {
     const isAgain = event.type === "login" && event.isRetryable && tries < TRIES_MAX;
     if (event.type === "online" || event.type === "moved" || isAgain) {
       tries += 1;
-      act(session.askLogin(change));
+      act(session.put(questions.login(change)));
     } else if (event.type === "login" || event.type === "ended") return event;
     return undefined;
   };
@@ -89,7 +90,7 @@ export async function logIn(name, password, chosen) {
       if (session.design === "ring" || /^\s*rt-[0-9a-f]{32}\s*$/i.test(session.password)) return { token: session.password };
       if (!token) return { reason: "the page does not use https" };
       // An account of the first release may have another name now than the one that its owner types.
-      act(session.askLogin({ kind: "own" }));
+      act(session.put(questions.login({ kind: "own" })));
     }
     const answer = remember(event, act);
     return answer?.type === "login" && !answer.reason ? { token: token.text } : answer;

@@ -1,20 +1,23 @@
 // What the session tells about rooms, messages and people, and what the page makes of it.
 
 import { notify, readOut } from "./attention.js";
-import { wordsOf } from "./commands.js";
+import { topicOf, wordsOf } from "./commands.js";
 import { explain } from "./jump.js";
 import { changeUnsent } from "./messaging.js";
-import { isLooking, jump, open, openAnother, search, threadPanel, timeline } from "./navigation.js";
+import { isLooking, jump, open, openAnother, search, threadPanel, timeline, titleOf } from "./navigation.js";
 import { say, warn } from "./notice.js";
-import { nameOf } from "./people.js";
+import { nameOf, people } from "./people.js";
+import * as questions from "./questions.js";
 import { CONVERSATIONS_MAX } from "./roster.js";
 import { conversation, partner } from "./session_state.js";
-import { act, chat } from "./state.js";
+import { act, ask, chat } from "./state.js";
 import { isolated } from "./text.js";
 import { startsTyping, stopsTyping } from "./typing.js";
 
 // The page counts a new message at once. The servers confirm the counts after this time.
 const RECOUNT_MS = 1000;
+// After an ordinary message in a listed room, so that a whole company does not ask at once.
+const RECOUNT_LATE_MS = 30_000;
 
 // A room, and the excerpt and the thread that may have messages of it.
 const copiesOf = (id) => [chat.rooms.get(id), jump.excerpt, threadPanel.thread].filter((one) => one?.id === id);
@@ -27,8 +30,8 @@ function onJoined({ room, replay, gap, topic, readUntil }) {
   const known = chat.rooms.get(room);
   known.topic = topic?.text ?? "";
   known.readTo(readUntil ?? 0);
-  if (replay !== "again") act(chat.session.askStatus(room));
-  if (gap) warn(`Some messages of #${room} are on a server that is gone. They return with it.`);
+  if (replay !== "again" && !chat.session.hasMembers) act(chat.session.put(questions.status(room)));
+  if (gap) warn(`Some messages of ${known.title} are on a server that is gone. They return with it.`);
   // A message between the count and the join is in neither.
   recount(RECOUNT_MS);
 }
@@ -37,10 +40,10 @@ function onClosed({ room, reason, isKicked }) {
   const known = chat.rooms.get(room);
   chat.roster.lose(room, isKicked || known === chat.present);
   const wasJumping = jump.excerpt?.id === room && !jump.excerpt.isOpened;
-  if (!wasJumping) warn(`${known?.title ?? `#${room}`}: ${reason}`);
+  if (!wasJumping) warn(`${known?.title ?? titleOf(room)}: ${reason}`);
   if (chat.present.id !== room) return;
   openAnother();
-  if (wasJumping) explain(`This message is in #${room}, which you cannot open: ${reason}.`);
+  if (wasJumping) explain(`This message is in ${titleOf(room)}, which you cannot open: ${reason}.`);
 }
 
 function onHistory({ room, messages, asked }) {
@@ -65,7 +68,7 @@ function dropArrived({ id: room, byKey }) {
 }
 
 function onMessage({ room, chat: said }) {
-  if (!chat.rooms.has(room) && !chat.roster.isKept) act(chat.session.askOwn());
+  if (!chat.rooms.has(room) && !chat.roster.isKept) act(chat.session.put(questions.own()));
   const known = chat.roster.enter(room);
   const { thread: root, imported } = known.detailsOf(said.seq) ?? {};
   const looks = root ? threadPanel.isLooking(root) : isLooking(known);
@@ -73,7 +76,12 @@ function onMessage({ room, chat: said }) {
   if (root && root === threadPanel.thread?.root) threadPanel.thread.add(said, true);
   if (!message) return;
   stopsTyping(message.sender);
-  recount(RECOUNT_MS);
+  // A user who had only lost the connection is back.
+  if (known.away.get(message.sender) === "") known.away.delete(message.sender);
+  const isOrdinary = chat.session.hasMembers && known.listing && !known.isConversation && !(message.isMine && known.unread > 0);
+  recount(isOrdinary ? RECOUNT_LATE_MS * (1 + Math.random()) : RECOUNT_MS);
+  if (!imported) known.topic = topicOf(message.text) ?? known.topic;
+  chat.members.heard(known, message.sender);
   if (known.isPrivate) chat.roster.watchPartners();
   if (looks && !root) timeline.shifted(-known.trim());
   if (message.isMine || imported) return;
@@ -83,7 +91,17 @@ function onMessage({ room, chat: said }) {
   if (!looks && (chat.roster.isKept ? known.notify === "all" && !root : message.isMention)) tellOf(message, known);
 }
 
-function tellOf({ sender, text, seq }, room) {
+/** Tells of the last message of a room that has just appeared: it may have come before the join. @param {import("./rooms.js").Room} room */
+export async function tellOfLast(room) {
+  if (room.notify !== "all") return;
+  const [last] = (await ask("HISTORY", { last: 1 }, room.id).catch(() => undefined))?.messages ?? [];
+  const { sender_id: sender, message_id: id, content: text, seq } = last ?? {};
+  const isNews = seq > (room.listing.read_index ?? 0) && sender !== room.me && !room.byKey.has(`${sender}/${id}`);
+  if (isNews && room.shows(last) && !room.detailsOf(seq)?.imported) tellOf({ sender, text, seq }, room);
+}
+
+async function tellOf({ sender, text, seq }, room) {
+  if (people.isTeam) await people.learn([sender, ...(room.isGroup ? room.listing.invited ?? [] : [])]);
   const title = room.isPrivate ? nameOf(sender) : `${isolated(nameOf(sender))} in ${room.title}`;
   notify(title, text, room.id, open, seq);
   if (room !== chat.present) readOut(`New message from ${title}`);
@@ -109,7 +127,8 @@ function onChanged({ what, name, room, content }) {
   else if (what === "KICK" && known) {
     known.members.delete(content.user);
     say(`${isolated(nameOf(name))} removed ${isolated(nameOf(content.user))} from ${known.title}. ${isolated(content.reason)}`);
-  } else if (what === "MODE") act(chat.session.askStatus(room));
+  } else if (what === "MODE" && !chat.session.hasMembers) act(chat.session.put(questions.status(room)));
+  if (what === "KICK" || what === "MODE") chat.members.refresher.soon();
   if (what === "READ" || what === "MODE") recount();
 }
 
@@ -161,6 +180,10 @@ export const roomHandlers = {
   changed: onChanged,
   own: onOwn,
   users: onUsers,
+  presence: (presence) => {
+    chat.members.learn(presence);
+    if (!chat.session.hasMembers) people.outdated();
+  },
   came: ({ room, name }) => chat.rooms.get(room).members.add(name),
   went: ({ room, name }) => chat.rooms.get(room).members.delete(name),
   status: onStatus,

@@ -1,9 +1,10 @@
 // The mentions, replies and invitations of an account: a dialog that lists them, and the news of each new one.
 
 import { notify, readOut } from "./attention.js";
+import { learnTitles } from "./directory.js";
 import { $, element, place, walk } from "./dom.js";
 import { say } from "./notice.js";
-import { nameOf } from "./people.js";
+import { nameOf, people } from "./people.js";
 import { Refresher } from "./refresher.js";
 import { snippet } from "./snippet.js";
 import { ask, changed, chat } from "./state.js";
@@ -52,6 +53,7 @@ export class Inbox {
     const page = await ask("INBOX", before && { before }).catch(() => undefined);
     if (!page) return;
     const { items = [], next } = page;
+    await Promise.all([people.learn(items.map((item) => item.by)), learnTitles(items.map((item) => item.room_id))]);
     // The pages that the user has opened stay, as long as the dialog does.
     const keeps = !before && next && $("inbox").open && this.#items.at(-1)?.index < next;
     if (before) this.#items = [...this.#items.filter((item) => item.index >= before), ...items];

@@ -5,15 +5,18 @@
 //        └── state.js ◀── navigation.js, messaging.js (what the user does)
 
 import { offerNotifications, showTitle } from "./attention.js";
+import { after } from "./clock.js";
 import { rootOf } from "./commands.js";
 import { Connection } from "./connection.js";
+import { titles } from "./directory.js";
 import { $, isComposing } from "./dom.js";
 import { Entrance, invitation } from "./entrance.js";
 import { newSession } from "./errands.js";
-import { roomHandlers } from "./events.js";
+import { roomHandlers, tellOfLast } from "./events.js";
 import { Finder } from "./finder.js";
 import { Inbox } from "./inbox.js";
 import { linkIn, takeLink } from "./jump.js";
+import { Members } from "./members.js";
 import { ofUser } from "./memory.js";
 import { changeUnsent } from "./messaging.js";
 import * as go from "./navigation.js";
@@ -23,6 +26,7 @@ import { Outage } from "./outage.js";
 import { followUnsent, haltUploads } from "./pending_files.js";
 import { people } from "./people.js";
 import { endPush, keepPush } from "./push.js";
+import * as questions from "./questions.js";
 import { Reach } from "./reach.js";
 import { Reading } from "./reading.js";
 import { LOBBY, Roster, isRoom } from "./roster.js";
@@ -33,9 +37,12 @@ import { refresh } from "./view.js";
 
 // How often the page asks for new servers, renews the login, and looks whether it is another day.
 const UPKEEP_MS = 30_000;
+// After a move, what is not needed to write waits for a random time in this range: a whole company may be moving.
+const CATCH_UP_MS = { least: 3000, spread: 5000 };
 
 const { composer, follow, jump, open, search, showPanel, threadPanel } = go;
 let inbox = null;
+let cancelCatchUp = () => {};
 
 // ---------------------------------------------------------------- coming and going
 
@@ -45,7 +52,8 @@ function start(slot, password) {
   const rooms = new Map();
   Object.assign(chat, { session, connection, rooms });
   chat.reading = new Reading(session, connection.do.bind(connection), rooms, askAgain);
-  chat.roster = new Roster((id) => id === chat.present.id && go.openAnother());
+  chat.roster = new Roster((id) => id === chat.present.id && go.openAnother(), tellOfLast);
+  chat.members = new Members();
   inbox = new Inbox({ jump: (id, seq) => follow({ id, seq }), titleOf: go.titleOf, isSeen });
   const { last = LOBBY } = ofUser(session.name);
   const asked = location.hash.slice(1).toLowerCase();
@@ -72,7 +80,9 @@ function show() {
 function stop(goesOn) {
   chat.reading.tell();
   chat.connection.stop();
-  for (const part of [chat.roster, inbox]) part.refresher.stop();
+  for (const part of [chat.roster, chat.members, inbox]) part.refresher.stop();
+  cancelCatchUp();
+  titles.clear();
   people.forget();
   if (!goesOn) for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
   composer.close();
@@ -98,9 +108,9 @@ function keepUp() {
   const { session } = chat;
   if (session?.isOnline) {
     entrance.confirm(session.name);
-    act(session.askServers());
+    act(session.put(questions.servers()));
     search.recheck();
-    if (session.hasAccount) for (const kind of ["own", "remember"]) act(session.askLogin({ kind }));
+    if (session.hasAccount) for (const kind of ["own", "remember"]) act(session.put(questions.login({ kind })));
     // The last of the older servers may have been upgraded.
     if (!people.isTeam) people.refresher.soon();
     if (chat.roster.isKept === false) chat.roster.refresher.soon();
@@ -108,13 +118,28 @@ function keepUp() {
   changed();
 }
 
+function askPeopleAgain() {
+  people.outdated();
+  chat.members.refresher.soon();
+}
+
 // After each connection: the notices in between are lost.
-async function settleIn() {
-  const { unsent } = chat.session;
-  outage.ends();
-  for (const part of [chat.roster, people, inbox]) part.refresher.now();
-  keepUp();
+function catchUp() {
+  chat.members.watchAnew();
+  people.outdated();
+  for (const part of [chat.roster, chat.members, people, inbox]) part.refresher.now();
   keepPush();
+}
+
+async function settleIn() {
+  const { unsent, hasMembers } = chat.session;
+  outage.ends();
+  cancelCatchUp();
+  if (hasMembers) cancelCatchUp = after(CATCH_UP_MS.least + Math.random() * CATCH_UP_MS.spread, catchUp);
+  else {
+    catchUp();
+    keepUp();
+  }
   for (const { room, text, at, failure, files } of await entrance.deliverLeft()) {
     if (chat.session?.unsent !== unsent) return;
     chat.roster.open(chat.roster.enter(room), true);
@@ -167,7 +192,7 @@ const handlers = {
   login: (answer) => {
     chat.role = answer.role ?? chat.role;
   },
-  outdated: ({ what }) => (what === "PEOPLE" ? people.refresher.soon() : askAgain()),
+  outdated: ({ what }) => (what === "PEOPLE" ? askPeopleAgain() : askAgain()),
   inquiry: ({ asker, content, error }) => (error ? asker.reject(error) : asker.resolve(content)),
   refused: ({ reason, chat: unsent }) => {
     if (reason) warn(reason);
@@ -189,14 +214,16 @@ function onEvent(event) {
 
 // ---------------------------------------------------------------- buttons and keys
 
-const finder = new Finder({ open, makePrivate: go.makePrivateRoom, ask: (after) => act(chat.session.askStatus(undefined, after)) });
+const finder = new Finder({ open, makePrivate: go.makePrivateRoom, ask: (next) => act(chat.session.put(questions.status(undefined, next))) });
 const outage = new Outage();
-const reach = new Reach(() => chat.session && act(chat.session.askServers()));
+const reach = new Reach(() => chat.session && act(chat.session.put(questions.servers())));
 const entrance = new Entrance({ start, show, stop, warn });
 
 const ownAccount = () => ({ ask, me: chat.session.name, role: chat.role, changePassword: (old, chosen) => entrance.changePassword(old, chosen) });
 
-$("find").onclick = () => finder.show();
+$("find").onclick = $("greeting-all").onclick = () => finder.show();
+$("greeting-close").onclick = () => chat.roster.endGreeting();
+$("room-menu").onclick = async () => (await import("./room_menu.js")).showRoomMenu(chat.present);
 $("show-inbox").onclick = () => inbox.show();
 $("show-people").onclick = go.showPeople;
 $("show-admin").onclick = async () => (await import("./admin.js")).showAdministration(ownAccount());
@@ -210,7 +237,10 @@ $("notify").onchange = () => chat.roster.setNotify(chat.present, $("notify").val
 $("leave-room").onclick = go.leaveRoom;
 $("to-end").onclick = go.toEnd;
 $("show-rooms").onclick = () => showPanel("rooms");
-$("show-members").onclick = () => showPanel("members");
+$("show-members").onclick = () => {
+  showPanel("members");
+  chat.members.refresher.soon();
+};
 // The address of the open room does not change.
 $("rooms").onclick = (event) => event.target.closest("[aria-current]") && showPanel("");
 $("scroller").onclick = $("thread-scroller").onclick = (event) => {

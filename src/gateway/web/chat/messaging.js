@@ -49,7 +49,8 @@ function retry(id) {
 
 // A line about the topic is in the user's name, but a server wrote it.
 const hasWords = (text) => actionOf(text) === undefined || text.includes("\u0001ACTION ");
-const mayEdit = ({ isMine, id, seq, text }) => people.isTeam && isMine && seq && text !== null && hasWords(text) && chat.session.mayDelete(id);
+const isWritable = () => people.isTeam && !chat.present.isArchived;
+const mayEdit = ({ isMine, id, seq, text }) => isWritable() && isMine && seq && text !== null && hasWords(text) && chat.session.mayDelete(id);
 
 function edit(composer, room, message, text = wordsOf(message.text)) {
   composer.edit(text, async (typed) => {
@@ -113,8 +114,8 @@ export function messageHooks(composer, openThread) {
     uploadOf,
     drop: (id) => changeUnsent(() => chat.session.unsent.take(id)),
     offers: (message) => ({
-      react: people.isTeam,
-      reply: people.isTeam && openThread,
+      react: isWritable(),
+      reply: isWritable() && openThread,
       edit: mayEdit(message),
       copy: true,
       delete: message.isMine ? chat.session.mayDelete(message.id) : isModerator(chat.present),

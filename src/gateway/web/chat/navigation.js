@@ -3,12 +3,13 @@
 import { choosePeople } from "./chooser.js";
 import { parse } from "./commands.js";
 import { Composer } from "./composer.js";
+import { labelOf } from "./directory.js";
 import { $, hasAttention } from "./dom.js";
 import { Jump, explain, hashOf } from "./jump.js";
 import { keepForUser } from "./memory.js";
-import { editLast, messageHooks, send } from "./messaging.js";
+import { editLast, isModerator, messageHooks, send } from "./messaging.js";
 import { say, warn } from "./notice.js";
-import { nameOf } from "./people.js";
+import { nameOf, people } from "./people.js";
 import { LOBBY, isRoom } from "./roster.js";
 import { Search } from "./search.js";
 import { conversation, partner } from "./session_state.js";
@@ -54,7 +55,7 @@ export const search = new Search({
 /** The name of a room for people, also of one that is not on the list. @param {string} id */
 export function titleOf(id) {
   const other = partner(id, chat.session.name);
-  return chat.rooms.get(id)?.title ?? (other ? `@${nameOf(other)}` : `#${id}`);
+  return chat.rooms.get(id)?.title ?? (other ? `@${nameOf(other)}` : `#${labelOf(id)}`);
 }
 
 /** Whether the user sees the newest messages of `room`. @param {Room} room */
@@ -99,13 +100,17 @@ export const talkTo = (name) => open(conversation(chat.session.name, name));
 export function openAnother() {
   const { id } = chat.present;
   const others = chat.roster.sorted.filter((room) => room.id !== id && room.listing?.followed !== false);
-  const next = others[0]?.id ?? (id === LOBBY ? undefined : LOBBY);
+  const next = (others.find((room) => room.listing?.default) ?? others[0])?.id ?? (id === LOBBY || chat.session.hasMembers ? undefined : LOBBY);
   if (next) open(next);
   else talkTo(chat.session.name);
 }
 
-export function leaveRoom() {
-  const { id, listing, isPrivate } = chat.present;
+export async function leaveRoom() {
+  const { id, listing, isPrivate, isLocked, title } = chat.present;
+  if (isLocked && chat.session.hasMembers) {
+    const { confirmed } = await import("./dialog.js");
+    if (!(await confirmed(`Leave ${isolated(title)}? You need an invitation to return.`, "Leave")) || chat.present.id !== id) return;
+  }
   // A conversation is only hidden.
   const losesFiles = !(listing && isPrivate) && chat.session.unsent.in(id).some(({ files }) => files);
   if (losesFiles && !confirm("A message with a file is not sent yet. Leave the room, and discard it?")) return;
@@ -146,10 +151,20 @@ export function showPeople() {
   });
 }
 
-/** @param {string} id */
-export function makePrivateRoom(id) {
-  choosePeople({ title: `Who may read #${id}, besides you?`, verb: () => "Make the private room", use: async (names) => open(await chat.roster.create(names, id)) });
+/** @param {string} title */
+export function makePrivateRoom(title) {
+  const use = async (names) => {
+    const { roster, session: { hasMembers } } = chat;
+    open(await (hasMembers ? roster.make(title, true) : roster.create(names, title)));
+    if (hasMembers && names.length > 0) invite(chat.present, names).catch(({ reason }) => warn(`Not invited: ${reason}.`));
+  };
+  const note = "Admins can read private rooms, too.";
+  choosePeople({ title: `Who may read #${isolated(title)}, besides you?`, note, verb: () => "Make the private room", use });
 }
+
+/** @param {Room} room @returns {boolean} */
+export const mayInvite = (room) =>
+  chat.roster.isKept === true && !room.isConversation && !room.isArchived && !people.isRestricted && (!room.isLocked || isModerator(room));
 
 async function invite(room, names) {
   await Promise.all(names.map((user) => ask("INVITE", { user }, room.id)));
@@ -159,7 +174,7 @@ async function invite(room, names) {
 
 export function showInvitation() {
   const room = chat.present;
-  const without = room.isLocked ? room.invitees : [...room.members];
+  const without = chat.session.hasMembers ? chat.members.of(room) : room.isLocked ? room.invitees : [...room.members];
   choosePeople({ title: `Invite to ${room.title}`, without, verb: (names) => (names.length > 0 ? "Invite" : ""), use: (names) => invite(room, names) });
 }
 

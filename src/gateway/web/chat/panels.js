@@ -32,6 +32,7 @@ function showRoom(link, room, isPresent) {
   const says = [
     label,
     room.isLocked && "private",
+    room.isArchived && "archived",
     isMuted && "muted",
     unread && `${room.hasMoreUnread && !room.listing ? "at least " : ""}${unread} unread`,
     mentions && counted(mentions, "mention"),
@@ -46,36 +47,38 @@ function showRoom(link, room, isPresent) {
   link.classList.toggle("mentioned", mentions > 0);
   link.ariaCurrent = isPresent ? "page" : null;
   link.firstChild.textContent = label;
-  link.lastChild.textContent = mentions > 0 ? `@${mentions}` : unread > 99 ? "99+" : String(unread || (replies ? `↳${replies}` : ""));
+  link.lastChild.textContent = mentions > 0 ? `@${mentions}` : room.isArchived ? "archived" : unread > 99 ? "99+" : String(unread || (replies ? `↳${replies}` : ""));
   link.ariaLabel = link.title = says;
 }
 
-// `talkTo(name)` opens the conversation with a member. `remove(name)`, if there is one, takes an invitation back.
-export function showMembers(room, talkTo, remove) {
-  const { members, moreMembers, moderators, away, me } = room;
-  const absent = moreMembers > 0 ? [] : room.absent();
-  const state = [me, people.version, !remove, ...members, moreMembers, ...absent, "", ...moderators, ...away].join();
+// `shown` is from members.js. `talkTo(name)` opens the conversation with a member. `remove(name)`, if there is one, takes an invitation back.
+export function showMembers({ moderators, me, isLocked }, shown, talkTo, remove) {
+  const { here, absent, away, count, more, showMore } = shown;
+  const restricted = [...here, ...absent].filter((name) => people.accounts.get(name)?.restricted);
+  const state = [me, people.version, !remove, isLocked, here, more, absent, "", ...moderators, "", restricted, ...away].join();
+  $("more-members").onclick = showMore;
   if (state === shownMembers) return;
   shownMembers = state;
   const item = (name, isHere) => {
-    const notes = [name === me && "you", moderators.has(name) && "moderator", away.has(name) && (away.get(name) ? isolated(away.get(name)) : "away")];
+    const role = restricted.includes(name) ? "restricted guest" : moderators.has(name) && "moderator";
+    const notes = [name === me && "you", role, away.has(name) && (away.get(name) ? isolated(away.get(name)) : "away")];
     const note = notes.filter(Boolean).join(", ");
     const title = `Write to @${name} privately`;
     const button = element("button", { type: "button", title, onclick: () => talkTo(name) }, nameOf(name));
     const isPresent = isHere && !away.has(name);
     const made = element("li", { className: isPresent ? "here" : "away" }, button, element("small", {}, note));
     const label = `Remove ${nameOf(name)}`;
-    if (remove && name !== me) made.append(element("button", { type: "button", className: "remove", title: label, aria: { label }, onclick: () => remove(name) }, "×"));
+    const isRemovable = remove && name !== me && (isLocked || restricted.includes(name));
+    if (isRemovable) made.append(element("button", { type: "button", className: "remove", title: label, aria: { label }, onclick: () => remove(name) }, "×"));
     made.style.setProperty("--hue", hueOf(name));
     return made;
   };
-  const here = [...members].sort((a, b) => nameOf(a).localeCompare(nameOf(b))).map((name) => item(name, true));
-  if (moreMembers > 0) here.push(element("li", {}, `and ${moreMembers} more`));
-  $("here").replaceChildren(...here);
+  const sorted = (names) => names.toSorted((a, b) => nameOf(a).localeCompare(nameOf(b)));
+  $("here").replaceChildren(...sorted(here).map((name) => item(name, true)));
   $("here-title").hidden = here.length === 0;
-  $("away").replaceChildren(...absent.map((name) => item(name, false)));
+  $("away").replaceChildren(...sorted(absent).map((name) => item(name, false)));
   $("away-title").hidden = absent.length === 0;
-  const count = members.size + moreMembers;
+  Object.assign($("more-members"), { hidden: more === 0, disabled: !showMore, textContent: `and ${more} more` });
   $("member-count").textContent = count;
-  $("show-members").ariaLabel = `Members, ${count} here`;
+  $("show-members").ariaLabel = `Members, ${count}${showMore ? "" : " here"}`;
 }

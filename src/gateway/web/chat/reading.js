@@ -1,6 +1,7 @@
 // Loads the history of rooms, and keeps the markers of how far the user has read them.
 
 import { keepForUser, ofUser, pairs } from "./memory.js";
+import * as questions from "./questions.js";
 import { ask } from "./state.js";
 
 // How many earlier messages are loaded at once, at least.
@@ -39,7 +40,7 @@ export class Reading {
 
   #loadLatest({ id, asked, isPrivate }) {
     const isJoined = isPrivate || (this.session.design !== "ring" && this.session.isIn(id));
-    this.act(isJoined ? this.session.readBack(id, asked) : this.session.join(id, asked));
+    this.act(isJoined ? this.session.put(questions.history(id, asked)) : this.session.join(id, asked));
   }
 
   // Requests the messages before those that `room` has.
@@ -48,7 +49,7 @@ export class Reading {
     const first = room.oldest;
     if (first?.seq) {
       room.asked = count;
-      this.act(this.session.readBack(room.id, count, first.seq));
+      this.act(this.session.put(questions.history(room.id, count, first.seq)));
       return;
     }
     // In the design `ring` the server always sends the latest messages, also known ones. So each request is for twice as many.

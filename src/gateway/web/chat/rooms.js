@@ -1,5 +1,6 @@
 // The page's data about its rooms: messages, members, and how far the user has read.
 
+import { isArchived, labelOf, titles } from "./directory.js";
 import { nameOf } from "./people.js";
 import { partner } from "./session_state.js";
 import { mentions } from "./text.js";
@@ -27,6 +28,7 @@ export class Room {
   isAhead = false;
   // Whether this is a conversation that the list of rooms leaves out.
   isHidden = false;
+  // The users who are in the room now. Where rooms have lasting members, only the others: see members.js.
   members = new Set();
   // The members that are away, with the reason; it is empty if only their connection was lost.
   away = new Map();
@@ -75,6 +77,10 @@ export class Room {
     return this.listing?.private === true && !this.isConversation;
   }
 
+  get isArchived() {
+    return isArchived(this.listing);
+  }
+
   // What the user wants to be told of: "all", "mentions" or "nothing".
   get notify() {
     return this.listing?.notify ?? (this.isConversation ? "all" : "mentions");
@@ -83,7 +89,7 @@ export class Room {
   // The name for people.
   get label() {
     if (this.isGroup) return (this.listing.invited ?? []).filter((name) => name !== this.me).map(nameOf).join(", ");
-    return this.isPrivate ? nameOf(this.name) : this.name;
+    return this.isPrivate ? nameOf(this.name) : labelOf(this.id);
   }
 
   get title() {
@@ -100,6 +106,7 @@ export class Room {
     // The browser's own marker no longer counts.
     if (!this.listing && !this.isAhead) this.readUntil = this.toldUntil;
     this.listing = listing;
+    titles.set(this.id, listing.title);
     this.threads = new Map(threads.map((thread) => [thread.index, thread.unread]));
     if (this.isAhead) return;
     if (this.unread > 0 && unread === 0) this.newFrom = null;

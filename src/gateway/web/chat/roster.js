@@ -3,8 +3,11 @@
 //   welcome ──▶ ROOMS ──┬── answered: list the rooms, join them without history, move the browser's rooms to the servers once
 //                       └── no account, or refused: join the browser's rooms with their history, and count that
 
+import { labelOf, livelyRooms } from "./directory.js";
 import { keepForUser, ofUser, pairs } from "./memory.js";
 import { warn } from "./notice.js";
+import { people } from "./people.js";
+import * as questions from "./questions.js";
 import { Refresher } from "./refresher.js";
 import { Room } from "./rooms.js";
 import { partner } from "./session_state.js";
@@ -18,10 +21,14 @@ export const CONVERSATIONS_MAX = 20;
 /** Whether the user can open `id`: a room, or a conversation with somebody. @param {string} id */
 export const isRoom = (id) => isName(id) || partner(id, chat.session.name) !== undefined;
 
+const isPublic = (listing) => listing.followed && !listing.private && isName(listing.room_id);
+
 export class Roster {
   /** Whether the servers keep the list. Undefined until that is known. @type {boolean | undefined} */
   isKept;
   refresher = new Refresher(() => this.#load());
+  /** While a newcomer is welcomed: the rooms to join. @type {import("./directory.js").Entry[] | undefined} */
+  offered;
   #settle;
   /** Resolves when the first rooms are being joined. @type {Promise<void>} */
   settled = new Promise((resolve) => {
@@ -36,17 +43,21 @@ export class Roster {
   #ended = 0;
   #watched = "";
 
-  /** @param {(id: string) => void} gone is called when a room was taken off the list on another device */
-  constructor(gone) {
-    this.gone = gone;
+  /**
+   * @param {(id: string) => void} gone is called when a room was taken off the list on another device
+   * @param {(room: Room) => void} appeared is called when somebody else has put one on it, which may have messages already
+   */
+  constructor(gone, appeared) {
+    Object.assign(this, { gone, appeared });
     const { rooms } = ofUser(chat.session.name);
     this.isFirstVisit = rooms === undefined;
     this.remembered = (rooms ?? []).filter(isRoom);
   }
 
-  /** First the rooms, then the conversations. @returns {Room[]} */
+  /** First the rooms, then the conversations. Archived rooms are left to the directory. @returns {Room[]} */
   get sorted() {
-    const shown = [...chat.rooms.values()].filter((room) => !room.isHidden || room === chat.present || room.unread + room.mentions > 0);
+    const isShown = (room) => room === chat.present || room.mentions > 0 || (!room.isArchived && (!room.isHidden || room.unread > 0));
+    const shown = [...chat.rooms.values()].filter(isShown);
     return shown.sort((a, b) => a.isConversation - b.isConversation || a.label.localeCompare(b.label));
   }
 
@@ -68,7 +79,7 @@ export class Roster {
     chat.reading.load(room);
     this.#followChosen();
     this.watchPartners();
-    if (room.isLocked) this.refresher.soon();
+    if (room.isLocked && !chat.session.hasMembers) this.refresher.soon();
   }
 
   /** A conversation or a group returns with its next message. @param {Room} room */
@@ -80,8 +91,11 @@ export class Roster {
       keepForUser(me, { closed: [...pairs(ofUser(me).closed).set(id, Math.max(listing.last_ms ?? 0, room.readUntil))] });
       return;
     }
-    if (this.isKept && !room.isPrivate) this.#follow(id, { remove: true });
     this.#drop(id);
+    if (!this.isKept || room.isPrivate) return;
+    const unfollow = () => this.#follow(id, { remove: true });
+    if (chat.session.hasMembers && !room.isGroup) this.edit(room, { leave: true }).catch(unfollow);
+    else unfollow();
   }
 
   /**
@@ -104,6 +118,33 @@ export class Roster {
     changed();
   }
 
+  /** @param {Room} room @param {object} change of ROOM @returns {Promise<object>} */
+  edit(room, change) {
+    return this.#change("ROOM", change, room.id);
+  }
+
+  /** Makes a room. @param {string} title @param {boolean} isPrivate @returns {Promise<string>} its id */
+  async make(title, isPrivate) {
+    try {
+      const { room_id: made } = await this.#change("ROOM", { title, private: isPrivate });
+      const room = this.enter(made);
+      if (!room.listing) room.list({ followed: true, private: isPrivate, moderates: true, title, members: 1 });
+      return made;
+    } catch (error) {
+      // While a server of version 0.3 is a member, a room has only a name.
+      const name = title.toLowerCase().replace(/\s+/g, "-");
+      const isOld = error.code === "UNKNOWN_TYPE" || (error.code === "CHANGE_REFUSED" && /needs version/.test(error.reason));
+      if (!isOld || !isName(name)) throw error;
+      return isPrivate ? this.create([], name) : name;
+    }
+  }
+
+  endGreeting() {
+    this.offered = undefined;
+    keepForUser(chat.session.name, { isNew: false });
+    changed();
+  }
+
   /** Makes a private room, or without `id` a group. @param {string[]} members @param {string} [id] @returns {Promise<string>} its id */
   async create(members, id) {
     const { room_id: made } = await this.#change("CREATE", { members }, id);
@@ -115,7 +156,8 @@ export class Roster {
   /** Asks to be told when the partners of the conversations come and go. @param {boolean} [isAnew] after a new connection */
   watchPartners(isAnew = false) {
     const names = this.sorted.filter((room) => room.isPrivate).map((room) => room.name);
-    if (isAnew || names.join() !== this.#watched) act(chat.session.watch(names));
+    if (chat.session.hasMembers || names.length === 0) return;
+    if (isAnew || names.join() !== this.#watched) act(chat.session.put(questions.users(names)));
     this.#watched = names.join();
   }
 
@@ -136,7 +178,7 @@ export class Roster {
 
   // A room that could not be joined has its own warning.
   #follow(id, content) {
-    return this.#change("FOLLOW", content, id).catch(({ reason }) => chat.rooms.has(id) && warn(`#${id}: ${reason}`));
+    return this.#change("FOLLOW", content, id).catch(({ reason }) => chat.rooms.has(id) && warn(`#${labelOf(id)}: ${reason}`));
   }
 
   #followChosen() {
@@ -151,13 +193,14 @@ export class Roster {
     const { session } = chat;
     const [begun, isQuiet] = [this.#begun, this.#begun === this.#ended];
     const listings = session.hasAccount ? await this.#askAll().catch(() => undefined) : undefined;
+    if (listings && !this.isKept && session.hasMembers) await this.#greet(listings);
     if (listings && !this.isKept) this.#begin(listings);
-    else if (listings && isQuiet && begun === this.#begun) this.#apply(listings);
+    else if (listings && isQuiet && begun === this.#begun) this.#apply(listings, this.appeared);
     else if (this.isKept === undefined) this.#beginAlone();
     this.#settle();
     changed();
     const room = chat.present;
-    if (!listings || !room.isLocked) return;
+    if (!listings || !room.isLocked || session.hasMembers) return;
     const { rooms = [] } = await ask("ROOMS", undefined, room.id).catch(() => ({}));
     room.invitees = rooms[0]?.invited;
     changed();
@@ -174,13 +217,22 @@ export class Roster {
     return listings;
   }
 
+  // A newcomer has no public room but the default ones.
+  async #greet(listings) {
+    const { name } = chat.session;
+    const isNew = ofUser(name).isNew ?? (this.isFirstVisit && listings.filter(isPublic).every((listing) => listing.default));
+    if (!isNew) return;
+    keepForUser(name, { isNew });
+    [this.offered] = await Promise.all([livelyRooms(), people.learn([name])]);
+  }
+
   #beginAlone() {
     this.isKept = false;
     // The servers send the messages of the rooms in this order.
     for (const room of [chat.present, ...chat.rooms.values()]) chat.reading.load(room);
     if (this.isFirstVisit) this.enter(LOBBY);
     this.watchPartners();
-    act(chat.session.askOwn());
+    if (chat.session.design !== "ring") act(chat.session.put(questions.own()));
   }
 
   #begin(listings) {
@@ -188,8 +240,9 @@ export class Roster {
     const wasAlone = this.isKept === false;
     this.isKept = true;
     const own = wasAlone ? rooms.keys() : ofUser(session.name).isMoved ? [] : this.remembered;
-    const hasPublic = listings.some((listing) => listing.followed && !listing.private && isName(listing.room_id));
-    const needsLobby = this.isFirstVisit && !hasPublic;
+    // A team that talks elsewhere gets no empty lobby.
+    const hasLobby = !this.offered?.length || this.offered.some(({ room_id: id }) => id === LOBBY);
+    const needsLobby = this.isFirstVisit && !listings.some(isPublic) && hasLobby && !people.isRestricted;
     for (const id of [...own, ...session.unsent.rooms, ...(needsLobby ? [LOBBY] : [])]) this.#chosen.add(this.enter(id).id);
     // The open room comes first.
     const stays = this.#chosen.has(present.id) || present.isPrivate || listings.some((listing) => listing.room_id === present.id);
@@ -198,12 +251,14 @@ export class Roster {
     this.#followChosen().then(() => keepForUser(session.name, { isMoved: true }));
   }
 
-  #apply(listings) {
+  #apply(listings, appeared) {
     const listed = new Set(listings.map((listing) => listing.room_id));
     for (const listing of listings) {
       const room = this.enter(listing.room_id);
       room.list(listing);
-      if (listing.followed && !this.#refused.has(room.id)) chat.reading.listen(room);
+      if (!listing.followed || room.isPrivate || this.#refused.has(room.id) || chat.session.isIn(room.id)) continue;
+      chat.reading.listen(room);
+      appeared?.(room);
     }
     this.#hideOld();
     const gone = [...chat.rooms.values()].filter(({ id, isPrivate }) => !listed.has(id) && !isPrivate && !this.#chosen.has(id));

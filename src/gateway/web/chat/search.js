@@ -2,9 +2,10 @@
 //
 // One request is on its way at a time. If the user has typed on when its answer comes, the answer is dropped and the new query is sent.
 
+import { learnTitles } from "./directory.js";
 import { $, element, isComposing, place } from "./dom.js";
 import { hashOf } from "./jump.js";
-import { nameOf } from "./people.js";
+import { nameOf, people } from "./people.js";
 import { snippet } from "./snippet.js";
 import { counted, hueOf } from "./text.js";
 import { fullTime, shortTime } from "./times.js";
@@ -117,6 +118,7 @@ export class Search {
     this.#isAsking = true;
     const content = { query, before, utc_offset_min: -new Date().getTimezoneOffset() };
     const answer = await this.hooks.ask("SEARCH", content).catch((error) => ({ error, messages: [], next: before }));
+    await Promise.all([people.learn(answer.messages.map((chat) => chat.sender_id)), learnTitles(answer.messages.map((chat) => chat.room_id))]);
     this.#isAsking = false;
     return answer;
   }

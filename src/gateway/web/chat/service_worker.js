@@ -43,12 +43,12 @@ async function file(request) {
 
 /**
  * Browsers demand a notification for each push. One that repeats what is shown, or is older, makes no sound.
- * @param {{room_id: string, index: number, ms: number, by: string, text: string, is_private: boolean}} pushed
+ * @param {{room_id: string, title?: string, index: number, ms: number, by: string, text: string, is_private: boolean}} pushed
  */
-async function showPushed({ room_id: tag, index: seq, ms: timestamp, by, text: body, is_private: isPrivate }) {
+async function showPushed({ room_id: tag, title: room = tag, index: seq, ms: timestamp, by, text: body, is_private: isPrivate }) {
   const [shown] = await self.registration.getNotifications({ tag });
   if (shown?.data?.seq >= seq) return self.registration.showNotification(shown.title, { tag, body: shown.body, data: shown.data });
-  const title = isPrivate ? by : `\u2068${by}\u2069 in #${tag}`;
+  const title = isPrivate ? by : `\u2068${by}\u2069 in #${room}`;
   return self.registration.showNotification(title, { tag, body, timestamp, data: { seq }, renotify: true });
 }
 

@@ -5,20 +5,22 @@
 //      ▲    CLIENT_JOIN          JOIN_ROOM (after …)   CHAT not yet acknowledged, in order
 //      └─────────────── lost, or told to move ─────────┘
 //
+// An account that moves is "resuming" between the welcome and the answer to its RESUME. Then it joins only the rooms that are left.
 // A session outlives its connections. Each input returns a step: `send` (messages for the server), `events` (for the
 // page) and `next`: undefined, {move: reason} or {end: reason, code}. The caller handles them in this order.
 
 import { READERS } from "./answers.js";
 import { Detours } from "./detours.js";
 import { Requests, isSentOnce } from "./requests.js";
+import { beginResume, endResume, sharePosition } from "./resumption.js";
 import { RoomView, Servers, Unsent, partner, randomHex } from "./session_state.js";
 import { Silence } from "./silence.js";
 
 // If reconnecting takes longer, the user is told that the connection is lost.
 const UNTOLD_MS = 1000;
 // The notices that a server sends only to a client that names them.
-const ACCEPTS = ["UPDATE", "TYPING", "ROOMS", "PEOPLE"];
-const ANSWERS = ["STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "THREAD", "ROOMS", "INBOX", "PEOPLE", "UPLOAD", "DOWNLOAD", "PUSH"];
+const ACCEPTS = ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE"];
+const ANSWERS = ["STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "THREAD", "ROOMS", "INBOX", "PEOPLE", "UPLOAD", "DOWNLOAD", "PUSH", "DIRECTORY", "ROSTER"];
 
 export class Session {
   #phase = "offline";
@@ -32,7 +34,7 @@ export class Session {
   #authenticated = false;
   // The lost connection, until it is replaced: {from: the server, since, told}.
   #gone = null;
-  // During a reconnect: the rooms that are not joined again yet, and the number of messages sent again.
+  // During a reconnect: the number of messages sent again.
   #resume = null;
   #onlineOnce = false;
   #detours;
@@ -51,6 +53,9 @@ export class Session {
     this.address = null;
     this.server = "";
     this.design = "";
+    // Whether rooms have titles and lasting members: for an account, once its server has answered PRESENCE. False if it has refused.
+    /** @type {boolean | undefined} */
+    this.hasMembers = undefined;
     // The wait that the last server requested, in milliseconds.
     this.pause = 0;
   }
@@ -126,6 +131,7 @@ export class Session {
     if (this.#rooms.delete(room) && this.isOnline) {
       this.#ask({ type: "LEAVE_ROOM", room_id: room }, { kind: "leave", room });
     }
+    this.#finishResume();
     return this.#done();
   }
 
@@ -157,47 +163,15 @@ export class Session {
     return chat ? this.say(chat.room, chat.text, at) : this.#done();
   }
 
-  // Requests the members of `room`, or the list of rooms if `room` is undefined.
-  askStatus(room, after) {
-    const content = after ? { after } : undefined;
-    if (this.isOnline) this.#ask({ type: "STATUS", room_id: room, content }, { kind: "status", room });
-    return this.#done();
-  }
-
-  // Requests the last `last` messages of a room or a conversation, or those before the index `before`. Not in the design `ring`.
-  readBack(room, last, before) {
-    const content = { last, before };
-    if (this.isOnline) this.#ask({ type: "HISTORY", room_id: room, content }, { kind: "history", room, asked: content, messages: [] });
+  // Asks a question of questions.js, now or never.
+  put(question) {
+    if (this.isOnline) this.#ask(...question);
     return this.#done();
   }
 
   // Requests something, also on the next connection. The event "inquiry" has `asker`, and `content` or `error`.
   inquire(message, asker) {
     return this.#request({ kind: "inquiry", message, asker });
-  }
-
-  // Requests the user's rooms and conversations, with the number of unread messages.
-  askOwn() {
-    if (this.isOnline && this.design !== "ring") this.#ask({ type: "STATS" }, { kind: "own", rooms: [] });
-    return this.#done();
-  }
-
-  // Requests the servers and their states. No room comes after the last possible name, so the answer is short.
-  askServers() {
-    if (this.isOnline) this.#ask({ type: "STATUS", content: { after: "z".repeat(32) } }, { kind: "servers" });
-    return this.#done();
-  }
-
-  // Asks about the user's own login, or changes it: "own", "remember" or "forget". The answer is the event "login".
-  askLogin(content) {
-    if (this.isOnline) this.#ask({ type: "ACCOUNT", content }, { kind: "login" });
-    return this.#done();
-  }
-
-  // Asks who of the users `names` is connected, and to be told when one of them comes or goes.
-  watch(names) {
-    if (this.isOnline && names.length > 0) this.#ask({ type: "USERS", content: { names, watch: true } }, { kind: "users", names });
-    return this.#done();
   }
 
   // Makes a change: TOPIC, MODE, KICK, AWAY, READ, RENAME or DELETE. The answer is the event "changed" or "deleted", or "refused".
@@ -234,6 +208,9 @@ export class Session {
     const { type, room_id: room, sender_id: name } = message;
     if (type === "ACK") this.#onAck(message);
     else if (type === "ERROR") this.#onError(message);
+    else if (type === "RESUME" || type === "PRESENCE") this.#onMembership(this.#requests.take(message.message_id), message);
+    // The room gets this entry when it is joined.
+    else if (this.hasMembers && message.position !== undefined && this.#rooms.get(room)?.isUnsubscribed) return this.#done();
     else if (type === "CHAT") this.#onChat(message);
     else if (type === "DELETE") this.#onDelete(message);
     else if (type === "UPDATE") this.#onUpdate(message);
@@ -245,6 +222,7 @@ export class Session {
     else if (type === "JOIN_ROOM" && this.#rooms.has(room)) this.#tell("came", { room, name });
     else if (type === "LEAVE_ROOM" && this.#rooms.has(room)) this.#tell("went", { room, name });
     if (type === "ERROR") for (const change of this.unsent.takeRefusedChanges()) this.#refuse(change, message.content?.code, change.failure);
+    if (this.hasMembers && message.position !== undefined) this.#askResume(sharePosition(this.#rooms));
     return this.#done();
   }
 
@@ -307,7 +285,7 @@ export class Session {
   }
 
   #onWelcome({ sender_id: server, content }) {
-    this.#phase = "online";
+    this.#phase = "resuming";
     this.#detours.welcomed();
     this.server = server;
     this.design = String(content?.design ?? "");
@@ -322,10 +300,34 @@ export class Session {
     if (this.chosen) [this.password, this.chosen] = [this.chosen, undefined];
     this.#private.position ??= content?.position;
     this.servers.learn(content?.servers, server, this.address);
-    if (this.#onlineOnce) this.#resume = { waiting: new Set(this.#rooms.keys()), resent: 0 };
+    if (this.#onlineOnce) this.#resume = { resent: 0 };
     else this.#tell("online", { server });
     this.#onlineOnce = true;
-    for (const room of this.#rooms.keys()) this.#rejoin(room);
+    const after = this.hasMembers ? beginResume(this.#rooms) : undefined;
+    if (after === undefined) this.#goOnline();
+    else this.#askResume(after);
+  }
+
+  #askResume(after) {
+    if (after !== undefined) this.#ask({ type: "RESUME", content: { after } }, { kind: "resume" });
+  }
+
+  // RESUME or PRESENCE, or an error in its place. Servers of version 0.3 know neither.
+  #onMembership(request, message) {
+    const { type, content } = message;
+    const isResume = request?.kind === "resume";
+    if (!isResume || content?.code === "UNKNOWN_TYPE") this.hasMembers = type !== "ERROR";
+    if (!isResume) return this.#tell("presence", { online: content?.online, offline: content?.offline });
+    for (const room of endResume(this.#rooms, message)) this.#ask({ type: "LEAVE_ROOM", room_id: room }, { kind: "leave", room });
+    return this.isOnline ? undefined : this.#goOnline();
+  }
+
+  #goOnline() {
+    this.#phase = "online";
+    for (const [room, view] of this.#rooms) {
+      if (view.joined) this.#detours.joined(room);
+      else this.#rejoin(room);
+    }
     for (const request of this.#requests.takeHeld()) this.#ask(request.message, request);
     this.#flush();
     this.#finishResume();
@@ -347,13 +349,12 @@ export class Session {
     if (history && (view.historyWanted > 0 || replay === "again")) this.#tell("history", { room, ...history });
     this.#detours.joined(room);
     this.#flush();
-    this.#resume?.waiting.delete(room);
     this.#finishResume();
   }
 
   // Reports a reconnect once all rooms are joined again.
   #finishResume() {
-    if (!this.#resume || this.#resume.waiting.size > 0) return;
+    if (!this.#resume || !this.isOnline || [...this.#rooms.values()].some((view) => !view.joined)) return;
     const { from, isSlow } = this.#gone ?? {};
     this.#tell("moved", { server: this.server, from, isSlow, resent: this.#resume.resent });
     this.#resume = null;
@@ -379,7 +380,8 @@ export class Session {
     else if (code === "PASSWORD_NEEDED" && isHello && this.#authenticated && this.password) {
       this.#authenticated = false;
       this.#move(reason);
-    } else if (request?.kind === "probe" || request?.kind === "servers") return;
+    } else if (request?.kind === "resume" || (request?.kind === "presence" && !isRetryable)) this.#onMembership(request, { type: "ERROR", content });
+    else if (request?.kind === "probe" || request?.kind === "servers") return;
     else if (request?.kind === "login") this.#tell("login", { reason, isRetryable });
     else if (request?.message?.type === "ACCOUNT") this.#refuse(request, code, reason);
     else if (code === "HELLO_TIMEOUT" || (isRetryable && code !== "STORAGE_FULL")) {
@@ -430,7 +432,6 @@ export class Session {
     // These messages waited for the room, and would wait for ever.
     this.unsent.refuseRoom(room, reason);
     this.#tell("closed", { room, reason });
-    this.#resume?.waiting.delete(room);
     this.#finishResume();
   }
 

@@ -163,8 +163,20 @@ export class RoomView {
   constructor(historyWanted) {
     this.historyWanted = historyWanted;
     this.joined = false;
+    // Whether the room waits for the answer to a RESUME, and whether it has got one on this connection.
+    this.isResuming = false;
+    this.isInOrder = false;
     // The position up to which the session has received messages. It is opaque, and returned to the server as `after`.
     this.position = undefined;
+  }
+
+  get isUnsubscribed() {
+    return !this.joined && !this.isResuming;
+  }
+
+  // Whether the room is joined, and its history has arrived.
+  get hasHistory() {
+    return this.joined && this.#left === 0;
   }
 
   joinContent(acceptGap) {
@@ -186,8 +198,13 @@ export class RoomView {
     return count === 0 ? this.#complete() : undefined;
   }
 
+  resumed(position) {
+    Object.assign(this, { joined: true, isResuming: false, isInOrder: true });
+    this.movedTo(position);
+  }
+
   lost() {
-    this.joined = false;
+    this.joined = this.isResuming = this.isInOrder = false;
     if (this.#left > 0 && this.#replay === "first") {
       // The page has not shown the received part.
       this.position = undefined;

@@ -1,7 +1,7 @@
 // What the parts of the page share while a session runs: the session, its rooms, and the way to ask the servers.
 
 // These changes are applied once, and repeated after a lost connection like messages.
-const CHANGES = ["EDIT", "REACT", "READ_THREAD", "FOLLOW", "CREATE", "INVITE", "PERSON"];
+const CHANGES = ["EDIT", "REACT", "READ_THREAD", "FOLLOW", "CREATE", "INVITE", "PERSON", "ROOM"];
 // These need a session that has joined their room.
 const IN_ROOM = ["EDIT", "REACT", "READ_THREAD", "FOLLOW"];
 
@@ -14,6 +14,8 @@ export const chat = {
   reading: null,
   /** @type {import("./roster.js").Roster | null} */
   roster: null,
+  /** @type {import("./members.js").Members | null} */
+  members: null,
   /** @type {Map<string, import("./rooms.js").Room>} */
   rooms: new Map(),
   /** The open room. @type {import("./rooms.js").Room | null} */
@@ -28,7 +30,7 @@ export const act = (step) => chat.connection.do(step);
 /**
  * Resolves to the content of the answer, which may come from the next server, or rejects with {code, reason}.
  * It does neither if the session ends first.
- * @param {string} type @param {object} [content] @param {string} [room] @returns {Promise<object>}
+ * @param {string} type @param {object} [content] @param {string} [room] @returns {Promise<any>}
  */
 export function ask(type, content, room) {
   const { session } = chat;

@@ -91,6 +91,9 @@ export function mentions(styled, me) {
 // A user's text inside a sentence of the page. Its direction of writing does not spread to the sentence.
 export const isolated = (text = "") => `\u2068${withoutStyles(text)}\u2069`;
 
+/** @param {string} text @returns {string} without case, accents and invisible characters */
+export const folded = (text) => text.normalize("NFKD").replace(/[\p{M}\p{Default_Ignorable_Code_Point}]/gu, "").toLowerCase().trim();
+
 // Whether servers accept `text` as a name.
 export function isName(text) {
   return /^[a-z][a-z0-9_-]{0,31}$/.test(text);

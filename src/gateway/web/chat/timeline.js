@@ -224,7 +224,7 @@ export class Timeline {
       this.#views.get(node).update(message, room);
       nodes.push(node);
     };
-    if (this.#from === 0 && room.isComplete && room.messages.length > 0 && !room.isThread) line("start", "start", `This is where ${room.title} begins.`);
+    if (this.#from === 0 && room.isComplete && room.messages.length > 0 && !room.isThread) line(`start ${room.title}`, "start", `This is where ${room.title} begins.`);
     for (let at = this.#from; at < this.#to; at += 1) add(room.messages[at], room.messages[at - 1]);
     let previous = room.messages.at(-1);
     for (const chat of this.#follows ? this.hooks.unsent(room) : []) {

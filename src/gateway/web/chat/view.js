@@ -3,9 +3,10 @@
 import { showTitle } from "./attention.js";
 import { drawChooser } from "./chooser.js";
 import { $, write } from "./dom.js";
+import { showGreeting } from "./greeting.js";
 import { withoutStyles } from "./irc_styles.js";
 import { isModerator } from "./messaging.js";
-import { isLooking, jump, showComposer, talkTo, threadPanel, timeline, uninvite } from "./navigation.js";
+import { isLooking, jump, mayInvite, showComposer, talkTo, threadPanel, timeline, uninvite } from "./navigation.js";
 import { kindOf, showMembers, showRooms } from "./panels.js";
 import { nameOf } from "./people.js";
 import { chat } from "./state.js";
@@ -14,23 +15,24 @@ import { whoTypes } from "./typing.js";
 
 function showTalk() {
   const { present, session } = chat;
-  write("title", present.label);
+  write("room-name", present.label);
   $("title").className = kindOf(present);
   $("title").title = present.isLocked ? "A private room" : "";
-  write("topic", withoutStyles(present.topic));
+  write("topic", withoutStyles(present.topic) || (present.listing?.description ?? ""));
   $("topic").title = $("topic").textContent;
   write("typing", whoTypes(present.id));
   showComposer();
-  $("empty").hidden = present.isLoading || present.messages.length > 0 || session.unsent.in(present.id).length > 0;
+  $("composer").hidden = $("thread-composer").hidden = present.isArchived;
+  $("archived").hidden = !present.isArchived;
+  $("empty").hidden = present.isArchived || present.isLoading || present.messages.length > 0 || session.unsent.in(present.id).length > 0;
   $("to-end").hidden = timeline.isAtEnd;
   write("to-end", present.unread > 0 ? `${counted(present.unread, "new message")} ↓` : "To the newest ↓");
 }
 
 function showRoomPanel() {
-  const { present, roster } = chat;
-  const mayRemove = present.isLocked && isModerator(present);
-  showMembers(present, talkTo, mayRemove ? uninvite : undefined);
-  $("invite").hidden = !roster.isKept || present.isConversation || (present.isLocked && !mayRemove);
+  const { present, members } = chat;
+  showMembers(present, members.show(present), talkTo, !present.isConversation && isModerator(present) ? uninvite : undefined);
+  $("invite").hidden = !mayInvite(present);
   $("notify-part").hidden = !present.listing;
   if ($("notify").value !== present.notify) $("notify").value = present.notify;
   write("leave-room", present.isConversation ? "Close this conversation" : "Leave this room");
@@ -61,6 +63,7 @@ export function refresh(inboxCount) {
   showRooms(sorted, present);
   showTitle(present.title, sorted);
   showTalk();
+  showGreeting();
   showRoomPanel();
   showOwnPanel(inboxCount);
   drawChooser();
