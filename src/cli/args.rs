@@ -106,9 +106,15 @@ impl Command {
                 let refuse = |problem| clap::Error::raw(ErrorKind::ArgumentConflict, problem);
                 old::check(given).map_err(refuse)?.iter().for_each(|it| super::warn(it));
             }
-            Self::Client(it) => (it.typed_name, it.typed_room) = (typed("name"), typed("room")),
-            Self::User(UserOptions { what: AccountCommand::Add { options, .. }, .. }) => {
-                options.typed = typed("name");
+            Self::Client(it) => {
+                (it.typed_name, it.typed_room) = (typed("name"), typed("room"));
+                it.room_source = given.value_source("room");
+            }
+            Self::User(it) => {
+                it.is_restricted = user::is_restricted(given);
+                if let AccountCommand::Add { options, .. } = &mut it.what {
+                    options.typed = typed("name");
+                }
             }
             _ => {}
         }

@@ -45,7 +45,9 @@ impl Since {
 /// The text of `/help`, one line per command.
 const HELP: &str = "\
 /rooms                 list the rooms of the cluster, and yours with what is unread
-/join ROOM             join a room and talk there
+/join ROOM             join a room by its name or title, and talk there
+/room new TITLE        make a room with a title in any script
+/room CHANGE           change this room: title TEXT, about TEXT, default, optional; leave ends your membership
 /leave [ROOM]          leave this room, or another one
 /who [ROOM]            list the members of this room, or of another one
 /msg NAME [TEXT]       send a private message; without a text, talk to NAME until you join a room
@@ -83,7 +85,8 @@ const HELP: &str = "\
 //TEXT                 send /TEXT";
 
 /// The beginnings of the lines that are left out in the design `ring`, which does not support these commands.
-const WITH_LOG: [&str; 26] = [
+const WITH_LOG: [&str; 27] = [
+    "/room ",
     "/upload",
     "/download",
     "/edit",

@@ -10,6 +10,7 @@ mod files;
 mod messages;
 mod people;
 mod requests;
+mod rooms;
 
 use std::io::stdin;
 use std::sync::Arc;
@@ -77,13 +78,18 @@ pub(crate) fn chat(client: Arc<ChatClient>, args: &ClientOptions) -> Result<Outc
     let failed = |error| StartError::Other(format!("cannot start a thread: {error}"));
     leave_on_signal(&terminal.client, &threads)?;
     // Before the list of the account's rooms can arrive, which would count this one among the others.
-    terminal.window.lock().open(&args.room);
+    let mut window = terminal.window.lock();
+    window.awaited.first_room = Some(args.room.to_string());
+    if !(window.has_notices() && args.takes_any_room()) {
+        window.open_first_room();
+    }
+    drop(window);
     let (printing, screen, stop) = (Arc::clone(&terminal), editor.screen(), threads.clone());
     threads.spawn("printer", move || printing.print_events(screen, &stop)).map_err(failed)?;
     say!("/help lists the commands; ctrl-d leaves.");
     // The display names should arrive before the history.
     terminal.run_errands();
-    terminal.read(&args.room, args.history);
+    terminal.first_room().iter().for_each(|room| terminal.read(room, args.history));
     super::connect::join_restored_rooms(&terminal.client);
     while !terminal.over.load(Ordering::Relaxed) {
         let (prompt, room) = terminal.window.lock().prompt_and_room();
@@ -204,25 +210,23 @@ impl TerminalClient {
             }
             return Ok(true);
         };
-        let named = || {
-            name::room(argument).map(String::from).map_err(|fault| format!("the room name {fault}"))
-        };
-        let room = || if argument.is_empty() { here() } else { named() };
+        let room = || if argument.is_empty() { here() } else { self.find_room(argument) };
         match (word, argument) {
             ("rooms", "") => {
-                self.client.ask(Question::Rooms);
+                self.window.lock().show_directory();
                 self.window.lock().show_rooms();
             }
             ("join", "") => return Err("no room given; use /join ROOM".into()),
             ("join", _) => {
-                self.client.spell_next_join(name::spelling(argument, &named()?));
-                self.enter(&named()?, None);
+                let room = room()?;
+self.client.spell_next_join(name::spelling(argument, &room));
+                self.enter(&room, None);
             }
             ("leave", _) => {
                 let room = room()?;
                 self.window.lock().leave(&room);
             }
-            ("who", _) => self.client.ask(Question::Members(room()?)),
+            ("who", _) => room().map(|room| self.window.lock().show_members(&room))?,
             ("msg", _) => self.talk_to(argument)?,
             ("me", "") => return Err("no text given; use /me TEXT".into()),
             ("me", _) => self.send(&ChatText::action_of(argument), &here()?)?,
@@ -330,7 +334,11 @@ impl TerminalClient {
     fn manage(&self, words: &str) -> Result<(), String> {
         let order = user::typed(words)?;
         order.lines_for(&self.client).iter().for_each(|line| say!("* {line}"));
-        self.client.ask(Question::Account(order.request));
+        if order.is_restricted {
+            self.client.restrict(order.request);
+        } else {
+            self.client.ask(Question::Account(order.request));
+        }
         Ok(())
     }
 
@@ -385,7 +393,7 @@ impl TerminalClient {
                 window.lines_of(event) + &rooms_table(rooms)
             }
             ClientEvent::Statistics(statistics) => statistics_table(statistics),
-            ClientEvent::Accounts(accounts) => user::table(accounts),
+            ClientEvent::Accounts(accounts) => user::table(accounts, &[]),
             ClientEvent::Refused { .. } => {
                 // A room that cannot be joined must not stay the current one. Nobody joins a conversation.
                 let room = window.room().filter(|room| partners(room).is_none());
@@ -409,8 +417,9 @@ impl TerminalClient {
         self.run_errands();
         let mut complete = self.client.wait_acknowledged(LEAVE_LIMIT);
         for request in self.client.unanswered() {
-            use Kind::{Create, Edit, Follow, Invite, Person, React};
-            if let kind @ (Create | Edit | Follow | Invite | Person | React) = request.kind() {
+            use Kind::{Create, Edit, Follow, Invite, Person, React, Room};
+            if let kind @ (Create | Edit | Follow | Invite | Person | React | Room) = request.kind()
+            {
                 complain(&format!("not acknowledged: a request of the type {kind}"));
                 complete = false;
             }

@@ -200,6 +200,7 @@ pub(crate) fn event_line(event: &ClientEvent) -> Option<String> {
         }
         ClientEvent::Changed { room, name, change } => change_text(room, name, change)?,
         ClientEvent::Refused { code, reason, .. } => format!("refused: {reason} ({code})"),
+        ClientEvent::Restricted(names) => format!("restricted guests: {}", names.join(", ")),
         ClientEvent::Members { room, names, .. } if names.is_empty() => {
             format!("nobody is in {room}")
         }

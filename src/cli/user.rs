@@ -8,8 +8,10 @@ mod webhook;
 
 use std::path::Path;
 
-use clap::{Args, Parser};
+use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser};
+use serde::Serialize;
 
+use super::args::user::{RESTRICTED, is_restricted};
 use super::args::{AccountCommand, AddOptions, Format, UserOptions};
 use super::connect::{Servers, failure, operator};
 use super::output::{json_line, note, show};
@@ -42,6 +44,8 @@ pub(super) struct Order {
     pub(super) request: AccountContent,
     /// The token, with a sentence about it.
     pub(super) token: Option<(Token, String)>,
+    /// Whether the guest in the request is a restricted one.
+    pub(super) is_restricted: bool,
 }
 
 impl Order {
@@ -81,12 +85,13 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
     let (servers, mut what) = (Servers::find(&args.connect)?, args.what);
     let naming = match &mut what {
         AccountCommand::List => {
-            let Listed { accounts, webhooks, .. } = accounts(&servers)?;
+            let Listed { accounts, webhooks, restricted, .. } = accounts(&servers)?;
             match args.format {
                 Format::Text => {
-                    show!("{}", visible_lines(&(table(&accounts) + &webhook::table(&webhooks))));
+                    let tables = table(&accounts, &restricted) + &webhook::table(&webhooks);
+                    show!("{}", visible_lines(&tables));
                 }
-                Format::Json => show!("{}", json_line(&accounts)),
+                Format::Json => show!("{}", json_of(&accounts, &restricted)),
             }
             return Ok(Outcome::Done);
         }
@@ -102,9 +107,13 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
     let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
     let mut asked = String::new();
     let mut execute = |what| {
+        let has_role = matches!(what, AccountCommand::Add { .. } | AccountCommand::Role { .. });
         let (order, mut operator) = (order(what, new_password)?, operator(&args.connect));
         let answer = servers.ask(|address, tls| {
             address.clone_into(&mut asked);
+            if has_role && args.is_restricted {
+                return operator.restrict(address, &order.request, tls);
+            }
             operator.ask_accounts(address, &order.request, tls)
         });
         answer.map(|_| order).map_err(|error| failure(&error, &operator, "user list"))
@@ -117,7 +126,7 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         execute(AccountCommand::Revoke { name: name.clone(), token: None })?;
         what = AccountCommand::Token { name, lasts_ms: None };
     }
-    let Order { request, token } = execute(what)?;
+    let Order { request, token, .. } = execute(what)?;
     name_account(naming, &servers);
     if let Some((token, about)) = &token {
         let page = || args.page_url.unwrap_or_else(|| page_at(&asked, &servers));
@@ -140,7 +149,7 @@ pub(super) fn invite(
     page: &mut Option<String>,
 ) -> Result<String, StartError> {
     let no_password = |_: &Name| Err(StartError::Other("use an invitation".into()));
-    let Order { request, token } =
+    let Order { request, token, .. } =
         order(AccountCommand::<()>::Passwd { name: name.clone(), invite: true }, no_password)?;
     let page = servers.ask(|address, tls| {
         operator.ask_accounts(address, &request, tls)?;
@@ -165,6 +174,7 @@ fn accounts(servers: &Servers) -> Result<Listed, AskError> {
         let page = servers.ask(|address, tls| list_accounts(address, all.next.clone(), tls))?;
         all.accounts.extend(page.accounts);
         all.webhooks.extend(page.webhooks);
+        all.restricted.extend(page.restricted);
         all.next = page.next;
         if all.next.is_none() {
             return Ok(all);
@@ -209,7 +219,9 @@ pub(super) fn typed(words: &str) -> Result<Order, String> {
         #[command(subcommand)]
         what: AccountCommand<()>,
     }
-    let parsed = Typed::try_parse_from(words.split_whitespace());
+    let given = Typed::command().try_get_matches_from(words.split_whitespace());
+    let is_restricted = given.iter().filter_map(|it| it.subcommand()).any(|it| is_restricted(it.1));
+    let parsed = given.and_then(|given| Typed::from_arg_matches(&given));
     let Typed { what } = parsed.map_err(|error| text_of(&error))?;
     let what = match what {
         // A password would be visible while it is typed.
@@ -220,7 +232,7 @@ pub(super) fn typed(words: &str) -> Result<Order, String> {
         other => other,
     };
     let no_password = |_: &Name| Err(StartError::Other("use an invitation".into()));
-    order(what, no_password).map_err(|error| error.to_string())
+    Ok(Order { is_restricted, ..order(what, no_password).map_err(|error| error.to_string())? })
 }
 
 /// The request for `what`. `verifier` asks for the new password of a user, and returns its hash.
@@ -266,7 +278,7 @@ fn order(
         }
         AccountCommand::Revoke { name, token } => AccountContent::Revoke { name, token },
     };
-    Ok(Order { request, token: about.map(|about| (secret, about)) })
+    Ok(Order { request, token: about.map(|about| (secret, about)), is_restricted: false })
 }
 
 /// Asks for the new password of `name`, and hashes it.
@@ -284,8 +296,23 @@ fn new_verifier(_name: &Name, _file: Option<&Path>) -> Result<String, StartError
     Err(StartError::Usage("this program was built without accounts".into()))
 }
 
+/// The accounts as a line of JSON. A restricted one keeps the role `guest`, which scripts know.
+fn json_of(accounts: &[AccountStatus], restricted: &[String]) -> String {
+    #[derive(Serialize)]
+    struct Shown<'a> {
+        #[serde(flatten)]
+        account: &'a AccountStatus,
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        restricted: bool,
+    }
+    let shown = accounts
+        .iter()
+        .map(|account| Shown { account, restricted: restricted.contains(&account.name) });
+    json_line(&shown.collect::<Vec<_>>())
+}
+
 /// The accounts as a table.
-pub(super) fn table(accounts: &[AccountStatus]) -> String {
+pub(super) fn table(accounts: &[AccountStatus], restricted: &[String]) -> String {
     let mut rows = vec![["ACCOUNT", "ROLE", "LOGIN", "TOKENS"].map(String::from)];
     for account in accounts {
         let is_invited = account.tokens.iter().any(|token| token.invites);
@@ -298,7 +325,9 @@ pub(super) fn table(accounts: &[AccountStatus]) -> String {
         let tokens = account.tokens.iter().filter(|token| !token.invites);
         let tokens: Vec<String> = tokens.map(token_text).collect();
         let tokens = if tokens.is_empty() { "-".into() } else { tokens.join(", ") };
-        rows.push([account.name.clone(), account.role.to_string(), login.into(), tokens]);
+        let is_restricted = restricted.contains(&account.name);
+        let role = if is_restricted { RESTRICTED.into() } else { account.role.to_string() };
+        rows.push([account.name.clone(), role, login.into(), tokens]);
     }
     columns(&rows)
 }
@@ -353,7 +382,8 @@ mod tests {
             has_password: false,
             tokens,
         };
-        let text = table(&[account("ann", vec![token(true)]), account("bot", vec![token(false)])]);
+        let text =
+            table(&[account("ann", vec![token(true)]), account("bot", vec![token(false)])], &[]);
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines[1], "ann      member  invited  -");
         let id = Token::new([1; 16]).id().to_string();

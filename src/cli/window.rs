@@ -7,6 +7,7 @@ mod listing;
 mod messages;
 mod people;
 mod requests;
+mod rooms;
 mod shown;
 mod typing;
 
@@ -16,15 +17,15 @@ use jiff::civil::Date;
 
 use super::command;
 use super::render::{Style, counted, day, event_line, is_mention, local, message_line, plain};
-use crate::client::{Change, ClientEvent, Delivery};
+use crate::client::{Change, ClientEvent, Delivery, Question};
 use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE, mentions};
 use crate::domain::{ChatText, Message};
 use crate::visible::visible;
 use account::Account;
 use people::Directory;
-pub(super) use requests::NOTICES;
-use requests::{Awaited, refusal};
+use requests::Awaited;
+pub(super) use requests::{NOTICES, refusal};
 pub(super) use shown::Numbered;
 use shown::Shown;
 use typing::Pace;
@@ -40,6 +41,7 @@ const NAMES_MAX: usize = 1000;
 #[derive(Debug)]
 pub(super) enum Errand {
     Ask(Box<Message>),
+    Question(Question),
     /// Joins a room, with this many messages of its history.
     Join(String, u32),
     Leave(String),
@@ -105,7 +107,13 @@ impl Window {
     /// The name of a room as the user knows it: a conversation is called `@` and the other users.
     fn title(&self, room: &str) -> String {
         let others = self.others_in(room).map(|others| format!("@{}", others.join(",")));
-        visible(others.as_deref().unwrap_or(room)).into()
+        // A room must not look like a conversation.
+        let title = self
+            .account
+            .room(room)
+            .map(|it| &*it.title)
+            .filter(|it| !it.is_empty() && !it.starts_with('@'));
+        visible(others.as_deref().or(title).unwrap_or(room)).into()
     }
 
     /// A dim line with `text`.
@@ -161,6 +169,7 @@ impl Window {
         match event {
             ClientEvent::Delivered(delivery) => return self.deliver(delivery),
             ClientEvent::Notice(it, _) => return self.lines_of_notice(it).unwrap_or_default(),
+            ClientEvent::Answer(_, it) if self.awaited.takes(it) => return String::new(),
             ClientEvent::Answer(answer, _) => {
                 let lines = self.lines_of_answer((**answer).clone());
                 return lines.unwrap_or_else(|error| self.remark(&refusal(error)));

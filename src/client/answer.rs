@@ -3,6 +3,7 @@
 use serde::de::DeserializeOwned;
 
 use super::event::{ClientEvent, Delivery};
+use crate::domain::content::membership::Listing;
 use crate::domain::content::{
     Create, ErrorContent, FilePath, Follow, HistoryPage, InboxPage, InboxRequest, People,
     PeopleRequest, RoomList, ThreadRequest, Update,
@@ -32,6 +33,9 @@ pub(crate) type Reply<T> = Result<T, ErrorContent>;
 pub(crate) enum Answer {
     People(PeopleRequest, Reply<People>),
     Rooms(Reply<RoomList>),
+    Directory(Listing, Reply<RoomList>),
+    /// A page of the members of this room.
+    Roster(String, Reply<People>),
     Inbox(InboxRequest, Reply<InboxPage>),
     /// A page of a thread in this room.
     Thread(String, ThreadRequest, Reply<HistoryPage>),
@@ -71,6 +75,8 @@ impl ClientEvent {
         let answer = match request.kind() {
             Kind::People => Answer::People(content(&request), reply.map(content)),
             Kind::Rooms => Answer::Rooms(reply.map(content)),
+            Kind::Directory => Answer::Directory(content(&request), reply.map(content)),
+            Kind::Roster => Answer::Roster(room, reply.map(content)),
             Kind::Inbox => Answer::Inbox(content(&request), reply.map(content)),
             Kind::Thread => Answer::Thread(room, content(&request), reply.map(content)),
             Kind::Follow => Answer::Followed(room, content(&request), reply.map(drop)),

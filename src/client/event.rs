@@ -63,6 +63,8 @@ pub(crate) enum ClientEvent {
     Rooms(Vec<RoomStatus>),
     /// The answer to [`Question::Account`](super::Question::Account): the accounts that were listed.
     Accounts(Vec<AccountStatus>),
+    /// The restricted guests among these accounts.
+    Restricted(Vec<String>),
     /// The answer to [`Question::Account`](super::Question::Account): a change is committed.
     Managed,
     /// The answer to [`Question::Members`](super::Question::Members).

@@ -135,6 +135,8 @@ fn reconnect(inner: &Arc<Inner>, backoff: &mut Backoff) -> bool {
 /// Waits for the back-off, or longer if the last server asked for that. False if the session ends meanwhile.
 fn pause(inner: &Inner, backoff: &mut Backoff) -> bool {
     let told = inner.state.lock().session.take_pause().unwrap_or_default().min(PAUSE_MAX);
+    // A busy server tells many clients the same time.
+    let told = told.mul_f64(1.0 + backoff.rng.f64() / 2.0);
     inner.tick();
     let over = |state: &State| inner.is_over(state).then_some(());
     wait_for(inner, backoff.next_wait().max(told), over).is_none()

@@ -34,7 +34,7 @@ use std::time::{Duration, Instant};
 use super::addresses::Addresses;
 use super::event::ClientEvent;
 pub use crate::compat::client::Step;
-use crate::domain::content::{ClientJoin, SearchRequest};
+use crate::domain::content::{AccountContent, ClientJoin, SearchRequest};
 use crate::domain::{Kind, Message, Secret, VectorClock};
 use identity::Identity;
 use outstanding::{Outstanding, Unacked};
@@ -106,6 +106,8 @@ enum Request {
     /// CLIENT_LEAVE.
     Goodbye,
     Ask(Question),
+    /// The ROSTER that precedes this change of a restricted guest.
+    Restrict(AccountContent),
     Search,
     /// Sent only to check that the server still answers.
     Probe,
@@ -286,6 +288,10 @@ impl Session {
                 let reason =
                     "the connection was lost before the answer; the change may have been made";
                 events.push(questions::given_up(id.clone(), reason));
+                false
+            }
+            Request::Restrict(_) => {
+                events.push(questions::given_up(id.clone(), questions::OFFLINE));
                 false
             }
             Request::Ask(_) => true,

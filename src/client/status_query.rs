@@ -107,12 +107,14 @@ pub struct Operator {
     cluster: Option<ClusterName>,
     /// The position of the first try that may have made the change. All later tries keep it, so they are refused if it did.
     unanswered: Option<Position>,
+    /// Whether the change needs a server that knows restricted guests.
+    restricts: bool,
 }
 
 impl Operator {
     /// An operator who changes only the cluster with this name, or any for `None`.
     pub fn of(cluster: Option<ClusterName>) -> Self {
-        Self { cluster, unanswered: None }
+        Self { cluster, ..Self::default() }
     }
 
     /// Whether a change was sent, and it is not known whether it was made.
@@ -165,6 +167,18 @@ impl Operator {
         self.change(address, question.with_content(webhook), tls)
     }
 
+    /// [`ask_accounts`](Self::ask_accounts) for a guest that is to be restricted.
+    pub(crate) fn restrict(
+        &mut self,
+        address: &str,
+        request: &AccountContent,
+        tls: Option<&ClientTls>,
+    ) -> Result<AccountContent, AskError> {
+        self.restricts = true;
+        let question = Message::of(Kind::Account, "").with_id("account");
+        self.change(address, question.with_content(&restricted(request)), tls)
+    }
+
     /// [`ask`] for a change. It is tried again while other changes come first.
     fn change<T: DeserializeOwned>(
         &mut self,
@@ -202,6 +216,9 @@ impl Operator {
                 format!("this server is in the cluster {}, not in {wanted}", status.cluster);
             return Err(refused("WRONG_CLUSTER", &reason));
         }
+        if self.restricts {
+            must_know_restricted(conn)?;
+        }
         let known = status.storage.map(|known| Position::Sequence(known.applied));
         question.position = self.unanswered.clone().or(known);
         let answer = exchange(conn, question);
@@ -217,6 +234,29 @@ impl Operator {
             self.unanswered.clone_from(&question.position);
         }
         answer
+    }
+}
+
+/// `request` with the flag that restricts its guest.
+pub(super) fn restricted(request: &AccountContent) -> serde_json::Value {
+    let mut content = serde_json::json!(request);
+    content["restricted"] = true.into();
+    content
+}
+
+/// Why a guest is not restricted.
+pub(super) const CANNOT_RESTRICT: &str =
+    "a restricted guest needs version 0.4 on all servers, and this one is older";
+
+/// An older server would ignore the flag, and make a guest that reads all public rooms. It does not know ROSTER either.
+fn must_know_restricted(conn: &TCPConnection) -> Result<(), AskError> {
+    conn.send(&Message::of(Kind::Roster, "").with_id("version"));
+    match wait_for(conn, Kind::Roster) {
+        Err(AskError::Refused(it)) if it.code == "UNKNOWN_TYPE" => {
+            Err(refused("CHANGE_REFUSED", CANNOT_RESTRICT))
+        }
+        Err(AskError::Refused(it)) if it.code == "JOIN_FIRST" => Ok(()),
+        other => other.map(drop),
     }
 }
 

@@ -43,6 +43,7 @@ mod inbox;
 mod messages;
 mod positions;
 mod reading;
+mod rooms;
 mod seats;
 mod view;
 
@@ -165,13 +166,25 @@ fn route(call: &mut Call) -> Result<Answer, ApiError> {
         ("GET", ["openapi.json"]) => {
             return Ok(Response::new(200, "application/json", OPENAPI.into()).into());
         }
-        ("GET", ["rooms"]) => return reading::rooms(call),
         ("GET", ["search"]) => return reading::search(call),
         ("GET", ["files", file]) => return files::download(call, file),
-        (_, ["openapi.json" | "rooms" | "search"] | ["files", _]) => "GET, HEAD",
+        (_, ["openapi.json" | "search"] | ["files", _]) => "GET, HEAD",
 
         (_, ["events"]) if head.method == "GET" => return events::follow(call),
         (_, ["events"]) => "GET",
+
+        ("GET", ["rooms"]) => return rooms::list(call),
+        ("POST", ["rooms"]) => return rooms::make(call),
+        (_, ["rooms"]) => "GET, HEAD, POST",
+
+        ("PATCH", ["rooms", room]) => return rooms::change(call, room),
+        (_, ["rooms", _]) => "PATCH",
+
+        ("GET", ["rooms", room, "members"]) => return rooms::members(call, room),
+        (_, ["rooms", _, "members"]) => "GET, HEAD",
+
+        ("DELETE", ["rooms", room, "membership"]) => return rooms::leave(call, room),
+        (_, ["rooms", _, "membership"]) => "DELETE",
 
         ("POST", ["rooms", room, "files"]) => return files::upload(call, room),
         (_, ["rooms", _, "files"]) => "POST",
@@ -210,7 +223,7 @@ pub(crate) fn play(data: &[u8]) {
         assert!(taken <= data.len());
     }
     let _ = (call::form_value(&text, "q"), call::room_of(&text, "bot"));
-    let _ = hooks::text_of(data);
+    let _ = (hooks::text_of(data), rooms::parse_change(data));
     let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
     if let Ok(positions) = positions::Positions::parse(&text) {
         assert_eq!(positions::Positions::parse(&positions.to_string()).ok(), Some(positions));

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use clap::parser::ValueSource;
 
 use super::{ConnectArgs, Format};
 use crate::cli::warn;
@@ -86,9 +87,16 @@ pub(crate) struct ClientOptions {
     pub(crate) typed_name: String,
     #[arg(skip)]
     pub(crate) typed_room: String,
+    #[arg(skip)]
+    pub(crate) room_source: Option<ValueSource>,
 }
 
 impl ClientOptions {
+    /// Whether the user has left the choice of the room to the client.
+    pub(crate) fn takes_any_room(&self) -> bool {
+        self.room_source == Some(ValueSource::DefaultValue) && self.room.as_str() == "lobby"
+    }
+
     /// How long to continue after the last acknowledgement.
     pub(crate) fn linger(&self) -> Option<Duration> {
         self.linger_ms.map(Duration::from_millis).filter(|linger| !linger.is_zero())

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use clap::{Arg, Args};
+use clap::{Arg, ArgMatches, Args};
 
 use super::{ConnectArgs, Format};
 use crate::cli::user::naming;
@@ -11,7 +11,7 @@ use crate::cli::warn;
 use crate::domain::content::Role;
 use crate::domain::ids::Name;
 use crate::input::options::{Keyword, choice};
-use crate::input::{duration, has_unit_m, name};
+use crate::input::{duration, has_unit_m, keyword, name};
 
 /// The options of `roundtable user`.
 #[derive(Args, Clone, Debug)]
@@ -32,6 +32,25 @@ pub(crate) struct UserOptions {
     /// Address of the chat page in invitations and webhooks, such as that of a proxy [default: the server's]
     #[arg(long, value_name = "URL", value_parser = crate::cli::page_link::page_url, global = true)]
     pub(crate) page_url: Option<String>,
+    /// Whether the role was given as [`RESTRICTED`].
+    #[arg(skip)]
+    pub(crate) is_restricted: bool,
+}
+
+/// What people call the role `guest` with the flag that restricts it.
+pub(crate) const RESTRICTED: &str = "restricted";
+
+fn role(text: &str) -> Result<Role, String> {
+    if text == RESTRICTED {
+        return Ok(Role::Guest);
+    }
+    Role::from_str(text).map_err(|choices| format!("{choices}, or {RESTRICTED}"))
+}
+
+/// Whether the [`AccountCommand`] in `given` has the role [`RESTRICTED`].
+pub(crate) fn is_restricted(given: &ArgMatches) -> bool {
+    let mut roles = given.try_get_raw("role").ok().flatten().into_iter().flatten();
+    roles.any(|role| keyword(&role.to_string_lossy()) == RESTRICTED)
 }
 
 /// What `roundtable user` can do, and `/user` in the chat. `A` has the options of `add` that only one of them takes.
@@ -44,8 +63,8 @@ pub(crate) enum AccountCommand<A: Args> {
         /// The user name
         #[arg(value_parser = name::new_user)]
         name: Name,
-        /// guest, member, moderator or admin
-        #[arg(long, default_value_t, value_parser = Keyword(Role::from_str))]
+        /// restricted, guest, member, moderator or admin
+        #[arg(long, default_value_t, value_parser = Keyword(role))]
         role: Role,
         /// Print an invitation with which the user chooses a password
         #[arg(long)]
@@ -67,8 +86,8 @@ pub(crate) enum AccountCommand<A: Args> {
         /// The user name
         #[arg(value_parser = name::user)]
         name: Name,
-        /// guest, member, moderator or admin
-        #[arg(value_parser = Keyword(Role::from_str))]
+        /// restricted, guest, member, moderator or admin
+        #[arg(value_parser = Keyword(role))]
         role: Role,
     },
     /// Refuse logins, and end all sessions

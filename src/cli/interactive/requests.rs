@@ -23,6 +23,7 @@ impl TerminalClient {
                 Ok(())
             },
             ("name", _) => |it, _, argument| it.name(argument),
+            ("room", _) => |it, _, argument| it.change_room(argument),
             ("group" | "private", _) => Self::create,
             ("invite" | "uninvite", _) => Self::invite,
             #[cfg(feature = "web")]
@@ -44,6 +45,7 @@ impl TerminalClient {
             match errand {
                 // These are short, and the end of the session has an event of its own.
                 Errand::Ask(request) => drop(self.client.request(*request)),
+                Errand::Question(question) => self.client.ask(question),
                 Errand::Join(room, history) => {
                     self.client.join_room_with_history(&room, Some(history));
                 }

@@ -108,10 +108,30 @@ fn replies(room: &ListedRoom) -> u64 {
 }
 
 impl Window {
+    /// Whether the servers have listed the user's rooms.
+    pub(in crate::cli) fn has_account(&self) -> bool {
+        self.account.rooms.is_some()
+    }
+
+    /// Whether `room` is one of the user's.
+    pub(in crate::cli) fn has_room(&self, room: &str) -> bool {
+        self.account.room(room).is_some() || self.rooms.iter().any(|it| it == room)
+    }
+
+    /// Opens the room to start in, if that is still due. An account that is no member of it starts in a default room.
+    pub(in crate::cli) fn open_first_room(&mut self) {
+        let Some(usual) = self.awaited.first_room.take() else { return };
+        let mut own = self.account.rooms.iter().flat_map(BTreeMap::values).filter(|it| it.followed);
+        let chosen =
+            own.clone().find(|it| it.room_id == usual).or_else(|| own.find(|it| it.default));
+        self.open(&chosen.map_or(usual, |it| it.room_id.clone()));
+    }
+
     /// Handles a page of the list, or its refusal.
     pub(super) fn on_rooms(&mut self, page: Option<RoomList>) -> String {
         let Some(page) = page else {
             self.account.listing.refused();
+            self.open_first_room();
             return String::new();
         };
         let rooms = match self.account.listing.add(page.rooms, page.next) {
@@ -124,6 +144,7 @@ impl Window {
         };
         let by_name = rooms.iter().map(|room| (room.room_id.clone(), room.clone())).collect();
         let former = self.account.rooms.replace(by_name);
+        self.open_first_room();
         self.follow_list(&rooms, former.as_ref());
         self.ask(Message::of(Kind::Inbox, ""));
         if self.account.listing.shows() {

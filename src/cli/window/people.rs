@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::listing::{Listing, Progress};
 use super::{NAMES_MAX, Window};
+use crate::cli::args::user::RESTRICTED;
 use crate::cli::render::{columns, plain};
 use crate::domain::content::{People, PeopleRequest, Person};
 use crate::domain::{Kind, Message};
@@ -113,6 +114,7 @@ impl Window {
 fn table(people: &[Person]) -> String {
     let rows = people.iter().filter(|person| !person.disabled).map(|person| {
         let role = person.role.map(|role| role.to_string()).unwrap_or_default();
+        let role = if person.restricted { RESTRICTED.into() } else { role };
         let online = if person.online { "online" } else { "" };
         [person.name.clone(), person.display_name.clone(), role, online.into()]
     });

@@ -2,7 +2,7 @@
 
 use super::typing::Pace;
 use super::{Errand, Window};
-use crate::client::answer::{Answer, Notice};
+use crate::client::answer::{Answer, Exchange, Notice, Reply};
 use crate::domain::content::{ErrorContent, FilePath, Follow, Notify};
 use crate::domain::{Kind, Message};
 
@@ -23,6 +23,24 @@ pub(in crate::cli) struct Awaited {
     pub(in crate::cli) created: Option<Result<String, String>>,
     /// The answer to the last UPLOAD or DOWNLOAD.
     pub(in crate::cli) path: Option<Result<FilePath, String>>,
+    /// A request whose reply a command handles itself, and that reply.
+    pub(in crate::cli) request: Option<Message>,
+    pub(in crate::cli) reply: Option<Reply<Message>>,
+    /// The room to start in, until the account's list shows whether there is a better one.
+    pub(in crate::cli) first_room: Option<String>,
+}
+
+impl Awaited {
+    /// Keeps the reply, and returns true, if a command waits for it.
+    pub(super) fn takes(&mut self, (request, reply): &Exchange) -> bool {
+        let is_same =
+            |it: &mut Message| it.kind() == request.kind() && it.content == request.content;
+        let is_awaited = self.request.take_if(is_same).is_some();
+        if is_awaited {
+            self.reply = Some(reply.clone());
+        }
+        is_awaited
+    }
 }
 
 impl Window {
@@ -88,6 +106,10 @@ impl Window {
         Ok(match answer {
             Answer::People(asked, page) => self.on_people(asked, page.map_err(refusal)),
             Answer::Rooms(page) => self.on_rooms(page.ok()),
+            // A command has stopped waiting for it.
+            Answer::Directory(asked, _) if !asked.query.is_empty() => String::new(),
+            Answer::Directory(_, page) => self.on_directory(page.ok()),
+            Answer::Roster(room, page) => self.on_roster(&room, page.unwrap_or_default()),
             Answer::Inbox(asked, page) => self.on_inbox(asked, page.map_err(refusal)),
             Answer::Thread(room, asked, page) => self.on_thread(&room, asked, page?),
             Answer::Created(group, room) if self.awaited.is_creating => {
@@ -111,7 +133,7 @@ impl Window {
             Answer::Followed(.., Err(error)) if TOO_OLD.contains(&&*error.code) => String::new(),
             // Markers are sent without a command, and the next ones replace them.
             Answer::Done(Kind::Read | Kind::ReadThread, _) => String::new(),
-            Answer::Done(Kind::Invite | Kind::Person, Ok(())) => self.remark("done"),
+            Answer::Done(Kind::Invite | Kind::Person | Kind::Room, Ok(())) => self.remark("done"),
             Answer::Followed(.., done) | Answer::Done(_, done) => done.map(|()| String::new())?,
         })
     }
@@ -121,7 +143,7 @@ impl Window {
 const TOO_OLD: [&str; 2] = ["CHANGE_REFUSED", "UNKNOWN_TYPE"];
 
 /// A refusal in the words for the user.
-pub(super) fn refusal(ErrorContent { code, reason, .. }: ErrorContent) -> String {
+pub(in crate::cli) fn refusal(ErrorContent { code, reason, .. }: ErrorContent) -> String {
     match code.as_str() {
         "UNKNOWN_TYPE" => "refused: this server needs a newer version for that".into(),
         _ => format!("refused: {reason} ({code})"),

@@ -1,6 +1,7 @@
 //! Notices, and requests that are made as messages: edits, reactions, threads and others.
 
 use super::{ChatClient, SendError};
+use crate::domain::content::AccountContent;
 use crate::domain::{Kind, Message};
 
 /// The most bytes that the id and the sender add to a request.
@@ -37,6 +38,11 @@ impl ChatClient {
             step
         });
         Ok(id)
+    }
+
+    /// Adds a guest or changes a role to `guest`, as an admin, and restricts that guest.
+    pub(crate) fn restrict(&self, change: AccountContent) {
+        self.inner.step(|session| session.restrict(change));
     }
 
     /// The [requests](Self::request) without an answer, oldest first.

@@ -8,10 +8,13 @@ use std::collections::BTreeMap;
 use super::{Effects, Request, Session};
 use crate::client::change::Change;
 use crate::client::event::{ClientEvent, Delivery};
+use crate::client::status_query::restricted;
+use crate::domain::content::membership::Listing;
 use crate::domain::content::{
     AccountContent, ClusterStatus, Deletion, HistoryPage, HistoryRequest, HistoryStart, Position,
     Rename, RoomStatus, Statistics, StatusRequest,
 };
+use crate::domain::webhook::Listed;
 use crate::domain::{Kind, Message};
 
 /// A request. It is repeated after a reconnect, unless it could undo a later change.
@@ -51,6 +54,8 @@ impl Question {
     }
 }
 
+pub(super) const OFFLINE: &str = "there is no connection; try again later";
+
 /// Tells the user that a change is not sent on the next connection.
 pub(super) fn given_up(message_id: String, reason: &str) -> ClientEvent {
     ClientEvent::Refused {
@@ -65,13 +70,20 @@ impl Session {
     /// Sends `question`, now or on the next connection. During a reconnect, a change that could undo a later one is refused.
     pub(crate) fn put_question(&mut self, question: Question) -> Effects {
         if question.is_sent_once() && self.online_once && !self.is_online() {
-            return Effects::tell([given_up(
-                String::new(),
-                "there is no connection; try again later",
-            )]);
+            return Effects::tell([given_up(String::new(), OFFLINE)]);
         }
         let ask = self.query(question);
         Effects::send(self.is_online().then_some(ask))
+    }
+
+    /// Makes `change` for a restricted guest, once this connection has answered a ROSTER. An older server would ignore the restriction.
+    pub(crate) fn restrict(&mut self, change: AccountContent) -> Effects {
+        if !self.is_online() {
+            return Effects::tell([given_up(String::new(), OFFLINE)]);
+        }
+        Effects::send([self
+            .request(Kind::Roster, Request::Restrict(change))
+            .with_content(&Listing::default())])
     }
 
     /// Builds the message for `question`, with a new id.
@@ -140,6 +152,11 @@ impl Session {
         if asked == Some(Request::Search) {
             step.events.extend(self.on_found(Ok(msg.content.parse().unwrap_or_default())));
         }
+        if let Some(Request::Restrict(change)) = &asked {
+            step.send.push(
+                self.query(Question::Account(change.clone())).with_content(&restricted(change)),
+            );
+        }
         let Some(Request::Ask(question)) = asked else { return step };
         match question {
             Question::Status => {
@@ -173,6 +190,9 @@ impl Session {
             Question::Account(_) => match msg.content.parse() {
                 Ok(AccountContent::Listed { accounts, next }) => {
                     step.events.push(ClientEvent::Accounts(accounts));
+                    let Listed { restricted: names, .. } = msg.content.parse().unwrap_or_default();
+                    step.events
+                        .extend((!names.is_empty()).then_some(ClientEvent::Restricted(names)));
                     if let Some(after) = next {
                         let list = AccountContent::List { after: Some(after) };
                         step.send.push(self.query(Question::Account(list)));

@@ -114,19 +114,24 @@ pub(super) fn post(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     Ok(created(&room, bot.post(&room, &content, key)?))
 }
 
-/// What the head of a request says about its change of a message.
-struct Change<'a> {
+/// What the head of a request says about its change of a message or a room.
+pub(super) struct Change<'a> {
     head: &'a Head,
     key: Option<&'a str>,
 }
 
 impl<'a> Change<'a> {
-    fn of(call: &Call<'_, 'a, '_>) -> Result<Self, ApiError> {
+    pub(super) fn of(call: &Call<'_, 'a, '_>) -> Result<Self, ApiError> {
         Ok(Self { head: call.head, key: call.key()? })
     }
 
     /// Sends `request`, which sets `text`, unless its client has given up. A key counts for one method and path.
-    fn make(&self, bot: &mut Bot, request: Message, text: &str) -> Result<Answer, ApiError> {
+    pub(super) fn make(
+        &self,
+        bot: &mut Bot,
+        request: Message,
+        text: &str,
+    ) -> Result<Answer, ApiError> {
         // A server that was suspended or cut off waits here, and then finds that the client has gone on elsewhere.
         bot.catch_up()?;
         if self.head.is_new && bot.client.conn.is_abandoned() {

@@ -1,4 +1,4 @@
-//! Lists rooms, reads their messages, and searches.
+//! Reads the messages of rooms, and searches.
 
 use std::collections::VecDeque;
 
@@ -8,8 +8,7 @@ use super::bot::{Bot, content_of};
 use super::call::{Call, number_of, room_of};
 use super::{Answer, ApiError, json, view};
 use crate::domain::content::{
-    ClusterStatus, HistoryPage, HistoryRequest, SearchPage, SearchRequest, StatusRequest,
-    ThreadRequest,
+    HistoryPage, HistoryRequest, SearchPage, SearchRequest, ThreadRequest,
 };
 use crate::domain::{Index, Kind, Message};
 
@@ -59,18 +58,6 @@ impl Bot<'_, '_> {
         let messages: Vec<Value> = messages.into_iter().map(|msg| self.view(msg)).collect();
         json!({ "messages": messages, "next": next })
     }
-}
-
-pub(super) fn rooms(call: &mut Call) -> Result<Answer, ApiError> {
-    let asked = StatusRequest { after: call.text("after")? };
-    let mut bot = call.bot()?;
-    bot.catch_up()?;
-    let status: ClusterStatus =
-        content_of(&bot.ask(Message::of(Kind::Status, "").with_content(&asked))?)?;
-    let rooms = status.rooms.into_iter().map(|room| {
-        json!({ "name": room.room_id, "topic": room.topic.map(|it| it.text), "messages": room.messages })
-    });
-    Ok(json(200, &json!({ "rooms": rooms.collect::<Vec<_>>(), "next": status.next })).into())
 }
 
 pub(super) fn message(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {

@@ -97,3 +97,56 @@ fn a_full_name_becomes_a_user_name_and_a_display_name() {
     let mut old = IrcClient::connect(cluster.address(0), "anna-schmidt");
     assert!(old.log_in(PASSWORD).contains(" 904 ") && old.log_in("another one").contains(" 903 "));
 }
+
+#[test]
+fn rooms_have_titles_and_members_and_a_newcomer_starts_in_a_default_room() {
+    let cluster = cluster_with(1, &["alice"]);
+    done(&cluster, 0, &["role", "alice", "admin"], "");
+    let mut alice = terminal(&cluster, "alice");
+    for (title, name, change) in [("Планы", "plany", "title Next year"), ("All", "all", "default")]
+    {
+        alice.types(&format!("/room new {title}\r"));
+        alice.shows(&format!("* you joined {name}"));
+        for change in [change, "about Read this"] {
+            alice.types(&format!("/room {change}\r"));
+            alice.shows("* done");
+        }
+    }
+    alice.types("/quit\r");
+    alice.wait_exit();
+
+    done(&cluster, 0, &["add", "bob"], PASSWORD);
+    let mut bob = Terminal::start(&cluster.connect_list(0), "bob", &[], PASSWORD, true);
+    bob.shows("* you joined all");
+    bob.types("/who\r");
+    bob.shows("* members of All: alice, bob");
+    bob.types("/rooms\r");
+    let rooms = bob.shows("YOURS").split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        rooms.contains("all All 2 default Read this lobby 1 plany Next year 1 Read"),
+        "{rooms}"
+    );
+    bob.types("/room leave\r");
+    bob.shows("* done");
+    bob.types("/join next YEAR\r");
+    bob.shows("* you joined plany");
+    bob.types("/who all\r");
+    bob.shows("* members of all: alice\r\n");
+}
+
+#[test]
+fn an_operator_and_an_admin_restrict_a_guest() {
+    let cluster = cluster_with(1, &["alice", "bob"]);
+    done(&cluster, 0, &["role", "alice", "admin"], "");
+    done(&cluster, 0, &["add", "eve", "--role", "Restricted", "--bot"], "");
+    let mut alice = terminal(&cluster, "alice");
+    alice.types("/user role bob restricted\r");
+    alice.shows("* done");
+    alice.types("/user list\r");
+    alice.shows("* restricted guests: bob, eve");
+    done(&cluster, 0, &["role", "bob", "guest"], "");
+    let list = done(&cluster, 0, &["list"], "");
+    assert!(list.contains("bob      guest ") && list.contains("eve      restricted "), "{list}");
+    let json = done(&cluster, 0, &["list", "--format", "json"], "");
+    assert_eq!(json.matches(r#""restricted":true"#).count(), 1, "{json}");
+}

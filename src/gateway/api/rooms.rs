@@ -1,0 +1,125 @@
+//! Lists, makes, changes and leaves rooms, and lists their members.
+
+use serde_json::{Value, json};
+
+use super::bot::{Bot, content_of, new_id};
+use super::call::{Call, must_be_single, name_of};
+use super::messages::Change;
+use super::{Answer, ApiError, json};
+use crate::domain::content::membership::{Listing, RoomChange};
+use crate::domain::content::{ClusterStatus, People, RoomList, RoomStatus, StatusRequest};
+use crate::domain::{Kind, Message};
+use crate::input::json::{BODY_VALUES_MAX, parse};
+use crate::input::text::decode;
+
+pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
+    let asked = StatusRequest { after: call.text("after")? };
+    let mut bot = call.bot()?;
+    bot.catch_up()?;
+    let mut status: ClusterStatus =
+        content_of(&bot.ask(Message::of(Kind::Status, "").with_content(&asked))?)?;
+    let asked = Listing { after: asked.after.unwrap_or_default(), ..Listing::default() };
+    let directory: RoomList =
+        content_of(&bot.ask(Message::of(Kind::Directory, "").with_content(&asked))?)?;
+    // STATUS leaves out a room without messages and connections.
+    let lasting = directory.rooms.iter().filter(|it| it.members > 0 || !it.title.is_empty());
+    let on_page = lasting.filter(|it| status.next.as_ref().is_none_or(|last| it.room_id <= *last));
+    status.rooms.extend(
+        on_page.map(|it| RoomStatus { room_id: it.room_id.clone(), ..RoomStatus::default() }),
+    );
+    status.rooms.sort_by(|a, b| a.room_id.cmp(&b.room_id));
+    status.rooms.dedup_by(|a, b| a.room_id == b.room_id);
+    let mut rooms = Vec::new();
+    for room in status.rooms {
+        let mut about = directory.rooms.iter().find(|it| it.room_id == room.room_id).cloned();
+        if about.is_none() {
+            // The directory has no groups, and a room may have been closed since.
+            about = match bot.ask(Message::of(Kind::Rooms, "").in_room(&room.room_id)) {
+                Err(error) if error.code() == "NOT_ALLOWED" => continue,
+                answer => content_of::<RoomList>(&answer?)?.rooms.pop(),
+            };
+        }
+        let about = about.unwrap_or_default();
+        rooms.push(json!({
+            "name": room.room_id,
+            "title": if about.title.is_empty() { &room.room_id } else { &about.title },
+            "description": about.description,
+            "topic": room.topic.map(|it| it.text),
+            "messages": room.messages,
+            "members": about.members,
+            "private": about.private,
+            "default": about.default,
+            "archived": about.writers.as_deref() == Some("nobody"),
+        }));
+    }
+    Ok(json(200, &json!({ "rooms": rooms, "next": status.next })).into())
+}
+
+/// The change in `body`, which is JSON whatever its media type.
+pub(super) fn parse_change(body: &[u8]) -> Result<RoomChange, ApiError> {
+    let text = decode(body).map_err(|_| ApiError::invalid("the body is no text in UTF-8"))?;
+    let body = parse(text.as_bytes(), BODY_VALUES_MAX)
+        .map_err(|error| ApiError::new("INVALID_JSON", format!("in the body: {error}")))?;
+    let Value::Object(mut fields) = body else {
+        return Err(ApiError::invalid("the body must be an object"));
+    };
+    fields.retain(|name, _| {
+        ["title", "description", "private", "archived", "default"].contains(&&**name)
+    });
+    serde_json::from_value(fields.into()).map_err(|_| {
+        ApiError::invalid(
+            "title and description are strings; private, archived and default are booleans",
+        )
+    })
+}
+
+/// The bot of `call`, and its body.
+fn change_of<'a, 'b>(
+    call: &'b mut Call<'a, '_, '_>,
+) -> Result<(Bot<'a, 'b>, RoomChange), ApiError> {
+    let media_type = call.media_type();
+    let (bot, body) = call.bot_and_body(call.token()?)?;
+    must_be_single(&media_type)?;
+    let change = bot.client.seats.parse(body, parse_change)?;
+    Ok((bot, change))
+}
+
+pub(super) fn make(call: &mut Call) -> Result<Answer, ApiError> {
+    let key = call.key()?;
+    let (mut bot, wanted) = change_of(call)?;
+    let key = key.map(|key| bot.keyed(key, &["room", &json!(wanted).to_string()]));
+    let id = key.map_or_else(new_id, |key| key.with(&new_id()));
+    // This server chooses the name, so it must know the rooms that were just made at another one.
+    bot.catch_up()?;
+    let ack = bot.ask(Message::of(Kind::Room, "").with_id(id).with_content(&wanted))?;
+    Ok(json(201, &json!({ "name": ack.room_id })).into())
+}
+
+pub(super) fn change(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
+    let change = Change::of(call)?;
+    let (mut bot, wanted) = change_of(call)?;
+    let request = Message::of(Kind::Room, "").in_room(name_of(room)?).with_content(&wanted);
+    change.make(&mut bot, request, &json!(wanted).to_string())
+}
+
+pub(super) fn leave(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
+    let change = Change::of(call)?;
+    let mut bot = call.bot()?;
+    let request = Message::of(Kind::Room, "").in_room(name_of(room)?);
+    change.make(
+        &mut bot,
+        request.with_content(&RoomChange { leave: true, ..RoomChange::default() }),
+        "",
+    )
+}
+
+pub(super) fn members(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
+    let asked = Listing { after: call.text("after")?.unwrap_or_default(), ..Listing::default() };
+    let mut bot = call.bot()?;
+    let request = Message::of(Kind::Roster, "").in_room(name_of(room)?).with_content(&asked);
+    bot.catch_up()?;
+    let People { people, next, .. } = content_of(&bot.ask(request)?)?;
+    let members =
+        people.iter().map(|it| json!({ "name": it.name, "display_name": it.display_name }));
+    Ok(json(200, &json!({ "members": members.collect::<Vec<_>>(), "next": next })).into())
+}
