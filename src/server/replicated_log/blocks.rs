@@ -252,7 +252,7 @@ impl Keeper<'_> {
 
     /// Gives the store its next jobs.
     pub(super) fn ask_store(&mut self, core: &Core, step: &Step) {
-        let blocks = &mut self.blocks;
+        let blocks = &mut *self.blocks;
         for id in self.storage.blocks().cache().take_wanted() {
             if !blocks.fetching.hurry(id) {
                 blocks.wanted.insert(id);
@@ -272,7 +272,7 @@ impl Keeper<'_> {
     /// Writes the blocks that were fetched, or else the next unsaved ones if they are due.
     fn write_blocks(&mut self, step: &Step) {
         let (blocks, unsaved) =
-            (&mut self.blocks, self.storage.history().count(Count::UnsavedBytes));
+            (&mut *self.blocks, self.storage.history().count(Count::UnsavedBytes));
         if blocks.is_writing {
             return;
         }

@@ -163,7 +163,7 @@ impl Engine for Ring {
                 }
             },
             Kind::ClientJoin | Kind::ClientLeave | Kind::JoinRoom | Kind::LeaveRoom => {
-                core.handle_presence(peer, &parse(msg)?)
+                core.handle_presence(peer, &parse(msg)?);
             }
             Kind::Ack => {
                 self.causal_multicast_handler.handle_held(from, &parse::<Held>(msg)?);

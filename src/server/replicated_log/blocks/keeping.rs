@@ -146,7 +146,7 @@ impl Keeper<'_> {
             self.drop_unneeded();
             self.check_blocks(ids, step);
         }
-        let super::Blocks { keeping, fetching, .. } = &mut self.blocks;
+        let super::Blocks { keeping, fetching, .. } = &mut *self.blocks;
         let is_whole = keeping.checks == 0;
         if let Some(((seq, _), ids)) =
             keeping.incoming.take_if(|it| is_whole && !fetching.lacks_any(&it.1))

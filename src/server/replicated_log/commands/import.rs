@@ -119,7 +119,7 @@ impl LogEngine {
                     lists += usize::from(has_list && self.storage.is_unused(&room.name));
                 }
                 ImportItem::File(_, upload) => {
-                    self.services.files.check_upload(core, msg, upload)?
+                    self.services.files.check_upload(core, msg, upload)?;
                 }
                 ImportItem::Post(_) => {}
             }

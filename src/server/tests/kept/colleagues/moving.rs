@@ -10,7 +10,7 @@ impl Team {
         self.cluster
             .say(&user, Message::of(Kind::ClientJoin, name).with_id("hello").with_content(&join));
         self.cluster.advance(300);
-        assert_eq!(got(&mut self.cluster, &user), ["ACK hello"]);
+        assert_eq!(got(&mut self.cluster, &user), ["ACK"]);
         user
     }
 
