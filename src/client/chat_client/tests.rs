@@ -271,7 +271,7 @@ fn a_heartbeat_is_answered_over_the_wire_and_questions_too() {
         told.last(),
         Some(&Event::Members { room: "lobby".into(), names, notes: BTreeMap::new(), more: 0 })
     );
-    let kinds: Vec<_> = cluster.heard.lock().iter().map(|msg| msg.kind()).collect();
+    let kinds: Vec<_> = cluster.heard.lock().iter().map(Message::kind).collect();
     assert!(kinds.contains(&Kind::Heartbeat), "{kinds:?}");
 }
 
@@ -290,7 +290,7 @@ fn stopping_ends_everyone_who_waits() {
     assert!(threads.panics().is_empty());
     assert!(matches!(alice.send_message("late", "lobby"), Err(SendError::Ended { .. })));
     assert_eq!(alice.unacknowledged().len(), 1);
-    let heard = cluster.heard.lock().last().map(|msg| msg.kind());
+    let heard = cluster.heard.lock().last().map(Message::kind);
     assert_eq!(heard, Some(Kind::ClientLeave));
 }
 

@@ -134,8 +134,7 @@ fn the_id_is_on_disk_before_any_message_of_the_cluster() {
     cluster.advance(300);
     let id = cluster.node("n1").cluster_id();
     for server in ["n1", "n2"] {
-        let types: Vec<Kind> =
-            cluster.log_of(server).records().iter().map(|record| record.kind()).collect();
+        let types: Vec<Kind> = cluster.log_of(server).records().iter().map(Message::kind).collect();
         assert_eq!(types, [Kind::Members, Kind::Chat], "{server}");
         // Whatever part of the log survives a crash, the server belongs to this cluster or has none of its messages.
         cluster.restart(server);

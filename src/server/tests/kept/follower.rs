@@ -74,7 +74,7 @@ fn every_type_of_request_is_answered_and_its_entry_reaches_the_leader() {
         cluster.advance(300);
         let told = cluster.take(&alice);
         let last = told.iter().rfind(|msg| msg.message_id == "x");
-        assert_eq!(last.map(|msg| msg.kind()), Some(answer), "{design} {kind}: {told:?}");
+        assert_eq!(last.map(Message::kind), Some(answer), "{design} {kind}: {told:?}");
         let appended: Vec<_> =
             entries(&cluster, &leader)[before..].iter().map(|it| it.kind()).collect();
         let is_entry = kind.rules().forwarded != Forwarded::Never;

@@ -14,7 +14,7 @@ fn search(cluster: &mut TestCluster, client: &End, query: &str) {
 fn serving() -> TestCluster {
     let (mut cluster, (wake, _)) = (open(), crossbeam_channel::bounded(1));
     cluster.step(&"n1".into(), |node, _| {
-        node.parts::<LogEngine>().unwrap().0.services.search.serve(wake)
+        node.parts::<LogEngine>().unwrap().0.services.search.serve(wake);
     });
     cluster
 }
