@@ -1,11 +1,12 @@
 /* Makes reads below a folder fail, in a program that is started with this library in LD_PRELOAD.
  *
  * FAIL_BELOW is the folder. FAIL_AT is the number of the first call that fails, and FAIL_COUNT how many do. Each failed call is appended to
- * the file FAIL_NOTES, and none fails any more once that file is gone.
+ * the file FAIL_NOTES, and none fails any more once that file is gone. With FAIL_ONLY, only the calls count whose note matches that pattern.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -18,11 +19,14 @@ static atomic_long calls;
 static int fails(const char *call, const char *path, int error) {
     const char *below = getenv("FAIL_BELOW"), *notes = getenv("FAIL_NOTES");
     if (!path || strncmp(path, below, strlen(below))) return 0;
+    char note[4200];
+    snprintf(note, sizeof note, "%s %s", call, path + strlen(below));
+    if (getenv("FAIL_ONLY") && fnmatch(getenv("FAIL_ONLY"), note, 0)) return 0;
     long number = ++calls - atol(getenv("FAIL_AT"));
     FILE *file = number >= 0 && number < atol(getenv("FAIL_COUNT")) ? fopen(notes, "r+") : NULL;
     if (!file) return 0;
     fseek(file, 0, SEEK_END);
-    fprintf(file, "%s %s\n", call, path + strlen(below));
+    fprintf(file, "%s\n", note);
     fclose(file);
     errno = error;
     return 1;

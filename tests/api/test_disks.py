@@ -90,13 +90,13 @@ class Disks(unittest.TestCase):
                 if not any(failed[-AT_ONCE:]):
                     return "".join(failed)
 
-    def serve_with_errors(self, at, count):
+    def serve_with_errors(self, at, count, only="*"):
         with self.copy() as (server, data), open(data / "search/index.sqlite", "rb") as index:
             kept = {path: content for path, content in contents(data).items() if path.parent.name in ("log", "history", "files")}
             notes, disk = server.folder / "notes", re.search('"disk_id".*', (data / "node.json").read_text())[0]
             # With it, a server gives up what it takes for lost.
             server.flags.append("--repair")
-            server.start(self.failing(data, notes, at, count))
+            server.start({**self.failing(data, notes, at, count), "FAIL_ONLY": only})
             until(f"it recovers from error {at}, or stops", lambda: server.process.poll() is not None or self.serves_all(server))
             failed = notes.read_text()
             if server.process.poll() is not None:
@@ -112,9 +112,10 @@ class Disks(unittest.TestCase):
 
     def test_each_read_of_a_server_fails_in_turn(self):
         count = int(os.environ.get("FAIL_COUNT", "1"))
-        failed = self.in_turn(lambda at: self.serve_with_errors(at, count))
-        for call, file in itertools.product(["open", "read"], [r"files/\d+-", "history/blocks", "search/index", r"log/\d+.snapshot", r"log/\d+.jsonl"]):
-            self.assertRegex(failed, f"{call} /{file}")
+        self.in_turn(lambda at: self.serve_with_errors(at, count))
+        # Threads read side by side, so a call can have another number in each run, and be missed.
+        for call, file in itertools.product(["open", "read"], ["files/[0-9]*-", "history/blocks", "search/index", "log/*.snapshot", "log/*.jsonl"]):
+            self.assertTrue(self.serve_with_errors(1, count, f"{call} /{file}*"), f"no {call} of {file} has failed")
 
     def test_each_read_of_a_backup_fails_in_turn(self):
         earlier = self.folder / "backup"

@@ -216,7 +216,7 @@ fn a_known_type_in_the_wrong_place_is_refused() {
     for name in ["HELLO", "ELECTION", "SYNC", "METADATA_UPDATE", "CLIENT_JOIN", "ACK", "ERROR"] {
         let frame = format!(r#"{{"message_id":"m","type":"{name}","content":{{}}}}"#);
         // In memory, this type also carries those for teams.
-        let shown = if name == "METADATA_UPDATE" { "this type" } else { name };
+        let shown = if name == "METADATA_UPDATE" { "METADATA_UPDATE" } else { name };
         let reason = format!("clients cannot send {shown}");
         refusals.of_client(&frame, "UNEXPECTED_TYPE", &reason);
     }
