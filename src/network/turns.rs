@@ -7,11 +7,14 @@
 //! Anybody can open hundreds of connections, and send on all of them at once. Side by side their readers would leave no processor time
 //! for heartbeats. So only [`TURNS`] of them run at a time, whatever their protocol. Their source addresses take turns.
 //!
+//! A login needs several turns: for TLS, for the WebSocket, and for CLIENT_JOIN. If each began at the back of a crowd, all logins would end
+//! late, and their clients would give up and begin again. So one that has begun goes before the others of its source.
+//!
 //! A reader must end its turn before it waits for the other side, or for anything else that may take long.
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use crossbeam_channel::{Sender, bounded};
@@ -22,12 +25,14 @@ use crate::fairness::FairQueue;
 
 /// How many readers have a turn at once. One can compute a handshake while the other waits for the node.
 const TURNS: usize = 2;
+/// A connection goes first for this many turns after its first one. That is enough for a login, and too little to keep others out.
+const LOGIN_TURNS: usize = 8;
 
 /// The [source](crate::fairness::remote_source) of a connection. `None` for this machine.
 pub(super) type Source = Option<IpAddr>;
 
-/// The readers of one source that wait, the oldest first.
-type Readers = VecDeque<(ConnId, Sender<()>)>;
+/// The readers of one source that wait, and whether each has begun a login. Those come first, and otherwise the oldest.
+type Readers = VecDeque<(ConnId, bool, Sender<()>)>;
 
 /// The turns of one server. A leaf lock.
 #[derive(Debug, Default)]
@@ -41,14 +46,17 @@ struct Queue {
 
 impl Turns {
     /// Waits for a turn. False if the wait was [cancelled](Self::cancel).
-    fn take(&self, source: Source, conn: ConnId) -> bool {
+    fn take(&self, source: Source, conn: ConnId, has_begun: bool) -> bool {
         let mut queue = self.0.lock();
         if queue.taken < TURNS {
             queue.taken += 1;
             return true;
         }
         let (give, turn) = bounded(1);
-        queue.waiting.change(source, |readers| readers.push_back((conn, give)));
+        queue.waiting.change(source, |readers| {
+            let at = readers.partition_point(|(_, other, _)| *other || !has_begun);
+            readers.insert(at, (conn, has_begun, give));
+        });
         drop(queue);
         turn.recv().is_ok()
     }
@@ -56,7 +64,7 @@ impl Turns {
     /// Gives a turn that has ended to the next reader.
     fn pass_on(&self) {
         let mut queue = self.0.lock();
-        let Some((_, give)) = queue.waiting.serve(None, VecDeque::pop_front) else {
+        let Some((.., give)) = queue.waiting.serve(None, VecDeque::pop_front) else {
             queue.taken -= 1;
             return;
         };
@@ -67,7 +75,7 @@ impl Turns {
 
     /// Wakes the reader of the closed `conn` without a turn, so that its thread ends at once.
     pub(super) fn cancel(&self, source: Source, conn: ConnId) {
-        self.0.lock().waiting.change(source, |readers| readers.retain(|(id, _)| *id != conn));
+        self.0.lock().waiting.change(source, |readers| readers.retain(|(id, ..)| *id != conn));
     }
 
     /// The number of readers of `source` that wait.
@@ -82,6 +90,8 @@ pub(super) struct Turn {
     /// Only accepted connections of a server take turns.
     among: OnceLock<(Arc<Turns>, Source)>,
     is_held: AtomicBool,
+    /// How often it was asked for.
+    count: AtomicUsize,
 }
 
 impl Turn {
@@ -94,7 +104,8 @@ impl Turn {
     pub(super) fn take(&self, conn: ConnId, is_closing: impl Fn() -> bool) -> bool {
         let Some((turns, source)) = self.among.get() else { return true };
         self.end();
-        if is_closing() || !turns.take(*source, conn) {
+        let has_begun = (1..=LOGIN_TURNS).contains(&self.count.fetch_add(1, Ordering::Relaxed));
+        if is_closing() || !turns.take(*source, conn, has_begun) {
             return false;
         }
         self.is_held.store(true, Ordering::Relaxed);
@@ -121,22 +132,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sources_take_turns_and_a_closed_connection_leaves_the_queue() {
+    fn sources_take_turns_begun_logins_go_first_and_a_closed_connection_leaves_the_queue() {
         let turns = &Turns::default();
         let (flood, other) = (Some([10, 0, 0, 7].into()), Some([10, 0, 0, 9].into()));
-        assert!((0..TURNS).all(|_| turns.take(flood, ConnId(0))));
+        assert!((0..TURNS).all(|_| turns.take(flood, ConnId(0), false)));
         let (report, served) = crossbeam_channel::unbounded();
         std::thread::scope(|scope| {
-            for (conn, source) in [(1, flood), (2, flood), (3, flood), (4, other)] {
+            for (conn, source) in
+                [(1, flood), (2, flood), (3, flood), (4, other), (5, flood), (6, flood)]
+            {
                 let (before, report) = (turns.waiting(source), report.clone());
-                scope.spawn(move || report.send((conn, turns.take(source, ConnId(conn)))));
+                scope.spawn(move || {
+                    report.send((conn, turns.take(source, ConnId(conn), conn >= 5)))
+                });
                 while turns.waiting(source) == before {
                     std::thread::yield_now();
                 }
             }
             turns.cancel(flood, ConnId(2));
             assert_eq!(served.recv(), Ok((2, false)));
-            for next in [1, 4, 3] {
+            for next in [5, 4, 6, 1, 3] {
                 turns.pass_on();
                 assert_eq!(served.recv(), Ok((next, true)));
             }

@@ -238,12 +238,13 @@ impl LogEngine {
     /// Marks the sessions as away that are connected here according to the log, but whose clients have gone: a client can close its
     /// connection at any moment of a login.
     pub(crate) fn correct_presence(&mut self, core: &mut Core, step: &Step) {
+        let awaited = self.logins.awaited();
         let is_gone = |(session, info): &(&String, &SessionInfo)| {
             info.server.as_ref() == Some(&core.config.incarnation)
                 && info.away_since.is_none()
                 && !core.clients.contains_key(*session)
                 && self.forwards.waiting_of(session).0 == 0
-                && !self.logins.awaits(session)
+                && !awaited.contains(session)
         };
         let gone: Vec<String> =
             core.presence.all().filter(is_gone).map(|it| it.0.clone()).collect();

@@ -23,7 +23,7 @@
 //!
 //! Price: one hash for each new session with a password, and an entry in the log for each connection.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::net::IpAddr;
 use std::time::Duration;
@@ -121,12 +121,13 @@ impl Logins {
         LoginStatus { waiting: self.queue.len() as u64, refused: self.refused, wrong: self.wrong }
     }
 
-    /// Whether a connection is about to become the client of `session`.
-    pub(crate) fn awaits(&self, session: &str) -> bool {
-        self.by_conn.values().any(|attempt| {
-            let [_, its, _] = &attempt.request;
-            its == session && matches!(attempt.login, Login::Placed { .. } | Login::Applied { .. })
-        })
+    /// The sessions whose client a connection is about to become.
+    pub(crate) fn awaited(&self) -> BTreeSet<&String> {
+        let placed = self
+            .by_conn
+            .values()
+            .filter(|it| matches!(it.login, Login::Placed { .. } | Login::Applied { .. }));
+        placed.map(|Attempt { request: [_, session, _], .. }| session).collect()
     }
 
     /// Whether a token expires by the time `ms`.
