@@ -42,6 +42,8 @@ WITHOUT_ERASE = 2a139b9
 TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
 # Always both packages: each alone would build the library with other features.
 RELEASE_TEST = cargo test --locked --release --package roundtable --package roundtable-lab
+# How many tests of processes run at once. They mostly wait, so two cores take more than two.
+PROCESS_TESTS = 4
 # Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 BROWSER_TEST = python3 -B -m unittest discover --start-directory tests/browser --verbose
@@ -212,7 +214,7 @@ build-tests:
 
 # Tests of processes mostly wait, the others compute: side by side they take half as long.
 test-processes:
-	$(TEST) --test processes
+	$(TEST) --test processes -- --test-threads $(PROCESS_TESTS)
 	$(TEST) --test textbook
 	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/api --verbose
 
