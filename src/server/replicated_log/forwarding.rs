@@ -174,6 +174,8 @@ pub struct ForwardReceiver {
     next: BTreeMap<NodeId, u64>,
     /// The ids of the messages that were appended in this term and are not committed yet, by session.
     placed: FastMap<String, FastSet<String>>,
+    /// The sessions of each server of which a change was dropped, until they connect there again.
+    stalled: BTreeSet<(NodeId, String)>,
     term: Option<Term>,
 }
 
@@ -197,6 +199,21 @@ impl ForwardReceiver {
         }
         self.next.insert(from.clone(), number + 1);
         true
+    }
+
+    /// Whether to drop `msg` of `from`: it is a change that `is_dropped`, or that would overtake one. The client repeats a dropped change
+    /// on its next connection, where it would undo the later ones.
+    pub(crate) fn drops(&mut self, from: &NodeId, msg: &Message, is_dropped: bool) -> bool {
+        if !is_dropped && self.stalled.is_empty() {
+            return false;
+        }
+        let key = (from.clone(), msg.session.clone().unwrap_or_default());
+        if is_dropped {
+            self.stalled.insert(key.clone());
+        } else if msg.kind() == Kind::ClientJoin {
+            self.stalled.remove(&key);
+        }
+        msg.arrival.is_some() && self.stalled.contains(&key)
     }
 
     /// A message of `from` could not be appended: refuses its messages until it restarts from 1.
@@ -302,5 +319,26 @@ mod tests {
         intake.refused(&n1);
         assert!(!intake.takes(&n1, &numbered(3, 1)));
         assert!(intake.takes(&n1, &numbered(1, 1)), "it began again");
+    }
+
+    #[test]
+    fn no_change_overtakes_a_dropped_one_of_its_connection() {
+        let of = |kind: Kind, session: &str| {
+            let arrival = crate::domain::content::Arrival { applied: 0, clock_ms: 0 };
+            let arrival = kind.rules().is_timely.then(|| arrival.into());
+            Message { session: Some(session.into()), arrival, ..Message::of(kind, "alice") }
+        };
+        let mut intake = ForwardReceiver::default();
+        assert!(intake.drops(&"n1".into(), &of(Kind::Edit, "s"), true));
+        for (from, kind, session, is_dropped) in [
+            ("n1", Kind::Edit, "s", true),
+            ("n1", Kind::Chat, "s", false),
+            ("n1", Kind::Edit, "t", false),
+            ("n2", Kind::Edit, "s", false),
+            ("n1", Kind::ClientJoin, "s", false),
+            ("n1", Kind::Edit, "s", false),
+        ] {
+            assert_eq!(intake.drops(&from.into(), &of(kind, session), false), is_dropped);
+        }
     }
 }

@@ -189,7 +189,7 @@ impl LogEngine {
     pub(super) fn handle_forwarded(&mut self, core: &Core, peer: PeerMessage, is_late: bool) {
         let PeerMessage { from, msg, step } = peer;
         if self.pipeline.intake.takes(from, msg)
-            && !is_late
+            && !self.pipeline.intake.drops(from, msg, is_late)
             && !self.append(from, Cow::Borrowed(msg), step)
         {
             let reason = "the leader cannot take more now".to_string();
@@ -200,7 +200,9 @@ impl LogEngine {
 
     /// Leader: appends `msg`, which `from` has forwarded, unless it is a copy. Returns false if the log cannot take it now.
     fn append(&mut self, from: &NodeId, mut msg: Cow<Message>, step: &Step) -> bool {
-        if self.pipeline.is_superseded(&self.storage, &self.log, &msg)
+        let is_unknown = self.pipeline.recent.has_forgotten(&msg);
+        if self.pipeline.intake.drops(from, &msg, is_unknown)
+            || self.pipeline.is_superseded(&self.storage, &self.log, &msg)
             || !(handler_of(&msg).append)(self, &mut msg)
         {
             return true;

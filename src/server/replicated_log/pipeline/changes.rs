@@ -15,7 +15,8 @@
 //! * **It was overtaken:** its session has moved to another server after its arrival, and may have made later changes there.
 //!
 //! A dropped change gets no answer from the leader. Its server answers when it applies the first copy, or else sends the client away after
-//! [`WAIT_MAX`]. Nothing here is replicated state: an entry has the same effect in all versions.
+//! [`WAIT_MAX`]. If the change may not have been made, the later ones of its connection are dropped, too, so that the client repeats all in
+//! order. Nothing here is replicated state: an entry has the same effect in all versions.
 //!
 //! Leaves out: changes that a server of version 0.1 forwards or appends. The other commands cannot undo what somebody else did.
 
@@ -64,12 +65,15 @@ impl RecentChanges {
         self.periods[0].insert(key_of(entry, id), entry.seq.unwrap_or_default());
     }
 
+    /// Whether `msg` is a change that arrived before all that is remembered, and so may be a copy.
+    pub(super) fn has_forgotten(&self, msg: &Message) -> bool {
+        msg.arrival.as_ref().is_some_and(|arrival| self.unknown_until > arrival.applied)
+    }
+
     /// Whether the change `msg`, or a new connection of its session, may have been applied after the index `known`.
     fn may_have(&self, msg: &Message, known: Index) -> bool {
         let is_later = |key| self.periods.iter().any(|ids| ids.get(&key) > Some(&known));
-        self.unknown_until > known
-            || is_later(key_of(msg, &msg.message_id))
-            || is_later(key_of(msg, ""))
+        is_later(key_of(msg, &msg.message_id)) || is_later(key_of(msg, ""))
     }
 }
 
