@@ -67,7 +67,9 @@ class Picker {
     if (matchMedia("(pointer: coarse)").matches) this.#grid.querySelector("button").autofocus = true;
     this.dialog = openDialog("picker", "Pick an emoji", ...parts);
     this.dialog.onkeydown = (event) => this.#onKey(event);
-    allEmoji().then((all) => {
+    // The picker can wait longer for a busy server than a message can.
+    const again = (all) => (all.length > 0 ? all : allEmoji());
+    allEmoji().then(again).then(again).then((all) => {
       this.#all = all;
       this.#draw();
     });
