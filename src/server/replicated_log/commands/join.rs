@@ -56,7 +56,9 @@ impl LogEngine {
             && presence::is_settled(self, core, session)
             && self.storage.may_read(session, room_id)
             && !self.own_entries.contains_key(&(session.into(), room_id.clone()));
-        if !returns {
+        if returns {
+            self.must_be_current(session, msg)?;
+        } else {
             self.must_enter(core, request, join)?;
         }
         let applied = self.storage.applied();

@@ -17,7 +17,7 @@
 //! **Order.** A login and a JOIN_ROOM are answered when their entry is applied. So a client that was answered is seen by
 //! everyone who asks later: a HEARTBEAT with `latest`, the PING of IRC, waits until its server has applied everything that
 //! was committed before, and the requests of its own session. The entry also proves that this server has all earlier ones,
-//! so a JOIN_ROOM needs no read index. A session that has just moved is still in its rooms, and returns to them without an entry.
+//! so a JOIN_ROOM needs no read index. A session that has just moved is still in its rooms, and returns with a read index in place of an entry.
 //!
 //! **Lost servers.** Nothing in this state depends on a clock. Each server notes by itself since when a session is away, and
 //! marks the sessions of servers that it does not reach. Only the leader acts on that: it ends sessions that were away for
