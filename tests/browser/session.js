@@ -171,6 +171,15 @@ async (load) => {
     held.push("one request resumes the rooms that share a position, and the others are joined");
   }
   {
+    const session = new Session({ name: "ann" }, "n1:1");
+    session.join("lobby", 0);
+    const [hello] = session.connected("n1:1", 0).send;
+    const [join] = session.receive(ack(hello, { content: { design: "raft", servers, position: 900 } }), 0).send;
+    session.receive({ type: "PRESENCE", content: {} }, 0);
+    same(targets(session.receive(ack(join, { position: 2 }), 0).send), [["RESUME", undefined, 900]]);
+    held.push("a reload in a quiet room does not replay the other rooms");
+  }
+  {
     const session = moving();
     const [{ message_id }] = welcome(session, "n2:1");
     const { send } = session.receive({ type: "ERROR", message_id, content: { code: "UNKNOWN_TYPE" } }, 0);

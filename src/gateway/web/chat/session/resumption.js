@@ -8,9 +8,12 @@
 /**
  * While no history is on its way, all rooms arrive in log order. So the greatest position holds for each. The replay of a join may go on
  * beyond its count; only the answer to a RESUME proves that it has ended.
- * @param {Views} rooms @returns {number | undefined} the position for such a RESUME, if one is needed now
+ *
+ * After a reload the session is still in rooms that this page has not joined yet. That RESUME must not replay what they had before the login.
+ * @param {Views} rooms @param {number} login the position of the welcome, or a later one
+ * @returns {number | undefined} the position for such a RESUME, if one is needed now
  */
-export function sharePosition(rooms) {
+export function sharePosition(rooms, login) {
   const views = [...rooms.values()];
   if (!views.every((view) => view.hasHistory && !view.isResuming)) return undefined;
   const greatest = Math.max(...views.map((view) => view.position));
@@ -19,7 +22,7 @@ export function sharePosition(rooms) {
     if (isInOrder) view.movedTo(greatest);
     else view.isResuming = true;
   }
-  return isInOrder ? undefined : greatest;
+  return isInOrder ? undefined : Math.max(greatest, login);
 }
 
 /** Chooses the position, that of most rooms, and marks those. @param {Views} rooms @returns {number | undefined} */

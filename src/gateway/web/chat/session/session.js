@@ -222,7 +222,7 @@ export class Session {
     else if (type === "JOIN_ROOM" && this.#rooms.has(room)) this.#tell("came", { room, name });
     else if (type === "LEAVE_ROOM" && this.#rooms.has(room)) this.#tell("went", { room, name });
     if (type === "ERROR") for (const change of this.unsent.takeRefusedChanges()) this.#refuse(change, message.content?.code, change.failure);
-    if (this.hasMembers && message.position !== undefined) this.#askResume(sharePosition(this.#rooms));
+    if (this.hasMembers && message.position !== undefined) this.#askResume(sharePosition(this.#rooms, this.#private.position ?? 0));
     return this.#done();
   }
 
