@@ -410,4 +410,4 @@ growth: ## measure how cost grows, for some five minutes: tables, and a picture 
 	@$(MEASURE) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
 
 history: ## measure raft with 1 and 10 million messages, for some ten minutes: memory, start, disk, search and catch-up
-	@MALLOC_ARENA_MAX=2 $(MEASURE) -- bench history
+	@MALLOC_ARENA_MAX=2 $(MEASURE) -- bench history $(OPTIONS)

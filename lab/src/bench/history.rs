@@ -8,7 +8,7 @@
 //! Each message follows from its number, so every answer is checked. Times are those of a client on loopback. Not covered: a cold disk. The
 //! system still has the files in its cache after a restart.
 //!
-//! Reading order: [`corpus`] (the messages), [`fill`], [`asker`] (a client), [`reads`], [`wiped`], [`report`].
+//! Reading order: [`corpus`] (the messages), [`fill`], [`asker`] (a client), [`reads`], [`wiped`], [`against`], [`report`].
 
 #![expect(clippy::disallowed_methods, reason = "it measures")]
 
@@ -27,6 +27,7 @@ use crate::local_cluster::{ClusterSettings, LocalCluster};
 use roundtable::client::query_status_of_room;
 use roundtable::error::StartError;
 
+mod against;
 mod asker;
 mod corpus;
 mod fill;
@@ -53,15 +54,23 @@ const PARTS: [&str; 3] = ["store", "index", "log and snapshots"];
 type Disk = [f64; 3];
 
 /// Measures at each of the ascending `sizes`, with this many `samples` of each request, and passes each table to `print` at once. Returns
-/// false if `stop` was disconnected; then no process is left running.
+/// false if `stop` was disconnected; then no process is left running. With an `other` program, it only compares the search of both.
 pub(crate) fn run(
     sizes: &[u32],
     samples: usize,
+    other: Option<&Path>,
     stop: &Receiver<()>,
     tell: &mut dyn FnMut(&Progress),
     print: &mut dyn FnMut(String),
 ) -> Result<bool, StartError> {
-    match measure(sizes, samples, &mut Watch::new("history", stop, tell), print) {
+    let watch = &mut Watch::new("history", stop, tell);
+    let done = match other {
+        None => measure(sizes, samples, watch, print),
+        Some(other) => sizes.iter().try_for_each(|&size| {
+            against::measure(other, (&Corpus::new(), size, samples), watch).map(&mut *print)
+        }),
+    };
+    match done {
         Ok(()) => Ok(true),
         Err(Halt::Stopped) => Ok(false),
         Err(Halt::Failed(error)) => Err(error),
@@ -74,7 +83,7 @@ fn measure(
     watch: &mut Watch,
     print: &mut dyn FnMut(String),
 ) -> Result<(), Halt> {
-    let (corpus, mut cluster) = (Corpus::new(), start(1, watch)?);
+    let (corpus, mut cluster) = (Corpus::new(), start(None, 1, watch)?);
     let mut earlier: Option<(u32, Disk)> = None;
     for &size in sizes {
         let messages = format!("{} messages", grouped(size.into()));
@@ -93,13 +102,15 @@ fn measure(
     Ok(())
 }
 
-/// Starts this many servers.
-fn start(servers: usize, watch: &mut Watch) -> Result<LocalCluster, Halt> {
+/// Starts this many servers of `program`, or else of the present one.
+fn start(program: Option<&Path>, servers: usize, watch: &mut Watch) -> Result<LocalCluster, Halt> {
     watch.begin("servers start")?;
     // One client asks as much as many users.
     let flags = ["--log", "warn", "--request-share", "100"].map(String::from).into();
     let settings = ClusterSettings { servers, design: "raft".into(), flags, has_key: false };
-    watch.unless_stopped(LocalCluster::start(&settings, watch.stop(), |place| place.peers()))
+    watch.unless_stopped(LocalCluster::start_program(program, &settings, watch.stop(), |place| {
+        place.peers()
+    }))
 }
 
 /// Stores the messages with these `numbers`, and waits for the index.

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::io::IsTerminal as _;
+use std::path::PathBuf;
 
 use clap::{Args, Command};
 
@@ -34,6 +35,9 @@ pub(super) struct HistoryArgs {
     /// Number of requests of each kind
     #[arg(long, value_name = "COUNT", default_value_t = 100, value_parser = clap::value_parser!(u16).range(1..))]
     samples: u16,
+    /// Only compare the index and the searches with those of another build of roundtable
+    #[arg(long, value_name = "FILE")]
+    against: Option<PathBuf>,
 }
 
 /// The command with its options.
@@ -57,7 +61,14 @@ pub(super) fn run(args: &HistoryArgs) -> Result<Outcome, StartError> {
         show!("\n{table}\n");
     };
     let tell = &mut |progress: &_| shown.borrow_mut().tell(progress);
-    let is_done = history::run(&args.messages, args.samples.into(), &stopping, tell, &mut print);
+    let is_done = history::run(
+        &args.messages,
+        args.samples.into(),
+        args.against.as_deref(),
+        &stopping,
+        tell,
+        &mut print,
+    );
     shown.borrow().clear();
     if is_done? {
         return Ok(Outcome::Done);

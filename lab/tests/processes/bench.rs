@@ -152,6 +152,16 @@ fn history_checks_and_measures_each_size_and_a_wiped_server() {
 }
 
 #[test]
+fn history_compares_the_search_with_that_of_another_program() {
+    let other = crate::support::PROGRAM;
+    let output = bench(&["history", "--messages", "1000", "--samples", "2", "--against", other]);
+    let said = String::from_utf8(output.stdout).unwrap();
+    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
+    let rows = ["RATIO", "disk: index", "search: phrase"].map(|row| said.matches(row).count());
+    assert_eq!(rows, [1, 1, 2], "{said}");
+}
+
+#[test]
 fn servers_that_run_are_measured_where_they_are() {
     let cluster = Cluster::start(3, &["--design", "sequencer"]);
     let pids: Vec<String> = cluster.servers.iter().map(|server| server.pid().to_string()).collect();

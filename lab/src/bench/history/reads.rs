@@ -20,7 +20,7 @@ const COMMON_RANK: usize = 100;
 const RARE_RANK: usize = 10_000;
 
 /// The messages, how many of them are stored, and the number of requests of each kind.
-type Stored<'a> = (&'a Corpus, u32, usize);
+pub(super) type Stored<'a> = (&'a Corpus, u32, usize);
 
 /// Reads the end of each room twice, and then old messages.
 pub(super) fn pages(
@@ -118,34 +118,53 @@ const KINDS: [Kind; 9] = [
 /// Asks for the first page of queries of each kind.
 pub(super) fn searches(
     asker: &mut Asker,
-    (corpus, size, samples): Stored,
+    stored: Stored,
     report: &mut Report,
     watch: &mut Watch,
 ) -> Result<(), Halt> {
-    watch.begin("a client searches")?;
-    // Answers are incomplete until the server has compared its index with the log.
-    asker.say_and_find(watch)?;
-    let (mut rng, mut incomplete) = (Rng::with_seed(size.into()), 0);
-    for (kind, step, make) in KINDS {
-        let mut times = Vec::new();
-        while times.len() < samples {
-            watch.go_on(times.len() as f64 / samples as f64, || kind.into())?;
-            let number = rng.u32(..size) / step * step;
-            let Some(query) = make(&Sample { corpus, number }) else { continue };
-            let (page, took) = asker.search(&query)?;
-            let found: Vec<u32> =
-                page.messages.iter().map(|it| corpus.check(it)).collect::<Result<_, _>>()?;
-            let is_whole = found.contains(&number) || page.next.is_some() || page.incomplete;
-            if !is_whole || !page.messages.is_sorted_by(|a, b| a.seq > b.seq) {
-                return Err(Halt::failed(format!(
-                    "{query} finds {found:?}; expected: {number}, the newest first"
-                )));
-            }
-            incomplete += usize::from(page.incomplete);
-            times.push(took);
-        }
+    let (kinds, incomplete) = time_searches([asker], stored, watch)?;
+    for (kind, [times]) in kinds {
         report.times(&format!("search: {kind}"), times, SEARCH_GOAL);
     }
     report.note("searches that ended at the deadline", incomplete.to_string());
     Ok(())
+}
+
+/// A kind of query, and the times of each server.
+type Timed<const SERVERS: usize> = (&'static str, [Vec<Duration>; SERVERS]);
+
+/// Sends each query to all `askers` in turn. Also returns how many searches ended at the deadline.
+pub(super) fn time_searches<const SERVERS: usize>(
+    mut askers: [&mut Asker; SERVERS],
+    (corpus, size, samples): Stored,
+    watch: &mut Watch,
+) -> Result<(Vec<Timed<SERVERS>>, usize), Halt> {
+    watch.begin("a client searches")?;
+    // Answers are incomplete until the server has compared its index with the log.
+    askers.iter_mut().try_for_each(|asker| asker.say_and_find(watch).map(drop))?;
+    let (mut rng, mut incomplete) = (Rng::with_seed(size.into()), 0);
+    let mut kinds = Vec::new();
+    for (kind, step, make) in KINDS {
+        let mut times = [const { Vec::new() }; SERVERS];
+        while times[0].len() < samples {
+            watch.go_on(times[0].len() as f64 / samples as f64, || kind.into())?;
+            let number = rng.u32(..size) / step * step;
+            let Some(query) = make(&Sample { corpus, number }) else { continue };
+            for (asker, times) in askers.iter_mut().zip(&mut times) {
+                let (page, took) = asker.search(&query)?;
+                let found: Vec<u32> =
+                    page.messages.iter().map(|it| corpus.check(it)).collect::<Result<_, _>>()?;
+                let is_whole = found.contains(&number) || page.next.is_some() || page.incomplete;
+                if !is_whole || !page.messages.is_sorted_by(|a, b| a.seq > b.seq) {
+                    return Err(Halt::failed(format!(
+                        "{query} finds {found:?}; expected: {number}, the newest first"
+                    )));
+                }
+                incomplete += usize::from(page.incomplete);
+                times.push(took);
+            }
+        }
+        kinds.push((kind, times));
+    }
+    Ok((kinds, incomplete))
 }

@@ -35,10 +35,8 @@ impl Report {
     }
 
     /// Adds the 95th percentile of `times`.
-    pub(super) fn times(&mut self, what: &str, mut times: Vec<Duration>, goal: Duration) {
-        times.sort_unstable();
-        let time = times.get((times.len() * 95).div_ceil(100).saturating_sub(1));
-        self.time(&format!("{what}, 95 %"), time.copied().unwrap_or_default(), Some(goal));
+    pub(super) fn times(&mut self, what: &str, times: Vec<Duration>, goal: Duration) {
+        self.time(&format!("{what}, 95 %"), percentile(times, 95), Some(goal));
     }
 
     /// Adds the memory of a server, if it could be read.
@@ -52,4 +50,11 @@ impl Report {
     pub(super) fn text(&self) -> String {
         aligned(&self.0, 1)
     }
+}
+
+/// The time within which `percent` of `times` lie.
+pub(super) fn percentile(mut times: Vec<Duration>, percent: usize) -> Duration {
+    times.sort_unstable();
+    let time = times.get((times.len() * percent).div_ceil(100).saturating_sub(1));
+    time.copied().unwrap_or_default()
 }

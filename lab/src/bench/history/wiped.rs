@@ -26,7 +26,7 @@ const WRITE_EVERY: Duration = Duration::from_millis(5);
 /// Measures with `size` messages.
 pub(super) fn measure(corpus: &Corpus, size: u32, watch: &mut Watch) -> Result<Report, Halt> {
     watch.about("three servers");
-    let mut cluster = start(SERVERS, watch)?;
+    let mut cluster = start(None, SERVERS, watch)?;
     let addresses: Vec<SocketAddr> = cluster.servers().iter().map(ServerProcess::address).collect();
     fill::fill(addresses[cluster.agreed_leader().unwrap_or(0)], corpus, 0..size, watch)?;
     let wiped = (cluster.agreed_leader().unwrap_or(0) + 1) % SERVERS;
