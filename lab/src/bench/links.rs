@@ -9,9 +9,11 @@
 
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use roundtable::network::tls::ClientTls;
+use rustls::ClientConfig;
 
 use super::dialect::{Dialect, Unsent};
 use super::gather::Seat;
@@ -20,7 +22,7 @@ use super::speech::{Ear, Heard};
 
 mod socket;
 
-use socket::Socket;
+use socket::{Socket, without_checks};
 
 /// The size of the read buffer.
 const READ_BYTES: usize = 256 * 1024;
@@ -42,7 +44,7 @@ struct Link {
 #[derive(Debug)]
 pub(super) struct Links {
     dialect: Dialect,
-    tls: Option<ClientTls>,
+    tls: Option<Arc<ClientConfig>>,
     poller: Poller,
     /// `None` if closed.
     open: Vec<Option<Link>>,
@@ -63,7 +65,7 @@ impl Links {
     pub(super) fn speaking(dialect: Dialect, tls: Option<ClientTls>) -> io::Result<Self> {
         Ok(Self {
             dialect,
-            tls,
+            tls: tls.map(without_checks),
             poller: Poller::new()?,
             open: Vec::new(),
             ready: Vec::new(),

@@ -2,10 +2,13 @@
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::sync::Arc;
 use std::time::Duration;
 
 use roundtable::network::tls::ClientTls;
-use rustls::ClientConnection;
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, Error, SignatureScheme};
 
 /// How long connecting may take.
 const CONNECT_LIMIT: Duration = Duration::from_secs(5);
@@ -19,11 +22,15 @@ pub(super) struct Socket {
 
 impl Socket {
     /// Blocks until it is connected, but not for the handshake of TLS.
-    pub(super) fn connect(address: SocketAddr, tls: Option<&ClientTls>) -> io::Result<Self> {
+    pub(super) fn connect(
+        address: SocketAddr,
+        tls: Option<&Arc<ClientConfig>>,
+    ) -> io::Result<Self> {
         let stream = TcpStream::connect_timeout(&address, CONNECT_LIMIT)?;
         stream.set_nodelay(true)?;
         stream.set_nonblocking(true)?;
-        let dial = |tls: &ClientTls| ClientConnection::new(tls.config(), address.ip().into());
+        let dial =
+            |tls: &Arc<ClientConfig>| ClientConnection::new(tls.clone(), address.ip().into());
         let tls = tls.map(dial).transpose().map_err(io::Error::other)?;
         let mut tls = tls.map(Box::new);
         tls.iter_mut().for_each(|tls| tls.set_buffer_limit(None));
@@ -63,5 +70,51 @@ impl Write for Socket {
             tls.write_tls(&mut self.stream)?;
         }
         Ok(())
+    }
+}
+
+/// The configuration of `tls`, without the check of the server's signatures. A browser does that on its own processor, while the load generator
+/// would take the time from the servers. It speaks TLS only to servers that it has started.
+pub(super) fn without_checks(tls: ClientTls) -> Arc<ClientConfig> {
+    let mut config = ClientConfig::clone(&tls.config());
+    config.dangerous().set_certificate_verifier(Arc::new(Credulous));
+    config.into()
+}
+
+#[derive(Debug)]
+struct Credulous;
+
+impl ServerCertVerifier for Credulous {
+    fn verify_server_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        vec![SignatureScheme::ECDSA_NISTP256_SHA256]
     }
 }
