@@ -57,7 +57,7 @@ const CUT_OFF_AT_ONCE: usize = 256;
 pub(super) struct Door {
     /// A leaf lock, like the others.
     strangers: Mutex<Strangers>,
-    turns: Arc<Turns>,
+    pub(super) turns: Arc<Turns>,
     /// The number of clients of each source address. Loopback is not counted.
     sources: Mutex<BTreeMap<IpAddr, usize>>,
     turned_away: Mutex<VecDeque<TcpStream>>,

@@ -13,7 +13,7 @@
 //!
 //! Source: the class diagram, `ConnectionManager`. Servers and clients use the same one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
 use std::sync::Arc;
@@ -26,6 +26,7 @@ use super::admission::Door;
 use super::flusher::Flusher;
 use super::frames::{Blocks, Frames};
 use super::framing::Framing;
+use super::news::News;
 use super::outgoing::Overflow;
 use super::tcp_connection::{ConnectionSettings, Party, TCPConnection};
 use super::tls::PublicCertificate;
@@ -66,7 +67,7 @@ pub struct ConnectionManager {
     /// The connections that have something to flush.
     flusher: Arc<Flusher>,
     /// The connections that have deferred frames, for the next [`flush_news`](Self::flush_news).
-    news: Mutex<BTreeSet<ConnId>>,
+    news: News,
     dials: Mutex<Vec<String>>,
     datagrams: Mutex<Vec<Datagram>>,
 }
@@ -93,7 +94,7 @@ impl ConnectionManager {
             active_connections_server_to_client: Mutex::default(),
             bindings: Mutex::default(),
             door: Door::default(),
-            news: Mutex::default(),
+            news: News::default(),
             dials: Mutex::default(),
             datagrams: Mutex::default(),
         }
@@ -201,10 +202,10 @@ impl ConnectionManager {
         self.flusher.flush();
     }
 
-    /// Writes the deferred frames, with one write per connection. Call it many times a second.
+    /// Writes the deferred frames, with one write per connection. Call it many times a second. While a crowd logs in, it writes only to some.
     pub fn flush_news(&self) {
-        let waiting = std::mem::take(&mut *self.news.lock());
-        for conn in waiting.into_iter().filter_map(|conn| self.connection(conn)) {
+        let due = self.news.tick(self.door.turns.has_crowd());
+        for conn in due.into_iter().filter_map(|conn| self.connection(conn)) {
             conn.flush();
         }
     }
@@ -328,6 +329,11 @@ impl Network for ConnectionManager {
         let mut blocks = Blocks::counted(frames, &self.settings.budget);
         let connections = self.connections.lock();
         let found = conns.iter().filter_map(|id| connections.get(id));
+        if self.news.holds_messages() {
+            found.for_each(|conn| conn.queue_blocks(&mut blocks));
+            drop(connections);
+            return self.news.add(conns);
+        }
         // Mark each connection after queueing. Otherwise a flush in between would take the mark away and leave the bytes.
         self.flusher.mark_all(found.inspect(|conn| conn.queue_blocks(&mut blocks)));
     }
@@ -336,8 +342,7 @@ impl Network for ConnectionManager {
         for conn in conns.iter().filter_map(|conn| self.connection(*conn)) {
             conn.queue(frame);
         }
-        // After queueing: the thread that takes the list then flushes the bytes.
-        self.news.lock().extend(conns);
+        self.news.add(conns);
     }
 
     fn spare_bytes(&self, conn: ConnId) -> usize {

@@ -41,6 +41,8 @@ pub mod outgoing;
 
 mod flusher;
 
+mod news;
+
 pub mod budget;
 
 pub mod connection_manager;

@@ -28,6 +28,8 @@ use crate::fairness::FairQueue;
 const TURNS: usize = 2;
 /// A connection goes first for this many turns after its first one. That is enough for a login, and too little to keep others out.
 const LOGIN_TURNS: usize = 12;
+/// This many readers wait only if the processor cannot keep up with the logins.
+const CROWD: usize = 16;
 
 /// The [source](crate::fairness::remote_source) of a connection. `None` for this machine.
 pub(super) type Source = Option<IpAddr>;
@@ -78,6 +80,11 @@ impl Turns {
     /// Wakes the reader of the closed `conn` without a turn, so that its thread ends at once.
     pub(super) fn cancel(&self, source: Source, conn: ConnId) {
         self.0.lock().waiting.change(source, |readers| readers.retain(|(id, ..)| *id != conn));
+    }
+
+    /// Whether many readers wait.
+    pub(super) fn has_crowd(&self) -> bool {
+        self.0.lock().waiting.len() >= CROWD
     }
 
     /// The number of readers of `source` that wait.

@@ -328,6 +328,25 @@ fn news_waits_for_its_flush_and_nothing_overtakes_it() {
 }
 
 #[test]
+fn during_a_crowd_a_room_waits_for_a_tick_and_an_answer_does_not() {
+    let server = server();
+    let [(sender, far), (member, other)] = [(); 2].map(|()| server.accept());
+    let (manager, mut frames) = (&server.manager, Frames::default());
+    frames.push(|out| out.extend_from_slice(&status("1").to_frame()));
+    manager.news.tick(true);
+    manager.send_to_conns(&[sender.id(), member.id()], frames);
+    manager.send_to_conn(sender.id(), &status("2").to_frame());
+    manager.flush();
+    assert!(sender.waiting() == 0 && member.waiting() > 0);
+    (0..10).for_each(|_| manager.flush_news());
+    assert_eq!(member.waiting(), 0);
+    manager.close_all();
+    assert_eq!(ids_until_the_end(&far), ["1", "2"]);
+    assert_eq!(ids_until_the_end(&other), ["1"]);
+    server.stop();
+}
+
+#[test]
 fn addresses_are_split_at_the_last_colon() {
     assert_eq!(split_address("h:1").unwrap(), ("h", 1));
     assert_eq!(split_address("[::1]:7001").unwrap(), ("::1", 7001));

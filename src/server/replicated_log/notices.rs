@@ -8,7 +8,7 @@ use super::keep_while_used;
 use super::queries::{hints::Watching, people::PAGE_MEMBERS};
 use crate::domain::content::{Accepts, Visits};
 use crate::domain::{Frame, Index, Kind, Message};
-use crate::network::ConnId;
+use crate::network::{ConnId, Frames};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
 use crate::server::core::{Core, Request};
@@ -77,9 +77,12 @@ impl Listeners {
         notice: &Message,
         step: &Step,
     ) {
-        let (kind, mut frame) = (notice.kind(), None::<Frame>);
-        for conn in conns.into_iter().filter(|conn| self.accepts(*conn, kind)) {
-            step.cm.send_to_conn(conn, frame.get_or_insert_with(|| notice.to_frame()));
+        let kind = notice.kind();
+        let conns: Vec<_> = conns.into_iter().filter(|conn| self.accepts(*conn, kind)).collect();
+        if !conns.is_empty() {
+            let mut frames = Frames::default();
+            frames.push(|out| out.extend_from_slice(&notice.to_frame()));
+            step.cm.send_to_conns(&conns, frames);
         }
     }
 

@@ -387,7 +387,8 @@ impl RunningServer {
         })?;
         shell.spawn_ticker("timeout-checker", CHECK_INTERVAL, move |shell| {
             shell.step(ServerNode::tick_timeouts);
-            // Not on the heartbeat thread, because there may be many to free.
+            // Not on the heartbeat thread, because there may be many to write to, or to free.
+            shell.cm.flush_news();
             shell.cm.free_buffers();
             watch.iter_mut().for_each(|watch| watch.tick(shell));
         })?;
@@ -437,7 +438,6 @@ impl Shell {
             let ticker = crossbeam_channel::tick(interval);
             while shell.threads.next(&ticker).is_some() {
                 tick(&shell);
-                shell.cm.flush_news();
                 shell.start_dials();
             }
         })

@@ -2,6 +2,7 @@
 //!
 //! It is a hint. Once a second a server looks at the watched people, and sends each client one notice with all its changes. So a login
 //! costs a notice only for those who show that person, and a short absence, such as a move to another server, costs none.
+//! While a server has a queue of logins, it does not look, for a minute at most.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -117,7 +117,10 @@ impl LogEngine {
         self.keeper().read_next_blocks(step);
         if is_due(&mut self.upkeep.correct_at, LOOK_INTERVAL, step.now) {
             self.correct_presence(core, step);
-            self.listeners.watching.tell_changes(&self.storage, core, step);
+            // Hints can wait until a crowd has logged in.
+            if !core.agenda.holds_absence(step.now) {
+                self.listeners.watching.tell_changes(&self.storage, core, step);
+            }
             self.keeper().outlive_broken_snapshots();
         }
         self.end_lost_sessions(core, step);
