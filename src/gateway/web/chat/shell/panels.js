@@ -91,7 +91,7 @@ function listMembers({ moderators, me, isLocked }, shown, talkTo, remove) {
     const button = element("button", { type: "button", title, onclick: () => talkTo(name) }, nameOf(name));
     const isPresent = isHere && !away.has(name);
     const face = element("i", { className: isPresent ? "face online" : "face" });
-    const made = element("li", { className: isPresent ? "here" : "away" }, face, button, element("small", { title: note }, note));
+    const made = element("li", { className: isPresent ? "here" : "away" }, button, face, element("small", { title: note }, note));
     const label = `Remove ${nameOf(name)}`;
     const isRemovable = remove && name !== me && (isLocked || restricted.includes(name));
     if (isRemovable) made.append(element("button", { type: "button", className: "remove", title: label, aria: { label }, onclick: () => remove(name) }, "×"));
