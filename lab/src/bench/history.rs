@@ -5,6 +5,8 @@
 //!   three, at the first size   fill ─ the indexes are complete ─ wipe a follower ═ it catches up, while clients write at the others
 //! ```
 //!
+//! With `--against`, it only compares the index and the searches with those of another build.
+//!
 //! Each message follows from its number, so every answer is checked. Times are those of a client on loopback. Not covered: a cold disk. The
 //! system still has the files in its cache after a restart.
 //!
