@@ -164,6 +164,10 @@ textbook-raft1 textbook-raft2 textbook-raft3:
 textbook-raft-client: ## chat through these servers as NAME
 	@exec cargo run --quiet --locked --package textbook-raft -- client '$(or $(NAME),guest)' $(OPTIONS)
 
+.PHONY: gossip
+gossip: ## simulate a mesh, flooding and trees; OPTIONS="50 10" is 50 nodes that lose 10 % of their messages
+	@cargo run --quiet --locked --package textbook-gossip -- $(OPTIONS)
+
 .PHONY: project projects-check handout handout-check course-cross-check
 project: ## grade PROGRAM as a solution of PROJECT=node or raft; STAGE= is one stage, JSON=1 is for teachers
 	@cargo run --quiet --locked --package project-grader -- '$(PROJECT)' $(STAGE) $(if $(filter-out 0,$(JSON)),--json) \
@@ -204,7 +208,7 @@ regression-test: ## replay the seeds that once broke a promise, and start server
 	$(TEST) --lib --test simulation -- --ignored seeds_that_once old_copies::
 
 course-test: ## check the graders of the textbook's labs and of the projects, the handout, and the small Raft
-	@for lab in framing vector-clock hold-back failure-detector election; do $(COURSE) check $$lab || exit 1; done
+	@for lab in framing vector-clock hold-back failure-detector election gossip; do $(COURSE) check $$lab || exit 1; done
 	@$(MAKE) --no-print-directory projects-check handout-check textbook-raft-sim
 
 check: build-tests ## run the tests, and lint
@@ -221,7 +225,7 @@ test-processes:
 	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/api --verbose
 
 test-units:
-	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide --test failures
+	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide --test failures --test gossip
 	$(TEST) --doc
 
 .PHONY: test-browser browser-test

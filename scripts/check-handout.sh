@@ -19,7 +19,7 @@ expect_todo() {
 
 expect_todo project PROJECT=node
 expect_todo project PROJECT=raft
-for lab in framing vector-clock hold-back failure-detector election; do
+for lab in framing vector-clock hold-back failure-detector election gossip; do
     expect_todo grade "LAB=$lab"
     file=$(grep -rl "// LAB $lab:" textbook)
     cp "$root/$file" "$file"

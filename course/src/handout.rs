@@ -13,7 +13,8 @@ use crate::{Result, tree};
 /// Files and folders that keep their paths.
 const COPIED: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml \
     course/Cargo.toml course/src course/grader course/projects/Cargo.toml course/projects/src \
-    textbook/src/domain textbook/src/error.rs textbook/raft/src/message.rs";
+    textbook/src/domain textbook/src/error.rs textbook/raft/src/message.rs \
+    textbook/gossip/Cargo.toml textbook/gossip/src";
 
 /// Files and folders that get another path.
 const MOVED: &[(&str, &str)] = &[
@@ -146,7 +147,7 @@ mod tests {
         for (file, text) in &files {
             tree::write_if_changed(&folder.path().join(file), text.as_bytes()).unwrap();
         }
-        assert_eq!(Lab::all(folder.path()).unwrap().len(), 5);
+        assert_eq!(Lab::all(folder.path()).unwrap().len(), 6);
         assert!(is_handout(folder.path()) && !is_handout(&root));
         assert!(write(&root, &labs, folder.path()).is_err(), "it must not overwrite");
     }

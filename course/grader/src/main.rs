@@ -8,6 +8,7 @@
 mod election;
 mod failure_detector;
 mod framing;
+mod gossip;
 mod hold_back;
 mod recorder;
 mod vector_clock;
@@ -79,6 +80,7 @@ fn find(lab: &str, stage: &str) -> Option<&'static Stage> {
         "hold-back" => hold_back::STAGES,
         "failure-detector" => failure_detector::STAGES,
         "election" => election::STAGES,
+        "gossip" => gossip::STAGES,
         _ => return None,
     };
     stages.iter().find(|candidate| candidate.name == stage)
