@@ -23,10 +23,10 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use super::admission::Door;
+use super::deferred::Deferred;
 use super::flusher::Flusher;
 use super::frames::{Blocks, Frames};
 use super::framing::Framing;
-use super::news::News;
 use super::outgoing::Overflow;
 use super::tcp_connection::{ConnectionSettings, Party, TCPConnection};
 use super::tls::PublicCertificate;
@@ -67,7 +67,7 @@ pub struct ConnectionManager {
     /// The connections that have something to flush.
     flusher: Arc<Flusher>,
     /// The connections that have deferred frames, for the next [`flush_news`](Self::flush_news).
-    news: News,
+    deferred: Deferred,
     dials: Mutex<Vec<String>>,
     datagrams: Mutex<Vec<Datagram>>,
 }
@@ -94,7 +94,7 @@ impl ConnectionManager {
             active_connections_server_to_client: Mutex::default(),
             bindings: Mutex::default(),
             door: Door::default(),
-            news: News::default(),
+            deferred: Deferred::default(),
             dials: Mutex::default(),
             datagrams: Mutex::default(),
         }
@@ -204,7 +204,7 @@ impl ConnectionManager {
 
     /// Writes the deferred frames, with one write per connection. Call it many times a second. While a crowd logs in, it writes only to some.
     pub fn flush_news(&self) {
-        let due = self.news.tick(self.door.turns.has_crowd());
+        let due = self.deferred.tick(self.door.turns.has_crowd());
         for conn in due.into_iter().filter_map(|conn| self.connection(conn)) {
             conn.flush();
         }
@@ -329,10 +329,10 @@ impl Network for ConnectionManager {
         let mut blocks = Blocks::counted(frames, &self.settings.budget);
         let connections = self.connections.lock();
         let found = conns.iter().filter_map(|id| connections.get(id));
-        if self.news.holds_messages() {
+        if self.deferred.holds_messages() {
             found.for_each(|conn| conn.queue_blocks(&mut blocks));
             drop(connections);
-            return self.news.add(conns);
+            return self.deferred.add(conns);
         }
         // Mark each connection after queueing. Otherwise a flush in between would take the mark away and leave the bytes.
         self.flusher.mark_all(found.inspect(|conn| conn.queue_blocks(&mut blocks)));
@@ -342,7 +342,7 @@ impl Network for ConnectionManager {
         for conn in conns.iter().filter_map(|conn| self.connection(*conn)) {
             conn.queue(frame);
         }
-        self.news.add(conns);
+        self.deferred.add(conns);
     }
 
     fn spare_bytes(&self, conn: ConnId) -> usize {

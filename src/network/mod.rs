@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Reading order: [`transport`] (what the algorithms see), [`framing`], [`translator`], `web_socket`, [`frames`], [`batch`], [`tls`],
-//! [`tcp_connection`], [`send_queue`], [`outgoing`], [`flusher`], [`connection_manager`], [`admission`], [`turns`], [`budget`],
+//! [`tcp_connection`], [`send_queue`], [`outgoing`], [`flusher`], [`deferred`], [`connection_manager`], [`admission`], [`turns`], [`budget`],
 //! [`readers`], [`listener`], [`udp_handler`]. [`interfaces`] and [`health_check`] exchange no messages.
 
 pub mod transport;
@@ -41,7 +41,7 @@ pub mod outgoing;
 
 mod flusher;
 
-mod news;
+mod deferred;
 
 pub mod budget;
 

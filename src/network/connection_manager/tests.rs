@@ -333,7 +333,7 @@ fn during_a_crowd_a_room_waits_for_a_tick_and_an_answer_does_not() {
     let [(sender, far), (member, other)] = [(); 2].map(|()| server.accept());
     let (manager, mut frames) = (&server.manager, Frames::default());
     frames.push(|out| out.extend_from_slice(&status("1").to_frame()));
-    manager.news.tick(true);
+    manager.deferred.tick(true);
     manager.send_to_conns(&[sender.id(), member.id()], frames);
     manager.send_to_conn(sender.id(), &status("2").to_frame());
     manager.flush();

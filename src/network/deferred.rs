@@ -18,7 +18,7 @@ const PARTS: u64 = 10;
 
 /// The connections that wait for a tick.
 #[derive(Debug, Default)]
-pub(super) struct News {
+pub(super) struct Deferred {
     /// A leaf lock.
     parts: Mutex<Parts>,
     /// For how many more ticks messages are held back.
@@ -32,7 +32,7 @@ struct Parts {
     last: usize,
 }
 
-impl News {
+impl Deferred {
     /// Call it after queueing: the thread that takes `conns` then flushes the bytes.
     pub(super) fn add(&self, conns: &[ConnId]) {
         let mut parts = self.parts.lock();
@@ -62,18 +62,18 @@ mod tests {
 
     #[test]
     fn a_crowd_spreads_the_writes_over_some_ticks_and_leaves_nobody_out() {
-        let (news, all) = (News::default(), (0..3 * PARTS).map(ConnId).collect::<Vec<_>>());
-        news.add(&all);
-        assert_eq!((news.tick(false).len(), news.holds_messages()), (all.len(), false));
+        let (deferred, all) = (Deferred::default(), (0..3 * PARTS).map(ConnId).collect::<Vec<_>>());
+        deferred.add(&all);
+        assert_eq!((deferred.tick(false).len(), deferred.holds_messages()), (all.len(), false));
         let mut written = Vec::new();
         for tick in 0..PARTS {
-            news.add(&all);
-            let due = news.tick(tick == 0);
-            assert_eq!((due.len(), news.holds_messages()), (3, true));
+            deferred.add(&all);
+            let due = deferred.tick(tick == 0);
+            assert_eq!((due.len(), deferred.holds_messages()), (3, true));
             written.extend(due);
         }
         written.sort_unstable();
         assert_eq!(written, all);
-        assert_eq!((news.tick(false).len(), news.holds_messages()), (all.len() - 3, false));
+        assert_eq!((deferred.tick(false).len(), deferred.holds_messages()), (all.len() - 3, false));
     }
 }
