@@ -14,6 +14,8 @@ SEEDS = 2000
 FOR = 60s
 # What is measured; empty: everything.
 WORKLOADS =
+# Another build of roundtable, with which `make pages` compares.
+OLD =
 # What compare draws.
 SVG = compare.svg
 # Servers of a simulated cluster.
@@ -401,7 +403,7 @@ bench: ## how fast servers are, and what the machine could do; WORKLOADS=writes 
 
 pages: ## time the chat page with 50 rooms of a million messages, and scrolling through 10,000; OLD=PROGRAM compares
 	@cargo build --profile $(PROFILE) --locked
-	TIMED=1 MESSAGES=1000000 PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(BROWSER_TEST) -k test_speed
+	TIMED=1 MESSAGES=1000000 OLD='$(OLD)' PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(BROWSER_TEST) -k test_speed
 
 .PHONY: bench-peers bench-team
 bench-peers: ## run Roundtable in turn with Debian's redis-server, nats-server, etcd-server and inspircd, for some eight minutes
