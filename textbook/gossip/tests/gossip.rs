@@ -55,7 +55,7 @@ fn the_lesson_shows_what_the_program_prints() {
     let (table, lesson) = (printed(&[]), include_str!("../../../docs/learn/gossip.md"));
     assert!(table.contains("trees") && lesson.contains(&table), "{table}");
     let is_current = printed(&["picture"]) == include_str!("../../../docs/learn/gossip.svg");
-    assert!(is_current, "make -s gossip OPTIONS=picture >docs/learn/gossip.svg");
+    assert!(is_current, "make gossip OPTIONS=picture >docs/learn/gossip.svg");
 }
 
 #[test]
