@@ -25,6 +25,7 @@ mod copies;
 pub(crate) mod risks;
 mod servers;
 mod sign_on;
+mod sites;
 mod verdict;
 
 /// The answer of one server, or why there is none.
@@ -86,6 +87,7 @@ pub(crate) fn diagnose(answers: &[ServerAnswer]) -> Vec<Finding> {
     let verdict = if one_order { verdict::of_one_order(&said) } else { verdict::of_ring(&said) };
     let mut rest = servers::findings(answers, &said);
     rest.extend(sign_on::findings(&said));
+    rest.extend(sites::findings(&said));
     rest.extend(copies::findings(&said));
     rest.extend(risks::findings(&said));
     rest.sort_by_key(|finding| std::cmp::Reverse(finding.weight));

@@ -108,7 +108,12 @@ fn server_code() -> Vec<(Vec<String>, String)> {
     let src = root().join("src");
     let modules = files(&src.join("server")).into_iter().filter_map(|path| {
         let name = path.strip_prefix(&src).unwrap().with_extension("");
-        let parts = name.iter().map(|part| part.to_str().unwrap().to_string());
+        // The two halves of the folder `sites` are children of other modules.
+        let name = name.to_str().unwrap().replace("sites/no_", "sites/");
+        let name = name
+            .replace("sites/state", "chat_state/sites")
+            .replace("sites/links", "replicated_log/sites");
+        let parts = name.split('/').map(String::from);
         let module: Vec<String> = parts.filter(|part| part != "mod").collect();
         let text = fs::read_to_string(&path).unwrap();
         let lines = text.lines().take_while(|line| *line != "mod tests {");

@@ -75,6 +75,9 @@ pub(crate) enum Command {
     User(UserOptions),
     /// Require or reset the second factor of an account
     Factor(super::factor::FactorOptions),
+    /// Link clusters in several regions to one chat
+    #[cfg(feature = "sites")]
+    Site(super::site::SiteArgs),
     /// Show who has changed accounts, rights and members, and when
     Audit(super::audit::AuditArgs),
     /// Print the command with which others join the chat

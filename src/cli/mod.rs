@@ -53,6 +53,8 @@ mod results;
 mod server;
 #[cfg(all(feature = "replicated-log", feature = "tls"))]
 mod setup;
+#[cfg(feature = "sites")]
+mod site;
 mod top;
 mod window;
 
@@ -221,6 +223,8 @@ pub(crate) fn execute(command: Command) -> Result<Outcome, StartError> {
         Command::Status(args) => status::run(&args),
         Command::Explain { args, check } => explain::report(&args, check),
         Command::Audit(args) => audit::run(&args),
+        #[cfg(feature = "sites")]
+        Command::Site(args) => site::run(&args),
         #[cfg(all(feature = "replicated-log", feature = "tls"))]
         Command::Init(args) => setup::init(&args),
         #[cfg(all(feature = "replicated-log", feature = "tls"))]

@@ -37,6 +37,7 @@ use crate::visible::visible;
 mod home;
 mod machine;
 mod service;
+mod site;
 
 use home::Home;
 use machine::MachineArgs;
@@ -82,6 +83,9 @@ pub(crate) struct JoinArgs {
     /// What `roundtable init` or `roundtable invite --server` has printed
     #[arg(env = "ROUNDTABLE_JOIN_TOKEN", hide_env_values = true)]
     token: String,
+    /// Begin a new site of the chat with this name, instead of joining the token's cluster
+    #[arg(long, value_name = "NAME", value_parser = name::new_user)]
+    site: Option<Name>,
     #[command(flatten)]
     machine: MachineArgs,
 }
@@ -145,14 +149,20 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
             "\nIt changes when a machine joins, unless --authority-for or a common domain covers that. Then see: roundtable invite --authority"
         );
     }
-    let lacking = 3_usize.saturating_sub(tell_voters(&status));
+    invite_servers(&own, &key, &status)?;
+    Ok(conclude(&home, &own))
+}
+
+/// Prints a command for each server that is lacking to three.
+fn invite_servers(own: &Servers, key: &Key, status: &ClusterStatus) -> Result<(), StartError> {
+    let lacking = 3_usize.saturating_sub(tell_voters(status));
     if lacking > 0 {
         say!("Run one of these on each further machine. Each works once, within an hour:\n");
     }
     for _ in 0..lacking {
-        say!("  {}", JoinToken::issue(&own, &key, LASTS)?.command());
+        say!("  {}", JoinToken::issue(own, key, LASTS)?.command());
     }
-    Ok(conclude(&home, &own))
+    Ok(())
 }
 
 pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
@@ -163,6 +173,9 @@ pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
         return Err(home.of_another_chat());
     }
     let status = others.ask(|address, tls| fetch_status(address, "", tls))?;
+    if let Some(name) = &args.site {
+        site::check(name, &status, home.is_new())?;
+    }
     let key = if let Some(key) = known.filter(|_| !home.is_new()) {
         key
     } else {
@@ -170,15 +183,21 @@ pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
         args.machine.describe(&mut home)?;
         home.check()?;
         let (id, attempt) = (home.id()?, random_token()?);
-        if status.servers.iter().any(|it| it.id == id && it.state != Liveness::Dead) {
+        if args.site.is_none()
+            && status.servers.iter().any(|it| it.id == id && it.state != Liveness::Dead)
+        {
             return Err(StartError::Usage(format!(
                 "a server with the id {id} runs already; choose another --id"
             )));
         }
         let (key, shared) = patiently(|| token.redeem(&others, &id, &attempt))?;
-        home.adopt(shared)?;
+        home.adopt(if args.site.is_some() { site::settings(shared) } else { shared })?;
         key
     };
+    #[cfg(feature = "sites")]
+    if let Some(name) = &args.site {
+        return site::begin(name, home, &key, others);
+    }
     if !home.has_data() {
         home.set_peers(&status);
     }

@@ -10,6 +10,7 @@ use super::render::{columns, counted, local};
 use crate::client::{AskError, fetch_status, fetch_status_of_room};
 pub use crate::compat::status::table;
 use crate::domain::NodeId;
+use crate::domain::content::sites::{LinkStatus, SitesStatus};
 use crate::domain::content::{
     ClusterStatus, ErrorContent, Lateness, Limit, Limits, Liveness, LoginStatus, OrderStatus,
     RoomStatus, Statistics,
@@ -119,7 +120,22 @@ pub(crate) fn status_table(status: &ClusterStatus) -> String {
         Some(rooms) => format!("{}; add --key-file FILE to see them\n", counted(rooms, "room")),
         None => rooms_table(&status.rooms) + &more_rooms(status.next.as_deref()),
     };
-    format!("{text}\n{}\n{rooms}", servers_table(status))
+    let sites =
+        status.operation.sites.as_ref().map(|it| sites_table(it) + "\n").unwrap_or_default();
+    format!("{text}\n{}\n{sites}{rooms}", servers_table(status))
+}
+
+/// This site, and its links to the others.
+pub(super) fn sites_table(sites: &SitesStatus) -> String {
+    let mut rows = vec![["SITE", "LINK", "LAG", "TO COPY", "OUTBOX"].map(String::from)];
+    for LinkStatus { site, state, lag_ms, behind, outbox } in &sites.links {
+        let lag = format!("{:.1} s", *lag_ms as f64 / 1000.0);
+        rows.push([site.clone(), state.to_string(), lag, behind.to_string(), outbox.to_string()]);
+    }
+    let SitesStatus { name, first, standing, .. } = sites;
+    let text =
+        format!("{name}: {}; the first site is {first}\n{}", standing.meaning(), columns(&rows));
+    crate::visible::visible_lines(&text)
 }
 
 /// `clients 3 of 12000, connections 5 of 12512 (7 refused)`: the limits with any use or refusal.

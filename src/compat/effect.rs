@@ -113,7 +113,7 @@ impl ReplicatedStorage {
             Effect::Managed => Applied::Managed,
             Effect::Noted => Applied::Noted,
             Effect::Renamed => Applied::Renamed,
-            Effect::Nothing => Applied::Nothing,
+            Effect::Nothing | Effect::Deferred(_) => Applied::Nothing,
             Effect::Refused(denial) => Applied::Refused(released(denial)),
         }
     }

@@ -42,6 +42,7 @@ mod revision;
 mod room;
 mod rule;
 mod search;
+pub(crate) mod sites;
 mod status;
 mod user;
 

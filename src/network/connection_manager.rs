@@ -393,7 +393,7 @@ impl Network for ConnectionManager {
         self.connection(conn).is_some_and(|conn| conn.has_key())
     }
 
-    fn bind_peer(&self, conn: ConnId, node_id: &NodeId) {
+    fn bind_site(&self, conn: ConnId) {
         let Some(conn) = self.connection(conn) else { return };
         self.unbind(conn.id());
         conn.set_party(Party::Server);
@@ -401,6 +401,11 @@ impl Network for ConnectionManager {
         let bytes_max = self.settings.frame_bytes_max.saturating_mul(PEER_FRAMES);
         conn.set_frame_bytes_max(bytes_max.max(PEER_FRAME_BYTES_LEAST));
         self.door.is_no_stranger(conn.id());
+    }
+
+    fn bind_peer(&self, conn: ConnId, node_id: &NodeId) {
+        self.bind_site(conn);
+        let Some(conn) = self.connection(conn) else { return };
         self.bindings.lock().insert(conn.id(), Binding::Peer(node_id.clone()));
         let former =
             self.active_connections_peer_to_peer.lock().insert(node_id.clone(), Arc::clone(&conn));

@@ -120,6 +120,9 @@ pub trait Network: Transport {
     /// Makes `conn` the connection of the session `session`. An earlier connection of it is closed.
     fn bind_client(&self, conn: ConnId, session: &str);
 
+    /// Gives `conn` the limits of a server, although it leads to another cluster.
+    fn bind_site(&self, _conn: ConnId) {}
+
     /// Dials `address` (`host:port`) in the background. A success is reported as a new connection.
     fn dial(&self, address: &str);
 

@@ -49,6 +49,8 @@ pub(super) enum CoreEvent {
     ServerReady(Box<Hello>),
     /// The connected server and this one belong to the cluster with these ids.
     ClusterKnown(BTreeSet<ClusterId>),
+    /// A dial of a server of this site has succeeded.
+    SiteReached(ConnId, String),
     /// This server is dead.
     ServerFailed(NodeId),
     /// The ring was closed without a server, which may have led.

@@ -187,8 +187,11 @@ impl Core {
         step: &Step,
     ) {
         let dials_out = dialled.is_some();
+        let site = dialled.as_ref().and_then(|it| self.agenda.site_dials.remove(it));
         self.add_connection(conn, addr, dialled, step.now);
-        if dials_out {
+        if let Some(site) = site {
+            self.agenda.push(CoreEvent::SiteReached(conn, site));
+        } else if dials_out {
             step.cm.send_to_conn(conn, &self.hello(conn).to_frame());
         }
     }

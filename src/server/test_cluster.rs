@@ -72,6 +72,10 @@ pub(super) struct TestCluster {
     pub(super) slow_stores: BTreeSet<NodeId>,
     /// The events so far, in order, while a test listens.
     pub(super) story: Option<Vec<Event>>,
+    /// If there are other clusters: the dials of their servers, for the test to answer.
+    pub(super) far_dials: Option<Vec<(NodeId, String)>>,
+    /// The number of messages between these servers.
+    pub(super) sent: u64,
     ends: BTreeMap<End, End>,
     /// Messages in transit and their receivers. `None`: the other side closed.
     queue: VecDeque<(End, Option<Message>)>,
@@ -278,6 +282,7 @@ impl TestCluster {
         if let Some(to) = self.ends.get(&from).cloned() {
             self.note(|| Event::Sent(from.0, to.0.clone(), msg.clone()));
             self.queue.push_back((to, Some(msg)));
+            self.sent += 1;
         } else {
             self.note(|| Event::Told(from.clone(), msg.clone()));
             self.inboxes.entry(from).or_default().push(msg);
@@ -294,7 +299,7 @@ impl TestCluster {
         self.nodes[id].net.fill(*conn);
     }
 
-    fn new_conn(&mut self) -> ConnId {
+    pub(super) fn new_conn(&mut self) -> ConnId {
         self.next_conn += 1;
         ConnId(self.next_conn)
     }
@@ -307,7 +312,10 @@ impl TestCluster {
         let to = relayed.map_or_else(|| address.trim_end_matches(":1").parse(), Ok);
         let Some(to) = to.ok().filter(|to| self.nodes.contains_key(to)) else {
             let refused = self.down.iter().any(|down| address == format!("{down}:1"));
-            self.step(id, |node, step| node.dial_failed(address, refused, step));
+            match &mut self.far_dials {
+                Some(dials) if !refused => dials.push((id.clone(), address.into())),
+                _ => self.step(id, |node, step| node.dial_failed(address, refused, step)),
+            }
             return;
         };
         // As with TLS: a server that has a key connects only to those that have the same.

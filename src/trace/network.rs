@@ -120,6 +120,10 @@ impl Network for Traced<'_> {
         self.cm.bind_peer(conn, node_id);
     }
 
+    fn bind_site(&self, conn: ConnId) {
+        self.cm.bind_site(conn);
+    }
+
     fn bind_client(&self, conn: ConnId, session: &str) {
         self.tracer.bound_client(conn, session);
         self.cm.bind_client(conn, session);

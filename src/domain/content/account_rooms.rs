@@ -55,6 +55,9 @@ pub struct ListedRoom {
     /// What it is for.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub description: String,
+    /// The site without which nobody here can write in it now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) waits_for: Option<String>,
     /// The number of its members, online or not.
     #[serde(skip_serializing_if = "is_zero")]
     pub members: u64,

@@ -1,4 +1,4 @@
-//! The part of STATUS about what surrounds a server: its disk, its bucket and its backups.
+//! The part of STATUS about what surrounds a server: its disk, its bucket, its backups and other sites.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,6 +9,8 @@ pub(crate) struct Operation {
     pub(crate) version: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) chat_url: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) sites: Option<super::sites::SitesStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) disk: Option<DiskStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]

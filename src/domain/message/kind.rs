@@ -164,6 +164,8 @@ pub enum Kind {
     Import,
     /// An entry of the log: the entries after it follow the rules of version 0.4.
     Upgrade,
+    /// An operator links sites; their leaders talk; and as an entry, what another site has decided. Repaired when a link comes up.
+    Site,
 }
 
 /// The greatest [effort](Rules::effort) of the entries that one step applies: about three milliseconds.
@@ -315,6 +317,7 @@ impl Kind {
             T::Import => Rules { forwarded: ForAnybody, ..COMMAND }.since(3),
             T::Audit => Rules { forwarded: ForAnybody, ..QUESTION }.since(4),
             T::Enrol => Rules { forwarded: ForAnybody, ..INTERNAL }.since(4),
+            T::Site => Rules { forwarded: ForAnybody, effort: ONE_ROOM, ..INTERNAL }.since(4),
             // An operator sends it instead of CLIENT_JOIN.
             T::Member => Rules { feature: "voters", ..INTERNAL },
 

@@ -2,6 +2,7 @@
 
 use std::fmt::{Display, Write};
 
+use crate::domain::content::sites::{LinkState, LinkStatus, SitesStatus, Standing};
 use crate::domain::content::{ClusterStatus, Limit, Liveness};
 
 /// All numbers that a status has.
@@ -27,6 +28,7 @@ pub(super) fn text(status: &ClusterStatus) -> String {
     }
     page.add_log(status);
     page.add_operation(status);
+    status.operation.sites.iter().for_each(|sites| page.add_sites(sites));
     if let Some(lateness) = status.heartbeat_lateness {
         let help = "How late a heartbeat was at most in the last minute.";
         page.gauge("heartbeat_lateness_seconds", help, seconds(lateness.last_minute_ms));
@@ -103,6 +105,28 @@ impl Page {
     }
 
     /// The disk, the bucket and the backups.
+    fn add_sites(&mut self, sites: &SitesStatus) {
+        self.gauge(
+            "site_linked",
+            "Whether this site takes changes.",
+            u8::from(sites.standing == Standing::Linked),
+        );
+        let mut add = |name, help, value: fn(&LinkStatus) -> f64| {
+            self.head(name, "gauge", help);
+            sites
+                .links
+                .iter()
+                .for_each(|link| self.line(name, &[("site", &link.site)], value(link)));
+        };
+        add("site_unreachable", "Whether another site cannot be reached.", |it| {
+            f64::from(it.state == LinkState::Down)
+        });
+        add("site_lag_seconds", "The longest wait for another site.", |it| {
+            it.lag_ms as f64 / 1000.0
+        });
+        add("site_outbox", "Entries that wait for another site.", |it| it.outbox as f64);
+    }
+
     fn add_operation(&mut self, status: &ClusterStatus) {
         if let Some(disk) = status.operation.disk {
             self.gauge("disk_free_bytes", "Free space for the data folder.", disk.free_mib << 20);

@@ -83,6 +83,7 @@ impl Response {
             "cluster": status.cluster,
             "design": status.design,
             "servers": servers.collect::<Vec<_>>(),
+            "sites": status.operation.sites,
         });
         Self::new(200, "application/json", body.to_string().into())
     }

@@ -53,6 +53,8 @@ pub(super) struct AllAccountRooms {
     changed: BTreeSet<String>,
     /// The same for the rooms that have gained or lost a follower.
     changed_rooms: BTreeSet<String>,
+    /// The same for those followers, until other sites are told.
+    pub(super) moved: BTreeSet<String>,
     /// An index of `by_user`: the accounts that follow each room, without conversations.
     pub(super) followers: BTreeMap<String, BTreeSet<String>>,
 }
@@ -80,6 +82,7 @@ impl AllAccountRooms {
         let users = self.followers.entry(room_id.into()).or_default();
         let is_news = if follows { users.insert(user.into()) } else { users.remove(user) };
         self.changed_rooms.extend(is_news.then(|| room_id.into()));
+        self.moved.extend(is_news.then(|| user.into()));
         if users.is_empty() {
             self.followers.remove(room_id);
         }
@@ -218,6 +221,7 @@ impl ReplicatedStorage {
         }
         let mut room = ListedRoom {
             followed: followed.is_some(),
+            waits_for: self.awaited_site(room_id),
             notify: followed.map_or_else(|| self.default_notify(room_id), |it| it.notify),
             last_ms: self.history().summary(room_id).and_then(|it| it.last_ms),
             moderates: partners(room_id).is_none() && self.moderates(session, room_id),

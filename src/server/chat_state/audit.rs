@@ -96,7 +96,7 @@ impl ReplicatedStorage {
     }
 
     /// What was done to `user` loses the name. What it has done keeps it, or an admin could hide behind a second account.
-    fn erase_from_trail(&mut self, user: &str) {
+    pub(super) fn erase_from_trail(&mut self, user: &str) {
         let Trail { of_admins, of_others } = &mut self.oversight.trail;
         for record in of_admins.iter_mut().chain(of_others).filter(|it| it.user == user) {
             Arc::make_mut(record).user = ERASED.into();

@@ -71,6 +71,14 @@ impl ReplicatedStorage {
         if deleted { Effect::Deleted(place) } else { Effect::Duplicate }
     }
 
+    /// Removes what belonged to the deleted message at `index`.
+    pub(super) fn forget_deleted(&mut self, room_id: &str, index: Index) {
+        self.remove_from_inboxes(index);
+        self.team.unpin(room_id, index);
+        self.unsave_deleted(index);
+        self.files.drop_messages(None, index, index);
+    }
+
     /// The message that `deletion` means among those `found` with its id, and whether it belongs to this session of this user.
     fn choose(
         &self,

@@ -14,6 +14,21 @@ use crate::domain::content::{Cause, Reaction, SharedFile, Update};
 
 /// In a row, the details are this byte or 0, and then JSON. So blocks count their unread messages without parsing.
 const QUIET: u8 = 1;
+/// The same for a row that has nothing but its [`Origin`].
+const PLAIN: u8 = 2;
+
+/// Where a row stands at the [site](super::sites) from which it was copied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Origin {
+    pub(super) stamp: u64,
+    /// From the stamp of the row before it.
+    pub(super) distance: u64,
+    /// The time of its message there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) ms: Option<u64>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) imported: bool,
+}
 
 /// The details of a row. Most rows have none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,11 +68,19 @@ pub(crate) struct Details {
     /// For the row of a change, in place of its cause: it was about a reaction that is erased.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_erased: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) origin: Option<Origin>,
 }
 
 impl Details {
+    /// Whether there is nothing to tell clients.
     pub(crate) fn is_empty(&self) -> bool {
-        *self == Self::default()
+        *self == Self { origin: self.origin, ..Self::default() }
+    }
+
+    /// The same for their `bytes` in a row.
+    pub(super) fn are_empty(bytes: &[u8]) -> bool {
+        bytes.first().is_none_or(|it| *it == PLAIN)
     }
 
     /// The root, for a reply that its room does not show.
@@ -73,8 +96,9 @@ impl Details {
     /// Their form in a row; empty if there are none.
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
-        if !self.is_empty() {
-            bytes.push(if self.only_in_thread().is_some() || self.imported { QUIET } else { 0 });
+        if *self != Self::default() {
+            let mark = if self.only_in_thread().is_some() || self.imported { QUIET } else { 0 };
+            bytes.push(if self.is_empty() { PLAIN } else { mark });
             serde_json::to_writer(&mut bytes, self).expect("details serialise");
         }
         bytes

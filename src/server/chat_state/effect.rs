@@ -30,6 +30,8 @@ pub(crate) enum Effect {
     Renamed,
     /// The entry was refused, and did nothing.
     Refused(Denial),
+    /// It waits for another site, under this number.
+    Deferred(u64),
     /// The entry does not concern the chat.
     Nothing,
 }
@@ -42,7 +44,9 @@ impl Effect {
 }
 
 /// Why an entry was refused. It is made where the rule is checked, and [`to_error`](Self::to_error) has its words.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// Sites store and exchange the names of the variants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(crate) enum Denial {
     /// The session or the message id has expired: the message may have been applied before.
     Expired,
@@ -63,7 +67,11 @@ pub(crate) enum Denial {
     /// The code of the second factor is wrong or used, or came during a pause.
     WrongCode,
     /// A sign-on is refused for this reason.
-    SignOn(&'static str),
+    SignOn(#[serde(skip)] &'static str),
+    /// The sites cannot do it, for this reason.
+    Site(#[serde(skip)] &'static str),
+    /// It has waited for another site, where the rights have changed meanwhile.
+    Overtaken,
 
     RoomExists,
     ClosedDefault,
@@ -122,6 +130,8 @@ impl Denial {
             Self::AccountExists => no_change("there is an account with this name already"),
             Self::WrongCode => E::WrongPassword { message_id },
             Self::SignOn(reason) => E::NotAllowed { message_id, reason: reason.into() },
+            Self::Site(reason) => no_change(reason),
+            Self::Overtaken => no_change("another change came while this one waited"),
             Self::NoToken => no_change("the account has no such token"),
             Self::TooManyTokens => {
                 no_change("the account has too many tokens; revoke some of them first")

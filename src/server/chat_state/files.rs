@@ -23,7 +23,7 @@ use crate::domain::{ChatText, Index, Message, NodeId};
 use crate::storage::backup::NeededFiles;
 
 /// How long an upload waits for its message, in milliseconds of log time.
-const RESERVED_MS: u64 = 24 * 60 * 60 * 1000;
+pub(super) const RESERVED_MS: u64 = 24 * 60 * 60 * 1000;
 /// The least that a file counts for the quota, in bytes. So the quota limits their number, too.
 const COUNTED_BYTES_LEAST: u64 = 64 * 1024;
 /// The longest name of a file, in bytes.
@@ -44,20 +44,23 @@ pub(crate) struct Reservation {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct KnownFile {
     /// The account whose quota it uses; empty for that of all guests.
-    pub(super) payer: String,
+    pub(crate) payer: String,
     pub(crate) size: u64,
     /// Whether an operator has imported it. It uses no quota then.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_imported: bool,
     /// Known once a server has synced it.
     pub(crate) hash: Option<FileHash>,
+    /// The site from which it was copied. It then counts as imported.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) source: Option<String>,
     #[serde(flatten)]
-    owner: Owner,
+    pub(super) owner: Owner,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Owner {
+pub(super) enum Owner {
     Waiting(Box<Waiting>),
     /// The room and the index of its message.
     Message(String, Index),
@@ -68,11 +71,11 @@ enum Owner {
 /// An upload without a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Waiting {
-    user: String,
+    pub(super) user: String,
     /// The session and the message id of its UPLOAD.
-    request: (String, String),
+    pub(super) request: (String, String),
     pub(crate) shared: SharedFile,
-    until_ms: u64,
+    pub(super) until_ms: u64,
     /// The servers that have synced it.
     pub(crate) holders: BTreeSet<NodeId>,
     /// Whether the object store has it. Then it needs no majority.
@@ -158,8 +161,10 @@ impl ReplicatedStorage {
             return Err(Denial::QuotaExceeded(quota));
         }
         let owner = self.waiting_for(entry, seq, (user, upload));
-        self.files
-            .insert(seq, KnownFile { payer, size, is_imported: false, hash: None, owner }.into());
+        self.files.insert(
+            seq,
+            KnownFile { payer, size, is_imported: false, hash: None, source: None, owner }.into(),
+        );
         Ok(true)
     }
 
@@ -172,8 +177,10 @@ impl ReplicatedStorage {
     ) {
         let (payer, size) = (user.into(), upload.size);
         let owner = self.waiting_for(entry, seq, (user.into(), upload));
-        self.files
-            .insert(seq, KnownFile { payer, size, is_imported: true, hash: None, owner }.into());
+        self.files.insert(
+            seq,
+            KnownFile { payer, size, is_imported: true, hash: None, source: None, owner }.into(),
+        );
     }
 
     /// The state of an upload of `user` that `entry` at `seq` has just reserved.

@@ -91,7 +91,11 @@ impl ReplicatedStorage {
         }
         let anonymous = Details { is_erased: true, ..Details::default() };
         let Some(said) = self.message(room_id, index).expect("it is in the same row") else {
-            self.messages.revise_change(room_id, index, &anonymous);
+            self.messages.revise_change(
+                room_id,
+                index,
+                &Details { origin: details.origin, ..anonymous },
+            );
             return Effect::Nothing;
         };
         details.reactions.retain_mut(|reaction| {

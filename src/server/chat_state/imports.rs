@@ -59,7 +59,7 @@ struct KnownRoom {
 
 impl Imports {
     pub(super) fn is_empty(&self) -> bool {
-        self.people.is_empty() && self.rooms.is_empty()
+        self.people.is_empty() && self.rooms.is_empty() && self.earliest.is_empty()
     }
 
     /// No imported message after this index has a time before `ms`.
@@ -67,7 +67,12 @@ impl Imports {
         self.earliest.iter().rfind(|(_, earliest)| *earliest < ms).map_or(0, |(last, _)| *last)
     }
 
-    fn note_time(&mut self, seq: Index, ms: u64) {
+    /// The name of the room `source`.
+    pub(super) fn room_name(&self, source: &str) -> Option<&String> {
+        self.rooms.get(source).map(|room| &room.name)
+    }
+
+    pub(super) fn note_time(&mut self, seq: Index, ms: u64) {
         let same = self.earliest.pop_if(|(last, _)| *last / SPAN == seq / SPAN);
         self.earliest.push((seq, same.map_or(ms, |(_, earliest)| earliest.min(ms))));
     }
@@ -145,7 +150,7 @@ impl ReplicatedStorage {
     }
 
     /// The name of the account of the person `source`, unless that was removed.
-    fn imported_name(&self, source: &str) -> Option<&String> {
+    pub(super) fn imported_name(&self, source: &str) -> Option<&String> {
         let (name, since) = self.imports.people.get(source)?;
         self.accounts.get(name).filter(|account| account.since == *since).map(|_| name)
     }

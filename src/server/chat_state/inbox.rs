@@ -160,6 +160,7 @@ impl ReplicatedStorage {
     /// Adds `item` for `user`, if that is another account that may read its room. A mention replaces a reply.
     pub(super) fn add_to_inbox(&mut self, user: &str, item: &InboxItem) {
         if user == item.by
+            || self.is_elsewhere(user)
             || !self.is_reader(user, &item.room_id)
             || self.owner_since(user) > Some(item.index)
         {

@@ -24,18 +24,17 @@ impl ReplicatedStorage {
         }
         let members = members_of(entry);
         members.iter().try_for_each(|user| self.must_be_invitable(user))?;
-        let is_free = |name: &String| self.is_unused(name);
+
         if entry.room_id.is_empty() {
             let known = self.group_of(&members).cloned();
-            let room_id =
-                known.or_else(|| (seq..=Index::MAX).map(|it| format!("group-{it}")).find(is_free));
+            let room_id = known.or_else(|| self.free_group_name(entry));
             let room_id = room_id.ok_or(Denial::RoomExists)?;
             if !self.access.contains_key(&room_id) {
                 self.found_room(&room_id, Access::created(members, true), None);
             }
             // The others see it with its first message.
             self.add_to_list(&entry.sender_id, &room_id, seq);
-        } else if is_free(&entry.room_id) {
+        } else if self.is_unused(&entry.room_id) {
             self.found_room(
                 &entry.room_id,
                 Access::created(members.clone(), false),
@@ -46,6 +45,13 @@ impl ReplicatedStorage {
             return Err(Denial::RoomExists);
         }
         Ok(true)
+    }
+
+    /// The name for the new group that the CREATE `entry` asks for.
+    pub(super) fn free_group_name(&self, entry: &Message) -> Option<String> {
+        (self.first_group_number(entry)..=Index::MAX)
+            .map(|it| format!("group-{it}"))
+            .find(|it| self.is_unused(it))
     }
 
     /// Makes `room_id` anew, without the rules of an earlier room with this name.

@@ -262,9 +262,23 @@ impl MessageStorage {
         seq: Index,
         details: &Details,
     ) {
+        self.append_link(room_id, Item::Change { seq, of }, details);
+    }
+
+    /// Appends a change or a deletion, and leaves its target as it is.
+    pub(super) fn append_link(&mut self, room_id: &str, item: Item, details: &Details) {
         let block_bytes = self.block_bytes.unwrap_or(BLOCK_BYTES);
-        self.change(room_id, |room| {
-            room.append(Item::Change { seq, of }, None, details, block_bytes);
+        self.change(room_id, |room| room.append(item, None, details, block_bytes));
+    }
+
+    /// Appends the tombstone of a message that was never here. Its time is not before that of the last one.
+    #[cfg(feature = "sites")]
+    pub(super) fn append_tombstone(&mut self, gone: &Message, details: &Details) {
+        let (seq, block_bytes) =
+            (gone.seq.unwrap_or_default(), self.block_bytes.unwrap_or(BLOCK_BYTES));
+        self.change(&gone.room_id, |room| {
+            let ms = gone.timestamp.max(room.summary().last_ms);
+            room.append(Item::Tombstone { seq, by: seq }, Some((gone, ms)), details, block_bytes);
         });
     }
 

@@ -68,6 +68,9 @@ pub(crate) mod revisions;
 pub mod rooms;
 mod rules;
 pub mod sessions;
+#[cfg_attr(feature = "sites", path = "../sites/state/mod.rs")]
+#[cfg_attr(not(feature = "sites"), path = "../sites/no_state.rs")]
+pub(crate) mod sites;
 mod snapshot;
 pub(crate) mod store;
 pub(crate) mod upgrade;
@@ -106,6 +109,7 @@ pub struct ReplicatedStorage {
     team: organisation::Team,
     imports: imports::Imports,
     oversight: oversight::Oversight,
+    pub(super) sites: sites::Sites,
     applied: Index,
     /// The log time: the [timestamp] of the last entry that was applied, in milliseconds since 1970.
     log_time_ms: u64,
@@ -141,7 +145,7 @@ impl ReplicatedStorage {
         let needs = self.needs_of_deletion(entry).or_else(|| dropped::needs(entry, seq));
         let needs = needs.or_else(|| self.needs_of_revision(entry));
         needs.map_or_else(
-            || self.prepare_import(entry),
+            || self.prepare_import(entry).and_then(|()| self.prepare_for_sites(entry)),
             |(only, needs)| self.messages.prepare(only, needs),
         )
     }
@@ -165,22 +169,24 @@ impl ReplicatedStorage {
         let before_ms = self.log_time_ms;
         self.log_time_ms = timestamp::after(self.log_time_ms, entry.timestamp);
         self.chain.add(seq, entry);
-        let applied = self.dispatch(entry, seq, before_ms).unwrap_or(Effect::Nothing);
-        self.audit(entry, applied);
-        if let Effect::Deleted(index) = applied {
-            self.remove_from_inboxes(index);
-            self.team.unpin(&entry.room_id, index);
-            self.unsave_deleted(index);
-            self.files.drop_messages(None, index, index);
-        }
+        let applied = self.route(entry, before_ms);
         self.files.expire(self.log_time_ms);
-        if applied == Effect::Managed {
-            self.end_subscriptions();
-        }
         // Expire sessions only now: a session that is still known when it sends again is safe, however long it was
         // silent.
         for user in self.sessions.forget(self.log_time_ms) {
             self.forget_notes(&user);
+        }
+        applied
+    }
+
+    /// Makes the change of `entry`, with all that follows from it.
+    fn carry_out(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+        let applied = self.dispatch(entry, self.applied, before_ms).unwrap_or(Effect::Nothing);
+        self.audit(entry, applied);
+        match applied {
+            Effect::Deleted(index) => self.forget_deleted(&entry.room_id, index),
+            Effect::Managed => self.end_subscriptions(),
+            _ => {}
         }
         applied
     }
@@ -235,8 +241,8 @@ impl ReplicatedStorage {
             T::Upgrade => {
                 self.once(entry, seq, |it, _| noted(Ok(!replace(&mut it.is_upgraded, true))))
             }
-            // Entries about who is online, and about the members of the cluster.
-            T::ClientLeave | T::LeaveRoom | T::Members => return None,
+            // Entries about who is online, the members of the cluster, and other sites.
+            T::ClientLeave | T::LeaveRoom | T::Members | T::Site => return None,
             // Requests and notices that are never appended.
             T::Heartbeat | T::Status | T::Discovery | T::Member => return None,
             T::Users | T::History | T::Search | T::Stats | T::Thread | T::Rooms => return None,

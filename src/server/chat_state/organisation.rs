@@ -20,7 +20,7 @@ pub(super) const INVITATIONS_MAX: usize = 20;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Team {
-    name: String,
+    pub(super) name: String,
     invitations: BTreeMap<TokenId, OpenInvitation>,
     /// The [pins](super::pins) of each room.
     pub(super) pins: BTreeMap<String, BTreeSet<Index>>,

@@ -92,7 +92,7 @@ pub(super) struct Notes {
 
 impl ReplicatedStorage {
     /// Why the sender of `entry` may not act under its name, if that is so.
-    fn fault_of_sender(&self, id: &str, entry: &Message) -> Option<Denial> {
+    pub(super) fn fault_of_sender(&self, id: &str, entry: &Message) -> Option<Denial> {
         match self.sessions.get(id).filter(|known| known.user == entry.sender_id) {
             None => Some(Denial::Expired),
             Some(known) if !self.may_stay(id, &known.user) => Some(Denial::NotAuthenticated),

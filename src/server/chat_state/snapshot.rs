@@ -35,6 +35,7 @@ use super::oversight::Oversight;
 use super::push::SavedPush;
 use super::rooms::{Notes, RoomRules, UserNotes};
 use super::sessions::{SavedSession, Session};
+use super::sites::Sites;
 use super::{Access, Account, Erasure, OldNames, ReplicatedStorage};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
@@ -44,7 +45,9 @@ use crate::storage::history::BlockIds;
 
 /// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
 /// second one has no topics, moderators and notes of users, the third one does not say who is online.
-const VERSION: u32 = 6;
+const VERSION: u32 = 7;
+/// The version that a cluster writes which is no [site](super::sites).
+const VERSION_WITHOUT_SITES: u32 = 6;
 /// The version that is written before an [UPGRADE](super::upgrade). Version 0.3 of the program reads it.
 const VERSION_BEFORE_UPGRADE: u32 = 5;
 /// The version that is written before the history is [converted](super::messages) to blocks. Version 0.2 of the program reads it.
@@ -94,6 +97,8 @@ struct Head {
     history: Option<SavedHistory>,
     #[serde(default, skip_serializing_if = "Imports::is_empty")]
     imports: Imports,
+    #[serde(default, skip_serializing_if = "Sites::is_empty")]
+    sites: Sites,
     /// The number of lines that follow, to detect a snapshot that was truncated between two lines.
     lines: usize,
 }
@@ -199,7 +204,8 @@ impl ReplicatedStorage {
         let head = Head {
             version: match history {
                 None => VERSION_WITHOUT_BLOCKS,
-                Some(_) if self.is_upgraded => VERSION,
+                Some(_) if !self.sites.is_empty() => VERSION,
+                Some(_) if self.is_upgraded => VERSION_WITHOUT_SITES,
                 Some(_) => VERSION_BEFORE_UPGRADE,
             },
             applied: self.applied,
@@ -216,6 +222,7 @@ impl ReplicatedStorage {
             old_names: self.old_names.to_saved(),
             history,
             imports: self.imports.clone(),
+            sites: self.sites.clone(),
             lines: self.sessions.len()
                 + notes
                 + self.files.by_number.len()
@@ -303,6 +310,7 @@ impl ReplicatedStorage {
             accounts: head.accounts,
             access: head.access,
             imports: head.imports,
+            sites: head.sites,
             ..Self::default()
         };
         let (mut count, mut rooms) = (0, Loader::new(head.history, cache));

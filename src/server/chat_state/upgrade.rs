@@ -46,7 +46,8 @@ impl ReplicatedStorage {
             | Kind::Pin
             | Kind::Mark
             | Kind::Profile
-            | Kind::Team => true,
+            | Kind::Team
+            | Kind::Site => true,
             Kind::ClientJoin if super::accounts::factor::proof_in(entry).is_some() => true,
             Kind::Account => entry.content.parse().is_ok_and(|it: AccountEntry| {
                 it.restricted || matches!(it.change, Remove { .. } | Erase { .. })

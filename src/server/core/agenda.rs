@@ -16,6 +16,8 @@ const QUEUE_DELAY_MAX: Duration = Duration::from_secs(60);
 /// The work that is not done yet.
 #[derive(Debug, Default)]
 pub(crate) struct Agenda {
+    /// The addresses of other sites that are being dialled, each with its site.
+    pub(crate) site_dials: BTreeMap<String, String>,
     /// Events for the engine that were not delivered yet.
     events: VecDeque<CoreEvent>,
     /// Whether something changed that waiting requests may have waited for.

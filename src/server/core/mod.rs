@@ -45,6 +45,7 @@ pub(crate) mod lifecycle;
 pub mod limits;
 pub(crate) mod members;
 pub mod neighbours;
+mod other_sites;
 pub mod peers;
 pub mod presence;
 pub(crate) mod replays;

@@ -117,6 +117,7 @@ pub struct Presence {
     repeated: BTreeMap<String, usize>,
     /// Who wants to know when a user comes or goes.
     pub watchers: Watchers,
+    pub(crate) elsewhere: super::other_sites::Elsewhere,
 }
 
 impl Presence {
@@ -149,10 +150,10 @@ impl Presence {
         self.names.contains_key(user)
     }
 
-    /// Whether `user` has a session that is not away.
+    /// Whether `user` has a session that is not away, here or at another site.
     pub fn is_connected(&self, user: &str) -> bool {
         let mut sessions = self.sessions_of(user).iter().filter_map(|session| self.get(session));
-        sessions.any(|info| info.away_since.is_none())
+        sessions.any(|info| info.away_since.is_none()) || self.elsewhere.has(user)
     }
 
     /// The other session that has the name `user` for itself, preferably a connected one. During the

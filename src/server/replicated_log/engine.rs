@@ -11,7 +11,7 @@ use super::pipeline::{is_forwarded, is_late};
 use super::queries::describe_room;
 use super::queries::directory::first_rooms;
 use super::queries::history::could_join;
-use super::{LogEngine, is_used, keep_while_used};
+use super::{LogEngine, is_used, keep_while_used, sites};
 use crate::domain::content::{
     ClientJoin, ClusterStatus, DiskMark, ErrorContent, Heartbeat, Hello, JoinRoom, Limit,
     OrderStatus, Position, Presence, Release, Rule, Welcome,
@@ -48,6 +48,7 @@ impl Engine for LogEngine {
         if has_outlived_token(&self.storage, session, step) {
             return Err(RequestError::SessionExpired { message_id: msg.message_id.clone() }.into());
         }
+        sites::must_be_at_home(self, request)?;
         self.check_login(core, Request { step: &self.clocks.corrected(step), ..request }, join)
             .inspect(|_| self.listeners.add(request))
     }
@@ -97,7 +98,11 @@ impl Engine for LogEngine {
         if matches!(msg.kind(), Kind::History | Kind::Thread) {
             note_visit(self, core, (request.user, &msg.room_id), request.step);
         }
-        (handler_of(msg).request)(self, core, request)
+        (handler_of(msg).request)(self, core, request)?;
+        if msg.kind() == Kind::Typing {
+            sites::hear(self, core, (request.user, msg), request.step);
+        }
+        Ok(())
     }
 
     fn peer_message(&mut self, core: &mut Core, peer: PeerMessage) -> Result<bool, RequestError> {
@@ -116,8 +121,9 @@ impl Engine for LogEngine {
                 self.handle_forwarded(core, peer, is_late);
                 Ok(true)
             }
-            Kind::Typing => {
-                self.show_typing(core, msg, step);
+            kind @ (Kind::Typing | Kind::Site) => {
+                (kind == Kind::Typing).then(|| self.show_typing(core, msg, step));
+                sites::hear(self, core, (&msg.sender_id, msg), step);
                 Ok(true)
             }
             Kind::Heartbeat => {
@@ -205,6 +211,7 @@ impl Engine for LogEngine {
                 self.presence.note_lost(&self.storage, &self.log, &self.copies, &node_id);
                 self.log.node_failed(&node_id, step);
             }
+            CoreEvent::SiteReached(conn, site) => sites::dialled(self, core, (conn, &site), step),
             CoreEvent::ServerGone => self.check_log(core, step),
             CoreEvent::Moved(address) => self.log.membership.moved(&address, step.cm),
             CoreEvent::Resigning => {
@@ -312,6 +319,7 @@ impl Engine for LogEngine {
         let accounts = Limit { now: now as u64, most: most as u64, refused: 0 };
         status.limits.insert("accounts".into(), accounts);
         self.services.describe(&self.storage, status);
+        status.operation.sites = sites::describe(self);
         let is_alone = status.rooms.len() == 1;
         for room in &mut status.rooms {
             room.replicas = core.ring();

@@ -17,6 +17,7 @@
 //! | `commands` | one file for each command |
 //! | `queries` | history, statistics, and what else only reads |
 //! | `services` | search, files and push |
+//! | `sites` | the links to other clusters of the same chat; in `server/sites/` |
 //! | `notices` | what a client gets only if it has asked for it |
 //! | [`login`] | who may use a name |
 //! | `blocks` | old messages on their way to the store, back, and between servers |
@@ -46,6 +47,9 @@ pub mod offline;
 mod pipeline;
 mod queries;
 pub(super) mod services;
+#[cfg_attr(feature = "sites", path = "../sites/links/mod.rs")]
+#[cfg_attr(not(feature = "sites"), path = "../sites/no_links.rs")]
+pub(crate) mod sites;
 pub(super) mod state_machine;
 mod upkeep;
 

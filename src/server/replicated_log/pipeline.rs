@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 
 use self::changes::arrival_of;
 use super::LogEngine;
-use super::commands::handler_of;
+use super::commands::{handler_after, handler_of};
 use super::forwarding::{ForwardReceiver, Outgoing};
 use crate::domain::message::ENVELOPE_BYTES;
 use crate::domain::message::kind::Forwarded;
@@ -59,6 +59,16 @@ pub(super) struct Committed<'a> {
 }
 
 impl Committed<'_> {
+    /// For an entry that stands for another `entry`, with the effect `applied`.
+    pub(super) fn as_if<'b>(&'b mut self, entry: &'b Entry, applied: Effect) -> Committed<'b> {
+        Committed { entry, applied, is_awaited: false, step: self.step, unsent: self.unsent }
+    }
+
+    /// Sends `answer` after what the members are told.
+    pub(super) fn answer_too(&mut self, answer: Answer) {
+        self.unsent.answers.push(answer);
+    }
+
     /// The frames that those in the entry's room are sent next. `None` if none of them is connected here.
     pub(super) fn frames_for_room(
         &mut self,
@@ -291,7 +301,7 @@ impl LogEngine {
             self.forwards.done(session, message_id)
         });
         let mut done = Committed { entry, applied, is_awaited: outgoing.is_some(), step, unsent };
-        (handler.tell)(self, core, &mut done);
+        (handler_after(entry, applied).tell)(self, core, &mut done);
         let applied = done.applied;
         unsent.answers.extend(outgoing.map(|it| Answer {
             conn: it.conn,

@@ -213,6 +213,7 @@ impl Engine for Ring {
             CoreEvent::ConnectionEnded(_)
             | CoreEvent::ClientGone(_)
             | CoreEvent::Moved(_)
+            | CoreEvent::SiteReached(..)
             | CoreEvent::Resigning => {}
         }
     }

@@ -98,7 +98,8 @@ impl ServerNode {
             | Kind::Account
             | Kind::Login
             | Kind::Person
-            | Kind::Import => {
+            | Kind::Import
+            | Kind::Site => {
                 return self.engine.request(&mut self.core, request);
             }
             Kind::Discovery => self.answer_discovery(request, reader),

@@ -230,6 +230,7 @@ impl ServerNode {
 
     /// Handles a failed dial of `address`. With `refused`, no process listens there.
     pub fn dial_failed(&mut self, address: &str, refused: bool, step: &Step) {
+        self.core.agenda.site_dials.remove(address);
         self.core.cluster.dials.failed(address, step.now);
         let gone =
             self.core.servers.iter().find(|(_, info)| {

@@ -13,7 +13,7 @@ impl TestCluster {
         self.start_from(config, None, records);
     }
 
-    fn start_from(
+    pub(in crate::server) fn start_from(
         &mut self,
         config: NodeConfig,
         snapshot: Option<(u64, Contents)>,

@@ -19,6 +19,8 @@ mod recovery;
 mod replicas;
 mod rooms;
 mod secrets;
+#[cfg(feature = "sites")]
+mod sites;
 mod strangers;
 mod tampered;
 mod work;

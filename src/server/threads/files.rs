@@ -24,8 +24,8 @@ use crate::domain::{Index, Key};
 use crate::gateway::web::transfer::{Download, Files, Refused};
 use crate::network::transfer;
 use crate::server::core::Core;
-use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::services::files;
+use crate::server::replicated_log::{LogEngine, sites};
 use crate::server::server_node::ServerNode;
 use crate::storage::uploads::{FileId, Uploads};
 
@@ -44,6 +44,9 @@ const MAJORITY_WAIT: Duration = Duration::from_secs(120);
 const APPLY_WAIT: Duration = Duration::from_secs(5);
 /// How often a request that waits looks at the node.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
+
+/// Stands for the number of a file in the request of another site.
+const BY_HASH: Index = 0;
 
 /// The files of a running server.
 pub(super) struct FileService<'a> {
@@ -172,7 +175,7 @@ impl Files for FileService<'_> {
 
     fn download(&self, path: &str) -> Result<Download, Refused> {
         let (ticket, name) = self.ticket(path)?;
-        let Ticket { file, holder, .. } = ticket;
+        let (file, holder) = (self.number_in(ticket), ticket.holder);
         let _held = self.hold(file);
         // Another server checks the bytes itself, and asks the next one.
         let (hash, is_usable) = if ticket.is_of_server() {
@@ -246,6 +249,20 @@ impl FileService<'_> {
         Ok((ticket, name))
     }
 
+    /// The number of the file that `ticket` means. Another site knows only its hash.
+    fn number_in(&self, ticket: Ticket) -> Index {
+        let Some(hash) = ticket.holder.parse().ok().filter(|_| ticket.file == BY_HASH) else {
+            return ticket.file;
+        };
+        self.look(|engine, _| {
+            engine
+                .storage
+                .files_after(0)
+                .find(|(_, it)| it.hash == Some(hash))
+                .map_or(BY_HASH, |(number, _)| number)
+        })
+    }
+
     /// Tells all servers that this one has synced the upload `id`.
     fn report(&self, id @ (file, hash): FileId) {
         let mut first = Vec::new();
@@ -288,15 +305,14 @@ impl FileService<'_> {
 
     /// Gets the file `id` from any other server that has it. It replaces a damaged one when it is whole and synced.
     fn fetch(&self, (file, hash): FileId) -> bool {
-        let path = Ticket::of_server(file, &hash.to_string()).to_path("", &self.key());
-        let (size, addresses) = self.look(|engine, core| sources_of(engine, core, file));
+        let (size, addresses) = self.look(|engine, core| sources_of(engine, core, (file, hash)));
         let Some(size) = size.filter(|size| *size <= self.folder.free_bytes()) else {
             return false;
         };
-        addresses.iter().any(|address| {
+        addresses.iter().any(|(address, path)| {
             let cm = &self.shell.cm;
             let fetched = cm.connect_to_address(address).and_then(|conn| {
-                let written = transfer::get(&conn, address, &path, 0)
+                let written = transfer::get(&conn, address, path, 0)
                     .and_then(|mut body| self.folder.write(file, (size, Some(hash)), &mut body));
                 conn.close();
                 cm.forget(conn.id());
@@ -309,12 +325,23 @@ impl FileService<'_> {
     }
 }
 
-/// The size of the file `number`, and the addresses of the live servers; first those that are known to have it.
-fn sources_of(engine: &LogEngine, core: &Core, number: Index) -> (Option<u64>, Vec<String>) {
+/// The size of the file `number`, and where to ask for it: addresses with paths. Servers that are known to have it come first, and other sites last.
+fn sources_of(
+    engine: &LogEngine,
+    core: &Core,
+    (number, hash): FileId,
+) -> (Option<u64>, Vec<(String, String)>) {
     let known = engine.storage.file(number);
     let mut live: Vec<_> = core.servers.iter().filter(|(_, info)| info.is_live()).collect();
     live.sort_by_key(|(id, _)| {
         known.and_then(|it| it.waiting()).is_some_and(|it| !it.holders.contains(*id))
     });
-    (known.map(|it| it.size), live.into_iter().map(|(_, info)| info.address.to_string()).collect())
+    let path = |number, key: Key| Ticket::of_server(number, &hash.to_string()).to_path("", &key);
+    let near = live
+        .into_iter()
+        .map(|(_, it)| (it.address.to_string(), path(number, files::ticket_key(engine, core))));
+    let far = sites::sources_of(engine, number).into_iter();
+    let far =
+        far.map(|(cluster, address)| (address, path(BY_HASH, files::ticket_key_of(cluster, core))));
+    (known.map(|it| it.size), near.chain(far).collect())
 }

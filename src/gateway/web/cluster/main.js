@@ -47,7 +47,15 @@ async function findServers() {
     for (const { id, address } of found.servers) watch(id, id === found.node ? new URL(".", location.href) : `${location.protocol}//${address}/`);
     document.title = `${found.cluster}: ${found.design} · Roundtable`;
     by("design").textContent = found.design;
+    if (found.sites) showSites(found.sites);
   } catch { /* The server of this page is dead. The others are known. */ }
+}
+
+function showSites({ name, standing, links }) {
+  const used = links.filter(({ state }) => state !== "idle");
+  const shown = used.map(({ site, state, lag_ms }) => html("span", state, `${site}: ${state}, lag ${(lag_ms / 1000).toFixed(1)} s`));
+  by("sites").hidden = false;
+  fill(by("sites"), [html("b", "", `Site ${name}, ${standing.replace("_", " ")}`), ...shown]);
 }
 
 function watch(id, address) {

@@ -49,7 +49,7 @@ impl ReplicatedStorage {
     }
 
     /// The rooms into which webhooks of the account `name` post.
-    pub(super) fn rooms_of_webhooks(&self, name: &str) -> Vec<Name> {
+    pub(in super::super) fn rooms_of_webhooks(&self, name: &str) -> Vec<Name> {
         let webhooks = self.accounts.get(name).into_iter().flat_map(Account::webhooks);
         webhooks.map(|(_, webhook)| webhook.room.clone()).collect()
     }

@@ -21,7 +21,9 @@ const HEAD_BYTES: u64 = 400;
 pub(super) fn entry_of(row: &Row) -> Item {
     match row.link {
         None => Item::Message(row.seq),
-        Some(of) if row.is_bare() && row.details.is_empty() => Item::Deletion { seq: row.seq, of },
+        Some(of) if row.is_bare() && Details::are_empty(row.details) => {
+            Item::Deletion { seq: row.seq, of }
+        }
         Some(of) if row.is_bare() => Item::Change { seq: row.seq, of },
         Some(by) => Item::Tombstone { seq: row.seq, by },
     }
@@ -139,7 +141,8 @@ impl Head {
             self.first_deleted =
                 if self.last_deletion == 0 { of } else { of.min(self.first_deleted) };
             self.last_deletion = seq;
-            *(if details.is_empty() { &mut self.deletions } else { &mut self.changes }) += 1;
+            *(if Details::are_empty(details) { &mut self.deletions } else { &mut self.changes }) +=
+                1;
             return;
         }
         self.ms = if self.has_times() { (self.ms.0.min(ms), self.ms.1.max(ms)) } else { (ms, ms) };

@@ -126,7 +126,7 @@ fn answer(_: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
 
 impl LogEngine {
     /// Queues `entry` for `request`, as a change of the session `author`.
-    pub(super) fn submit_change(
+    pub(crate) fn submit_change(
         &mut self,
         core: &mut Core,
         request: Request,
@@ -267,7 +267,7 @@ fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Request,
 
 impl Core {
     /// The session under which the change that `request` asks for is forwarded. Without a session, it must come from an operator.
-    pub(super) fn author_of(&self, request: Request) -> Result<String, RequestError> {
+    pub(crate) fn author_of(&self, request: Request) -> Result<String, RequestError> {
         let addr = self.conns.get(&request.conn).map(|conn| conn.addr.ip().to_canonical());
         let is_local = addr.is_some_and(|addr| addr.is_loopback());
         match request.session {

@@ -78,6 +78,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
         entry.message_id.split_once('.').map_or((&*entry.message_id, true), |it| (it.0, false));
     if let Some(refusal) = applied.refusal() {
         let reason = match refusal {
+            Denial::Site(reason) => reason,
             Denial::NameInUse => "a name was taken during the import",
             Denial::NoAccount => "an account was removed during the import",
             _ => "a room, an earlier message or a file is missing",

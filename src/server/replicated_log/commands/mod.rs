@@ -96,6 +96,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Typing => &typing::HANDLER,
         T::Audit => &audit::HANDLER,
         T::Enrol => &enrol::HANDLER,
+        T::Site => &super::sites::HANDLER,
         T::Import => &import::HANDLER,
 
         T::Upload => &files::UPLOAD,
@@ -155,6 +156,11 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::MetadataUpdate | T::RequestVote | T::AppendEntries | T::InstallSnapshot => &PLAIN,
         T::TimeoutNow | T::ReadIndex | T::Update | T::Upgrade => &PLAIN,
     }
+}
+
+/// The handler that tells of an applied `entry`, and answers it.
+pub(super) fn handler_after(entry: &Message, applied: Effect) -> &'static Handler {
+    if matches!(applied, Effect::Deferred(_)) { &super::sites::DEFERRED } else { handler_of(entry) }
 }
 
 impl Request<'_> {

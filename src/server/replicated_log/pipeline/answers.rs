@@ -1,6 +1,6 @@
 //! The end of the pipeline: a client learns what its entry has done.
 
-use super::{LogEngine, handler_of};
+use super::{LogEngine, handler_after};
 use crate::domain::content::Position;
 use crate::domain::{Entry, Message};
 use crate::network::ConnId;
@@ -43,11 +43,12 @@ impl Answer {
 impl LogEngine {
     /// Answers now. For an entry of a room's history, waits until its session has received the earlier ones.
     pub(crate) fn answer(&mut self, core: &mut Core, answer: Answer, step: &Step) {
-        let Answer { entry, .. } = &answer;
-        if entry.rules().in_history && self.feeds.is_replaying(answer.session(), &entry.room_id) {
+        let Answer { entry, applied, .. } = &answer;
+        let in_history = entry.rules().in_history && !matches!(applied, Effect::Deferred(_));
+        if in_history && self.feeds.is_replaying(answer.session(), &entry.room_id) {
             self.feeds.hold(answer);
         } else {
-            (handler_of(entry).answer)(self, core, &answer, step);
+            (handler_after(entry, *applied).answer)(self, core, &answer, step);
         }
     }
 

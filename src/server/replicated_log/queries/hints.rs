@@ -95,7 +95,8 @@ fn hint_of(storage: &ReplicatedStorage, core: &Core, user: &str, step: &Step) ->
     let now = core.agenda.time_for_absence(step.now);
     let mut sessions =
         core.presence.sessions_of(user).iter().filter_map(|it| core.presence.get(it));
-    let is_online = sessions.any(|it| it.away_since.is_none_or(|since| now < since + GRACE));
+    let is_online = sessions.any(|it| it.away_since.is_none_or(|since| now < since + GRACE))
+        || core.presence.is_connected(user);
     let away = is_online
         .then(|| storage.user_notes(user).map(|notes| notes.away.clone()).unwrap_or_default());
     (away, storage.card(user).cloned())

@@ -170,7 +170,12 @@ pub(crate) fn readable_message_of<'a>(
 
 /// The key that seals the paths of files. Without the cluster's key anybody may act as a server anyway.
 pub(crate) fn ticket_key(engine: &LogEngine, core: &Core) -> Key {
-    let of_id = || Sha256::digest(engine.log.cluster_id().unwrap_or_default().to_string());
+    ticket_key_of(engine.log.cluster_id().unwrap_or_default(), core)
+}
+
+/// The same for the servers of `cluster`, which may be another site.
+pub(crate) fn ticket_key_of(cluster: crate::domain::ClusterId, core: &Core) -> Key {
+    let of_id = || Sha256::digest(cluster.to_string());
     core.config.key.clone().unwrap_or_else(|| Key::new(of_id().into()))
 }
 

@@ -1,4 +1,4 @@
-//! The features that have a thread of their own. Each keeps what it shares with that thread, and handles its requests. What all servers must
+//! The features that have a thread or connections of their own. Each keeps what it shares with that thread, and handles its requests. What all servers must
 //! agree on is in [`chat_state`](crate::server::chat_state).
 
 use super::ReplicatedStorage;
@@ -17,6 +17,7 @@ pub(crate) struct Services {
     pub(crate) files: files::LocalFiles,
     pub(crate) push: push::PushNotes,
     pub(crate) sign_on: sign_on::SignOns,
+    pub(super) sites: super::sites::Links,
 }
 
 impl Services {
@@ -24,6 +25,7 @@ impl Services {
     pub(super) fn forget(&mut self, conn: ConnId) {
         self.search.forget(conn);
         self.sign_on.forget(conn);
+        self.sites.forget(conn);
     }
 
     /// Adds their figures to `status`.

@@ -163,6 +163,7 @@ impl LogEngine {
         follow_presence(&mut self.storage, core, step);
         self.end_invalid_sessions(core, step);
         self.feed_from_snapshot(core, shown, step);
+        super::super::sites::after_snapshot(self, core, step);
         core.agenda.note_progress();
     }
 

@@ -82,7 +82,7 @@ impl Upkeep {
 }
 
 /// Whether the time `at` has come. It is then moved by `interval`.
-fn is_due(at: &mut Option<Instant>, interval: Duration, now: Instant) -> bool {
+pub(super) fn is_due(at: &mut Option<Instant>, interval: Duration, now: Instant) -> bool {
     let is_due = at.is_none_or(|at| now >= at);
     if is_due {
         *at = Some(now + interval);
@@ -117,6 +117,7 @@ impl LogEngine {
         self.keeper().read_next_blocks(step);
         if is_due(&mut self.upkeep.correct_at, LOOK_INTERVAL, step.now) {
             self.correct_presence(core, step);
+            core.presence.elsewhere.expire(step.now);
             // Hints can wait until a crowd has logged in.
             if !core.agenda.holds_absence(step.now) {
                 self.listeners.watching.tell_changes(&self.storage, core, step);
@@ -150,6 +151,7 @@ impl LogEngine {
         self.compact_when_due(core, step);
         note_cluster(&self.log, core);
         self.follow_leader(core, step);
+        super::sites::settle(self, core, step);
     }
 
     /// Handles a change of leader, and resumes everything that waited for one.

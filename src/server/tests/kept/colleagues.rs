@@ -143,8 +143,10 @@ fn a_ring_refuses_each_type_and_keeps_the_connection() {
     let alice = cluster.member("n1", "alice", "lobby");
     for kind in Kind::ALL.iter().filter(|kind| kind.rules().since.is_some()) {
         cluster.say(&alice, Message::of(*kind, "").with_id("x").in_room("lobby"));
-        let code = if matches!(kind, Kind::Update | Kind::FileSynced | Kind::Upgrade | Kind::Enrol)
-        {
+        let code = if matches!(
+            kind,
+            Kind::Update | Kind::FileSynced | Kind::Upgrade | Kind::Enrol | Kind::Site
+        ) {
             "UNEXPECTED_TYPE"
         } else {
             "UNSUPPORTED"

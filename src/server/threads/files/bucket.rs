@@ -113,8 +113,11 @@ impl FileService<'_> {
         let mut missing = 0;
         for id in elsewhere {
             if rounds.absent.contains(&id) || cache.look_up(id)?.is_none() {
-                rounds.absent.insert(id);
-                missing += 1;
+                // The next round moves the file of another site to the bucket.
+                let is_copy = self.look(|engine, _| {
+                    engine.storage.file(id.0).is_some_and(|it| it.source.is_some())
+                });
+                missing += u64::from(!(rounds.absent.insert(id) && is_copy && self.fetch(id)));
             }
         }
         if !self.keeps_all() {

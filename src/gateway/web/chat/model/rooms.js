@@ -83,6 +83,11 @@ export class Room {
     return this.listing?.favourite === true;
   }
 
+  // The site without which nobody here can write in it now, if there is one.
+  get waitsFor() {
+    return this.listing?.waits_for;
+  }
+
   get isArchived() {
     return isArchived(this.listing);
   }

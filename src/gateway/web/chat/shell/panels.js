@@ -52,6 +52,7 @@ function showRoom(link, room, isPresent) {
     label,
     room.isLocked && "private",
     room.isArchived && "archived",
+    room.waitsFor && `waits for the site ${room.waitsFor}`,
     isMuted && "muted",
     unread && `${room.hasMoreUnread && !room.listing ? "at least " : ""}${unread} unread`,
     mentions && counted(mentions, "mention"),
@@ -66,7 +67,7 @@ function showRoom(link, room, isPresent) {
   link.classList.toggle("mentioned", mentions > 0);
   link.ariaCurrent = isPresent ? "page" : null;
   link.firstChild.textContent = label;
-  link.lastChild.textContent = mentions > 0 ? `@${mentions}` : room.isArchived ? "archived" : unread > 99 ? "99+" : String(unread || (replies ? `↳${replies}` : ""));
+  link.lastChild.textContent = mentions > 0 ? `@${mentions}` : room.isArchived ? "archived" : unread > 99 ? "99+" : String(unread || (replies ? `↳${replies}` : room.waitsFor ? "waits" : ""));
   link.ariaLabel = link.title = says;
 }
 

@@ -1,0 +1,57 @@
+//! `roundtable join --site`: the first server of a new site.
+
+use std::collections::BTreeMap;
+
+use crate::domain::content::ClusterStatus;
+use crate::domain::content::enrolment::Setting;
+use crate::domain::ids::Name;
+use crate::error::StartError;
+
+/// What the flags begin with that each site sets for itself: its addresses, its bucket and its backups.
+const OF_SITE: [&str; 7] =
+    ["chat-url", "web-host", "trusted-proxy", "files-", "file-cache", "backup-", "s3-"];
+
+/// Refuses `name` before the token is used up. `status` is that of the token's cluster.
+pub(super) fn check(name: &Name, status: &ClusterStatus, is_new: bool) -> Result<(), StartError> {
+    let problem = match &status.operation.sites {
+        _ if cfg!(not(feature = "sites")) => {
+            "this program was built without the feature sites".into()
+        }
+        Some(it) if it.name != it.first => {
+            format!("a new site needs a token of the first site, {}", it.first)
+        }
+        Some(it)
+            if *it.name == **name || is_new && it.links.iter().any(|link| *link.site == **name) =>
+        {
+            format!(
+                "there is a site {name} already; for a further server there, use a token of that site without --site"
+            )
+        }
+        _ => return Ok(()),
+    };
+    Err(StartError::Usage(problem))
+}
+
+/// The settings of the new site, from those that the servers of the first one share.
+pub(super) fn settings(mut shared: BTreeMap<String, Setting>) -> BTreeMap<String, Setting> {
+    shared.retain(|flag, _| !OF_SITE.iter().any(|own| flag.starts_with(own)));
+    shared.insert("bootstrap-expect".into(), Setting::Value("1".into()));
+    shared
+}
+
+/// Founds a cluster, and links it to `first`.
+#[cfg(feature = "sites")]
+pub(super) fn begin(
+    name: &Name,
+    mut home: super::Home,
+    key: &super::Key,
+    mut first: super::Servers,
+) -> Result<super::Outcome, StartError> {
+    use crate::cli::site::{FIRST_NAME, link};
+    let own = super::start(&home, key)?;
+    let status = super::settle(&mut home, key, &own)?;
+    first.tls.clone_from(&own.tls);
+    super::patiently(|| link((&own, name), (&first, &Name::of_old(FIRST_NAME))))?;
+    super::invite_servers(&own, key, &status)?;
+    Ok(super::conclude(&home, &own))
+}

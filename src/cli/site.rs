@@ -1,0 +1,130 @@
+//! `roundtable site`: links clusters to one chat, lists them, and removes them.
+
+use clap::{Args, Subcommand};
+
+use super::Outcome;
+use super::args::{ConnectArgs, Format};
+use super::connect::Servers;
+use super::output::{json_line, say, show};
+use super::status::sites_table;
+use crate::client::status_query::{AskError, ask};
+
+use crate::domain::ids::Name;
+use crate::domain::{Address, Kind, Message};
+use crate::error::StartError;
+use crate::input::address::{SERVER_PORT, TypedAddress};
+use crate::input::name;
+use crate::input::options::choice;
+use crate::server::replicated_log::sites::orders::{Listing, Order};
+
+/// The name that the first site gets unless its operator chooses one.
+pub(super) const FIRST_NAME: &str = "main";
+
+/// The options of `roundtable site`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct SiteArgs {
+    #[command(subcommand)]
+    action: Action,
+    #[command(flatten)]
+    connect: ConnectArgs,
+}
+
+#[derive(Subcommand, Clone, Debug)]
+enum Action {
+    /// Show the other sites, each with its link and its lag
+    List {
+        /// Output format: text or json
+        #[arg(long, value_enum, value_parser = choice::<Format>(), default_value_t, hide_possible_values = true)]
+        format: Format,
+    },
+    /// Make this empty cluster a site of another chat with the same key
+    Link {
+        /// Name of the new site
+        #[arg(value_parser = name::new_user)]
+        name: Name,
+        /// Servers of the first site
+        #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = address, required = true)]
+        to: Vec<Address>,
+        /// Name of the first site, if it has none yet
+        #[arg(long, value_name = "NAME", default_value = FIRST_NAME, value_parser = name::new_user)]
+        first_site: Name,
+    },
+    /// Set the addresses at which other sites reach this one
+    Address {
+        /// One for each server that votes [default: those that the servers advertise]
+        #[arg(value_name = "HOST:PORT", value_delimiter = ',', value_parser = address)]
+        addresses: Vec<Address>,
+    },
+    /// Remove another site for good; this one takes over its accounts and rooms
+    Remove {
+        /// Name of the site
+        #[arg(value_parser = name::new_user)]
+        name: Name,
+        /// Also if it cannot be reached: what no other site has is lost
+        #[arg(long)]
+        lost: bool,
+    },
+    /// After a restore: link this site again, in place of the one that the backup is from
+    Resume,
+}
+
+fn address(text: &str) -> Result<Address, String> {
+    Ok(TypedAddress::parse(text)?.with_port(Some(SERVER_PORT))?.into())
+}
+
+fn order(servers: &Servers, order: &Order) -> Result<Listing, AskError> {
+    let request = Message::of(Kind::Site, "").with_id("site").with_content(order);
+    servers.ask(|address, tls| ask(address, &request, tls))
+}
+
+pub(super) fn run(args: &SiteArgs) -> Result<Outcome, StartError> {
+    let own = Servers::find(&args.connect)?;
+    match args.action.clone() {
+        Action::List { format } => match order(&own, &Order::List)?.status {
+            status if format == Format::Json => show!("{}", json_line(&status)),
+            Some(status) => show!("{}", sites_table(&status)),
+            None => say!("This cluster is linked to no other site."),
+        },
+        Action::Link { name, to, first_site } => {
+            let first = Servers {
+                addresses: to.iter().map(Address::to_string).collect(),
+                tls: own.tls.clone(),
+            };
+            link((&own, &name), (&first, &first_site))?;
+        }
+        Action::Address { addresses } => {
+            say!(
+                "Other sites dial {}.",
+                order(&own, &Order::Address { addresses })?.own.addresses.join(", ")
+            );
+        }
+        Action::Remove { name, lost } => {
+            order(&own, &Order::Remove { name: name.clone(), lost })?;
+            say!("The site {name} is removed, and this one takes over its accounts and rooms.");
+            say!("Its people need a new login here: roundtable user reset NAME --invite");
+        }
+        Action::Resume => {
+            order(&own, &Order::Resume)?;
+            say!(
+                "This site copies what its backup lacks from the others, and then takes changes. See: roundtable site list"
+            );
+        }
+    }
+    Ok(Outcome::Done)
+}
+
+/// Makes the cluster `own` the site `name` of the chat of `first`.
+pub(super) fn link(
+    (own, name): (&Servers, &Name),
+    (first, first_name): (&Servers, &Name),
+) -> Result<(), AskError> {
+    let site = order(own, &Order::Introduce { name: name.clone() })?.own;
+    let records =
+        order(first, &Order::Admit { name: name.clone(), site, first: first_name.clone() })?
+            .records;
+    order(own, &Order::Join { name: name.clone(), records })?;
+    say!(
+        "This cluster is the site {name}. It copies the public rooms now; see: roundtable site list"
+    );
+    Ok(())
+}

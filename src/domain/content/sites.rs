@@ -1,0 +1,63 @@
+//! The part of STATUS about the other sites of a chat.
+
+use serde::{Deserialize, Serialize};
+
+/// What a site may do.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Standing {
+    #[default]
+    Linked,
+    CatchingUp,
+    Restored,
+    Removed,
+}
+
+impl Standing {
+    pub(crate) fn meaning(self) -> &'static str {
+        match self {
+            Self::Linked => "this site is linked",
+            Self::CatchingUp => {
+                "this site copies its rooms from their mirrors, and changes wait for that"
+            }
+            Self::Restored => {
+                "this site was restored, and takes no changes until an operator runs: roundtable site resume"
+            }
+            Self::Removed => "this site was removed from the chat, and can only be read",
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SitesStatus {
+    pub(crate) name: String,
+    /// The site that grants new names.
+    pub(crate) first: String,
+    pub(crate) standing: Standing,
+    /// One for each other site.
+    pub(crate) links: Vec<LinkStatus>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LinkStatus {
+    pub(crate) site: String,
+    pub(crate) state: LinkState,
+    /// How long the oldest thing has waited for this link, or how long it has been down.
+    pub(crate) lag_ms: u64,
+    /// The number of rooms and records of which that site has offered more than this one has.
+    pub(crate) behind: u64,
+    /// The number of entries that wait for that site.
+    pub(crate) outbox: u64,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub(crate) enum LinkState {
+    Up,
+    Connecting,
+    Down,
+    /// No direct link is needed.
+    #[default]
+    Idle,
+}

@@ -1,0 +1,57 @@
+//! Findings about the other sites of the chat.
+
+use super::Finding;
+use crate::domain::content::ClusterStatus;
+use crate::domain::content::sites::{LinkState, LinkStatus, Standing};
+
+/// A link whose lag is longer than this needs attention, in milliseconds.
+const LAG_MS_MAX: u64 = 10_000;
+
+pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
+    let best = said.iter().max_by_key(|it| it.leader.as_ref() == Some(&it.node));
+    let Some(sites) = best.and_then(|it| it.operation.sites.as_ref()) else { return Vec::new() };
+    let standing = format!("The site {}: {}.", sites.name, sites.standing.meaning());
+    let links = sites.links.iter().filter_map(|link| of_link(link, link.site == sites.first));
+    match sites.standing {
+        Standing::Linked => links.collect(),
+        Standing::CatchingUp => {
+            links.chain([Finding::note(standing, "This ends by itself.")]).collect()
+        }
+        Standing::Restored => {
+            vec![Finding::trouble(standing, "First make sure that its former servers are gone.")]
+        }
+        Standing::Removed => vec![Finding::trouble(
+            standing,
+            "Export what only this site has, and stop its servers.",
+        )],
+    }
+}
+
+fn of_link(
+    LinkStatus { site, state, lag_ms, behind, outbox }: &LinkStatus,
+    is_first: bool,
+) -> Option<Finding> {
+    let (seconds, names) =
+        (lag_ms / 1000, if is_first { " No account or room can be made." } else { "" });
+    Some(match state {
+        LinkState::Idle => return None,
+        LinkState::Down => Finding::trouble(
+            format!(
+                "The site {site} has been unreachable for {seconds} s, with {outbox} in the outbox. Its rooms can only be read here.{names} \
+                 Deletions and withdrawn rights may not reach it until it returns."
+            ),
+            format!(
+                "Check its servers and the network. If it is lost for good: roundtable site remove {site} --lost"
+            ),
+        ),
+        _ if *lag_ms > LAG_MS_MAX => Finding::note(
+            format!(
+                "The link to the site {site} lags by {seconds} s, with {behind} to copy and {outbox} in the outbox."
+            ),
+            "That is usual during a first copy, or for a large file. Otherwise check the network.",
+        ),
+        _ => Finding::fine(format!(
+            "The link to the site {site} is {state}, with a lag of {lag_ms} ms."
+        )),
+    })
+}

@@ -1,0 +1,199 @@
+//! Stores the rows of a room that another site has ordered. A mirror never judges them again.
+//!
+//! A new message gets the local log time: read markers are times, so with its own it could be read before it is seen. The messages of a
+//! first copy keep their time, and notify nobody, like imported ones.
+
+use super::directory::Class;
+use super::planted::Fault;
+use super::references::{FileCopy, with_references};
+use super::rows::{Body, Marks, Row};
+use super::{Effect, Notice, ReplicatedStorage};
+use crate::domain::content::{Cause, Edit, TopicChange};
+use crate::domain::{ChatText, Entry, Index, Kind, Message, TextKind};
+use crate::server::chat_state::details::{Details, Origin};
+use crate::server::chat_state::files::Owner;
+use crate::server::chat_state::store::{Item, MessageStore};
+
+const PREPARED: &str = "the entry was prepared";
+
+impl ReplicatedStorage {
+    /// Applies `row` if it is the next one. Its target is an index.
+    pub(super) fn take_row(&mut self, room_id: &str, row: Row) {
+        let (directory, last) = (&self.sites.directory, self.last_stamp(room_id));
+        let (subject, first_copy) = (Class::Rows.of(room_id), directory.end_of_first_copy(room_id));
+        if !row.continues(last) || !directory.is_held_by(&subject, &directory.own) {
+            return;
+        }
+        let origin =
+            Origin { stamp: row.stamp, distance: row.stamp - row.after, ms: None, imported: false };
+        let (details, target) = (
+            Details { origin: Some(origin), ..Details::default() },
+            self.message(room_id, row.target).expect(PREPARED),
+        );
+        match (row.body, target) {
+            (Body::Said { msg, files, .. }, _)
+                if msg.room_id != room_id || !files.iter().all(|it| self.is_reserved(it)) =>
+            {
+                return;
+            }
+            (Body::Said { msg, is_imported, marks, files }, target) => {
+                let is_old = row.stamp <= first_copy
+                    || msg.timestamp < directory.site(&directory.own).map(|it| it.since_ms);
+                let origin = Some(Origin { ms: msg.timestamp, imported: is_imported, ..origin });
+                let details = self.marked(
+                    (room_id, self.applied),
+                    Details { origin, imported: is_old || is_imported, ..details },
+                    marks,
+                );
+                self.mirror_message(*msg, target.and_then(|it| it.seq), &files, details);
+            }
+            (Body::Changed { cause, marks, text }, Some(said)) => {
+                self.mirror_change(&said, cause, (marks, text), details);
+            }
+            (Body::Deleted, Some(_)) => self.mirror_deletion(room_id, row.target, &details),
+            (Body::Dropped, _) | (_, None) => _ = self.sites.untold.subjects.insert(subject),
+        }
+        self.sites.cursors.insert(room_id.into(), (row.stamp, self.applied));
+        if last < first_copy && first_copy <= row.stamp {
+            self.install_rules(room_id);
+        }
+    }
+
+    fn mirror_message(
+        &mut self,
+        msg: Message,
+        target: Option<Index>,
+        files: &[FileCopy],
+        details: Details,
+    ) {
+        let (seq, now_ms) = (self.applied, self.log_time_ms);
+        let keeps_time = details.imported || Fault::BornRead.is_planted();
+        let ms = msg.timestamp.filter(|_| keeps_time).map_or(now_ms, |ms| ms.min(now_ms));
+        let msg = Message { seq: Some(seq), timestamp: Some(ms), ..msg };
+        let subject = Class::Room.of(&msg.room_id);
+        let own = self.sites.outbox.find(&subject, |it| {
+            it.kind() == Kind::Chat && it.duplicate_key() == msg.duplicate_key()
+        });
+        match msg.kind() {
+            Kind::Chat => {
+                files
+                    .iter()
+                    .for_each(|it| self.give_file(it, Owner::Message(subject.name.clone(), seq)));
+                let details =
+                    Details { files: FileCopy::named(files).cloned().collect(), ..details };
+                self.store_copy(
+                    with_references(msg, target.unwrap_or(0), files).into(),
+                    ms,
+                    details,
+                );
+            }
+            Kind::Delete => {
+                self.messages.append_tombstone(&msg, &Details { thread: target, ..details });
+            }
+            _ => {}
+        }
+        own.into_iter().for_each(|number| self.finish(&subject, number, None));
+    }
+
+    fn store_copy(&mut self, msg: Entry, ms: u64, mut details: Details) {
+        let (seq, text) = (self.applied, ChatText::parse(msg.content.text()));
+        let thread = self.join_thread(&msg, seq, ms);
+        (details.thread, details.in_room) =
+            thread.as_ref().map_or((None, false), |it| (Some(it.root), it.in_room));
+        if details.imported {
+            self.messages.store_imported(seq, &msg, (ms, self.log_time_ms), &details);
+            self.imports.note_time(seq, ms);
+            return self.notify(Notice::OldMessage(msg));
+        }
+        self.messages.store_with(seq, &msg, ms, &details);
+        if text.kind == TextKind::Topic {
+            let topic = Message::of(Kind::Topic, &*msg.sender_id)
+                .in_room(&msg.room_id)
+                .with_id(&msg.message_id);
+            let topic = Message {
+                session: msg.session.clone(),
+                ..topic.with_content(&TopicChange { text: text.text.into() })
+            };
+            return self.notify(Notice::Like(self.as_applied(topic), Effect::Noted));
+        }
+        self.announce(&msg, thread);
+        self.notify(Notice::Like(msg, Effect::Stored));
+    }
+
+    /// `details` with `marks`, for the message at this index of this room.
+    fn marked(
+        &mut self,
+        (room_id, index): (&str, Index),
+        details: Details,
+        marks: Marks,
+    ) -> Details {
+        let Marks { edited_ms, reactions, pinned } = marks;
+        self.team.unpin(room_id, index);
+        if pinned {
+            self.team.pins.entry(room_id.into()).or_default().insert(index);
+        }
+        Details { edited_ms, reactions, pinned, ..details }
+    }
+
+    fn mirror_change(
+        &mut self,
+        said: &Message,
+        cause: Option<Cause>,
+        (marks, text): (Marks, Option<String>),
+        row: Details,
+    ) {
+        let (room_id, index) = (&said.room_id, said.seq.unwrap_or_default());
+        if said.kind() == Kind::Chat {
+            let details = self.marked(
+                (room_id, index),
+                self.messages.details(room_id, index).expect(PREPARED),
+                marks,
+            );
+            let (old, mut new) = (ChatText::parse(said.content.text()), said.clone());
+            if let Some(text) = text.as_ref().filter(|it| *it != old.text) {
+                new.content = ChatText { text, ..old }.to_string().as_str().into();
+                self.mention_by_edit(&new, &self.mentioned_in(said), details.only_in_thread());
+            }
+            self.messages.revise(&new, &details);
+        }
+        self.messages.append_change(
+            room_id,
+            index,
+            self.applied,
+            &Details { is_erased: cause.is_none(), cause, ..row },
+        );
+        let edit = Message::of(Kind::Edit, "")
+            .in_room(room_id)
+            .with_content(&Edit { index, text: String::new() });
+        self.notify(Notice::Like(self.as_applied(edit), Effect::Noted));
+    }
+
+    fn mirror_deletion(&mut self, room_id: &str, of: Index, details: &Details) {
+        let seq = self.applied;
+        if !self.messages.delete(room_id, of, seq) {
+            // It came as a tombstone. A site that copies from this one may have the text.
+            return self.messages.append_link(room_id, Item::Deletion { seq, of }, details);
+        }
+        self.messages.revise_change(room_id, seq, details);
+        self.forget_deleted(room_id, of);
+        self.notify(Notice::Like(
+            self.as_applied(Message::of(Kind::Delete, "").in_room(room_id)),
+            Effect::Deleted(of),
+        ));
+    }
+
+    /// If an ERASE has just added a row to a mirror, that repeats the last stamp. So it is sent to no other site.
+    pub(super) fn keep_row_local(&mut self, room_id: &str) {
+        let (seq, (stamp, _)) = (self.applied, self.cursor(room_id));
+        let has_row = self.messages.summary(room_id).is_some_and(|it| it.last == seq);
+        if has_row && self.sites.directory.is_foreign(&Class::Room.of(room_id)) {
+            let origin = Some(Origin { stamp, distance: 0, ms: None, imported: false });
+            let details = Details {
+                origin,
+                ..self.messages.details(room_id, seq).expect("it was just made")
+            };
+            self.messages.revise_change(room_id, seq, &details);
+            self.sites.cursors.insert(room_id.into(), (stamp, seq));
+        }
+    }
+}

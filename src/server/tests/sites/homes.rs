@@ -1,0 +1,180 @@
+//! Sites that join, are cut off, and are removed.
+
+use serde_json::json;
+
+use super::features::listed;
+use super::people::{Person, orders_for};
+use super::world::World;
+use crate::server::settings::Retain;
+
+#[test]
+fn a_first_copy_has_all_details_and_notifies_nobody() {
+    let mut world = World::apart(2, 1, 0);
+    world.add(0, "ann", "admin");
+    world.enter("ann", "lobby");
+    let id = world.person("ann").send("CHAT", "lobby", json!("root"));
+    (0..300).for_each(|number| {
+        _ = world.person("ann").send("CHAT", "lobby", json!(format!("@channel {number}")));
+    });
+    world.agree();
+    let (root, other) = (world.index(0, "lobby", "root"), world.index(0, "lobby", " 7"));
+    world.say("ann", "lobby", &format!("\u{1}TAGS +draft/reply={root}\u{1}reply"));
+    world.done("ann", "DELETE", "lobby", json!({"target": id}));
+    world.done("ann", "PIN", "lobby", json!({"index": other}));
+    world.link(1);
+    world.add(1, "bob", "member");
+    world.enter("bob", "lobby");
+    world.say("bob", "lobby", "hello");
+    world.sites[1].restart("s1n1");
+    world.say("bob", "lobby", "again");
+    assert_eq!(world.view(1, "lobby"), world.view(0, "lobby"));
+    assert_eq!(
+        world.state(1).messages("lobby")[0].timestamp,
+        world.state(0).messages("lobby")[0].timestamp
+    );
+    assert!(world.state(1).inbox("bob").is_empty());
+}
+
+#[test]
+fn linking_can_be_repeated_and_refuses_what_would_clash() {
+    let mut world = World::apart(3, 1, 0);
+    world.link(1);
+    world.link(1);
+    let own = world.order(2, "SITE", json!({"kind": "list"}))["own"].clone();
+    world.add(2, "ann", "member");
+    for (site, order, words) in [
+        (2, json!({"kind": "introduce", "name": "s2"}), "no accounts"),
+        (1, json!({"kind": "introduce", "name": "other"}), "a site already"),
+        (
+            0,
+            json!({"kind": "admit", "name": "s1", "site": own, "first": "s0"}),
+            "has or had this name",
+        ),
+        (
+            1,
+            json!({"kind": "admit", "name": "s2", "site": own, "first": "s0"}),
+            "only the first site",
+        ),
+        (2, json!({"kind": "admit", "name": "s2", "site": own, "first": "s0"}), "to itself"),
+        (0, json!({"kind": "remove", "name": "s0", "lost": true}), "take over"),
+        (0, json!({"kind": "remove", "name": "s9", "lost": true}), "no site with this name"),
+        (2, json!({"kind": "resume"}), "is no site"),
+    ] {
+        let answer = world.order(site, "SITE", order);
+        assert!(answer["reason"].as_str().is_some_and(|it| it.contains(words)), "{answer}");
+    }
+}
+
+#[test]
+fn a_site_that_is_cut_off_goes_on_with_its_own_rooms() {
+    let mut world = World::team(1, 0);
+    world.enter("bob", "tea");
+    world.say("bob", "tea", "before");
+    world.cut_off(1);
+    let id = world.person("bob").send("CHAT", "lobby", json!("pending"));
+    world.advance(12_000);
+    world.person("bob").end = None;
+    world.say("bob", "tea", "during");
+    world.refused("bob", ("CHAT", "lobby", json!("refused")), "cannot be reached");
+    world.refused("bob", ("CREATE", "plans", json!({})), "needs the first site");
+    assert_eq!(
+        ["lobby", "tea"].map(|room| listed(&mut world, "bob", room)["waits_for"].clone()),
+        [json!("s0"), json!(null)]
+    );
+    let link = &world.order(1, "SITE", json!({"kind": "list"}))["status"]["links"][0];
+    assert!(
+        link["state"] == "down" && link["outbox"] == 1 && world.people["bob"].pending.len() == 1,
+        "{link}"
+    );
+    world.cuts.clear();
+    assert_eq!(world.answer("bob", &id)["type"], "ACK");
+    assert!(listed(&mut world, "bob", "lobby")["waits_for"].is_null());
+    assert_eq!(
+        [world.texts(2, "lobby"), world.texts(2, "tea")],
+        [["hello", "pending"], ["before", "during"]]
+    );
+}
+
+#[test]
+fn mirrors_take_over_from_a_lost_first_site() {
+    let mut world = World::team(1, 0);
+    world.done("ann", "CREATE", "plans", json!({"members": ["cem"]}));
+    world.say("ann", "ann+cem", "psst");
+    world.agree();
+    world.enter("cem", "plans");
+    world.say("cem", "plans", "before");
+    // The home stores this message, but only the third site learns that.
+    world.cuts.extend([(0, 1), (2, 1)]);
+    world.person("bob").send("CHAT", "lobby", json!("stored"));
+    world.advance(1000);
+    world.kill(0);
+    world.reset(1);
+    world.cuts.clear();
+    let id = world.person("cem").send("CHAT", "lobby", json!("pending"));
+    world.advance(8000);
+    assert!(
+        world
+            .order(1, "SITE", json!({"kind": "remove", "name": "s0", "lost": false}))
+            .to_string()
+            .contains("--lost")
+    );
+    world.order(1, "SITE", json!({"kind": "remove", "name": "s0", "lost": true}));
+    assert_eq!(world.answer("cem", &id)["type"], "ACK");
+    world.say("cem", "plans", "after");
+    world.order(1, "ACCOUNT", orders_for("ann", "admin")[1].clone());
+    world.people.insert("ann".into(), Person::new(1, "ann"));
+    world.say("ann", "ann+cem", "back");
+    world.enter("ann", "lobby");
+    world.done(
+        "ann",
+        "EDIT",
+        "lobby",
+        json!({"index": world.index(1, "lobby", "hello"), "text": "edited"}),
+    );
+    world.add(2, "dan", "member");
+    world.agree();
+    for site in [1, 2] {
+        assert_eq!(
+            ["lobby", "plans", "ann+cem"].map(|it| world.texts(site, it).join(" ")),
+            ["edited stored pending", "before after", "psst back"]
+        );
+    }
+}
+
+#[test]
+fn a_removed_site_learns_of_it_and_can_only_be_read() {
+    for is_cut in [false, true] {
+        let mut world = World::team(1, 0);
+        world.enter("cem", "tea");
+        world.say("cem", "tea", "before");
+        if is_cut {
+            world.agree();
+            world.cut_off(2);
+            world.advance(5000);
+        }
+        world.order(1, "SITE", json!({"kind": "remove", "name": "s2", "lost": is_cut}));
+        world.agree();
+        world.cuts.clear();
+        world.enter("ann", "tea");
+        world.say("ann", "tea", "after");
+        world.advance(4000);
+        world.say("ann", "tea", "later");
+        world.refused("cem", ("CHAT", "tea", json!("too late")), "was removed");
+        world.agree();
+        assert_eq!(world.texts(0, "tea"), ["before", "after", "later"]);
+        assert!(!world.texts(2, "tea").contains(&"later".into()) && world.count_links() == 1);
+    }
+}
+
+#[test]
+fn mirrors_drop_what_the_home_no_longer_retains() {
+    let mut world = World::team(1, 0);
+    world.cut_off(2);
+    world.advance(5000);
+    world.sites[0].nodes.values_mut().for_each(|it| it.node.config.retain = Retain::Bytes(2000));
+    (0..30).for_each(|number| world.say("bob", "lobby", &format!("text {number}")));
+    world.cuts.clear();
+    world.advance(5000);
+    assert!((5..20).contains(&world.texts(0, "lobby").len()));
+    (1..3).for_each(|site| assert_eq!(world.texts(site, "lobby"), world.texts(0, "lobby")));
+}
