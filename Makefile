@@ -352,6 +352,22 @@ operation-test: build ## test init, join, backups, the audit trail, and files in
 bucket-torture: build ## pass 1 GiB of files through caches of 100 MiB while servers are killed (weed)
 	LONG=1 $(OPERATION) -k a_gib
 
+.PHONY: sites-test sites-sim sites-scale sites-bench
+SITES_TEST = PYTHONPATH=tests/browser:tests/api:tests/operation python3 -B -m unittest discover --start-directory tests/sites --verbose
+
+sites-test: build ## link real sites with TLS, and try files, search, IRC, the API, a restore and the page across them
+	$(SITES_TEST)
+
+sites-sim: ## simulate three sites of three servers with every fault, for 500 seeds, and plant faults; SEEDS=7..8 repeats one
+	$(RELEASE_TEST) --lib sites::simulation -- --ignored --nocapture
+
+sites-scale: ## count the messages of 200 simulated sites, and the entries of up to 32
+	$(RELEASE_TEST) --lib sites::scale -- --ignored --nocapture
+
+sites-bench: ## time nine servers in three distant sites, and cut them apart for a minute while browsers chat
+	@cargo build --profile $(PROFILE) --locked
+	TIMED=1 PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(SITES_TEST) -k Bench
+
 package-test: ## follow docs/install.md with the package, on three containers with systemd (root, Docker, chromium-driver)
 	@exec deploy/test-package.sh
 
@@ -366,6 +382,7 @@ upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(W
 	PREVIOUS_PROGRAM='$(CURDIR)/$<' PROGRAM_WITHOUT_ERASE='$(CURDIR)/$(word 2,$^)' \
 	  $(TEST) --test processes upgrade:: -- --ignored --nocapture
 	PREVIOUS_PROGRAM='$(CURDIR)/$(word 3,$^)' $(TEST) --test processes upgrade::ten_rolling -- --ignored --nocapture
+	OLD_CLIENTS='$< $(word 3,$^)' $(SITES_TEST) -k released_client
 
 .PHONY: first-release-test
 first-release-test: target/releases/$(FIRST_RELEASE)/roundtable ## fail over with the client of 0.1.0, and upgrade clusters of that version

@@ -69,7 +69,7 @@ enum Action {
 }
 
 fn address(text: &str) -> Result<Address, String> {
-    Ok(TypedAddress::parse(text)?.with_port(Some(SERVER_PORT))?.into())
+    TypedAddress::parse(text)?.with_port(Some(SERVER_PORT))?.parse().map_err(|it| format!("{it}"))
 }
 
 fn order(servers: &Servers, order: &Order) -> Result<Listing, AskError> {

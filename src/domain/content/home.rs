@@ -111,6 +111,17 @@ pub(crate) struct HomeRequest {
     /// The root of a thread in the room of the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) thread: Option<Index>,
+    /// A message in that room, by one of its two numbers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) link: Option<Link>,
+}
+
+/// The index of a message at this site, and its stamp, which is the same at all sites. 0 is unknown.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Link {
+    pub(crate) index: Index,
+    pub(crate) stamp: u64,
 }
 
 /// HOME, the answer.
@@ -124,6 +135,9 @@ pub(crate) struct Home {
     /// Whether the account follows the thread of the request.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) follows: bool,
+    /// The message of the request. Absent where a link needs no stamp.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) link: Option<Link>,
     /// For an admin.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) invitations: BTreeMap<TokenId, OpenInvitation>,

@@ -4,6 +4,7 @@ use serde::{Deserialize, Deserializer, Serialize, de::Error};
 
 use super::store::Read;
 use super::{Effect, ReplicatedStorage};
+use crate::domain::content::home::Link;
 use crate::domain::{Entry, Index, Message};
 
 pub(crate) const ABSENT: &str =
@@ -35,6 +36,10 @@ impl ReplicatedStorage {
 
     pub(super) fn first_group_number(&self, _: &Message) -> Index {
         self.applied
+    }
+
+    pub(crate) fn complete_link(&self, _: &str, _: Link, _: Index) -> Read<Option<Link>> {
+        Ok(None)
     }
 
     pub(super) fn is_elsewhere(&self, _user: &str) -> bool {

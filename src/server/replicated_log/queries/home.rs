@@ -18,7 +18,7 @@ const PAGE_MESSAGES: usize = 20;
 /// A guest without an account is told only the name of the team.
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, user, msg, step } = request;
-    let (HomeRequest { thread }, storage) = (parse(msg)?, &engine.storage);
+    let (HomeRequest { thread, link }, storage) = (parse(msg)?, &engine.storage);
     let mut home = Home { team: storage.team_name().into(), ..Home::default() };
     if let Some(account) = storage.account(user).filter(|_| storage.is_logged_in(session, user)) {
         home.card = account.card.as_deref().map_or_else(Card::default, Card::clone);
@@ -35,6 +35,11 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             core.charge(conn, UNPACK_WORK, step);
         }
     }
+    let after = link.map_or(Index::MAX, |_| engine.readable_after(core, session, &msg.room_id));
+    home.link = storage
+        .complete_link(&msg.room_id, link.unwrap_or_default(), after)
+        .map_err(|_| engine.blocks.wait(request))?;
+    core.charge(conn, link.map_or(0, |_| 8 * UNPACK_WORK), step);
     core.charge_told(conn, home.saved.len(), step);
     request.reply(core, &home);
     Ok(())

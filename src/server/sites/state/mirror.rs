@@ -3,13 +3,13 @@
 //! A new message gets the local log time: read markers are times, so with its own it could be read before it is seen. The messages of a
 //! first copy keep their time, and notify nobody, like imported ones.
 
-use super::directory::Class;
+use super::directory::{Class, Value};
 use super::planted::Fault;
 use super::references::{FileCopy, with_references};
 use super::rows::{Body, Marks, Row};
 use super::{Effect, Notice, ReplicatedStorage};
 use crate::domain::content::{Cause, Edit, TopicChange};
-use crate::domain::{ChatText, Entry, Index, Kind, Message, TextKind};
+use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::details::{Details, Origin};
 use crate::server::chat_state::files::Owner;
 use crate::server::chat_state::store::{Item, MessageStore};
@@ -69,11 +69,18 @@ impl ReplicatedStorage {
         let (seq, now_ms) = (self.applied, self.log_time_ms);
         let keeps_time = details.imported || Fault::BornRead.is_planted();
         let ms = msg.timestamp.filter(|_| keeps_time).map_or(now_ms, |ms| ms.min(now_ms));
-        let msg = Message { seq: Some(seq), timestamp: Some(ms), ..msg };
+        let mut msg = Message { seq: Some(seq), timestamp: Some(ms), ..msg };
         let subject = Class::Room.of(&msg.room_id);
         let own = self.sites.outbox.find(&subject, |it| {
             it.kind() == Kind::Chat && it.duplicate_key() == msg.duplicate_key()
         });
+        // Its sender was erased here while it was on its way.
+        if self.sites.directory.value(&Class::Person.of(&msg.sender_id))
+            == Some(&Value::Removed { is_erased: true })
+        {
+            msg.set(Kind::Delete, Content::Empty);
+            self.team.unpin(&msg.room_id, seq);
+        }
         match msg.kind() {
             Kind::Chat => {
                 files
@@ -88,7 +95,8 @@ impl ReplicatedStorage {
                 );
             }
             Kind::Delete => {
-                self.messages.append_tombstone(&msg, &Details { thread: target, ..details });
+                self.messages
+                    .append_tombstone(&msg, &Details { thread: target, ..details.of_tombstone() });
             }
             _ => {}
         }
@@ -182,11 +190,11 @@ impl ReplicatedStorage {
         ));
     }
 
-    /// If an ERASE has just added a row to a mirror, that repeats the last stamp. So it is sent to no other site.
-    pub(super) fn keep_row_local(&mut self, room_id: &str) {
-        let (seq, (stamp, _)) = (self.applied, self.cursor(room_id));
+    /// If an ERASE has just added a row to a room that this site is copying, that repeats the last `stamp`. So it is sent to no other site.
+    pub(super) fn keep_row_local(&mut self, room_id: &str, stamp: super::Stamp) {
+        let seq = self.applied;
         let has_row = self.messages.summary(room_id).is_some_and(|it| it.last == seq);
-        if has_row && self.sites.directory.is_foreign(&Class::Room.of(room_id)) {
+        if has_row && !self.publishes(&Class::Room.of(room_id)) {
             let origin = Some(Origin { stamp, distance: 0, ms: None, imported: false });
             let details = Details {
                 origin,

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{ReplicatedStorage, Stamp};
+use crate::domain::content::home::Link;
 use crate::domain::content::{Deletion, FileHash, SharedFile, Upload};
 use crate::domain::{ChatText, Index, Kind, Message};
 use crate::server::chat_state::files::{KnownFile, Owner, RESERVED_MS, Waiting};
@@ -78,6 +79,24 @@ impl ReplicatedStorage {
             }
             _ => self.index_of(&entry.room_id, stamp),
         }
+    }
+
+    /// `link` with both numbers, for a reader of `room_id` after the index `after`. `None` if this cluster is no site.
+    pub(crate) fn complete_link(
+        &self,
+        room_id: &str,
+        link: Link,
+        after: Index,
+    ) -> Read<Option<Link>> {
+        if self.sites.is_empty() {
+            return Ok(None);
+        }
+        let index = if link.stamp > 0 { self.index_of(room_id, link.stamp)? } else { link.index };
+        Ok(Some(if index > after {
+            Link { index, stamp: self.stamp_at(room_id, index)? }
+        } else {
+            Link::default()
+        }))
     }
 
     pub(super) fn nameless_copy(&self, file: Index) -> Option<FileCopy> {

@@ -176,14 +176,14 @@ impl ReplicatedStorage {
         }
         let subject = match item {
             ImportItem::Person(it) if !it.exists => return self.to_new_person(&it.name),
-            ImportItem::Room(it) => Some(Class::Room.of(&it.name)),
+            ImportItem::Room(it) if let Route::Home(room) = self.to_room(&it.name) => Some(room),
             ImportItem::Outline(source, _) => {
                 self.imports.room_name(source).map(|it| Class::Room.of(it))
             }
             ImportItem::Limit(source, _) => {
                 self.imported_name(source).map(|it| Class::Person.of(it))
             }
-            ImportItem::Person(_) | ImportItem::File(..) | ImportItem::Post(_) => None,
+            _ => None,
         };
         subject.map_or(Route::Local, Route::OnlyHere)
     }
@@ -244,6 +244,7 @@ impl ReplicatedStorage {
             Some(Ok(AccountContent::Revoke { name, .. })) => self.rooms_of_webhooks(&name),
             _ => Vec::new(),
         };
+        let last = if entry.kind() == Kind::Erase { self.last_stamp(room_id) } else { 0 };
         let effect = self.carry_out(entry, before_ms);
         hooked.iter().for_each(|room_id| self.publish_room(room_id, None));
         match entry.kind() {
@@ -253,7 +254,7 @@ impl ReplicatedStorage {
             Kind::Erase => match content.parse() {
                 Ok(Erase::Finished(_)) => self.publish_all(),
                 Ok(Erase::Old(_)) => self.publish_room(room_id, None),
-                _ => self.keep_row_local(room_id),
+                _ => self.keep_row_local(room_id, last),
             },
             _ => {}
         }
@@ -290,17 +291,21 @@ impl ReplicatedStorage {
 
     /// Why a new entry about `subject` is refused instead of waiting.
     pub(crate) fn why_no_writes(&self, subject: &Subject) -> Option<Denial> {
-        let (sites, decider) = (&self.sites, self.sites.directory.decider(subject));
+        let (sites, directory) = (&self.sites, &self.sites.directory);
+        let home = directory.home(subject);
+        // The first site grants a new home in place of a removed one.
+        let present = home.filter(|it| !directory.is_removed(&Class::Site.of(it)));
+        let is_stored = || {
+            subject.class != Class::Room
+                || directory.is_held_by(&Class::Rows.of(&subject.name), &directory.own)
+        };
         let reason = match sites.standing {
             Standing::Restored | Standing::Removed => sites.standing.meaning(),
-            _ if !sites.unreachable.contains_key(decider)
-                && !sites.directory.is_removed(&Class::Site.of(decider)) =>
-            {
+            _ if home != present && !is_stored() => "the site of this room was removed",
+            _ if !sites.unreachable.contains_key(present.unwrap_or_else(|| directory.first())) => {
                 return None;
             }
-            _ if sites.directory.home(subject).is_none() => {
-                "a new name needs the first site, which cannot be reached now"
-            }
+            _ if home.is_none() => "a new name needs the first site, which cannot be reached now",
             _ => "the site that decides this cannot be reached now; try again later",
         };
         Some(Denial::Site(reason))

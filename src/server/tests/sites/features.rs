@@ -350,3 +350,21 @@ fn typing_and_presence_are_hints_that_expire() {
     world.advance(22_000);
     assert_eq!(online(&mut world), json!({}));
 }
+
+#[test]
+fn a_link_names_the_same_message_at_each_site_for_its_readers() {
+    let mut world = team();
+    let (here, there) = said(&mut world, "look");
+    world.say("bob", "ann+bob", "psst");
+    world.add(1, "dan", "member");
+    let index = world.index(1, "ann+bob", "psst");
+    let mut complete = |name, room, link| {
+        world.done(name, "HOME", room, json!({"link": link}))["content"]["link"].clone()
+    };
+    let link = complete("bob", "lobby", json!({"index": here}));
+    assert_eq!(complete("cem", "lobby", link)["index"], there);
+    assert_eq!(
+        complete("dan", "ann+bob", json!({"index": index})),
+        json!({"index": 0, "stamp": 0})
+    );
+}

@@ -1,5 +1,6 @@
 // The form before the chat. It asks a guest for a name, a member for name and password, and an invited user for a new password.
 
+import { linkIn } from "../messages/jump.js";
 import { teamName } from "../model/home.js";
 import { askStatus } from "../session/dial.js";
 import { $, facts } from "../widgets/dom.js";
@@ -72,7 +73,10 @@ export class Welcome {
   }
 
   #refuse(reason) {
-    $("welcome-error").textContent = reason.charAt(0).toUpperCase() + reason.slice(1);
+    // The account may belong to another site.
+    const [, words = reason, url] = /^(the account .*; log in at )(https?:\/\/\S+)$/.exec(reason) ?? [];
+    $("welcome-error").textContent = words.charAt(0).toUpperCase() + words.slice(1);
+    if (url) $("welcome-error").append(Object.assign(document.createElement("a"), { href: url + (linkIn(location.hash) ? location.hash : ""), textContent: url }));
   }
 
   // Shows the fields for `what`: "name", "password" or "new". Password managers ignore the disabled ones.

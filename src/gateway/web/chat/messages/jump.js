@@ -2,11 +2,14 @@
 //
 // A link ends in #lobby/812: the room, and the index of the message, which is the same on all servers.
 // That of a thread ends in #lobby/812/thread.
+// With several sites, #lobby/812/s1798 also has the stamp of the message, from which each site finds its own index.
 
 import { chatUrl } from "../model/chat_url.js";
 import { readOut } from "../shell/attention.js";
 import { $ } from "../widgets/dom.js";
 import { Excerpt } from "../model/excerpt.js";
+import { home } from "../model/home.js";
+import { ask } from "../model/state.js";
 import { warn } from "../shell/notice.js";
 import { nameOf } from "../model/people.js";
 
@@ -14,8 +17,8 @@ export const hashOf = (room, seq) => (seq ? `#${room}/${seq}` : `#${room}`);
 
 // {id, seq, isThread} if `hash` is that of a link to a message. Some programs escape the + of a conversation.
 export function linkIn(hash) {
-  const [, id, seq, thread] = /^#([\w+-]+)\/([1-9]\d{0,14})(\/thread)?$/.exec(hash.toLowerCase().replace("%2b", "+")) ?? [];
-  return id && { id, seq: Number(seq), isThread: Boolean(thread) };
+  const [, id, seq, stamp, thread] = /^#([\w+-]+)\/([1-9]\d{0,14})(?:\/s([1-9]\d{0,15}))?(\/thread)?$/.exec(hash.toLowerCase().replace("%2b", "+")) ?? [];
+  return id && { id, seq: Number(seq), ...(stamp && { stamp: Number(stamp) }), isThread: Boolean(thread) };
 }
 
 // Gives an open thread its address, so that Back leads to its room. All threads of a visit to a room share one entry of the history.
@@ -36,14 +39,18 @@ export function endThreadAddress() {
 export function takeLink(click, addresses) {
   const { host, pathname, hash } = click.target.closest("a") ?? {};
   const isOwn = (host === location.host && pathname === location.pathname) || (pathname === "/" && addresses.includes(host));
-  const link = isOwn && !click.ctrlKey && !click.metaKey ? linkIn(hash) : undefined;
+  const link = (isOwn || (home.hasStamps && linkIn(hash ?? "")?.stamp)) && !click.ctrlKey && !click.metaKey ? linkIn(hash) : undefined;
   if (link) click.preventDefault();
   return link;
 }
 
+// Resolves to the {index, stamp} of a message, of which `link` has one. Neither is set if this site lacks the message.
+export const completeLink = (room, link) => ask("HOME", { link }, room).then((answer) => answer.link ?? {}, () => ({}));
+
 // Resolves to whether the link is in the clipboard. Without TLS the browser has none for the page.
 export async function copyLink(room, seq) {
-  const link = chatUrl() + hashOf(room, seq);
+  const stamp = home.hasStamps && (await completeLink(room, { index: seq })).stamp;
+  const link = chatUrl() + hashOf(room, seq) + (stamp ? `/s${stamp}` : "");
   try {
     await navigator.clipboard.writeText(link);
     readOut("The link is copied.");

@@ -12,6 +12,8 @@ import { ask, changed, chat } from "./state.js";
 const fresh = () => ({
   /** Whether the user has pins, marks and a profile. That needs an account, and version 0.4 on all servers. */
   isKept: false,
+  /** Whether a link to a message needs its stamp, because other sites have other indexes. */
+  hasStamps: false,
   /** Changes with each answer. */
   version: 0,
   /** @type {string} */
@@ -30,7 +32,7 @@ async function load() {
   if (!answer) return;
   const { team, card, saved } = answer;
   if (team !== home.team) keepForAll({ team });
-  Object.assign(home, { isKept: chat.session?.hasAccount, version: home.version + 1, team, card, saved: new Set(saved) });
+  Object.assign(home, { isKept: chat.session?.hasAccount, hasStamps: Boolean(answer.link), version: home.version + 1, team, card, saved: new Set(saved) });
   changed();
 }
 

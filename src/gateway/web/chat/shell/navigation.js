@@ -5,7 +5,7 @@ import { parse } from "../messages/commands.js";
 import { Composer } from "../messages/composer.js";
 import { labelOf } from "../model/directory.js";
 import { $, hasAttention } from "../widgets/dom.js";
-import { Jump, explain, hashOf } from "../messages/jump.js";
+import { completeLink, Jump, explain, hashOf } from "../messages/jump.js";
 import { keepForUser } from "../model/memory.js";
 import { editLast, invite, isModerator, messageHooks, send } from "../messages/messaging.js";
 import { warn } from "./notice.js";
@@ -124,8 +124,17 @@ function showAddress(seq) {
   if (location.hash !== hash) history.replaceState(history.state, "", hash);
 }
 
-/** @param {{id: string, seq?: number, isThread?: boolean}} link */
-export function follow({ id, seq, isThread }) {
+/** @param {{id: string, seq?: number, stamp?: number, isThread?: boolean}} link */
+export function follow({ id, seq, stamp, isThread }) {
+  if (isRoom(id) && stamp) {
+    open(id);
+    chat.roster.settled.then(() => completeLink(id, { stamp })).then(({ index }) => {
+      if (chat.present?.id !== id) return;
+      if (index) follow({ id, seq: index, isThread });
+      else explain("This message has not reached this site, or is no longer stored.");
+    });
+    return;
+  }
   if (isRoom(id)) {
     open(id, isThread ? undefined : seq);
     if (isThread) threadPanel.open(chat.present, seq);

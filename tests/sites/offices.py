@@ -1,0 +1,135 @@
+"""Sites of real servers with TLS, and the long lines between them. All on loopback."""
+
+import contextlib
+import json
+import queue
+import socket
+import threading
+import time
+
+from browser import Case
+from servers import Cluster, until
+from sharing import Sharer, Team
+
+PASSWORD = "open sesame 12"
+NAMES = ["oslo", "lyon", "pune"]
+
+
+class Line:
+    """Relays connections to `server`, each way after `delay` seconds. While `is_up` is not set, nothing passes."""
+
+    def __init__(self, server, delay, is_up):
+        self.server, self.delay, self.is_up = server, delay, is_up
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        start(self.accept)
+
+    def close(self):
+        self.is_up.set()
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+    def accept(self):
+        while True:
+            start(self.serve, self.listener.accept()[0])
+
+    def serve(self, near):
+        with near:
+            if not self.is_up.is_set():
+                while near.recv(65536):
+                    pass
+                return
+            with socket.create_connection((self.server.ip, self.server.port)) as far:
+                for thread in [start(self.carry, near, far), start(self.carry, far, near)]:
+                    thread.join()
+
+    def carry(self, source, sink):
+        chunks = queue.Queue()
+
+        def read():
+            with contextlib.suppress(OSError):
+                while data := source.recv(65536):
+                    chunks.put((time.monotonic() + self.delay, data))
+            chunks.put(None)
+
+        sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        start(read)
+        for due, data in iter(chunks.get, None):
+            time.sleep(max(0, due - time.monotonic()))
+            self.is_up.wait()
+            sink.sendall(data)
+        self.is_up.wait()
+        sink.shutdown(socket.SHUT_WR)
+
+
+def start(body, *arguments):
+    def run():
+        with contextlib.suppress(OSError):
+            body(*arguments)
+
+    thread = threading.Thread(target=run, daemon=True)
+    thread.start()
+    return thread
+
+
+class Office(Team):
+    """A cluster with the key of `first`, or with a new one."""
+
+    def __init__(self, folder, count, first, *flags):
+        key = first.key if first else []
+        Cluster.__init__(self, folder, ["127.0.0.1"] * count, "--guests", "no", *key, *flags, has_key=not first)
+        self.key, self.scheme, self.tls = key or self.key, "https", None
+
+    def leader(self):
+        return self.named(self.status(self.servers[0])["leader"])
+
+
+def links_of(site):
+    return {link["site"]: link for link in json.loads(site.operate("site", "list", "--format", "json").stdout)["links"]}
+
+
+def wait_for_links(sites, state="up"):
+    for site in sites:
+        until(f"the links are {state}", lambda site=site: [it["state"] for it in links_of(site).values()] == [state] * (len(sites) - 1))
+
+
+def history(client, room="lobby"):
+    return client.ask("HISTORY", room_id=room, content={"since": 0, "last": 100})["content"]["messages"]
+
+
+def texts(client, room="lobby"):
+    return [it["content"] for it in history(client, room)]
+
+
+class SiteCase(Case):
+    def offices(self, sizes, *flags, delay=None):
+        """Linked sites. With a `delay` they reach each other through lines, which `self.is_up` cuts."""
+        first = self.closing(Office(self.folder(), sizes[0], None, *flags))
+        sites = [first, *(self.closing(Office(self.folder(), size, first, *flags)) for size in sizes[1:])]
+        to = first.wait().servers[0].address
+        for name, site in zip(NAMES[1:], sites[1:], strict=False):
+            site.wait().operate("site", "link", name, "--to", to, "--first-site", NAMES[0])
+        wait_for_links(sites)
+        if delay is not None:
+            self.is_up = threading.Event()
+            self.is_up.set()
+            for site in sites:
+                site.operate("site", "address", *(self.closing(Line(it, delay, self.is_up)).address for it in site.servers))
+            # An account follows the address of its site. Only a new link uses that.
+            for name, site in zip(NAMES, sites, strict=False):
+                site.operate("user", "add", f"bot-{name}", "--bot")
+            for site in sites:
+                until("the accounts have arrived", lambda site=site: site.operate("user", "list").stdout.count("bot-") == len(sites))
+            for site in sites:
+                site.close()
+                for server in site.servers:
+                    server.start()
+            wait_for_links([site.wait() for site in sites])
+        return sites
+
+    def person(self, site, name, rooms=("lobby",), server=None):
+        site.add_user(name, PASSWORD)
+        client = self.enterContext(Sharer(server or site.servers[-1], name, PASSWORD, rooms))
+        for room in rooms:
+            client.ask("FOLLOW", room_id=room)
+        return client

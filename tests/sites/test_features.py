@@ -1,0 +1,170 @@
+"""The features that need processes, across sites. `src/server/tests/sites` has the others."""
+
+import contextlib
+import os
+import socket
+import subprocess
+import unittest
+
+from bots import Bot
+from machines import MachineCase, run, tokens_in
+from offices import PASSWORD, SiteCase, history, texts, wait_for_links
+from servers import DEADLINE, ENV, until
+
+PICTURE = b"\x89PNG\r\n\x1a\n" + bytes(range(200))
+
+
+def files_with(site, word):
+    found = []
+    for path in site.folder.rglob("*"):
+        with contextlib.suppress(OSError):
+            found += [path] if word.encode() in path.read_bytes() else []
+    return found
+
+
+class Features(SiteCase):
+    def team(self, *flags, sizes=(1, 1, 1)):
+        """Three sites with a person each. The first one is the home of lobby."""
+        self.sites = self.oslo, self.lyon, self.pune = self.offices(sizes, *flags)
+        ann, bob, cem = map(self.person, self.sites, ["ann", "bob", "cem"])
+        ann.say("hello")
+        until("all have the room", lambda: texts(bob) and texts(cem))
+        return ann, bob, cem
+
+    def upload(self, client, data, **more):
+        reserved = client.ask("UPLOAD", content={"name": "a.png", "size": len(data), **more})["content"]
+        self.assertEqual(self.lyon.http(client.server, "PUT", reserved["path"], data).status, 204)
+        return reserved["file"]
+
+    def test_a_file_is_on_a_majority_of_its_home_before_the_ack(self):
+        _, bob, cem = self.team(sizes=(3, 1, 1))
+        bob.ask("PROFILE", content={"photo": self.upload(bob, PICTURE + b"face")})
+        card = until("the card has come", lambda: cem.ask("PRESENCE", content={"names": ["bob"]})["content"].get("cards"))["bob"]
+        self.assertEqual(self.pune.http(cem.server, "GET", cem.path(card["photo"])).body, PICTURE + b"face")
+        data = PICTURE + b"the whole picture" + os.urandom(300_000)
+        bob.attach(self.upload(bob, data, preview=self.upload(bob, PICTURE)))
+        self.lyon.close()
+        self.assertGreaterEqual(len(files_with(self.oslo, "the whole picture")), 2)
+        self.assertEqual(len(files_with(self.lyon, "the whole picture")), 1)
+        number = int(until("it has come", lambda: texts(cem)[1:])[0].split("=")[1].split("\x01")[0])
+        self.assertEqual(self.pune.http(cem.server, "GET", cem.path(number)).body, data)
+        until("the preview has come", lambda: any(it.read_bytes() == PICTURE for it in self.pune.folder.glob("n1/files/[0-9]*")))
+
+    def test_search_finds_what_another_site_has_written_and_edited(self):
+        _, bob, cem = self.team()
+        bob.say("the zebra " + "is long " * 120_000)
+        bob.say("a zebra in private", "ann+bob")
+
+        def found(word):
+            return [it["room_id"] for it in cem.ask("SEARCH", content={"query": word})["content"]["messages"]]
+
+        self.assertEqual(until("it is found", lambda: found("zebra from:bob")), ["lobby"])
+        [long] = until("it is found", lambda: bob.ask("SEARCH", content={"query": "zebra in:lobby"})["content"]["messages"])
+        bob.ask("EDIT", room_id="lobby", content={"index": long["seq"], "text": "the okapi"})
+        until("only the new text is found", lambda: found("okapi") and not found("zebra"))
+
+    def test_deleted_bytes_leave_all_disks(self):
+        _, bob, cem = self.team("--erase-within", "4s")
+        bob.ask("CREATE", room_id="plans", content={"members": ["cem"]})
+        bob.ask("JOIN_ROOM", room_id="plans")
+        bob.say("qzxprivatejv", "plans")
+        said = bob.ask("CHAT", room_id="lobby", content="wkypublicfh")
+        file = self.lyon.share(bob, b"gmufiledb")
+        until("all have them", lambda: all(files_with(it, word) for it in self.sites for word in ["wkypublicfh", "gmufiledb"]))
+        until("the member's site has it", lambda: files_with(self.pune, "qzxprivatejv"))
+        self.assertEqual(files_with(self.oslo, "qzxprivatejv"), [])
+        bob.ask("DELETE", room_id="lobby", content={"target": said["message_id"]})
+        bob.delete(file)
+        cem.ask("ROOM", room_id="plans", content={"leave": True})
+        until("they are erased", lambda: not any(files_with(it, word) for it in self.sites for word in ["wkypublicfh", "gmufiledb"]))
+        until("the private room is erased", lambda: not files_with(self.pune, "qzxprivatejv"))
+
+    def irc(self, site):
+        connection = self.enterContext(socket.create_connection((site.servers[0].ip, site.servers[0].port), DEADLINE))
+        lines = self.enterContext(connection.makefile("r"))
+
+        def exchange(sent, awaited):
+            connection.sendall(sent.encode())
+            self.assertTrue(any(awaited in line for line in lines), awaited)
+
+        return exchange
+
+    def test_irc(self):
+        _, _, cem = self.team()
+        login, bob = f"PASS :{PASSWORD}\r\nNICK bob\r\nUSER bob 0 * :Bob\r\n", self.irc(self.lyon)
+        self.irc(self.pune)(login, "belongs to the site lyon")
+        bob(login, " 001 ")
+        bob("JOIN #lobby\r\n", " 366 ")
+        bob("PRIVMSG #lobby :from IRC\r\nPRIVMSG cem :psst\r\nTOPIC #lobby :green tea\r\n", "TOPIC #lobby :green tea")
+        until("both have come", lambda: {"from IRC", "psst"} <= set(cem.heard()))
+        cem.say("to IRC")
+        bob("", "PRIVMSG #lobby :to IRC")
+        self.oslo.close()
+        until("that is known", lambda: "oslo has been unreachable" in self.lyon.operate("explain").stdout)
+        bob("PRIVMSG #lobby :anybody?\r\n", "cannot be reached")
+
+    def test_api(self):
+        _, bob, _ = self.team()
+        (writer, here), (reader, there) = ((Bot(site, name), site.servers[0]) for site, name in [(self.lyon, "ci"), (self.pune, "log")])
+        events = (it for it in reader.follow(there, "lobby") if it[0] in ("message", "edit", "delete"))
+        posted = writer.post(here, "lobby", "build 7", key="7")
+        self.assertEqual([writer.post(here, "lobby", "build 7", key="7"), history(bob)[-1]["seq"]], [posted] * 2)
+        self.assertEqual(next(events)[1]["text"], "build 7")
+        for method, body, event in [("PATCH", b"build 7 passed", "edit"), ("DELETE", None, "delete")]:
+            self.assertEqual(writer.ask(here, method, f"rooms/lobby/messages/{posted}", body)[0], 204)
+            self.assertEqual(next(events)[0], event)
+        writer.post(here, "builds", "a new room")
+        until("it has come", lambda: "a new room" in str(reader.ask(there, "GET", "rooms/builds/messages")))
+
+    @unittest.skipUnless(os.environ.get("OLD_CLIENTS"), "make upgrade-test builds the earlier releases")
+    def test_a_released_client(self):
+        _, _, cem = self.team()
+        for number, program in enumerate(os.environ["OLD_CLIENTS"].split()):
+            cem.say(f"question {number}")
+            login = ["--connect", self.lyon.servers[0].address, *self.lyon.key, "--name", "bob", "--password-file", self.lyon.folder / "password"]
+            command = [program, "client", *login, "--history", "10"]
+            done = subprocess.run(command, input=f"answer {number}\n", capture_output=True, text=True, env=ENV, timeout=DEADLINE, check=False)
+            self.assertEqual((done.returncode, f"question {number}" in done.stdout), (0, True), done)
+            until("it has come", lambda number=number: texts(cem).count(f"answer {number}") == 1)
+
+
+class Operation(MachineCase):
+    def test_a_site_joins_is_restored_and_is_given_up(self):
+        main, lyon, spare = self.machines(3)
+        token, other = tokens_in(main.set_up("init", "--chat-url", "main.test"))
+        ann = Bot(main, "ann")
+        ann.post(main, "lobby", "before the link")
+        self.assertIn("no other site", main.operate("site", "list").stdout)
+        for _ in range(2):
+            self.assertEqual(len(tokens_in(lyon.set_up("join", token, "--site", "lyon"))), 2)
+        self.assertIn("a site lyon already", spare.set_up("join", other, "--site", "lyon", code=2).stderr)
+        self.assertNotIn("main.test", (lyon.folder / "settings.json").read_text())
+        wait_for_links([main, lyon])
+        bob, backup = Bot(lyon, "bob"), self.folder() / "backup"
+        bob.post(lyon, "tea", "in the backup")
+        run("backup", lyon.data, backup, "--key-file", lyon.key)
+        self.assertEqual(bob.ask(lyon, "POST", "rooms/tea/files?name=later.txt", b"bytes")[0], 201)
+        bob.post(lyon, "lobby", "from lyon")
+        ann.post(main, "tea", "from main")
+        until("the file is copied", lambda: list(main.data.glob("files/[0-9]*")))
+        lyon.wipe()
+
+        spare.set_up("init", "--restore", backup, "--key-file", main.key)
+        self.assertIn("site resume", spare.operate("explain", "--check", code=1).stdout)
+        self.assertIn("site resume", bob.ask(spare, "POST", "rooms/tea/messages", b"too early")[1]["reason"])
+        spare.operate("site", "resume")
+        bob.post(spare, "tea", "restored")
+        bob.post(spare, "lobby", "again")
+        tea = ["in the backup", "later.txt", "from main", "restored"]
+        self.assertEqual([bob.texts(spare, "tea"), bob.texts(spare, "lobby")], [tea, ["before the link", "from lyon", "again"]])
+        [file] = bob.ask(spare, "GET", "rooms/tea/messages")[1]["messages"][1]["files"]
+        self.assertEqual(bob.ask(spare, "GET", f"files/{file['id']}"), (200, b"bytes"))
+        until("main agrees", lambda: ann.texts(main, "tea") == tea)
+
+        main.close()
+        until("the metric shows it", lambda: spare.metric(r'site_unreachable\{site="main"\}'))
+        self.assertRegex(spare.operate("status").stdout, r"main +down")
+        spare.operate("site", "remove", "main", "--lost")
+        bob.post(spare, "lobby", "alone")
+        self.assertIn("#invitation=ann", spare.operate("user", "reset", "ann", "--invite").stderr)
+        self.assertIn("removed the site main", spare.operate("audit").stdout)
