@@ -202,7 +202,7 @@ test: build-tests ## run the tests for every commit, and name those that are lef
 	@$(MAKE) --no-print-directory test-browser
 	@echo
 	@{ command -v chromedriver && command -v certutil; } >/dev/null || echo 'Skipped: the tests in a browser, which need chromium-driver and libnss3-tools.'
-	@echo 'Left to .ci/run: make lint regression-test team-test push-test course-test.'
+	@echo 'Left to .ci/run: make lint regression-test team-test push-test course-test sites-test.'
 	@echo 'Left to a release: the long tests that `make help` lists, such as soak, planted, fuzz and upgrade-test.'
 
 .PHONY: regression-test course-test
@@ -353,9 +353,9 @@ bucket-torture: build ## pass 1 GiB of files through caches of 100 MiB while ser
 	LONG=1 $(OPERATION) -k a_gib
 
 .PHONY: sites-test sites-sim sites-scale sites-bench
-SITES_TEST = PYTHONPATH=tests/browser:tests/api:tests/operation python3 -B -m unittest discover --start-directory tests/sites --verbose
+SITES_TEST = PYTHONPATH=tests/browser:tests/api:tests/login:tests/operation python3 -B -m unittest discover --start-directory tests/sites --verbose
 
-sites-test: build ## link real sites with TLS, and try files, search, IRC, the API, a restore and the page across them
+sites-test: build ## link real sites with TLS, and try files, search, IRC, the API, a restore and the page across them (weed)
 	$(SITES_TEST)
 
 sites-sim: ## simulate three sites of three servers with every fault, for 500 seeds, and plant faults; SEEDS=7..8 repeats one

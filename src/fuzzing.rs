@@ -182,6 +182,18 @@ pub fn query(data: &[u8]) {
     crate::search::check(&String::from_utf8_lossy(data));
 }
 
+/// Applies lines as the entries of a site. Its rooms must be readable for other sites then, and its snapshot must load.
+#[cfg(feature = "sites")]
+pub fn sites(data: &[u8]) {
+    use crate::server::chat_state::ReplicatedStorage;
+    let mut state = ReplicatedStorage::new();
+    for (seq, entry) in (1..).zip(data.split(|it| *it == b'\n').flat_map(Message::decode)) {
+        state.apply_entry(&Message { seq: Some(seq), ..entry }.into());
+    }
+    assert!(state.rooms().all(|room_id| state.rows_after(room_id, 0, 0).is_ok()));
+    ReplicatedStorage::from_snapshot(&state.to_snapshot()[..]).expect("it was just written");
+}
+
 /// Reads a text as Markdown.
 pub fn markdown(data: &[u8]) {
     crate::cli::markdown::check(&String::from_utf8_lossy(data));
@@ -256,6 +268,8 @@ mod tests {
         ("query", query),
         #[cfg(all(feature = "replicated-log", feature = "web"))]
         ("sharing", sharing),
+        #[cfg(feature = "sites")]
+        ("sites", sites),
         #[cfg(feature = "import")]
         ("slack", slack),
         ("values", values),

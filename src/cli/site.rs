@@ -101,7 +101,7 @@ pub(super) fn run(args: &SiteArgs) -> Result<Outcome, StartError> {
         Action::Remove { name, lost } => {
             order(&own, &Order::Remove { name: name.clone(), lost })?;
             say!("The site {name} is removed, and this one takes over its accounts and rooms.");
-            say!("Its people need a new login here: roundtable user reset NAME --invite");
+            say!("Its people need a new login here: roundtable user passwd NAME --invite");
         }
         Action::Resume => {
             order(&own, &Order::Resume)?;

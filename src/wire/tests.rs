@@ -36,7 +36,10 @@ fn examples() -> Vec<(&'static str, &'static str)> {
         if line.starts_with('{') {
             assert_ne!(content_type, "", "no type is named before {line}");
             found.push((content_type, line));
-        } else if let Some((before, _)) = line.split_once("`](../src/domain/") {
+        } else if let Some((before, _)) = ["`](../src/domain/", "`](../src/server/sites/"]
+            .iter()
+            .find_map(|it| line.split_once(it))
+        {
             content_type = before.rsplit_once("[`").unwrap().1;
         } else if line.contains("<!-- no struct -->") {
             content_type = "no type";
@@ -65,6 +68,8 @@ fn rewrite_as(content_type: &str, content: &Content) -> Result<Content, String> 
         "AuditRequest" => rewrite::<content::audit::AuditRequest>(content),
         "AuditPage" => rewrite::<content::audit::AuditPage>(content),
         "Enrolment" => rewrite::<content::enrolment::Enrolment>(content),
+        #[cfg(feature = "sites")]
+        "Order" => rewrite::<crate::server::replicated_log::sites::orders::Order>(content),
         "Deletion" => rewrite::<Deletion>(content),
         "HistoryRequest" => rewrite::<HistoryRequest>(content),
         "HistoryPage" => rewrite::<HistoryPage>(content),

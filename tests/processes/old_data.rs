@@ -275,3 +275,12 @@ fn snapshot_version_6_opens_whole() {
     );
     sample.check("data", &[]);
 }
+
+#[test]
+fn snapshot_version_7_opens_whole() {
+    let sample = Sample::unpack("snapshot-7-raft");
+    output_of(&["verify", &sample.path("data")]);
+    let server = sample.check("data", &["--guests", "no"]);
+    let list = ["site", "list", "--format", "json", "--connect", &server.address.to_string()];
+    wait_until("its outbox is there", || output_of(&list).contains(r#""outbox":1"#).then_some(()));
+}

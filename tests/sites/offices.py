@@ -76,8 +76,8 @@ class Office(Team):
     """A cluster with the key of `first`, or with a new one."""
 
     def __init__(self, folder, count, first, *flags):
-        key = first.key if first else []
-        Cluster.__init__(self, folder, ["127.0.0.1"] * count, "--guests", "no", *key, *flags, has_key=not first)
+        key, guests = first.key if first else [], [] if "--guests" in flags else ["--guests", "no"]
+        Cluster.__init__(self, folder, ["127.0.0.1"] * count, *guests, *key, *flags, has_key=not first)
         self.key, self.scheme, self.tls = key or self.key, "https", None
 
     def leader(self):

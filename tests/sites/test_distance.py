@@ -7,6 +7,7 @@ import unittest
 
 from bots import save_authority
 from browser import ENTER
+from import_bench import generate
 from offices import PASSWORD, Office, SiteCase, texts
 from servers import Client, until
 
@@ -46,6 +47,7 @@ class Cut(SiteCase):
         bob.go(sites[1].url() + "#lobby")
         ann.go(sites[0].url() + "cluster")
         ann.wait_for("#sites .down", "lyon: down")
+        ann.wait_for("#heads [data-role=leader]")
         ann.screenshot("sites-cluster")
         ann.go(sites[0].url() + "#tea")
         readers = [self.enterContext(Client(it, name, PASSWORD, rooms)) for site, name in zip(sites, names, strict=False) for it in site.servers]
@@ -110,3 +112,26 @@ class Bench(Cut):
             unlinked, local, remote = (statistics.quantiles(it, n=100)[at] * 1000 for it in times.values())
             print(f"\n{label}: unlinked {unlinked:.2f} ms; local {local:.2f} ms, {local / unlinked:.2f} times that;", end=" ")
             print(f"remote {remote:.0f} ms, {remote / 1000 / ROUND_TRIP:.2f} round trips")
+
+    def test_a_first_copy_through_the_death_of_both_leaders(self):
+        oslo = self.closing(Office(self.folder(), 3, None)).wait()
+        lyon = self.closing(Office(self.folder(), 3, oslo)).wait()
+        total = generate(oslo.folder / "slack.zip", 200_000).total()
+        times = [time.monotonic()]
+        oslo.operate("import", "slack", oslo.folder / "slack.zip")
+        times.append(time.monotonic())
+        lyon.operate("site", "link", "lyon", "--to", oslo.servers[0].address)
+
+        def count():
+            time.sleep(0.5)
+            return sum(room["messages"] for room in lyon.status(lyon.servers[0])["rooms"])
+
+        for site, share in [(oslo, 0.3), (lyon, 0.6)]:
+            until("a part is copied", lambda share=share: count() >= share * total, 200)
+            leader = site.leader()
+            leader.kill()
+            leader.start()
+            site.wait()
+        until("all is copied", lambda: count() == total, 200)
+        print(f"\n{total} messages: imported in {times[1] - times[0]:.0f} s, and copied in {time.monotonic() - times[1]:.0f} s")
+        print(oslo.status(oslo.servers[0])["longest_step"], lyon.status(lyon.servers[0])["longest_step"])

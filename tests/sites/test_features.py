@@ -166,5 +166,5 @@ class Operation(MachineCase):
         self.assertRegex(spare.operate("status").stdout, r"main +down")
         spare.operate("site", "remove", "main", "--lost")
         bob.post(spare, "lobby", "alone")
-        self.assertIn("#invitation=ann", spare.operate("user", "reset", "ann", "--invite").stderr)
+        self.assertIn("#invitation=ann", spare.operate("user", "passwd", "ann", "--invite").stderr)
         self.assertIn("removed the site main", spare.operate("audit").stdout)

@@ -30,6 +30,11 @@ impl Archivist<'_> {
             .rooms()
             .chain(state.access.keys())
             .chain(state.account_rooms.followers.keys())
+            // A group without members and messages may only stand for the private room of another site.
+            .filter(|id| {
+                state.group_members(id).is_none_or(|it| !it.is_empty())
+                    || state.history().summary(id).is_some_and(|it| it.messages > 0)
+            })
             .cloned()
             .collect()
     }

@@ -71,8 +71,10 @@ impl ReplicatedStorage {
 
     /// All messages are deleted of the account that the entry `removed` has removed. Its topics go, too.
     fn finish_erasure(&mut self, removed: Index) {
-        let Some(at) = self.erasures.iter().position(|it| it.removed == removed) else { return };
-        let Erasure { user, .. } = self.erasures.remove(at);
+        let Some(at) = self.removed.erasures.iter().position(|it| it.removed == removed) else {
+            return;
+        };
+        let Erasure { user, .. } = self.removed.erasures.remove(at);
         for rules in self.notes.rooms.values_mut() {
             if rules.topic.as_ref().is_some_and(|topic| topic.by == user) {
                 Arc::make_mut(rules).topic = None;
@@ -83,11 +85,11 @@ impl ReplicatedStorage {
     /// Whether messages of `user` are being deleted. Nobody may take the name then: the deletions would show with whom the account has
     /// talked.
     pub fn is_erasing(&self, user: &str) -> bool {
-        self.erasures.iter().any(|erasure| erasure.user == user)
+        self.removed.erasures.iter().any(|erasure| erasure.user == user)
     }
 
     /// The removed account whose messages are deleted next.
     pub fn next_erasure(&self) -> Option<&Erasure> {
-        self.erasures.first()
+        self.removed.erasures.first()
     }
 }

@@ -18,6 +18,14 @@ const FORMER_MAX: usize = 100_000;
 /// By name: the indexes of the entries that have created and removed its last account.
 pub(super) type FormerAccounts = BTreeMap<String, (Index, Index)>;
 
+/// What the state keeps of removed accounts.
+#[derive(Clone, Debug, Default)]
+pub(super) struct RemovedAccounts {
+    pub(super) former: FormerAccounts,
+    /// Those whose messages are not all deleted yet, oldest first.
+    pub(super) erasures: Vec<Erasure>,
+}
+
 /// An ERASE that removes the reactions of a user from a row of its room: a message, or the note of a reaction.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct EraseReactions {
@@ -30,7 +38,7 @@ impl ReplicatedStorage {
     /// person's throughout, provided that it has a message.
     pub(super) fn tenure_of(&self, name: &str) -> Option<(Index, Index)> {
         let present = self.accounts.get(name).map(|account| (account.since, Index::MAX));
-        present.or_else(|| self.former.get(name).copied()).or_else(|| {
+        present.or_else(|| self.removed.former.get(name).copied()).or_else(|| {
             let mut rooms = self.history().rooms(Rooms::FirstOf { user: name, from: "" });
             rooms.next().map(|_| (0, Index::MAX))
         })
@@ -38,7 +46,7 @@ impl ReplicatedStorage {
 
     /// Whether `name` is known to have or have had an account.
     pub(crate) fn knows_account(&self, name: &str) -> bool {
-        self.accounts.contains_key(name) || self.former.contains_key(name)
+        self.accounts.contains_key(name) || self.removed.former.contains_key(name)
     }
 
     /// Removes the account `name` by the entry `seq`. Returns the index of the entry that created it.
@@ -49,10 +57,10 @@ impl ReplicatedStorage {
         let since = self.accounts.remove(name).ok_or(Denial::NoAccount)?.since;
         if self.is_upgraded {
             self.drop_uploads_of(name);
-            self.former.insert(name.into(), (since, seq));
-            if self.former.len() > FORMER_MAX {
-                let first = self.former.values().map(|(_, removed)| *removed).min();
-                self.former.retain(|_, (_, removed)| Some(*removed) != first);
+            self.removed.former.insert(name.into(), (since, seq));
+            if self.removed.former.len() > FORMER_MAX {
+                let first = self.removed.former.values().map(|(_, removed)| *removed).min();
+                self.removed.former.retain(|_, (_, removed)| Some(*removed) != first);
             }
         }
         Ok(since)
@@ -71,8 +79,8 @@ impl ReplicatedStorage {
             (self.remove_account(name, seq)?, seq)
         };
         let erasure = Erasure { user: name.into(), since, removed: until.min(seq) };
-        if !self.erasures.contains(&erasure) {
-            self.erasures.push(erasure);
+        if !self.removed.erasures.contains(&erasure) {
+            self.removed.erasures.push(erasure);
         }
         Ok(())
     }

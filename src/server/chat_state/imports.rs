@@ -268,7 +268,7 @@ impl ReplicatedStorage {
         let accounts = self.accounts.iter().map(|(name, account)| {
             Fact::Account(name.clone(), !account.is_disabled && !account.has_owner())
         });
-        let erased = self.erasures.iter().map(|it| Fact::Account(it.user.clone(), false));
+        let erased = self.removed.erasures.iter().map(|it| Fact::Account(it.user.clone(), false));
         let rooms = self.rooms().chain(self.access.keys()).filter(|it| partners(it).is_none());
         let people = self.imports.people.keys();
         let imported = self.imports.rooms.iter();

@@ -115,9 +115,7 @@ pub struct ReplicatedStorage {
     log_time_ms: u64,
     /// The time of the last message that was dropped, in milliseconds since 1970.
     forgotten_ms: u64,
-    /// The removed accounts whose messages are not all deleted yet, oldest first.
-    erasures: Vec<Erasure>,
-    former: former::FormerAccounts,
+    removed: former::RemovedAccounts,
     is_upgraded: bool,
     chain: Chain,
     old_names: OldNames,

@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 use super::account_rooms::AccountRooms;
 use super::chain::{Chain, Link};
 use super::files::KnownFile;
-use super::former::FormerAccounts;
+use super::former::{FormerAccounts, RemovedAccounts};
 use super::imports::Imports;
 use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory};
 use super::organisation::Team;
@@ -215,8 +215,8 @@ impl ReplicatedStorage {
             accounts: self.accounts.clone(),
             access: self.access.clone(),
             forgotten_ms: self.forgotten_ms,
-            erasures: self.erasures.clone(),
-            former: self.former.clone(),
+            erasures: self.removed.erasures.clone(),
+            former: self.removed.former.clone(),
             oversight: self.oversight.clone(),
             team: self.team.clone(),
             old_names: self.old_names.to_saved(),
@@ -300,8 +300,7 @@ impl ReplicatedStorage {
             applied: head.applied,
             log_time_ms: head.log_time_ms,
             forgotten_ms: head.forgotten_ms,
-            erasures: head.erasures,
-            former: head.former,
+            removed: RemovedAccounts { former: head.former, erasures: head.erasures },
             oversight: head.oversight,
             team: head.team,
             is_upgraded: head.version > VERSION_BEFORE_UPGRADE,

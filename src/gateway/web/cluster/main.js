@@ -55,7 +55,7 @@ function showSites({ name, standing, links }) {
   const used = links.filter(({ state }) => state !== "idle");
   const shown = used.map(({ site, state, lag_ms }) => html("span", state, `${site}: ${state}, lag ${(lag_ms / 1000).toFixed(1)} s`));
   by("sites").hidden = false;
-  fill(by("sites"), [html("b", "", `Site ${name}, ${standing.replace("_", " ")}`), ...shown]);
+  fill(by("sites"), [html("b", "", standing === "linked" ? `Site ${name}` : `Site ${name}, ${standing.replace("_", " ")}`), ...shown]);
 }
 
 function watch(id, address) {

@@ -147,8 +147,11 @@ impl Directory {
             return None;
         }
         if let Some((one, other)) = partners(&subject.name) {
+            // Until an account is known here, the rows under its name are those of an earlier owner.
+            let records =
+                [one, other].into_iter().filter_map(|it| self.records.get(&Class::Person.of(it)));
             return Some(
-                [one, other].iter().filter_map(|it| self.home(&Class::Person.of(it))).collect(),
+                records.filter(|it| it.value != Value::Granted).map(|it| &it.home).collect(),
             );
         }
         self.audience(&subject.name).map_or(Some(BTreeSet::new()), Audience::holders)

@@ -110,7 +110,10 @@ impl ReplicatedStorage {
         let users = partners(room_id).into_iter().flat_map(<[&str; 2]>::from);
         users
             .filter_map(|it| {
-                self.accounts.get(it).map(|it| it.since).or_else(|| Some(self.former.get(it)?.0))
+                self.accounts
+                    .get(it)
+                    .map(|it| it.since)
+                    .or_else(|| Some(self.removed.former.get(it)?.0))
             })
             .max()
             .unwrap_or(0)

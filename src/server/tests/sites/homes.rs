@@ -178,3 +178,55 @@ fn mirrors_drop_what_the_home_no_longer_retains() {
     assert!((5..20).contains(&world.texts(0, "lobby").len()));
     (1..3).for_each(|site| assert_eq!(world.texts(site, "lobby"), world.texts(0, "lobby")));
 }
+
+#[test]
+fn a_room_that_closes_and_opens_leaves_a_site_and_returns() {
+    let mut world = World::team(1, 0);
+    world.done("cem", "ROOM", "lobby", json!({"leave": true}));
+    world.agree();
+    world.done("ann", "ROOM", "lobby", json!({"private": true}));
+    world.say("bob", "lobby", "among us");
+    world.agree();
+    assert!(world.texts(2, "lobby").is_empty());
+    world.done("ann", "ROOM", "lobby", json!({"private": false}));
+    world.agree();
+    world.enter("cem", "lobby");
+    assert_eq!(world.texts(2, "lobby"), ["hello", "among us"]);
+    ["ann", "bob", "cem"]
+        .into_iter()
+        .for_each(|it| assert_eq!(listed(&mut world, it, "lobby")["members"], 3));
+}
+
+#[test]
+fn a_new_account_gets_no_conversation_of_an_earlier_namesake() {
+    let mut world = World::apart(2, 1, 0);
+    ["ann", "bob"].into_iter().for_each(|name| world.add(0, name, "member"));
+    world.say("bob", "ann+bob", "of the first bob");
+    world.order(0, "ACCOUNT", json!({"kind": "remove", "name": "bob"}));
+    world.link(1);
+    world.agree();
+    // The link begins anew when the name is granted, but not used yet.
+    world.begin_order(1, "ACCOUNT", &orders_for("bob", "member")[0]);
+    world.until("it is granted", |it| it.state(0).is_elsewhere("bob"));
+    world.reset(1);
+    world.add(1, "bob", "member");
+    world.say("bob", "ann+bob", "of the second bob");
+    assert_eq!(
+        (world.texts(0, "ann+bob").len(), world.texts(1, "ann+bob")),
+        (2, vec!["of the second bob".into()])
+    );
+}
+
+#[test]
+fn a_mirror_that_retains_less_passes_on_no_gap() {
+    let mut world = World::team(1, 0);
+    world.cut_off(2);
+    world.advance(5000);
+    world.sites[1].nodes.values_mut().for_each(|it| it.node.config.retain = Retain::Bytes(2000));
+    (0..30).for_each(|number| world.say("bob", "lobby", &format!("text {number}")));
+    world.cuts.retain(|(from, to)| *from == 0 || *to == 0);
+    world.advance(5000);
+    assert_eq!(world.texts(2, "lobby"), ["hello"]);
+    world.cuts.clear();
+    world.until("the home has sent all", |it| it.texts(2, "lobby").len() == 31);
+}

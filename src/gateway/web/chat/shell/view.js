@@ -27,7 +27,7 @@ function showTalk() {
   $("composer").hidden = $("thread-composer").hidden = present.isArchived;
   $("archived").hidden = !present.isArchived;
   $("waits").hidden = !present.waitsFor || present.isArchived;
-  write("waits", present.waitsFor ? `This room waits for the site ${present.waitsFor}. You can read and search it, but it takes no new messages until that site is back.` : "");
+  write("waits", present.waitsFor ? `This room waits for the site ${present.waitsFor}. Until then you can only read and search it.` : "");
   $("empty").hidden = present.isArchived || present.isLoading || present.messages.length > 0 || session.unsent.in(present.id).length > 0;
   $("to-end").hidden = timeline.isAtEnd;
   write("to-end", present.unread > 0 ? `${counted(present.unread, "new message")} ↓` : "To the newest ↓");
