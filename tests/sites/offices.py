@@ -1,6 +1,7 @@
 """Sites of real servers with TLS, and the long lines between them. All on loopback."""
 
 import contextlib
+import itertools
 import json
 import queue
 import socket
@@ -13,6 +14,8 @@ from sharing import Sharer, Team
 
 PASSWORD = "open sesame 12"
 NAMES = ["oslo", "lyon", "pune"]
+# On 127.0.0.1, a connection of another site could take a port before its server does.
+HOSTS = itertools.cycle(f"127.0.0.{number}" for number in range(100, 250))
 
 
 class Line:
@@ -77,7 +80,7 @@ class Office(Team):
 
     def __init__(self, folder, count, first, *flags):
         key, guests = first.key if first else [], [] if "--guests" in flags else ["--guests", "no"]
-        Cluster.__init__(self, folder, ["127.0.0.1"] * count, *guests, *key, *flags, has_key=not first)
+        Cluster.__init__(self, folder, [next(HOSTS)] * count, *guests, *key, *flags, has_key=not first)
         self.key, self.scheme, self.tls = key or self.key, "https", None
 
     def leader(self):

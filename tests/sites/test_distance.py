@@ -134,4 +134,3 @@ class Bench(Cut):
             site.wait()
         until("all is copied", lambda: count() == total, 200)
         print(f"\n{total} messages: imported in {times[1] - times[0]:.0f} s, and copied in {time.monotonic() - times[1]:.0f} s")
-        print(oslo.status(oslo.servers[0])["longest_step"], lyon.status(lyon.servers[0])["longest_step"])

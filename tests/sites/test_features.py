@@ -23,9 +23,9 @@ def files_with(site, word):
 
 
 class Features(SiteCase):
-    def team(self, *flags, sizes=(1, 1, 1)):
+    def team(self, *flags, sizes=(1, 1, 1), delay=None):
         """Three sites with a person each. The first one is the home of lobby."""
-        self.sites = self.oslo, self.lyon, self.pune = self.offices(sizes, *flags)
+        self.sites = self.oslo, self.lyon, self.pune = self.offices(sizes, *flags, delay=delay)
         ann, bob, cem = map(self.person, self.sites, ["ann", "bob", "cem"])
         ann.say("hello")
         until("all have the room", lambda: texts(bob) and texts(cem))
@@ -37,7 +37,7 @@ class Features(SiteCase):
         return reserved["file"]
 
     def test_a_file_is_on_a_majority_of_its_home_before_the_ack(self):
-        _, bob, cem = self.team(sizes=(3, 1, 1))
+        _, bob, cem = self.team(sizes=(3, 1, 1), delay=0.01)
         bob.ask("PROFILE", content={"photo": self.upload(bob, PICTURE + b"face")})
         card = until("the card has come", lambda: cem.ask("PRESENCE", content={"names": ["bob"]})["content"].get("cards"))["bob"]
         self.assertEqual(self.pune.http(cem.server, "GET", cem.path(card["photo"])).body, PICTURE + b"face")
