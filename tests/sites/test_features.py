@@ -29,6 +29,7 @@ class Features(SiteCase):
         ann, bob, cem = map(self.person, self.sites, ["ann", "bob", "cem"])
         ann.say("hello")
         until("all have the room", lambda: texts(bob) and texts(cem))
+        until("all know each other", lambda: all(it.ask("ROOMS")["content"]["rooms"][0]["members"] == 3 for it in (ann, bob, cem)))
         return ann, bob, cem
 
     def upload(self, client, data, **more):

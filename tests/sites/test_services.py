@@ -4,7 +4,7 @@ import os
 
 from doors import ask, join, sign_on
 from machines import Seaweed
-from offices import Office, SiteCase, texts
+from offices import Office, SiteCase, texts, wait_for_links
 from providers import Mock
 from servers import until
 from test_import import slack
@@ -37,6 +37,7 @@ class Services(SiteCase):
         oslo = self.closing(Office(self.folder(), 1, None)).wait()
         lyon = self.closing(Office(self.folder(), 1, oslo, *store.flags, "--files-at=s3://chat/lyon", "--file-cache=250KiB")).wait()
         lyon.operate("site", "link", "lyon", "--to", oslo.servers[0].address)
+        wait_for_links([oslo, lyon])
         ann, bob = self.person(oslo, "ann", ("lobby", "tea")), self.person(lyon, "bob", ("lobby", "tea"))
         bob.say("hello", "tea")
         for site, client, room in [(oslo, ann, "lobby"), (oslo, ann, "tea"), (lyon, bob, "lobby"), (lyon, bob, "tea")]:
