@@ -104,7 +104,7 @@ impl Page {
         }
     }
 
-    /// The disk, the bucket and the backups.
+    /// This site and its links.
     fn add_sites(&mut self, sites: &SitesStatus) {
         self.gauge(
             "site_linked",
@@ -127,6 +127,7 @@ impl Page {
         add("site_outbox", "Entries that wait for another site.", |it| it.outbox as f64);
     }
 
+    /// The disk, the bucket and the backups.
     fn add_operation(&mut self, status: &ClusterStatus) {
         if let Some(disk) = status.operation.disk {
             self.gauge("disk_free_bytes", "Free space for the data folder.", disk.free_mib << 20);

@@ -76,7 +76,7 @@ export class Welcome {
     // The account may belong to another site.
     const [, words = reason, url] = /^(the account .*; log in at )(https?:\/\/\S+)$/.exec(reason) ?? [];
     $("welcome-error").textContent = words.charAt(0).toUpperCase() + words.slice(1);
-    if (url) $("welcome-error").append(Object.assign(document.createElement("a"), { href: url + (linkIn(location.hash) ? location.hash : ""), textContent: url }));
+    if (url) $("welcome-error").append(Object.assign(document.createElement("a"), { href: url + (linkIn(location.hash)?.stamp ? location.hash : ""), textContent: url }));
   }
 
   // Shows the fields for `what`: "name", "password" or "new". Password managers ignore the disabled ones.
