@@ -9,7 +9,7 @@ use crate::lab::Solution;
 
 /// What a copy consists of. Whatever else lies in the workspace, such as data and keys, stays out.
 const SOURCES: &str = "Cargo.toml Cargo.lock Makefile README.md LICENSE clippy.toml rustfmt.toml \
-    rust-toolchain.toml benches course deploy docs examples lab projects scripts src testkit \
+    rust-toolchain.toml benches course deploy docs examples lab make projects scripts src testkit \
     tests textbook";
 
 /// Makes `copy` equal to the workspace at `root`, but with the files of `solution`.

@@ -7,7 +7,7 @@ use roundtable::cli::args::{CommandLine, definition};
 use roundtable::server::planted::Planted;
 use roundtable_lab::cli::args::Cli;
 
-use crate::page::{manual, read, root};
+use crate::page::{files, manual, read, root};
 
 /// The commands of a page: lines of its code blocks, and code in its text that names an option or a target of `make`.
 pub(crate) fn commands(page: &str) -> Vec<String> {
@@ -100,7 +100,7 @@ fn check_cargo(line: &str) {
 
 #[test]
 fn every_command_can_be_given() {
-    let makefile = read("Makefile");
+    let makefile = read("Makefile") + &files("make").iter().map(read).collect::<String>();
     let mut checked = BTreeSet::new();
     for page in manual() {
         for line in commands(&page.text) {

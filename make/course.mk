@@ -1,0 +1,67 @@
+# The course: the other small programs, the labs and the handout.
+
+# A programming lab. For `make grade`: the student's folder, 1 for JSON, and the one run to replay.
+LAB =
+FROM =
+JSON =
+REPLAY =
+# Where `make handout` writes.
+TO = student/handout
+COURSE = cargo run --quiet --locked --package course --
+
+.PHONY: total-order1 total-order2 total-order3 total-order-client textbook-raft1 textbook-raft2 textbook-raft3
+.PHONY: textbook-raft-client gossip labs lab grade handout course-test labs-check textbook-raft-sim handout-check
+.PHONY: course-cross-check
+
+##@ For students
+
+total-order1: ## run one node of the small total order; also total-order2, total-order3 and total-order-client
+total-order1 total-order2 total-order3:
+	@exec cargo run --quiet --locked --package textbook-total-order -- server $(@:total-order%=%) $(OPTIONS)
+
+total-order-client:
+	@exec cargo run --quiet --locked --package textbook-total-order -- client '$(or $(NAME),guest)' $(OPTIONS)
+
+textbook-raft1: ## run one node of the small Raft; also textbook-raft2, textbook-raft3 and textbook-raft-client
+textbook-raft1 textbook-raft2 textbook-raft3:
+	@exec cargo run --quiet --locked --package textbook-raft -- server $(@:textbook-raft%=n%) $(OPTIONS)
+
+textbook-raft-client:
+	@exec cargo run --quiet --locked --package textbook-raft -- client '$(or $(NAME),guest)' $(OPTIONS)
+
+gossip: ## simulate a mesh, flooding and trees; OPTIONS="50 10" is 50 nodes that lose 10 % of their messages
+	@cargo run --quiet --locked --package textbook-gossip -- $(OPTIONS)
+
+labs: ### list the programming labs
+	@$(COURSE) list
+
+lab: ## begin the lab LAB: a copy of the code in student/, with one part removed
+	@$(COURSE) start '$(LAB)'
+
+grade: ## judge your solution of LAB; JSON=1 is for teachers, FROM= names another folder
+	@$(COURSE) grade '$(LAB)' $(if $(FROM),'--from=$(FROM)') $(if $(filter-out 0,$(JSON)),--json) $(if $(REPLAY),'--replay=$(REPLAY)')
+
+##@ For teachers
+
+handout: ## write a repository for students to TO=student/handout: labs and projects, without solutions
+	@$(COURSE) handout '$(TO)'
+
+##@ Tests of the course
+
+course-test: ## check the graders of the textbook's labs and of the projects, the handout, and the small Raft
+	@for lab in framing vector-clock hold-back failure-detector election gossip; do $(COURSE) check $$lab || exit 1; done
+	@$(MAKE) --no-print-directory projects-check handout-check textbook-raft-sim
+
+labs-check: ## check that each lab passes the real code, and fails the empty and the wrong solutions
+	@$(COURSE) check '$(LAB)'
+
+textbook-raft-sim: ## simulate the small Raft with 1,000 seeds, and let porcupine-rs judge the histories
+	cargo test --locked --package textbook-raft --features linearizability \
+	  --config profile.dev.package.textbook-raft.opt-level=2 simulation -- --nocapture
+
+handout-check: ## check that a new handout builds, and that its graders work
+	@exec scripts/check-handout.sh
+
+course-cross-check: ## cargo check of the textbooks and the course (rustup target add x86_64-pc-windows-msvc aarch64-apple-darwin)
+	cargo check --locked --all-targets --package 'textbook*' --package course --package project-grader \
+	  --target x86_64-pc-windows-msvc --target aarch64-apple-darwin

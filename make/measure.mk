@@ -1,0 +1,50 @@
+# Benchmarks and other measurements.
+
+# What is measured; empty: everything.
+WORKLOADS =
+# Another build of roundtable, with which `make pages` compares.
+OLD =
+# Published figures come from the profile of the packages. PROFILE=release builds sooner.
+PROFILE = dist
+MEASURE = cargo run --profile $(PROFILE) --quiet --locked --package roundtable-lab
+
+.PHONY: bench bench-peers bench-team growth history scale pages files-bench import-bench sites-scale sites-bench
+
+##@ Measurements
+
+bench: ## how fast servers are, and what the machine could do; WORKLOADS=writes is only that
+	@$(MEASURE) -- bench $(WORKLOADS) --design '$(DESIGN)'
+
+bench-peers: ## run Roundtable in turn with Debian's redis-server, nats-server, etcd-server and inspircd, for some eight minutes
+	@$(MEASURE) -- bench peers $(WORKLOADS) $(OPTIONS)
+
+bench-team: ## measure the delay for people with accounts, WebSocket and TLS, how many three servers carry, and the failover of a crowd
+	@$(MEASURE) -- bench team $(OPTIONS)
+
+growth: ## measure how cost grows, for some five minutes: tables, and a picture in target/growth.svg
+	@$(MEASURE) -- bench growth --design '$(DESIGN)' --into "$${CARGO_TARGET_DIR:-target}"
+
+history: ## measure raft with 1 and 10 million messages, for some ten minutes: memory, start, disk, search and catch-up
+	@MALLOC_ARENA_MAX=2 $(MEASURE) -- bench history $(OPTIONS)
+
+scale: ## traffic of an idle cluster, by the number of servers
+	$(LABORATORY) --example scale
+
+pages: ## time the chat page with 50 rooms of a million messages, and scrolling through 10,000; OLD=PROGRAM compares
+	@cargo build --profile $(PROFILE) --locked
+	TIMED=1 MESSAGES=1000000 OLD='$(OLD)' PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(BROWSER_TEST) -k test_speed
+
+files-bench: ## measure memory and the delay of other messages while files of 100 MiB are uploaded (Linux)
+	@cargo build --profile $(PROFILE) --locked
+	@exec python3 -B tests/browser/files_bench.py "$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(OPTIONS)
+
+import-bench: ## import 100,000 and 1 million messages into three servers, and again while the leader is killed (Linux)
+	@cargo build --profile $(PROFILE) --locked
+	@exec python3 -B tests/browser/import_bench.py "$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(OPTIONS)
+
+sites-scale: ## count the messages of 200 simulated sites, and the entries of up to 32
+	$(RELEASE_TEST) --lib sites::scale -- --ignored --nocapture
+
+sites-bench: ## time nine servers in three distant sites, and cut them apart for a minute while browsers chat
+	@cargo build --profile $(PROFILE) --locked
+	TIMED=1 PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(SITES_TEST) -k Bench

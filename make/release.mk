@@ -1,0 +1,67 @@
+# The package, and the tests that run before a release.
+
+# The commits of versions 0.1.0, 0.2.0 and 0.3.0, and one before 0.2.0 that lacks a type of entry.
+FIRST_RELEASE = 07c76bc
+PREVIOUS_RELEASE = e7d39548
+THIRD_RELEASE = db16485d
+WITHOUT_ERASE = 2a139b9
+
+.PHONY: package package-test upgrade-test first-release-test browser-test page-looks webhook-test webhook-memory-test api-test
+.PHONY: deploy-test deploy-check alerts-test https-test
+
+##@ Before a release
+
+package: ## make a package for Debian in target/package, and an archive of its files for other systems (cargo install cargo-deb)
+	rm -rf target/package
+	cargo deb --profile dist --locked --strip --package roundtable --output target/package/
+	dpkg-deb --fsys-tarfile target/package/roundtable_*.deb | gzip >target/package/roundtable.tar.gz
+
+package-test: ## follow docs/install.md with the package, on three containers with systemd (root, Docker, chromium-driver)
+	@exec deploy/test-package.sh
+
+# The program of an earlier commit. It is built beside this one, which has most of its dependencies.
+target/releases/%/roundtable:
+	rm -rf '$(@D)' && mkdir -p '$(@D)' && git archive $* | tar -x -m -C '$(@D)'
+	grep -q '^\[workspace]' '$(@D)/Cargo.toml' || printf '\n[workspace]\n' >>'$(@D)/Cargo.toml'
+	cargo build --locked --manifest-path '$(@D)/Cargo.toml' --target-dir "$${CARGO_TARGET_DIR:-target}"
+	mv $(PROGRAM) '$@'
+
+upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(WITHOUT_ERASE)/roundtable target/releases/$(THIRD_RELEASE)/roundtable ## upgrade and downgrade a busy cluster ten times, from 0.2.0 and from 0.3.0
+	PREVIOUS_PROGRAM='$(CURDIR)/$<' PROGRAM_WITHOUT_ERASE='$(CURDIR)/$(word 2,$^)' \
+	  $(TEST) --test processes upgrade:: -- --ignored --nocapture
+	PREVIOUS_PROGRAM='$(CURDIR)/$(word 3,$^)' $(TEST) --test processes upgrade::ten_rolling -- --ignored --nocapture
+	OLD_CLIENTS='$< $(word 3,$^)' $(SITES_TEST) -k released_client
+
+first-release-test: target/releases/$(FIRST_RELEASE)/roundtable ## fail over with the client of 0.1.0, and upgrade clusters of that version
+	cargo build --locked
+	tests/releases/first_release.py '$<' $(PROGRAM)
+
+browser-test: build ## the chat page with Firefox, with certificates from pebble, and with a stopped server; needs firefox-esr, geckodriver, certbot, pebble
+	TEST_BROWSER=firefox $(BROWSER_TEST) -k Story
+	tests/browser/with-pebble.sh $(BROWSER_TEST) -k Story
+	TIMED=1 $(BROWSER_TEST) -k Silence
+
+page-looks: build ## save each state of the page in target/looks; PEOPLE=3000 is a large team, and AXE=axe.min.js checks accessibility
+	mkdir -p target/looks
+	SCREENSHOTS=target/looks PEOPLE=$(or $(PEOPLE),30) $(BROWSER_TEST) -k Looks
+
+webhook-test: build ## tools for Slack post to a webhook (Debian's prometheus-alertmanager, and pip install slack_sdk)
+	PYTHONPATH=tests/browser:$$PYTHONPATH python3 -B -m unittest discover --start-directory tests/webhooks --verbose
+
+webhook-memory-test: build ## post 64 of the costliest webhook bodies at once to a server with 512 MiB, for some minutes (Linux)
+	LONG=1 PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/api --verbose -k 512_mib
+
+api-test: build ## look for answers of the HTTP API that contradict its description (pip install schemathesis)
+	PYTHONPATH='$(CURDIR)/tests/api:tests/browser' PYTHONDONTWRITEBYTECODE=1 python3 tests/api/described.py $(OPTIONS)
+
+deploy-test: build ## containers: cut one off, kill another, compare (Docker); DESIGN=ring is another design than raft
+	@DESIGN='$(if $(filter file,$(origin DESIGN)),raft,$(DESIGN))' exec deploy/test.sh "$(PROGRAM)"
+
+deploy-check: ## check the files in deploy/ and test the alerts (pip, and promtool from Debian's package prometheus)
+	@deploy/check.sh
+
+alerts-test: build ## provoke each alert by a real fault, for some five minutes (root, and Debian's prometheus and nftables)
+	@exec deploy/test-alerts.py "$(PROGRAM)"
+
+https-test: build ## try certificates and proxies as the manual says (Debian's certbot, pebble, nginx, caddy and libnss3-tools)
+	@exec deploy/test-https.py "$(PROGRAM)"
