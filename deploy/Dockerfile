@@ -2,7 +2,7 @@
 #
 #   docker build --file deploy/Dockerfile --tag roundtable .
 #
-# docs/containers.md says how to run it.
+# docs/operate/containers.md says how to run it.
 
 ARG BASE_IMAGE=debian:bookworm-slim
 # The version that rust-toolchain.toml names.

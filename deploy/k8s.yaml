@@ -3,7 +3,7 @@
 # Before that, once, the key by which the servers know each other:
 #   docker run --rm roundtable key create | kubectl --namespace chat create secret generic roundtable --from-file=cluster.key=/dev/stdin
 #
-# docs/containers.md says what to change, how to roll and how to add a server.
+# docs/operate/containers.md says what to change, how to roll and how to add a server.
 ---
 # Names for the servers: roundtable-0.roundtable.NAMESPACE.svc and so on.
 apiVersion: v1

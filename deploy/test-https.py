@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows docs/certificates.md and docs/proxy.md with real programs, on loopback.
+"""Follows docs/operate/certificates.md and docs/operate/proxy.md with real programs, on loopback.
 
 Needs Debian's certbot, pebble, nginx, caddy, libnss3-tools, openssl and curl.
 
@@ -50,7 +50,7 @@ def wait_until(what, look):
 
 
 def documented(language):
-    return re.search(f"```{language}\n(.*?)```", (ROOT / "docs/proxy.md").read_text(), re.DOTALL)[1]
+    return re.search(f"```{language}\n(.*?)```", (ROOT / "docs/operate/proxy.md").read_text(), re.DOTALL)[1]
 
 
 class Case(unittest.TestCase):

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Follows docs/install.md word by word, with the package in target/package. The machines are containers with Debian,
+# Follows docs/operate/install.md word by word, with the package in target/package. The machines are containers with Debian,
 # systemd and ssh, and nothing else. A fourth one is the computer of the operator. Then a server hangs, and systemd has to notice.
-# Then it follows docs/certificates.md both ways, with pebble on the fourth machine in place of Let's Encrypt.
+# Then it follows docs/operate/certificates.md both ways, with pebble on the fourth machine in place of Let's Encrypt.
 # It also changes the key, restores a backup, and founds a cluster by hand, as the manual says.
 # Needs root, a Docker engine, debootstrap, chromium-driver and libnss3-tools.
 #
@@ -69,9 +69,9 @@ for machine in host1 host2 host3 laptop; do
     wait_until "$machine runs" on "$machine" systemctl is-active ssh
 done
 
-# The commands of the Nth block of a page, by default of docs/certificates.md.
+# The commands of the Nth block of a page, by default of docs/operate/certificates.md.
 documented() {
-    awk -v wanted="$1" '/^```sh$/ { on = ++block == wanted; next } /^```$/ { on = 0 } on' "docs/${2:-certificates}.md"
+    awk -v wanted="$1" '/^```sh$/ { on = ++block == wanted; next } /^```$/ { on = 0 } on' "docs/operate/${2:-certificates}.md"
 }
 # Runs its input on the laptop, in FOLDER. Each TOKEN is the next one that init has printed.
 follow() {
@@ -89,7 +89,7 @@ sed -i 's/^Version: .*/&+next/' "$temp/next/DEBIAN/control"
 echo '# A new line.' >>"$temp/next/etc/roundtable/server.env"
 dpkg-deb -Znone --build "$temp/next" "$temp/next.deb" >/dev/null
 on laptop sh -c 'cat >/root/next.deb' <"$temp/next.deb"
-awk '/^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' docs/install.md |
+awk '/^```sh$/ { on = 1; next } /^```$/ { on = 0 } on' docs/operate/install.md |
     sed -e '/^cargo install\|^make package/d' -e '0,/^for host/! s/^for host/cp \/root\/next.deb \/tmp\/roundtable.deb\n&/' | follow /root
 
 say "a used, an expired and a wrong token are refused"
@@ -135,7 +135,7 @@ say "the key changes, and the next backup is restored"
 has_backup() { operate status --format json | grep '"backup":{"last_ms":[0-9]'; }
 documented 4 cluster | follow /root/roundtable-admin
 wait_until "a backup has the new key" has_backup
-{ documented 1 automatic-backups && documented 2 automatic-backups; } | follow /root
+{ documented 1 backups && documented 2 backups; } | follow /root
 wait_until "all is well" operate explain --check
 on host3 roundtable export /var/lib/roundtable alice --key-file /etc/roundtable/cluster.key | grep -c 'after the failure'
 operate audit

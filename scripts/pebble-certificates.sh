@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Gets certificates as docs/certificates.md says, with certbot and the package's deploy hook, but from pebble, an ACME server for tests.
+# Gets certificates as docs/operate/certificates.md says, with certbot and the package's deploy hook, but from pebble, an ACME server for tests.
 # Nothing leaves loopback. Leaves DIR/NAME/fullchain.pem and privkey.pem for each NAME, and their authority in DIR/root.pem.
 # With --stay it prints "issued", and then "renewed" for each line of its input, after `certbot renew`.
 # Needs Debian's packages certbot, pebble, openssl and curl.

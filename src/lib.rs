@@ -12,8 +12,8 @@
 //! |---|---|
 //! | `docs/learn/README.md` | a course: how a class diagram becomes Rust, with plain OS threads and blocking sockets |
 //! | `docs/learn/class-diagram.md` | each class, field and method of the diagram, with its place in this crate |
-//! | `docs/protocol.md` | the protocol, for clients in other languages |
-//! | `docs/install.md` | how to run servers for a team |
+//! | `docs/reference/protocol.md` | the protocol, for clients in other languages |
+//! | `docs/operate/install.md` | how to run servers for a team |
 //!
 //! # Where to start
 //!

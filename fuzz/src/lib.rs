@@ -19,7 +19,7 @@ macro_rules! target {
 
 /// The examples of the protocol.
 static EXAMPLES: LazyLock<Vec<Value>> = LazyLock::new(|| {
-    let lines = include_str!("../../docs/messages.md").lines();
+    let lines = include_str!("../../docs/reference/messages.md").lines();
     lines.filter_map(|line| serde_json::from_str(line).ok()).collect()
 });
 

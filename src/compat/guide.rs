@@ -27,7 +27,7 @@ pub mod raft {}
 /// See `docs/learn/elections.md`.
 pub mod elections {}
 
-/// See `docs/performance.md`.
+/// See `docs/reference/performance.md`.
 pub mod growth {}
 
 /// See `docs/learn/failures.md`.
@@ -39,16 +39,16 @@ pub mod trace {}
 /// See `docs/learn/exercises.md`.
 pub mod exercises {}
 
-/// See `docs/install.md`.
+/// See `docs/operate/install.md`.
 pub mod three_machines {}
 
-/// See `docs/cluster.md`.
+/// See `docs/operate/cluster.md`.
 pub mod operating {}
 
-/// See `docs/backup.md`.
+/// See `docs/operate/backups.md`.
 pub mod keeping_data {}
 
-/// See `docs/irc.md`.
+/// See `docs/use/irc.md`.
 pub mod irc {}
 
 /// See `docs/settings.md`.
@@ -57,5 +57,5 @@ pub mod settings {}
 /// See `docs/troubleshooting.md`.
 pub mod troubleshooting {}
 
-/// See `docs/performance.md`.
+/// See `docs/reference/performance.md`.
 pub mod measurements {}

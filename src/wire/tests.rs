@@ -20,8 +20,8 @@ use crate::domain::content::{SearchPage, SearchRequest, search_frame};
 use crate::domain::{Address, Content, Incarnation, Kind, Message, content, raft_content};
 use crate::error::RequestError;
 
-const MESSAGES: &str = include_str!("../../docs/messages.md");
-const PROTOCOL: &str = include_str!("../../docs/protocol.md");
+const MESSAGES: &str = include_str!("../../docs/reference/messages.md");
+const PROTOCOL: &str = include_str!("../../docs/reference/protocol.md");
 
 /// The code block of the protocol's page that begins with `start`, without `start`.
 fn block(start: &str) -> &'static str {

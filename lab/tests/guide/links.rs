@@ -63,7 +63,7 @@ fn no_link_is_dead() {
 fn dead_links_of_each_kind_are_found() {
     let count = |text| faults(&Page::new("docs/learn/ring.md", text)).len();
     for alive in [
-        "[a](../irc.md) [b](raft.md#idea) [c](#idea) [d](../../src) [e](https://example.org)",
+        "[a](../use/irc.md) [b](raft.md#idea) [c](#idea) [d](../../src) [e](https://example.org)",
         "[`Room::host`](../../src/domain/room.rs) [`room`](../../src/domain/room.rs)",
         "`[a](in code)` [default: none]",
     ] {

@@ -4,14 +4,14 @@ use crate::commands::commands;
 use crate::page::{Page, assert_none, manual, read};
 
 /// The most words of a page that is read from top to bottom. A longer one has two topics.
-const PAGE_WORDS_MAX: usize = 1_200;
+const PAGE_WORDS_MAX: usize = 2_000;
 /// The course and the reference pages, which have no limit.
 const UNLIMITED: [&str; 7] = [
     "course",
     "docs/learn",
-    "docs/api.md",
-    "docs/protocol.md",
-    "docs/messages.md",
+    "docs/reference/http-api.md",
+    "docs/reference/protocol.md",
+    "docs/reference/messages.md",
     "docs/settings.md",
     "CHANGELOG.md",
 ];

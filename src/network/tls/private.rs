@@ -1,7 +1,7 @@
 //! Certificates for browsers on a private network: each person installs the cluster's authority once.
 //!
 //! What people install is a second certificate of the [`Authority`], with the same name and key, and with name constraints. In a program
-//! that enforces them, not even somebody with the cluster's key can pose as another site. Java and Android do not: see `docs/certificates.md`.
+//! that enforces them, not even somebody with the cluster's key can pose as another site. Java and Android do not: see `docs/operate/certificates.md`.
 //!
 //! A browser refuses a certificate if any of its names is outside the constraints. So a server has one certificate for each of its names.
 //! When the cluster gets a server with a new name, the authority that people have installed stays valid for all other names.
