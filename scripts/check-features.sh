@@ -10,8 +10,8 @@ laboratory=$(packages --package roundtable-lab --edges normal,build)
 tests=$(packages --workspace)
 twice=$(
     comm -23 <(echo "$program") <(echo "$laboratory")
-    # Tests plant faults, and their generators need tables of Unicode that the program should not carry.
-    comm -23 <(echo "$program") <(echo "$tests") | sed -E '/^(roundtable|regex-syntax) /d'
+    # The tests of the laboratory plant faults.
+    comm -23 <(echo "$program") <(echo "$tests") | sed '/^roundtable /d'
 )
 if [ -n "$twice" ]; then
     printf 'these packages are built twice, with different features:\n%s\n' "$twice" >&2
