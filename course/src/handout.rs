@@ -13,6 +13,7 @@ use crate::{Result, tree};
 /// Files and folders that keep their paths.
 const COPIED: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml \
     course/Cargo.toml course/src course/grader course/projects/Cargo.toml course/projects/src \
+    src/gateway/web/cluster/colours.css src/gateway/web/cluster/marks.js \
     textbook/src/domain textbook/src/error.rs textbook/raft/src/message.rs \
     textbook/gossip/Cargo.toml textbook/gossip/src";
 
@@ -139,9 +140,10 @@ mod tests {
         for (file, text) in files.iter().filter(|(file, _)| file.starts_with("textbook")) {
             assert!(!text.contains(".lock()"), "{} belongs to a project", file.display());
         }
-        assert!(
-            !files.keys().any(|file| file.ends_with("mistakes.toml") || file.starts_with("src"))
-        );
+        assert!(!files.keys().any(|file| file.ends_with("mistakes.toml")));
+        assert!(!files.keys().any(|file| file.starts_with("course/projects/tests")));
+        let of_server = files.keys().filter(|file| file.starts_with("src"));
+        assert!(of_server.filter_map(|file| file.file_name()).eq(["colours.css", "marks.js"]));
 
         let folder = tempfile::tempdir().unwrap();
         for (file, text) in &files {
