@@ -13,6 +13,9 @@ use serde::Deserialize;
 use crate::lab::Solution;
 use crate::{Result, tree};
 
+/// Makes the small Raft a core for the simulator.
+const CORE: &str = "course/projects/tests/solutions/small_raft.rs";
+
 /// The mistakes, by project and stage.
 type Projects = BTreeMap<String, BTreeMap<String, Vec<Mistake>>>;
 
@@ -42,7 +45,7 @@ fn projects(root: &Path) -> Result<Projects> {
     Ok(toml::from_str(&fs::read_to_string(root.join("course/projects/mistakes.toml"))?)?)
 }
 
-/// Grades the real code `rounds` times, and each mistake once. The stages run side by side.
+/// Grades the real code and each mistake `rounds` times. The stages run side by side.
 pub(crate) fn check(root: &Path, rounds: usize) -> Result<bool> {
     let target = env::var_os("CARGO_TARGET_DIR").map_or(root.join("target"), PathBuf::from);
     let folder = path::absolute(target.join("projects"))?;
@@ -72,20 +75,28 @@ pub(crate) fn check(root: &Path, rounds: usize) -> Result<bool> {
     let (projects, mut queues) = (projects(root)?, Vec::new());
     for (project, stages) in &projects {
         let package = if project == "node" { "textbook" } else { "textbook-raft" };
-        let real = build(package, package, Solution::new())?;
+        let server = build(package, package, Solution::new())?;
         for (stage, mistakes) in stages {
-            let mut programs = vec![(real.clone(), None); rounds];
+            let (mut real, mut base) = (server.clone(), Solution::new());
+            if stage == "simulation" {
+                base.insert(
+                    "textbook/raft/src/main.rs".into(),
+                    fs::read_to_string(root.join(CORE))?,
+                );
+                real = build(package, "core", base.clone())?;
+            }
+            let mut programs = vec![(real, None)];
             for mistake in mistakes {
-                programs
-                    .push((build(package, &mistake.name, mistake.apply(root)?)?, Some(mistake)));
+                let solution = base.clone().into_iter().chain(mistake.apply(root)?).collect();
+                programs.push((build(package, &mistake.name, solution)?, Some(mistake)));
             }
             queues.push(([project.as_str(), stage], programs));
         }
     }
     thread::scope(|scope| {
         let threads = queues.iter().map(|(stage, programs)| {
-            let verdicts =
-                programs.iter().map(|(program, mistake)| grade(grader, *stage, program, *mistake));
+            let runs = (0..rounds).flat_map(move |_| programs);
+            let verdicts = runs.map(|(program, mistake)| grade(grader, *stage, program, *mistake));
             scope.spawn(|| verdicts.filter(|is_right| !is_right).count())
         });
         let started: Vec<_> = threads.collect();

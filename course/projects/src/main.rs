@@ -8,26 +8,34 @@
 mod harness;
 mod node;
 mod raft;
+mod replay;
 
 use std::env;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
 
 use harness::{Outcome, Protocol, Stage};
+use raft::simulation;
+use replay::Failure;
 use serde_json::{Value, json};
 
 const USAGE: &str = "\
-usage: project-grader PROJECT [STAGE] [--json] [--program PROGRAM [ARGUMENT ...]]
+usage: project-grader PROJECT [STAGE] [--json] [--only WORDS] [--seeds COUNT] [--seed FIRST]
+                      [--program PROGRAM [ARGUMENT ...]]
 
 PROJECT is node or raft. Without STAGE, the stages run in order until one fails.
+With --only, STAGE plays just the scenarios whose property has these words.
+The stage simulation of raft runs only if it is named. It takes 200 seeds, or one with --seed.
 Without --program, the grader builds and runs the package PROJECT of a handout.";
 
 /// The exit code is 0 for a pass, 1 for a failure, and 2 if there is no verdict.
 fn main() -> ExitCode {
     let args: Vec<_> = env::args_os().skip(1).map(|arg| arg.display().to_string()).collect();
     let result = Options::parse(&args).and_then(|options| match options.project {
-        "node" => grade(node::STAGES, &options),
-        "raft" => grade(raft::STAGES, &options),
+        "node" => grade(node::STAGES, &[], &options),
+        "raft" if options.stage == Some(simulation::NAME) => simulate(&options),
+        "raft" => grade(raft::STAGES, &[simulation::NAME], &options),
         _ => Err(USAGE.into()),
     });
     match result {
@@ -43,6 +51,8 @@ struct Options<'a> {
     project: &'a str,
     stage: Option<&'a str>,
     as_json: bool,
+    only: &'a str,
+    seeds: RangeInclusive<u64>,
     program: Option<&'a [String]>,
 }
 
@@ -50,49 +60,107 @@ impl Options<'_> {
     fn parse(args: &[String]) -> Outcome<Options<'_>> {
         let mut parts = args.splitn(2, |arg| arg == "--program");
         let (own, program) = (parts.next().unwrap_or_default(), parts.next());
-        let words: Vec<_> = own.iter().map(String::as_str).filter(|arg| *arg != "--json").collect();
+        let (mut words, mut as_json, mut first, mut count) = (Vec::new(), false, None, None);
+        let (mut own, mut only) = (own.iter().map(String::as_str), "");
+        while let Some(word) = own.next() {
+            let mut number = || {
+                let number = own.next().and_then(|it| it.parse::<u32>().ok()).filter(|it| *it > 0);
+                number.map(u64::from).ok_or(format!("{word} needs a number from 1 to {}", u32::MAX))
+            };
+            match word {
+                "--json" => as_json = true,
+                "--only" => only = own.next().ok_or(USAGE)?,
+                "--seed" => first = Some(number()?),
+                "--seeds" => count = Some(number()?),
+                _ => words.push(word),
+            }
+        }
         if !(1..=2).contains(&words.len()) || program.is_some_and(<[String]>::is_empty) {
             return Err(USAGE.into());
         }
-        let as_json = words.len() < own.len();
-        Ok(Options { project: words[0], stage: words.get(1).copied(), as_json, program })
+        let stage = words.get(1).copied();
+        if first.or(count).is_some() && stage != Some(simulation::NAME) {
+            return Err("only the stage simulation has seeds".into());
+        }
+        if !only.is_empty() && stage.is_none_or(|stage| stage == simulation::NAME) {
+            return Err("--only needs a STAGE that has scenarios".into());
+        }
+        let count = count.unwrap_or(if first.is_some() { 1 } else { simulation::SEEDS });
+        let first = first.unwrap_or(1);
+        Ok(Options {
+            project: words[0],
+            stage,
+            as_json,
+            only,
+            seeds: first..=first + count - 1,
+            program,
+        })
+    }
+
+    fn program(&self) -> Outcome<Vec<String>> {
+        self.program.map_or_else(|| Ok(vec![build(self.project)?]), |program| Ok(program.to_vec()))
+    }
+
+    fn print_verdict(&self, stage: &str, property: &str, has_passed: bool) {
+        if !self.as_json {
+            println!("{:<6}{stage:<13}{property}", if has_passed { "ok" } else { "FAIL" });
+        }
+    }
+
+    /// Prints the end of the report, and returns whether it is a pass.
+    fn conclude(&self, stages_passed: &[&str], failure: Option<Failure>) -> bool {
+        let passed = failure.is_none();
+        if self.as_json {
+            let report =
+                json!({"passed": passed, "stages_passed": stages_passed, "failure": failure});
+            println!("{report:#}");
+        } else if let Some(failure) = failure {
+            println!("\n{failure}");
+        }
+        passed
     }
 }
 
-fn grade<M: Protocol>(stages: &[Stage<M>], options: &Options) -> Outcome<bool> {
+/// The folder that keeps the failed runs.
+fn runs() -> PathBuf {
+    env::var_os("CARGO_TARGET_DIR").map_or("target".into(), PathBuf::from).join("runs")
+}
+
+/// Grades with processes. `others` names the project's remaining stages.
+fn grade<M: Protocol>(stages: &[Stage<M>], others: &[&str], options: &Options) -> Outcome<bool> {
     let names: Vec<_> = stages.iter().map(|stage| stage.name).collect();
     if options.stage.is_some_and(|name| !names.contains(&name)) {
-        return Err(format!("STAGE must be one of: {}", names.join(", ")));
+        return Err(format!("STAGE must be one of: {}", [&names, others].concat().join(", ")));
     }
-    let program = match options.program {
-        Some(program) => program.to_vec(),
-        None => vec![build(options.project)?],
-    };
-    let target = env::var_os("CARGO_TARGET_DIR").map_or("target".into(), PathBuf::from);
+    let program = options.program()?;
     let (mut stages_passed, mut failure) = (Vec::new(), None);
     for stage in stages.iter().filter(|stage| options.stage.is_none_or(|name| name == stage.name)) {
-        let verdicts = stage.grade(&program, &target.join("runs"));
+        let mut scenarios = stage.scenarios.to_vec();
+        scenarios.retain(|(_, property, _)| property.contains(options.only));
+        if scenarios.is_empty() {
+            return Err(format!("no property of {} has the words {:?}", stage.name, options.only));
+        }
+        let verdicts = stage.grade(&scenarios, &program, &runs());
         let verdicts = verdicts.map_err(|error| format!("cannot prepare a run: {error}"))?;
-        if !options.as_json {
-            for ((property, _), verdict) in stage.scenarios.iter().zip(&verdicts) {
-                let mark = if verdict.is_some() { "FAIL" } else { "ok" };
-                println!("{mark:<6}{:<13}{property}", stage.name);
-            }
+        for ((_, property, _), verdict) in scenarios.iter().zip(&verdicts) {
+            options.print_verdict(stage.name, property, verdict.is_none());
         }
         failure = verdicts.into_iter().flatten().next();
         if failure.is_some() {
             break;
         }
-        stages_passed.push(stage.name);
+        stages_passed.extend(options.only.is_empty().then_some(stage.name));
     }
-    let passed = failure.is_none();
-    if options.as_json {
-        let report = json!({"passed": passed, "stages_passed": stages_passed, "failure": failure});
-        println!("{report:#}");
-    } else if let Some(failure) = failure {
-        println!("\n{failure}");
-    }
-    Ok(passed)
+    Ok(options.conclude(&stages_passed, failure))
+}
+
+fn simulate(options: &Options) -> Outcome<bool> {
+    let failure = simulation::grade(&options.program()?, options.seeds.clone(), &runs());
+    let failure = failure.map_err(|error| format!("cannot prepare a run: {error}"))?;
+    let (first, last) = options.seeds.clone().into_inner();
+    let property = format!("{} (seeds {first} to {last})", simulation::PROPERTY);
+    options.print_verdict(simulation::NAME, &property, failure.is_none());
+    Ok(options.conclude(failure.is_none().then_some(simulation::NAME).as_slice(), failure))
 }
 
 /// Builds the student's package, and returns the path of its program.
@@ -112,6 +180,20 @@ fn build(package: &str) -> Outcome<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn seeds_are_a_range_and_belong_to_the_simulation() {
+        let seeds = |line: &str| {
+            let args: Vec<_> = line.split(' ').map(String::from).collect();
+            Options::parse(&args).ok().map(|options| options.seeds)
+        };
+        assert_eq!(seeds("raft simulation"), Some(1..=200));
+        assert_eq!(seeds("raft simulation --seed 7"), Some(7..=7));
+        assert_eq!(seeds("raft --seeds 3 simulation --seed 7"), Some(7..=9));
+        for line in ["raft --seed 7", "raft simulation --seeds 0", "raft simulation --seed"] {
+            assert_eq!(seeds(line), None);
+        }
+    }
 
     #[test]
     fn everything_after_the_program_belongs_to_it() {

@@ -15,7 +15,7 @@ use super::{Protocol, frame};
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 const REPEAT_INTERVAL: Duration = Duration::from_millis(500);
 
-pub(crate) struct Actor<M> {
+pub(crate) struct Actor<M: Protocol> {
     pub(crate) name: String,
     pub(crate) server: String,
     socket: TcpStream,

@@ -45,7 +45,7 @@ pub(super) fn diagnose<M: Protocol>(run: &Run<M>) -> Option<String> {
             "{id} answered nobody until its other connections were closed. Look for a blocking \
              read in the accept thread, or under the lock."
         )
-    } else if run.trace.arrows().iter().any(|arrow| arrow.from == *id) {
+    } else if run.trace.sent(|arrow, _| Some(arrow.from == *id)).contains(&true) {
         format!(
             "{id} runs, but answers nobody, even with all other connections closed. Look for a \
              deadlock: a lock taken twice, two locks taken in different orders, or a wait for a \

@@ -9,6 +9,7 @@ use super::{Outcome, Protocol};
 const FRAME_BYTES_MAX: usize = 1 << 20;
 
 /// A message, and its bytes with their length. The proxy forwards these, so that no field is lost.
+#[derive(Clone)]
 pub(super) struct Frame<M> {
     pub(super) message: M,
     pub(super) bytes: Vec<u8>,

@@ -1,9 +1,12 @@
 //! The network between the servers: a proxy in front of each, which records, delays and cuts.
+//!
+//! It also drops, repeats and reorders single messages, where the protocol allows that.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{iter, mem, thread};
 
@@ -11,7 +14,25 @@ use parking_lot::Mutex;
 
 use super::Protocol;
 use super::frame::Frame;
-use super::trace::Trace;
+use super::trace::{Fate, Trace};
+
+/// The most delayed messages on one connection. Beyond that, its sender has to wait.
+const DELAYED_MAX: usize = 1024;
+
+/// The extra delay of each copy of a message that arrives, in milliseconds.
+///
+/// Two seconds of every five are calm, so that bad luck cannot hold up a right solution for long.
+fn copies(rng: &mut fastrand::Rng, time: Duration) -> Vec<u64> {
+    match rng.u8(..100) {
+        _ if time.as_secs() % 5 >= 3 => vec![0],
+        0..8 => vec![],
+        8..16 => vec![rng.u64(1..300)],
+        16..20 => vec![0, rng.u64(1..300)],
+        // Late enough to arrive after the next election.
+        20..24 => vec![0, rng.u64(300..4000)],
+        _ => vec![0],
+    }
+}
 
 /// Two servers, the lower id first.
 type Pair = [String; 2];
@@ -25,6 +46,8 @@ struct State {
     proxies: BTreeMap<String, SocketAddr>,
     delays: BTreeMap<Pair, Duration>,
     cuts: BTreeSet<Pair>,
+    /// The servers that the grader plays. Its scripts choose their own faults.
+    played: BTreeSet<String>,
     connections: Vec<Arc<Connection>>,
 }
 
@@ -47,7 +70,7 @@ impl Connection {
 }
 
 #[derive(Clone)]
-pub(crate) struct Links<M> {
+pub(crate) struct Links<M: Protocol> {
     trace: Arc<Trace<M>>,
     state: Arc<Mutex<State>>,
 }
@@ -55,6 +78,10 @@ pub(crate) struct Links<M> {
 impl<M: Protocol> Links<M> {
     pub(super) fn new(trace: Arc<Trace<M>>) -> Self {
         Links { trace, state: Arc::default() }
+    }
+
+    pub(super) fn play(&self, id: &str) {
+        self.state.lock().played.insert(id.into());
     }
 
     /// Delays each message between two servers, in both directions.
@@ -126,26 +153,106 @@ impl<M: Protocol> Links<M> {
 
     /// Carries what one side sends. One thread reads and another waits, so that delays do not add up.
     fn forward(&self, connection: &Connection, side: usize, first: Option<Frame<M>>) {
-        let (from, to) = (&connection.ids[side], &connection.ids[1 - side]);
-        let (source, mut sink) = (&connection.sockets[side], &connection.sockets[1 - side]);
-        let _ = sink.set_nodelay(true);
-        let (queue, queued) = mpsc::sync_channel(1024);
+        let (from, source) = (&connection.ids[side], &connection.sockets[side]);
+        let (queue, queued) = mpsc::sync_channel(DELAYED_MAX);
         thread::scope(|scope| {
             scope.spawn(move || {
                 let mut frames =
                     first.into_iter().chain(iter::from_fn(|| self.trace.read(from, source)));
-                frames.all(|frame| queue.send((Instant::now(), frame)).is_ok())
+                frames.all(|frame| queue.send(frame).is_ok())
             });
-            for (sent, frame) in queued {
-                let delay = self.state.lock().delays.get(&connection.pair()).copied();
-                thread::sleep(delay.unwrap_or_default().saturating_sub(sent.elapsed()));
-                let is_lost = self.state.lock().cuts.contains(&connection.pair());
-                self.trace.record(from, to, &frame.message, is_lost);
-                if !is_lost && sink.write_all(&frame.bytes).is_err() {
-                    break;
-                }
-            }
+            let _ = self.deliver(connection, side, queued);
             connection.close();
         });
+    }
+
+    /// Passes each copy of a frame on when it is due, until the sender ends or a write fails.
+    fn deliver(
+        &self,
+        connection: &Connection,
+        side: usize,
+        queued: Receiver<Frame<M>>,
+    ) -> io::Result<()> {
+        let (from, to) = (&connection.ids[side], &connection.ids[1 - side]);
+        let mut sink = &connection.sockets[1 - side];
+        sink.set_nodelay(true)?;
+        // By the time at which each is due, and the event of its sending.
+        let mut delayed = BTreeMap::<(Instant, usize), Frame<M>>::new();
+        loop {
+            let due = delayed.keys().next().map(|(due, _)| due.duration_since(Instant::now()));
+            let wait = due.unwrap_or(Duration::MAX);
+            let may_read = !wait.is_zero() && delayed.len() < DELAYED_MAX;
+            let next =
+                if may_read { queued.recv_timeout(wait) } else { Err(RecvTimeoutError::Timeout) };
+            if let Ok(frame) = next {
+                let delays = self.delays(from, to, &frame.message);
+                let fate = match delays.first() {
+                    None => Fate::Lost,
+                    Some(&Duration::ZERO) => Fate::Delivered,
+                    Some(_) => Fate::Delayed,
+                };
+                let sent = self.trace.record(from, to, &frame.message, fate);
+                for delay in delays {
+                    if delay.is_zero() {
+                        sink.write_all(&frame.bytes)?;
+                    } else {
+                        delayed.insert((Instant::now() + delay, sent), frame.clone());
+                    }
+                }
+                continue;
+            }
+            let Some(((due, sent), frame)) = delayed.pop_first() else { return Ok(()) };
+            thread::sleep(due.duration_since(Instant::now()));
+            if !self.state.lock().cuts.contains(&connection.pair()) {
+                self.trace.record(from, to, &frame.message, Fate::Late(sent));
+                sink.write_all(&frame.bytes)?;
+            }
+        }
+    }
+
+    /// When each copy of a message arrives.
+    fn delays(&self, from: &str, to: &str, message: &M) -> Vec<Duration> {
+        let (state, link) = (self.state.lock(), pair(from, to));
+        let copies = if state.cuts.contains(&link) {
+            vec![]
+        } else if message.is_unreliable() && !state.played.contains(to) {
+            copies(&mut fastrand::Rng::new(), self.trace.start.elapsed())
+        } else {
+            vec![0]
+        };
+        let delay = state.delays.get(&link).copied().unwrap_or_default();
+        copies.into_iter().map(|millis| delay + Duration::from_millis(millis)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::harness::frame;
+    use crate::node::message::{Message, MessageType};
+
+    /// The numbers of those of 400 messages that pass a proxy, in their order.
+    fn carried(kind: MessageType) -> Vec<usize> {
+        let mut trace = Trace::<Message>::new(1);
+        // The run's time stays at zero, so no calm begins.
+        trace.start += Duration::from_secs(3600);
+        let (links, server) = (Links::new(trace.into()), TcpListener::bind("127.0.0.1:0").unwrap());
+        let proxy = links.proxy("n2", server.local_addr().unwrap()).unwrap();
+        thread::spawn(move || {
+            let frames = (0..400).flat_map(|n| frame::encode(&Message::with_body(kind, "n1", &n)));
+            TcpStream::connect(proxy).unwrap().write_all(&frames.collect::<Vec<_>>()).unwrap();
+        });
+        let socket = server.accept().unwrap().0;
+        let frames = iter::from_fn(|| frame::read::<Message>(&socket));
+        frames.map(|frame| frame.unwrap().message.body().unwrap()).collect()
+    }
+
+    #[test]
+    fn only_unreliable_messages_are_dropped_repeated_and_reordered() {
+        assert!(carried(MessageType::MetadataUpdate).into_iter().eq(0..400));
+        let (all, mut seen) = (carried(MessageType::Chat), BTreeSet::new());
+        let firsts: Vec<_> = all.iter().filter(|n| seen.insert(**n)).collect();
+        assert!((200..400).contains(&firsts.len()) && firsts.len() < all.len());
+        assert!(!firsts.is_sorted());
     }
 }

@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use super::ports::STARTING;
 use super::{Outcome, require};
@@ -11,32 +11,70 @@ use super::{Outcome, require};
 /// A `println!` in an endless loop must not fill the disk.
 const OUTPUT_BYTES_MAX: u64 = 64 << 20;
 
-/// Dropping it kills it.
-pub(super) struct Process {
+/// Dropping it kills it, with all that it has started.
+///
+/// It stays in the grader's process group, so that ctrl-c ends it too.
+pub(crate) struct Process {
     child: Child,
     output: PathBuf,
     pub(super) is_paused: bool,
+    may_have_children: bool,
 }
 
 impl Process {
     pub(super) fn start(command: &mut Command, output: PathBuf) -> io::Result<Process> {
         let file = File::options().create(true).append(true).open(&output)?;
-        let _starting = STARTING.lock();
-        let child = command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file).spawn()?;
-        Ok(Process { child, output, is_paused: false })
+        Self::spawn(command.stdin(Stdio::null()).stdout(file), output)
     }
 
-    /// As with ctrl-z and `fg`. `std` cannot send signals, but every Unix shell can.
+    /// Starts a program with which the caller talks through pipes.
+    pub(crate) fn piped(
+        command: &mut Command,
+        output: PathBuf,
+    ) -> io::Result<(Process, ChildStdin, ChildStdout)> {
+        let mut process =
+            Self::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()), output)?;
+        let pipes = process.child.stdin.take().zip(process.child.stdout.take());
+        let (input, output) = pipes.expect("both are piped");
+        Ok((process, input, output))
+    }
+
+    fn spawn(command: &mut Command, output: PathBuf) -> io::Result<Process> {
+        let file = File::options().create(true).append(true).open(&output)?;
+        let _starting = STARTING.lock();
+        let child = command.stderr(file).spawn()?;
+        Ok(Process { child, output, is_paused: false, may_have_children: cfg!(unix) })
+    }
+
+    /// For a server that is up. If no script stands before it, a kill needs no search, and is exact.
+    pub(super) fn look_for_children(&mut self) {
+        self.may_have_children = self.family().len() > 1;
+    }
+
+    /// The ids of the process and its descendants.
+    fn family(&self) -> Vec<String> {
+        let mut family = vec![self.child.id().to_string()];
+        let mut next = 0;
+        while let Some(parent) = family.get(next).cloned().filter(|_| self.may_have_children) {
+            family.extend(children(&parent).split_whitespace().map(String::from));
+            next += 1;
+        }
+        family
+    }
+
+    /// `std` cannot send signals, but every Unix shell can.
+    fn signal(&self, name: &str) -> Outcome {
+        let kill = format!("kill -s {name} {}", self.family().join(" "));
+        require(shell(&kill).is_some(), format!("`{kill}` has failed."))
+    }
+
+    /// As with ctrl-z and `fg`.
     pub(super) fn set_paused(&mut self, is_paused: bool) -> Outcome {
         self.is_paused = is_paused;
-        let kill =
-            format!("kill -s {} {}", if is_paused { "STOP" } else { "CONT" }, self.child.id());
-        let _starting = STARTING.lock();
-        let status = Command::new("sh").args(["-c", &kill]).status();
-        require(status.is_ok_and(|status| status.success()), format!("`{kill}` has failed."))
+        self.signal(if is_paused { "STOP" } else { "CONT" })
     }
 
-    pub(super) fn check(&mut self, id: &str) -> Outcome {
+    pub(crate) fn check(&mut self, id: &str) -> Outcome {
         if let Ok(Some(status)) = self.child.try_wait() {
             return Err(format!("{id} has ended by itself ({status})."));
         }
@@ -45,7 +83,7 @@ impl Process {
     }
 
     /// The place and the text of the first panic, if the program is written in Rust.
-    pub(super) fn panic(&self) -> Option<String> {
+    pub(crate) fn panic(&self) -> Option<String> {
         let output = fs::read(&self.output).ok()?;
         let output = String::from_utf8_lossy(&output);
         let mut lines = output.lines().skip_while(|line| !line.contains("panicked at"));
@@ -53,8 +91,32 @@ impl Process {
     }
 }
 
+/// The ids of a process's children. Linux lists them for each thread, which spares a search.
+fn children(parent: &str) -> String {
+    let threads = fs::read_dir(format!("/proc/{parent}/task")).into_iter().flatten().flatten();
+    let lists = threads.flat_map(|thread| fs::read_to_string(thread.path().join("children")));
+    let listed = lists.reduce(|all, list| all + " " + &list);
+    listed.or_else(|| shell(&format!("pgrep -P {parent}"))).unwrap_or_default()
+}
+
+/// What a command prints, if it succeeds.
+fn shell(command: &str) -> Option<String> {
+    let starting = STARTING.lock();
+    let child = Command::new("sh")
+        .args(["-c", command])
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn();
+    drop(starting);
+    let output = child.ok()?.wait_with_output().ok()?;
+    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into())
+}
+
 impl Drop for Process {
     fn drop(&mut self) {
+        if self.may_have_children && matches!(self.child.try_wait(), Ok(None)) {
+            let _ = self.signal("KILL");
+        }
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -1,6 +1,6 @@
 //! One scenario's servers and actors, and how it waits for them.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use std::{fs, io, thread};
 use super::links::Links;
 use super::ports::Ports;
 use super::process::Process;
-use super::trace::Trace;
+use super::trace::{Change, Trace};
 use super::{Actor, Outcome, Protocol, require};
 
 /// How long one step may take. Only a failing run waits this long, so it can be generous.
@@ -29,12 +29,14 @@ pub(crate) struct Run<M: Protocol> {
     pub(super) servers: RefCell<BTreeMap<String, Process>>,
     /// Connections outlive their scenario, so that the diagnosis finds the servers as they were.
     pub(super) actors: RefCell<Vec<Arc<Actor<M>>>>,
+    /// If the latest wait was in vain: the length of the trace after its first attempt.
+    pub(super) waited_from: Cell<Option<usize>>,
 }
 
 impl<M: Protocol> Run<M> {
-    pub(super) fn new(program: &[String], folder: &Path) -> io::Result<Self> {
+    pub(super) fn new(program: &[String], folder: &Path, stage: usize) -> io::Result<Self> {
         fs::create_dir_all(folder)?;
-        let trace = Arc::new(Trace::new());
+        let trace = Arc::new(Trace::new(stage));
         Ok(Run {
             program: program.into(),
             folder: folder.into(),
@@ -43,6 +45,7 @@ impl<M: Protocol> Run<M> {
             ports: Ports::reserve()?,
             servers: RefCell::default(),
             actors: RefCell::default(),
+            waited_from: Cell::default(),
         })
     }
 
@@ -57,18 +60,25 @@ impl<M: Protocol> Run<M> {
             &address.port().to_string(),
         ]);
         command.args(options.iter().flat_map(|(name, value)| [*name, value]));
-        self.trace.note(format!("{id} starts"));
+        self.trace.change(id, Change::Start);
         let process = Process::start(&mut command, self.folder.join(format!("{id}.log")));
         let process = process.map_err(|error| format!("Cannot start {command:?}: {error}"))?;
         self.servers.borrow_mut().insert(id.into(), process);
         self.until(&format!("{id} does not listen on {address}."), || {
             TcpStream::connect(address).is_ok()
-        })
+        })?;
+        self.servers.borrow_mut().entry(id.into()).and_modify(Process::look_for_children);
+        Ok(())
     }
 
     pub(crate) fn kill(&self, id: &str) {
         if self.servers.borrow_mut().remove(id).is_some() {
-            self.trace.note(format!("{id} is killed"));
+            self.trace.change(id, Change::Kill);
+            let complaint = format!(
+                "{id} still listens after the kill. A script must start your program with `exec`."
+            );
+            let is_gone = || TcpStream::connect(self.ports.of(id)).is_err();
+            self.until(&complaint, is_gone).unwrap_or_else(|error| self.trace.report(error));
         }
     }
 
@@ -83,10 +93,10 @@ impl<M: Protocol> Run<M> {
         let set_paused = |is_paused| {
             self.servers.borrow_mut().get_mut(id).expect("it runs").set_paused(is_paused)
         };
-        self.trace.note(format!("{id} is paused"));
+        self.trace.change(id, Change::Pause);
         set_paused(true)?;
         let result = meanwhile()?;
-        self.trace.note(format!("{id} resumes"));
+        self.trace.change(id, Change::Resume);
         set_paused(false).map(|()| result)
     }
 
@@ -112,6 +122,7 @@ impl<M: Protocol> Run<M> {
 
     /// Listens in the role of the server `id`. The listener does not block.
     pub(crate) fn listen(&self, id: &str) -> Outcome<TcpListener> {
+        self.links.play(id);
         let listener = TcpListener::bind(self.ports.of(id));
         let listener =
             listener.and_then(|listener| listener.set_nonblocking(true).map(|()| listener));
@@ -128,12 +139,14 @@ impl<M: Protocol> Run<M> {
 
     /// Repeats `attempt` until it succeeds. If it never does, its last complaint is the result.
     pub(crate) fn eventually<T>(&self, mut attempt: impl FnMut() -> Outcome<T>) -> Outcome<T> {
-        let start = Instant::now();
+        let (start, mut first) = (Instant::now(), None);
         loop {
             self.check_health()?;
-            match attempt() {
-                Err(_) if start.elapsed() < PATIENCE && self.has_time() => {}
-                result => return result,
+            let result = attempt();
+            let first = *first.get_or_insert_with(|| self.trace.len());
+            if result.is_ok() || start.elapsed() >= PATIENCE || !self.has_time() {
+                self.waited_from.set(result.is_err().then_some(first));
+                return result;
             }
             // Most answers come at once. For the others it is enough to look ten times a second.
             thread::sleep(
@@ -174,7 +187,7 @@ impl<M: Protocol> Run<M> {
         self.trace.start.elapsed() < RUN_LIMIT
     }
 
-    /// What must hold in every scenario: no server ends, and every message is well-formed.
+    /// What must hold in every scenario: no server ends, and no message is malformed or breaks a rule.
     pub(super) fn check_health(&self) -> Outcome {
         self.trace.check()?;
         self.servers.borrow_mut().iter_mut().try_for_each(|(id, process)| process.check(id))?;

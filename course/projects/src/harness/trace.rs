@@ -1,71 +1,121 @@
-//! The record of a run, and its diagram: a column for each process, and a row for each message.
+//! The record of a run. The project's observer judges each message as it is recorded.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
 use super::frame::{self, Frame};
-use super::{Outcome, Protocol};
+use super::{Breach, Observer, Outcome, Protocol, Rule};
+use crate::replay::{Broken, Replay, Step};
 
 /// More messages than this in one run come from a loop, and would fill the memory.
 const EVENTS_MAX: usize = 100_000;
-/// The most arrows in the diagram on the terminal.
-const ARROWS_SHOWN: usize = 30;
-const COLUMN_WIDTH: usize = 7;
 
 /// A message that the grader has seen on its way.
-#[derive(Clone)]
 pub(crate) struct Arrow<M> {
     pub(crate) from: String,
     pub(crate) to: String,
     pub(crate) message: M,
-    is_lost: bool,
+    fate: Fate,
 }
 
-/// A message, or a note on what the grader did.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Fate {
+    Delivered,
+    Lost,
+    /// The network keeps it for a while.
+    Delayed,
+    /// The message of the event with this index arrives late, or again.
+    Late(usize),
+}
+
+/// What the grader does to a server.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Change {
+    Start,
+    Kill,
+    Pause,
+    Resume,
+}
+
+enum Kind<M> {
+    Note,
+    Server(String, Change),
+    Message(Arrow<M>),
+}
+
 struct Event<M> {
     at: Duration,
     text: String,
-    arrow: Option<Arrow<M>>,
+    kind: Kind<M>,
 }
 
-pub(crate) struct Trace<M> {
+pub(crate) struct Trace<M: Protocol> {
     pub(super) start: Instant,
+    /// The number of the stage. Rules of later stages do not count yet.
+    stage: usize,
+    /// Locked before the other two.
     events: Mutex<Vec<Event<M>>>,
-    /// The first breach of the protocol that any thread has seen.
-    breach: Mutex<Option<String>>,
+    pub(crate) observer: Mutex<M::Observer>,
+    /// The first breach that any thread has seen, and the number of events up to it.
+    breach: Mutex<Option<(Breach<M>, usize)>>,
 }
 
 impl<M: Protocol> Trace<M> {
-    pub(super) fn new() -> Self {
-        Trace { start: Instant::now(), events: Mutex::default(), breach: Mutex::default() }
+    pub(super) fn new(stage: usize) -> Self {
+        let (events, observer, breach) = Default::default();
+        Trace { start: Instant::now(), stage, events, observer, breach }
     }
 
     pub(crate) fn note(&self, text: impl Into<String>) {
-        self.push(text.into(), None);
+        self.push(text.into(), Kind::Note);
+    }
+
+    pub(super) fn change(&self, id: &str, change: Change) {
+        let verb = match change {
+            Change::Start => "starts",
+            Change::Kill => "is killed",
+            Change::Pause => "is paused",
+            Change::Resume => "resumes",
+        };
+        self.push(format!("{id} {verb}"), Kind::Server(id.into(), change));
     }
 
     pub(crate) fn arrow(&self, from: &str, to: &str, message: &M) {
-        self.record(from, to, message, false);
+        self.record(from, to, message, Fate::Delivered);
     }
 
-    pub(super) fn record(&self, from: &str, to: &str, message: &M, is_lost: bool) {
-        let arrow = Arrow { from: from.into(), to: to.into(), message: message.clone(), is_lost };
-        match message.label() {
-            Ok(text) => self.push(text, Some(arrow)),
-            Err(error) => self.report(format!("{from} has sent a malformed message: {error}")),
-        }
+    /// Returns the index of the event. Call it before the message is passed on.
+    pub(super) fn record(&self, from: &str, to: &str, message: &M, fate: Fate) -> usize {
+        let text = message.label().unwrap_or_else(|error| {
+            self.report(format!("{from} has sent a malformed message: {error}"));
+            error
+        });
+        let arrow = Arrow { from: from.into(), to: to.into(), message: message.clone(), fate };
+        self.push(text, Kind::Message(arrow))
     }
 
-    fn push(&self, text: String, arrow: Option<Arrow<M>>) {
+    fn push(&self, text: String, kind: Kind<M>) -> usize {
         let mut events = self.events.lock();
-        if events.len() < EVENTS_MAX {
-            events.push(Event { at: self.start.elapsed(), text, arrow });
+        let verdict = if events.len() < EVENTS_MAX {
+            let verdict = kind.show_to(&mut self.observer.lock());
+            events.push(Event { at: self.start.elapsed(), text, kind });
+            verdict
         } else {
-            self.report(format!("{EVENTS_MAX} messages were sent. Does one circle for ever?"));
+            Err(format!("{EVENTS_MAX} messages were sent. Does one circle for ever?").into())
+        };
+        if let Err(breach) = verdict
+            && breach.rule.is_none_or(|Rule(stage, ..)| stage <= self.stage)
+        {
+            self.breach.lock().get_or_insert((breach, events.len()));
         }
+        events.len() - 1
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.events.lock().len()
     }
 
     /// The next frame that `from` sends. A malformed one ends the stream, and fails the run.
@@ -75,97 +125,117 @@ impl<M: Protocol> Trace<M> {
     }
 
     pub(crate) fn report(&self, breach: String) {
-        self.breach.lock().get_or_insert(breach);
+        let events = self.len();
+        self.breach.lock().get_or_insert((breach.into(), events));
     }
 
     pub(super) fn check(&self) -> Outcome {
-        self.breach.lock().clone().map_or(Ok(()), Err)
+        self.breach.lock().as_ref().map_or(Ok(()), |(breach, _)| Err(breach.text.clone()))
     }
 
-    pub(crate) fn arrows(&self) -> Vec<Arrow<M>> {
-        self.events.lock().iter().filter_map(|event| event.arrow.clone()).collect()
+    /// What `pick` makes of each message that was sent, and of its time.
+    pub(crate) fn sent<T>(&self, pick: impl Fn(&Arrow<M>, Duration) -> Option<T>) -> Vec<T> {
+        let pick = |event: &Event<M>| match &event.kind {
+            Kind::Message(arrow) if !matches!(arrow.fate, Fate::Late(_)) => pick(arrow, event.at),
+            _ => None,
+        };
+        self.events.lock().iter().filter_map(pick).collect()
     }
 
-    pub(super) fn draw_all(&self) -> String {
-        draw(&self.events.lock().iter().collect::<Vec<_>>())
-    }
-
-    /// All notes and the last arrows. A routine message is drawn only the first time after a note.
-    pub(super) fn draw_end(&self) -> String {
-        let (events, mut seen) = (self.events.lock(), BTreeSet::new());
-        let mut shown = Vec::new();
-        for event in events.iter() {
-            match &event.arrow {
-                Some(a)
-                    if a.message.is_routine() && !seen.insert((&a.from, &a.to, &event.text)) =>
-                {
-                    continue;
-                }
-                Some(_) => {}
-                None => seen.clear(),
+    /// The run up to the first breach. Without one, it is the whole run with the scenario's finding.
+    pub(super) fn replay(&self, mut broken: Broken) -> Replay {
+        let (events, breach) = (self.events.lock(), self.breach.lock());
+        let mut steps = steps(
+            self.observer.lock().blank(),
+            &events[..breach.as_ref().map_or(events.len(), |(_, end)| *end)],
+        );
+        if let Some((breach, end)) = &*breach {
+            for (step, event) in steps.iter_mut().zip(&*events) {
+                step.is_unrelated =
+                    matches!(&event.kind, Kind::Message(it) if !(breach.concerns)(&it.message));
             }
-            shown.push(event);
-        }
-        let mut arrows_left = shown.iter().filter(|event| event.arrow.is_some()).count();
-        shown.retain(|event| {
-            arrows_left -= usize::from(event.arrow.is_some());
-            event.arrow.is_none() || arrows_left < ARROWS_SHOWN
-        });
-        match events.len() - shown.len() {
-            0 => draw(&shown),
-            hidden => {
-                format!("{}({hidden} earlier or repeated messages are left out.)\n", draw(&shown))
-            }
-        }
-    }
-}
-
-fn draw<M>(events: &[&Event<M>]) -> String {
-    let arrows = events.iter().filter_map(|event| event.arrow.as_ref());
-    let names: BTreeSet<&String> = arrows.flat_map(|arrow| [&arrow.from, &arrow.to]).collect();
-    let column = |name| names.iter().take_while(|other| **other != name).count() * COLUMN_WIDTH;
-    let heads: Vec<_> = names.iter().map(|name| format!("{name:<COLUMN_WIDTH$.6}")).collect();
-    let mut rows = vec![format!("seconds  {}", heads.concat().trim_end())];
-    for event in events {
-        let lifelines = format!("{:<COLUMN_WIDTH$}", '|').repeat(names.len());
-        let mut row: Vec<char> = lifelines.trim_end().chars().collect();
-        if let Some(arrow) = &event.arrow {
-            let (from, to) = (column(&arrow.from), column(&arrow.to));
-            row[from.min(to)..from.max(to)].fill('-');
-            row[from] = 'o';
-            let head = if from < to { '>' } else { '<' };
-            row[to] = if arrow.is_lost { 'x' } else { head };
+            let rule = breach.rule.map_or(broken.rule, Rule::title);
+            broken = Broken { step: end.saturating_sub(1), rule, text: breach.text.clone() };
         } else {
-            row.fill('=');
+            broken.step =
+                steps.iter().take(broken.step + 1).rposition(|it| !it.routine).unwrap_or(0);
         }
-        let (at, row) = (event.at.as_secs_f32(), String::from_iter(row));
-        rows.push(format!("{at:>7.2}  {row}  {}", event.text.replace(char::is_control, " ")));
+        Replay {
+            note: "The grader infers each server's state from its messages.".into(),
+            steps,
+            broken,
+        }
     }
-    rows.join("\n") + "\n"
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::node::message::{Message, MessageType};
+impl<M: Protocol> Kind<M> {
+    fn show_to(&self, observer: &mut M::Observer) -> Result<(), Breach<M>> {
+        if let Kind::Server(id, Change::Start) = self {
+            observer.started(id);
+        }
+        let Kind::Message(Arrow { from, to, message, fate }) = self else { return Ok(()) };
+        let is_late = matches!(fate, Fate::Late(_));
+        let verdict = if is_late { Ok(()) } else { observer.sent(from, to, message) };
+        if is_late || *fate == Fate::Delivered {
+            observer.arrived(from, to, message);
+        }
+        verdict
+    }
+}
 
-    #[test]
-    fn the_diagram_shows_directions_losses_and_notes() {
-        let (trace, join) = (Trace::new(), Message::new(MessageType::ClientJoin, "alice"));
-        trace.arrow("alice", "n2", &join);
-        trace.note("cut");
-        trace.record("n2", "n1", &join, true);
-        let diagram = trace.draw_end();
-        let rows: Vec<_> = diagram.lines().map(|row| &row[9..]).collect();
-        let expected = [
-            "alice  n1     n2",
-            "o------------->  CLIENT_JOIN",
-            "===============  cut",
-            "|      x------o  CLIENT_JOIN",
-        ];
-        assert_eq!(rows, expected);
+/// Shows the events to a new observer, and notes how each changes the servers.
+fn steps<M: Protocol>(mut observer: M::Observer, events: &[Event<M>]) -> Vec<Step> {
+    let (mut states, mut changes, mut counts) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+    let mut steps = Vec::new();
+    for Event { at, text, kind } in events {
+        let _ = kind.show_to(&mut observer);
+        let mut step = Step { time: at.as_millis() as u64, text: text.clone(), ..Step::default() };
+        let mut touched = Vec::new();
+        match kind {
+            Kind::Note => counts.clear(),
+            Kind::Server(id, change) => {
+                counts.clear();
+                changes.insert(id, *change);
+                touched.push(id);
+            }
+            Kind::Message(arrow) => {
+                arrow.draw(&mut step);
+                let key = (&arrow.from, &arrow.to, step.text.clone(), step.lost);
+                let earlier = *counts.entry(key).and_modify(|count| *count += 1).or_insert(0);
+                step.routine |= earlier > usize::from(!arrow.message.is_routine());
+                touched.extend([&arrow.from, &arrow.to]);
+            }
+        }
+        for id in touched {
+            let Some(mut state) = observer.state(id) else { continue };
+            match changes.get(id) {
+                Some(Change::Kill) => state.role = "down",
+                Some(Change::Pause) => state.role = "paused",
+                _ => {}
+            }
+            if states.get(id) != Some(&state) {
+                states.insert(id, state.clone());
+                step.states.insert(id.clone(), state);
+                step.routine = false;
+            }
+        }
+        steps.push(step);
+    }
+    steps
+}
 
-        (0..100).for_each(|_| trace.arrow("alice", "n2", &join));
-        assert!(trace.draw_end().contains("cut") && trace.draw_end().contains("(72 earlier"));
+impl<M: Protocol> Arrow<M> {
+    fn draw(&self, step: &mut Step) {
+        (step.from, step.to) = (Some(self.from.clone()), Some(self.to.clone()));
+        step.sort = Some(self.message.sort());
+        match self.fate {
+            Fate::Delivered => {}
+            Fate::Lost => step.lost = true,
+            Fate::Late(sent) => step.sent = Some(sent),
+            Fate::Delayed => {
+                step.text = format!("on its way to {}: {}", self.to, step.text);
+                (step.to, step.routine) = (step.from.take(), true);
+            }
+        }
     }
 }

@@ -6,18 +6,25 @@ use super::{Run, Stage};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
+    number: 6,
     name: "causal-chat",
     scenarios: &[
-        ("each message is delivered once, as soon as its causes are", hold_back),
-        ("peers get new messages at once, and missing ones by SYNC", multicast),
-        ("no answer overtakes its question on a slow link", slow_link),
-        ("all servers get all messages, after a partition and after a restart", repair),
+        ("6.2 and 6.3", "each message is delivered once, as soon as its causes are", hold_back),
+        ("6.1, 6.4 and 6.5", "peers get new messages at once, and missing ones by SYNC", multicast),
+        ("6.3", "no answer overtakes its question on a slow link", slow_link),
+        (
+            "6.4 and 6.5",
+            "all servers get all messages, after a partition and after a restart",
+            repair,
+        ),
+        ("6.1 to 6.5", "a conversation survives lost, repeated and late messages", conversation),
     ],
 };
 
 fn hold_back(run: &Run) -> Outcome {
     start(run, &["n2"])?;
     let (n1, dave) = (peer(run, "n1", "n2")?, client(run, "dave", "n2")?);
+    let n3 = peer(run, "n3", "n2")?;
     let question = chat("alice", "Lunch?", &[("alice", 1)]);
     let answer = chat("bob", "Yes", &[("alice", 1), ("bob", 1)]);
     let thanks = chat("alice", "Good", &[("alice", 2), ("bob", 1)]);
@@ -41,7 +48,8 @@ fn hold_back(run: &Run) -> Outcome {
         &dave,
         &["Hello", "Lunch?", "Yes", "Good", "Yes"],
         "The clock tells what is a duplicate.",
-    )
+    )?;
+    run.during(300, "n2 passes on a CHAT that came from a peer.", || texts(&n3).is_empty())
 }
 
 fn multicast(run: &Run) -> Outcome {
@@ -63,7 +71,16 @@ fn multicast(run: &Run) -> Outcome {
         vector_clock: one.vector_clock,
         ..Message::in_room(MessageType::Sync, "n1", LOBBY)
     });
-    sees(run, &n1, &["One", "Two", "Two"], "A SYNC is answered with exactly what its clock lacks.")
+    sees(
+        run,
+        &n1,
+        &["One", "Two", "Two"],
+        "A SYNC is answered with exactly what its clock lacks.",
+    )?;
+    n1.send(&Message::in_room(MessageType::Sync, "n1", "kitchen"));
+    run.until("n2 sends no SYNC for a room that only a peer has named.", || {
+        n1.take(|m| m.message_type == MessageType::Sync && m.room_id == "kitchen").is_some()
+    })
 }
 
 fn slow_link(run: &Run) -> Outcome {
@@ -79,6 +96,30 @@ fn slow_link(run: &Run) -> Outcome {
     run.during(1500, "A client gets a message twice.", || {
         [&alice, &bob, &carol].iter().all(|c| texts(c).len() <= 2)
     })
+}
+
+/// In each round all three write at once, and refer to the round before. `Watch` checks the order.
+fn conversation(run: &Run) -> Outcome {
+    const NAMES: [&str; 3] = ["alice", "bob", "carol"];
+    start(run, &THREE)?;
+    mesh(run, &THREE)?;
+    let clients = NAMES.iter().zip(THREE).map(|(name, id)| client(run, name, id));
+    let clients = clients.collect::<Outcome<Vec<_>>>()?;
+    for before in (0..20).step_by(4) {
+        for (name, writer) in NAMES.into_iter().zip(&clients) {
+            for own in before + 1..=before + 4 {
+                let mut clock =
+                    NAMES.map(|id| (id, if id == name { own } else { before })).to_vec();
+                clock.retain(|(_, count)| *count > 0);
+                writer.send(&chat(name, &format!("{name} {own}"), &clock));
+            }
+        }
+        for reader in &clients {
+            let complaint = format!("{} misses a message. SYNC brings what was lost.", reader.name);
+            run.until(&complaint, || texts(reader).len() as u64 >= 3 * (before + 4))?;
+        }
+    }
+    Ok(())
 }
 
 fn repair(run: &Run) -> Outcome {

@@ -1,22 +1,25 @@
 //! Stage 1: the accept thread, and a reader thread for each connection.
 
-use super::message::MessageType::JoinRoom;
+use super::message::MessageType::{Heartbeat, JoinRoom};
 use super::steps::{LOBBY, client, confirmed, entrance, request, start};
 use super::{Run, Stage};
-use crate::harness::{Outcome, encode};
+use crate::harness::{Outcome, encode, require};
 
 pub(super) const STAGE: Stage = Stage {
+    number: 1,
     name: "connections",
     scenarios: &[
-        ("several clients are served at the same time", several),
-        ("frames are read whole, however their bytes arrive", pieces),
-        ("a bad connection ends alone", bad_connections),
+        ("1.3 and 1.4", "several clients are served at the same time", several),
+        ("1.1", "frames are read whole, however their bytes arrive", pieces),
+        ("1.2", "a bad connection ends alone", bad_connections),
     ],
 };
 
 fn several(run: &Run) -> Outcome {
     start(run, &["n1"])?;
     let alice = client(run, "alice", "n1")?;
+    let answer = alice.take(|m| m.message_type != Heartbeat);
+    require(answer.is_none(), "alice gets more than her confirmation. CLIENT_JOIN has no answer.")?;
     let bob = client(run, "bob", "n1")?;
     run.trace.note("carol connects, and sends only two bytes");
     let carol = run.connect("carol", "n1")?;

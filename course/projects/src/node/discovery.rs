@@ -8,12 +8,18 @@ use super::{Run, Stage};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
+    number: 3,
     name: "discovery",
     scenarios: &[
-        ("a server announces itself again and again, to all discovery ports", announces),
-        ("the lower id opens the connection, once", lower_connects),
-        ("the higher id waits, and answers", higher_answers),
-        ("three servers connect, and again after a restart", three),
+        (
+            "3.1 and 3.2",
+            "a server announces itself again and again, to all discovery ports",
+            announces,
+        ),
+        ("3.1, 3.3, 3.5 and 3.6", "the lower id opens the connection, once", lower_connects),
+        ("3.3 to 3.5", "the higher id waits, and answers", higher_answers),
+        ("3.3 to 3.6", "three servers connect, and again after a restart", three),
+        ("3.6", "an attempt that is refused or gets no answer is made again", failed_attempts),
     ],
 };
 
@@ -77,7 +83,49 @@ fn higher_answers(run: &Run) -> Outcome {
             listener.accept().is_err()
         },
     )?;
-    peer(run, "n1", "n2").map(drop)
+    let first = peer(run, "n1", "n2")?;
+    run.trace.note("a second connection claims to be n1");
+    let second = run.connect("n1", "n2")?;
+    second.send(&announcement(run, "n1"));
+    keep_alive(&second, NodeType::Server);
+    let complaint = "n2 must keep its old connection to n1, and close the new one.";
+    run.until(complaint, || first.is_closed() || second.is_closed())?;
+    run.during(300, complaint, || !first.is_closed())?;
+
+    run.trace.note("n1 disconnects, and connects again");
+    first.close();
+    let mut again = second;
+    run.eventually(|| {
+        if again.is_closed() {
+            again = run.connect("n1", "n2")?;
+            again.send(&announcement(run, "n1"));
+            keep_alive(&again, NodeType::Server);
+        }
+        let complaint =
+            "n2 does not take n1 back. A server is a peer only until its connection ends.";
+        run.during(500, complaint, || !again.is_closed())?;
+        require(again.take(|m| m.body::<Discovery>().is_ok()).is_some(), complaint)
+    })
+}
+
+fn failed_attempts(run: &Run) -> Outcome {
+    start(run, &["n1"])?;
+    let udp = Udp::bind(run, None)?;
+    let announce = || udp.broadcast(&announcement(run, "n2"), &["n1"]);
+    run.trace.note("n2 announces itself, and refuses connections");
+    run.during(500, "", || {
+        announce();
+        true
+    })?;
+    run.trace.note("n2 accepts connections, and never answers");
+    let listener = run.listen("n2")?;
+    for what in ["was refused", "got no answer for 10 s"] {
+        let complaint = format!("n1 makes no new attempt after one that {what}.");
+        let (socket, _) =
+            run.wait(&complaint, || listener.accept().inspect_err(|_| announce()).ok())?;
+        run.adopt("n2", "n1", socket);
+    }
+    Ok(())
 }
 
 fn three(run: &Run) -> Outcome {

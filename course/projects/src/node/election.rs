@@ -11,13 +11,22 @@ use super::{Actor, Run, Stage};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
+    number: 5,
     name: "election",
     scenarios: &[
-        ("a probe is swallowed, passed on or answered", relay),
-        ("a candidate advances with a reply from each side, and wins by its own probe", candidate),
-        ("the highest live id leads, as servers come and die", come_and_die),
-        ("a paused leader is replaced, and leads again when it resumes", paused),
-        ("each side of a partition elects, and one leader remains afterwards", partition),
+        ("5.1 to 5.5 and 5.7", "a probe is swallowed, passed on or answered", relay),
+        (
+            "5.5 to 5.9",
+            "a candidate advances with a reply from each side, and wins by its own probe",
+            candidate,
+        ),
+        ("5.1 and 5.9", "the highest live id leads, as servers come and die", come_and_die),
+        ("5.1 and 5.8", "a paused leader is replaced, and leads again when it resumes", paused),
+        (
+            "5.1 and 5.8",
+            "each side of a partition elects, and one leader remains afterwards",
+            partition,
+        ),
     ],
 };
 
@@ -52,6 +61,8 @@ fn relay(run: &Run) -> Outcome {
     gets(run, &n3, reply("n3", 0, Right), "A probe turns round after 2^k hops.")?;
     tell(&n3, &THREE, probe("n3", 1, 1, Left));
     gets(run, &n1, probe("n3", 1, 2, Left), "A probe travels 2^k hops.")?;
+    tell(&n3, &THREE, probe("n3", 3, 7, Left));
+    gets(run, &n1, probe("n3", 3, 8, Left), "A probe travels 2^k hops.")?;
     tell(&n1, &THREE, reply("n3", 1, Right));
     gets(run, &n3, reply("n3", 1, Right), "Another candidate's reply is passed on.")?;
 
@@ -84,11 +95,23 @@ fn candidate(run: &Run) -> Outcome {
             tell(&n2, &THREE, reply("n3", k, Right));
             has(&n1, &probe("n3", k + 1, 1, Right))
         })?;
+        tell(&n1, &THREE, reply("n3", k, Left));
+        tell(&n2, &THREE, reply("n3", k, Right));
+        run.during(500, "n3 counts the replies of an earlier phase.", || {
+            !has(&n1, &probe("n3", k + 2, 1, Right))
+        })?;
     }
     let won = Leader { id: "n3".into() };
     require(!has(&n1, &won), "n3 says that it leads before its probe has returned.")?;
     tell(&n2, &THREE, probe("n3", 2, 3, Right));
-    gets(run, &n1, won, "A candidate whose probe returns has won.")?;
+    gets(run, &n1, won.clone(), "A candidate whose probe returns has won.")?;
+    gets(run, &n1, won.clone(), "The leader repeats it each second.")?;
+    (0..30).for_each(|_| tell(&n2, &THREE, won.clone()));
+    let mut count = 0;
+    run.during(700, "n3 passes its own Leader on, so it circles for ever.", || {
+        count += iter::from_fn(|| has(&n1, &won).then_some(())).count();
+        count < 30
+    })?;
     led(run, &[&THREE])
 }
 

@@ -3,16 +3,23 @@
 use std::time::{Duration, Instant};
 
 use super::message::{Heartbeat, MessageType, NodeType};
-use super::steps::{LOBBY, THREE, client, knock, mesh, peer, silent_peer, start};
+use super::steps::{
+    LOBBY, THREE, Udp, announcement, client, knock, mesh, peer, silent_peer, start,
+};
 use super::{Actor, Run, Stage};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
+    number: 4,
     name: "heartbeats",
     scenarios: &[
-        ("servers and clients get heartbeats, and stay while they send their own", living),
-        ("a silent server is given up after 3 s, and a silent client after 10 s", silent),
-        ("a server that was paused for too long connects again", paused),
+        (
+            "4.1 and 4.2",
+            "servers and clients get heartbeats, and stay while they send their own",
+            living,
+        ),
+        ("4.2", "a silent server is given up after 3 s, and a silent client after 10 s", silent),
+        ("3.6 and 4.2", "a server that was paused for too long connects again", paused),
     ],
 };
 
@@ -39,13 +46,16 @@ fn living(run: &Run) -> Outcome {
 fn silent(run: &Run) -> Outcome {
     start(run, &["n2"])?;
     run.trace.note("n1 and alice connect, and send no heartbeat");
-    let since = Instant::now();
+    let (since, udp) = (Instant::now(), Udp::bind(run, None)?);
     let given_up = |actor: &Actor, timeout: Duration| {
         let name = &actor.name;
         let complaint = format!(
-            "n2 keeps the connection of the silent {name}. Call `shutdown` on the socket: that also wakes its reader."
+            "n2 keeps the connection of the silent {name}. Call `shutdown` on the socket: that also wakes its reader. A datagram restarts no timer."
         );
-        run.until(&complaint, || actor.is_closed())?;
+        run.until(&complaint, || {
+            udp.broadcast(&announcement(run, "n1"), &["n2"]);
+            actor.is_closed()
+        })?;
         let waited = since.elapsed();
         let complaint = format!("n2 gives up {name} after {waited:.1?}, not {timeout:?}.");
         require((timeout * 4 / 5..timeout * 3).contains(&waited), complaint)
@@ -59,8 +69,10 @@ fn paused(run: &Run) -> Outcome {
     start(run, &THREE)?;
     mesh(run, &THREE)?;
     let beats = || {
-        let arrows = run.trace.arrows().into_iter().filter(|a| a.from == "n3" && a.to == "n2");
-        arrows.filter(|arrow| arrow.message.message_type == MessageType::Heartbeat).count()
+        let kinds = run
+            .trace
+            .sent(|it, _| (it.from == "n3" && it.to == "n2").then_some(it.message.message_type));
+        kinds.into_iter().filter(|kind| *kind == MessageType::Heartbeat).count()
     };
     run.until("n3 sends n2 no heartbeat.", || beats() > 0)?;
     let before = run.pause("n2", || {

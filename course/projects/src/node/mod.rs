@@ -8,6 +8,7 @@ mod heartbeats;
 pub(crate) mod message;
 mod shared_node;
 mod steps;
+mod watch;
 
 use message::ElectionMessage::Reply;
 use message::{Discovery, Election, Heartbeat, Message, MessageType};
@@ -28,6 +29,8 @@ pub(crate) const STAGES: &[Stage] = &[
 ];
 
 impl Protocol for Message {
+    type Observer = watch::Watch;
+
     fn sender(&self) -> &str {
         &self.sender_id
     }
@@ -59,6 +62,21 @@ impl Protocol for Message {
         use MessageType::{Discovery, Election, Heartbeat, Sync};
         let is_reply = matches!(self.body::<message::Election>(), Ok((_, Reply { .. })));
         matches!(self.message_type, Discovery | Election | Heartbeat | Sync) && !is_reply
+    }
+
+    fn sort(&self) -> &'static str {
+        match self.message_type {
+            MessageType::Chat => "chat",
+            MessageType::Election => "vote",
+            MessageType::Sync => "order",
+            MessageType::Heartbeat => "beat",
+            _ => "other",
+        }
+    }
+
+    /// Rules 5.8 and 6.2 to 6.5 make up for faults of these. The others rely on TCP.
+    fn is_unreliable(&self) -> bool {
+        matches!(self.message_type, MessageType::Chat | MessageType::Sync | MessageType::Election)
     }
 
     fn ping() -> Vec<Message> {

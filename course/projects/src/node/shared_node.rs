@@ -9,13 +9,14 @@ use super::{Run, Stage};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
+    number: 2,
     name: "shared-node",
     scenarios: &[
-        ("the members of a room, and only they, get its messages", rooms),
-        ("a refused message gets an error, and changes nothing", refusals),
-        ("all clients of one server see one order, whenever they join", one_order),
-        ("an id is in use exactly as long as its connection", ids),
-        ("a client that does not read cannot stop the others", stalled_client),
+        ("2.1, 2.2 and 2.4", "the members of a room, and only they, get its messages", rooms),
+        ("2.3 and 2.5", "a refused message gets an error, and changes nothing", refusals),
+        ("2.1 and 2.4", "all clients of one server see one order, whenever they join", one_order),
+        ("2.6 and 2.7", "an id is in use exactly as long as its connection", ids),
+        ("2.8", "a client that does not read cannot stop the others", stalled_client),
     ],
 };
 
@@ -34,7 +35,17 @@ fn rooms(run: &Run) -> Outcome {
     sees(run, &alice, &["Café?", "Bob?"], "")?;
     bob.send(&Message { room_id: "kitchen".into(), ..chat("bob", "Tea", &[("bob", 1)]) });
     sees(run, &bob, &["Tea"], "He has left the lobby for the kitchen.")?;
-    sees(run, &client(run, "carol", "n1")?, &["Café?", "Bob?"], "A new member gets the history.")
+
+    request(run, &alice, LeaveRoom, LOBBY)?;
+    let carol = knock(run, "carol", "n1", LOBBY)?;
+    keep_alive(&carol, NodeType::Client);
+    sees(run, &carol, &["Café?", "Bob?"], "A new member gets the history.")?;
+    let kinds = carol.all(|m| (m.room_id == LOBBY).then_some(m.message_type));
+    require(kinds.first() == Some(&JoinRoom), "carol gets the history before the confirmation.")?;
+    run.trace.note("carol, the last member, dies");
+    carol.close();
+    run.during(500, "n1 closes the connection of bob.", || !bob.is_closed())?;
+    sees(run, &client(run, "dave", "n1")?, &["Café?", "Bob?"], "An empty room keeps its history.")
 }
 
 fn refusals(run: &Run) -> Outcome {
@@ -48,7 +59,7 @@ fn refusals(run: &Run) -> Outcome {
         ("has another sender_id", chat("bob", "b", &[("bob", 1)])),
         ("skips a count", chat("alice", "c", &[("alice", 2)])),
         ("has an unknown cause", chat("alice", "d", &[("alice", 1), ("bob", 1)])),
-        ("has 4,097 bytes", chat("alice", &"e".repeat(4097), &[("alice", 1)])),
+        ("has 4,097 bytes", chat("alice", &("é".repeat(2048) + "e"), &[("alice", 1)])),
     ] {
         alice.send(&message);
         run.wait(&format!("alice gets no error for a CHAT that {what}."), || {

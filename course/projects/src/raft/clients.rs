@@ -1,16 +1,24 @@
 //! Stage 4: clients repeat their messages, and each still appears once.
 
+use super::history::end_of;
+use super::message::Body;
 use super::puppets::{Puppets, entry};
-use super::steps::{THREE, Writer, agree, leader, restart, shows, start, without};
+use super::steps::{THREE, Writer, agree, confirms, leader, restart, send, shows, start, without};
 use super::{Run, Stage};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
+    number: 4,
     name: "clients",
     scenarios: &[
-        ("a message that is in the log twice is applied once", twice_in_the_log),
-        ("a repeat gets the original's position, from any leader", repeats),
-        ("under all faults, each message appears once and in its author's order", all_faults),
+        ("4.1", "a message that is in the log twice is applied once", twice_in_the_log),
+        ("4.1 and 4.2", "a repeat gets the original's position, from any leader", repeats),
+        (
+            "4.1 to 4.3",
+            "under all faults, each message appears once and in its author's order",
+            all_faults,
+        ),
+        ("4.3", "a repeat is confirmed while its original still waits", two_connections),
     ],
 };
 
@@ -25,6 +33,26 @@ fn twice_in_the_log(run: &Run) -> Outcome {
         5,
     )?;
     shows(run, "n1", &["a", "b", "c"], "Every server recognises repeats when it applies entries.")
+}
+
+fn two_connections(run: &Run) -> Outcome {
+    let puppets = Puppets::start(run, &THREE)?;
+    let term = puppets.elect(&["n2"])?;
+    puppets.propose(&["n2"], term)?;
+    let newer = send(run, "alice", "n1", Body::Post { seq: 1, text: "Hi".into() })?;
+    let is_answered = || !newer.all(|_| Some(())).is_empty();
+    run.during(1000, "n1 answers a repeat before its original is committed.", || !is_answered())?;
+    let rule = "If two connections wait for one message, answer at least the newer one.";
+    run.eventually(|| {
+        // The repeat may have an entry of its own.
+        let ends = puppets.received("n2").into_iter().filter_map(|body| match body {
+            Body::AppendEntries(request) => Some(end_of(&request).0),
+            _ => None,
+        });
+        puppets.acknowledge("n2", term, ends.max().unwrap_or(0))?;
+        require(is_answered(), format!("n1 lets alice wait. {rule}"))
+    })?;
+    confirms(run, &newer, rule)
 }
 
 fn repeats(run: &Run) -> Outcome {

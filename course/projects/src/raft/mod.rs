@@ -1,13 +1,19 @@
-//! The second project: a chat on Raft. Each stage is one file.
+//! The second project: a chat on Raft. Each stage has a file that lists its scenarios.
 
 mod clients;
+mod commits;
 mod election;
+mod history;
 #[path = "../../../../textbook/raft/src/message.rs"]
 mod message;
 mod persistence;
 mod puppets;
 mod replication;
+mod safety;
+pub(crate) mod simulation;
 mod steps;
+mod timers;
+mod view;
 
 use message::{Body, Entry, Message};
 
@@ -21,6 +27,8 @@ pub(crate) const STAGES: &[Stage] =
     &[election::STAGE, replication::STAGE, persistence::STAGE, clients::STAGE];
 
 impl Protocol for Message {
+    type Observer = safety::Safety;
+
     fn sender(&self) -> &str {
         &self.from
     }
@@ -62,7 +70,21 @@ impl Protocol for Message {
     }
 
     fn is_routine(&self) -> bool {
-        !matches!(self.body, Body::Post { .. } | Body::Posted { .. } | Body::Vote { .. })
+        !matches!(self.body, Body::Posted { .. } | Body::Vote { granted: true, .. })
+    }
+
+    fn sort(&self) -> &'static str {
+        match self.body {
+            Body::RequestVote { .. } | Body::Vote { .. } => "vote",
+            Body::AppendEntries(_) => "order",
+            Body::Appended { .. } => "ack",
+            Body::Post { .. } | Body::Posted { .. } => "chat",
+            _ => "other",
+        }
+    }
+
+    fn is_unreliable(&self) -> bool {
+        true
     }
 
     fn ping() -> Vec<Message> {

@@ -1,19 +1,30 @@
 //! Stage 3: what a server keeps across a kill.
 
-use std::slice;
+use std::path::Path;
+use std::time::{Duration, Instant};
+use std::{slice, thread};
 
-use super::puppets::{Puppets, entry};
-use super::steps::{THREE, Writer, agree, leader, restart, shows, start, status, without};
+use super::puppets::{Puppets, append_entries, entry};
+use super::steps::{
+    THREE, Writer, agree, confirms, leader, restart, shows, start, status, without,
+};
 use super::{Run, Stage};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
+    number: 3,
     name: "persistence",
     scenarios: &[
-        ("the term and the vote survive a restart", vote),
-        ("the log survives a restart, without its replaced entries", log),
-        ("confirmed messages survive the death of all servers", blackout),
-        ("one server that has a confirmed message is enough to keep it", one_witness),
+        ("3.1 and 3.2", "the term and the vote survive a restart", vote),
+        ("3.1 to 3.3", "the log survives a restart, without its replaced entries", log),
+        ("3.1 to 3.3", "confirmed messages survive the death of all servers", blackout),
+        (
+            "3.1 and 3.2",
+            "one server that has a confirmed message is enough to keep it",
+            one_witness,
+        ),
+        ("3.2", "a leader's own entries survive a restart", leaders_log),
+        ("3.3", "a kill in the middle of a write loses nothing older", interrupted_write),
     ],
 };
 
@@ -58,7 +69,12 @@ fn log(run: &Run) -> Outcome {
     let returned = "A replaced entry has come back. The removal must reach the disk too.";
     require(puppets.append("n3", 400, (3, 100), &[], 0)?.is_none(), returned)?;
     require(puppets.append("n3", 500, (2, 300), &[], 2)?.is_some(), complaint)?;
-    shows(run, "n1", &["a", "b"], "A restarted server applies its committed entries again.")
+    shows(run, "n1", &["a", "b"], "A restarted server applies its committed entries again.")?;
+
+    puppets.append("n2", 600, (2, 300), &[entry(600, 5, "lost")], 2)?;
+    puppets.append("n3", 700, (2, 300), &[entry(700, 6, "c")], 2)?;
+    restart(run, &["n1"], &THREE)?;
+    require(puppets.append("n3", 800, (3, 700), &[], 2)?.is_some(), returned)
 }
 
 fn blackout(run: &Run) -> Outcome {
@@ -86,4 +102,49 @@ fn one_witness(run: &Run) -> Outcome {
     alice.post(run, &followers, "later")?;
     start(run, &[first], &THREE)?;
     agree(run, &THREE, &[alice]).map(drop)
+}
+
+fn leaders_log(run: &Run) -> Outcome {
+    let puppets = Puppets::start(run, &THREE)?;
+    let term = puppets.elect(&["n2"])?;
+    let alice = puppets.propose(&["n2"], term)?;
+    puppets.acknowledge("n2", term, 2)?;
+    confirms(run, &alice, "")?;
+    restart(run, &["n1"], &THREE)?;
+    require(
+        puppets.append("n2", term.saturating_add(100), (2, term), &[], 0)?.is_some(),
+        "n1 has forgotten an entry that it confirmed. A leader counts itself, so it must save too.",
+    )
+}
+
+/// Watches n1's files while its log grows, and kills it at a moment when most of their bytes are gone.
+fn interrupted_write(run: &Run) -> Outcome {
+    let (puppets, folder) = (Puppets::start(run, &THREE)?, run.folder.join("n1"));
+    let (mut last, text) = ((0, 0), "x".repeat(4000));
+    for term in (100..=2000).step_by(100) {
+        let count = if last.0 < 96 { 32 } else { 1 };
+        let entries: Vec<_> = (1..=count).map(|n| entry(term, term + n, &text)).collect();
+        let before = bytes_in(&folder);
+        puppets.tell("n3", append_entries(term, last, &entries, 0))?;
+        let (start, mut has_shrunk) = (Instant::now(), false);
+        while !has_shrunk && start.elapsed() < Duration::from_millis(150) {
+            thread::sleep(Duration::from_micros(200));
+            has_shrunk = bytes_in(&folder) < before / 3;
+        }
+        let explain =
+            |error| format!("{error} Do not rewrite a file in place: a kill can interrupt that.");
+        if has_shrunk {
+            restart(run, &["n1"], &THREE).map_err(explain)?;
+        }
+        let answer = puppets.append("n2", term + 50, last, &entries, 0);
+        let kept =
+            answer.and_then(|it| it.ok_or("n1 has lost entries that it had acknowledged.".into()));
+        last = (if has_shrunk { kept.map_err(explain) } else { kept }?, term);
+    }
+    Ok(())
+}
+
+fn bytes_in(folder: &Path) -> usize {
+    let files = folder.read_dir().into_iter().flatten().flatten();
+    files.flat_map(|file| file.metadata()).map(|metadata| metadata.len() as usize).sum()
 }

@@ -3,17 +3,24 @@
 //! n1 may time out and raise its term at any moment. So the scripts leave wide gaps between their
 //! terms, and never expect a term to last.
 
-use std::net::TcpListener;
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::net::{TcpListener, TcpStream};
 
-use super::Run;
+use super::history::{Point, end_of};
 use super::message::{AppendEntries, Body, Entry, Message, Post};
-use super::steps::{start, status};
+use super::steps::{send, start, status};
+use super::{Actor, Run};
 use crate::harness::{Outcome, require};
+
+/// A server may open a connection for each message. Then only the latest are kept.
+const ACCEPTED_MAX: usize = 32;
 
 pub(super) struct Puppets<'a> {
     run: &'a Run,
-    /// They never accept: the system does that, and the proxy records what n1 sends.
-    _listeners: Vec<TcpListener>,
+    /// The proxy records what n1 sends, so nobody reads from their connections.
+    listeners: Vec<TcpListener>,
+    accepted: RefCell<VecDeque<TcpStream>>,
 }
 
 /// An entry with a message of alice.
@@ -21,17 +28,45 @@ pub(super) fn entry(term: u64, seq: u64, text: &str) -> Entry {
     Entry { term, post: Some(Post { client: "alice".into(), seq, text: text.into(), time: 0 }) }
 }
 
+pub(super) fn request_vote(term: u64, (last_log_index, last_log_term): Point) -> Body {
+    Body::RequestVote { term, last_log_index, last_log_term }
+}
+
+pub(super) fn append_entries(
+    term: u64,
+    previous: Point,
+    entries: &[Entry],
+    leader_commit: usize,
+) -> Body {
+    let ((prev_log_index, prev_log_term), entries) = (previous, entries.to_vec());
+    Body::AppendEntries(AppendEntries {
+        term,
+        prev_log_index,
+        prev_log_term,
+        entries,
+        leader_commit,
+    })
+}
+
 impl Puppets<'_> {
     pub(super) fn start<'a>(run: &'a Run, cluster: &[&str]) -> Outcome<Puppets<'a>> {
         run.trace.note(format!("the grader plays {}", cluster[1..].join(" ")));
         let listeners = cluster[1..].iter().map(|id| run.listen(id)).collect::<Outcome<_>>()?;
-        start(run, &["n1"], cluster).map(|()| Puppets { run, _listeners: listeners })
+        start(run, &["n1"], cluster).map(|()| Puppets {
+            run,
+            listeners,
+            accepted: RefCell::default(),
+        })
     }
 
     /// All that n1 has sent to a puppet.
     pub(super) fn received(&self, id: &str) -> Vec<Body> {
-        let arrows = self.run.trace.arrows().into_iter();
-        arrows.filter(|arrow| arrow.to == id).map(|arrow| arrow.message.body).collect()
+        let mut accepted = self.accepted.borrow_mut();
+        for socket in self.listeners.iter().flat_map(|it| it.incoming().map_while(Result::ok)) {
+            accepted.push_front(socket);
+            accepted.truncate(ACCEPTED_MAX);
+        }
+        self.run.trace.sent(|arrow, _| (arrow.to == id).then(|| arrow.message.body.clone()))
     }
 
     pub(super) fn tell(&self, id: &str, body: Body) -> Outcome {
@@ -40,8 +75,13 @@ impl Puppets<'_> {
         Ok(())
     }
 
-    /// Repeats a request until an answer of its term, or a later one, arrives.
+    /// Repeats a request until an answer arrives. If its term is new, the answer must have that term:
+    /// a later one would only refuse a repeat, after n1 has ignored the request and timed out.
     fn ask<T>(&self, id: &str, request: Body, pick: impl Fn(Body) -> Option<T>) -> Outcome<T> {
+        let terms = self.run.trace.sent(|arrow, _| arrow.message.body.term());
+        let is_new = request.term() > terms.into_iter().max();
+        let fits =
+            |body: &Body| body.term() == request.term() || !is_new && body.term() > request.term();
         let (earlier, mut polls) = (self.received(id).len(), 0);
         self.run.eventually(|| {
             if polls % 20 == 0 {
@@ -49,17 +89,16 @@ impl Puppets<'_> {
             }
             polls += 1;
             let answers = self.received(id).into_iter().skip(earlier);
-            let answer = answers.filter(|body| body.term() >= request.term()).find_map(&pick);
+            let answer = answers.filter(fits).find_map(&pick);
             answer.ok_or(format!(
-                "n1 does not answer {id}, or not with a term as high as that of the request."
+                "n1 does not answer {id}, or not with the right term. Every request gets an answer."
             ))
         })
     }
 
     /// Asks for a vote. `last` is an index and a term. Returns the answer's term, and the vote.
     pub(super) fn vote(&self, id: &str, term: u64, last: (usize, u64)) -> Outcome<(u64, bool)> {
-        let request = Body::RequestVote { term, last_log_index: last.0, last_log_term: last.1 };
-        self.ask(id, request, |body| match body {
+        self.ask(id, request_vote(term, last), |body| match body {
             Body::Vote { term, granted } => Some((term, granted)),
             _ => None,
         })
@@ -74,22 +113,66 @@ impl Puppets<'_> {
         entries: &[Entry],
         leader_commit: usize,
     ) -> Outcome<Option<usize>> {
-        let ((prev_log_index, prev_log_term), entries) = (previous, entries.to_vec());
-        let request = AppendEntries { term, prev_log_index, prev_log_term, entries, leader_commit };
-        self.ask(id, Body::AppendEntries(request), |body| match body {
-            Body::Appended { success, index, .. } => Some(success.then_some(index)),
+        let request = append_entries(term, previous, entries, leader_commit);
+        let (answered, success, index) = self.ask(id, request, |body| match body {
+            Body::Appended { term, success, index } => Some((term, success, index)),
             _ => None,
+        })?;
+        require(
+            success || answered > term || index < previous.0.max(1),
+            "The index of a refusal must be lower than prev_log_index, or the leader never gets on.",
+        )?;
+        Ok(success.then_some(index))
+    }
+
+    pub(super) fn acknowledge(&self, id: &str, term: u64, index: usize) -> Outcome {
+        self.tell(id, Body::Appended { term, success: true, index })
+    }
+
+    /// Plays a follower that has `length` of n1's entries, until it is sent the entry `wanted`.
+    /// That request gets no answer.
+    pub(super) fn follow(&self, id: &str, term: u64, mut length: usize, wanted: usize) -> Outcome {
+        let mut answered = 0;
+        self.run.eventually(|| {
+            for body in self.received(id).into_iter().skip(answered) {
+                answered += 1;
+                match body {
+                    Body::AppendEntries(it) if it.term == term => {
+                        let (success, end) = (it.prev_log_index <= length, end_of(&it).0);
+                        if success && end >= wanted {
+                            return Ok(());
+                        }
+                        let index = if success { end } else { length };
+                        length = length.max(index);
+                        self.tell(id, Body::Appended { term, success, index })?;
+                    }
+                    _ => {}
+                }
+            }
+            Err(format!(
+                "{id} has {length} entries, and n1 does not send it those up to index {wanted}."
+            ))
         })
+    }
+
+    /// Lets alice write to a first leader, and waits until it has sent these followers her entry 2.
+    pub(super) fn propose(&self, followers: &[&str], term: u64) -> Outcome<Actor> {
+        let alice = send(self.run, "alice", "n1", Body::Post { seq: 1, text: "Hi".into() })?;
+        followers.iter().try_for_each(|id| self.follow(id, term, 0, 2)).map(|()| alice)
+    }
+
+    /// The term of each REQUEST_VOTE to n2.
+    pub(super) fn campaigns(&self) -> Vec<u64> {
+        let requests = self.received("n2").into_iter();
+        requests
+            .filter(|it| matches!(it, Body::RequestVote { .. }))
+            .filter_map(|it| it.term())
+            .collect()
     }
 
     /// Waits until n1 has campaigned, and returns the latest term in which it has.
     pub(super) fn campaign(&self) -> Outcome<u64> {
-        self.run.wait("n1 hears of no leader, and does not campaign.", || {
-            self.received("n2")
-                .iter()
-                .rfind(|body| matches!(body, Body::RequestVote { .. }))?
-                .term()
-        })
+        self.run.wait("n1 hears of no leader, and does not campaign.", || self.campaigns().pop())
     }
 
     /// Votes for n1 until it leads, and returns its term.

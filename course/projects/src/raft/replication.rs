@@ -1,23 +1,37 @@
 //! Stage 2: the log, and when its entries are committed.
 
 use super::message::Body;
-use super::puppets::{Puppets, entry};
+use super::puppets::{Puppets, entry, request_vote};
 use super::steps::{
-    FIVE, THREE, Writer, addresses, agree, call, leader, send, shows, start, start_with, texts,
-    without,
+    FIVE, THREE, Writer, addresses, agree, call, leader, send, shows, start, start_with, without,
 };
-use super::{Run, Stage};
+use super::{Run, Stage, commits};
 use crate::harness::{Outcome, require};
 
 pub(super) const STAGE: Stage = Stage {
+    number: 2,
     name: "replication",
     scenarios: &[
-        ("a follower's log becomes the leader's", follower),
-        ("only a log that is up to date gets a vote", up_to_date),
-        ("an old entry commits only with one of the leader's term", figure_8),
-        ("confirmed messages survive slow links and two dead leaders", failovers),
-        ("a leader without a majority confirms nothing", minority),
-        ("a follower that does not read cannot stop the others", stalled_follower),
+        ("2.2, 2.4 to 2.6 and 2.10", "a follower's log becomes the leader's", follower),
+        ("2.1", "only a log that is up to date gets a vote", up_to_date),
+        (
+            "2.2 and 2.7",
+            "an old entry commits only with one of the leader's term",
+            commits::figure_8,
+        ),
+        ("2.3 to 2.10", "confirmed messages survive slow links and two dead leaders", failovers),
+        ("2.7 and 2.9", "a leader without a majority confirms nothing", minority),
+        (
+            "2.3 and Messages",
+            "a follower that does not read cannot stop the others",
+            stalled_follower,
+        ),
+        ("2.7 and 2.9", "a commit needs two of three servers", commits::majority::<3>),
+        ("2.7 and 2.9", "a commit needs three of four servers", commits::majority::<4>),
+        ("2.7 and 2.9", "a commit needs three of five servers", commits::majority::<5>),
+        ("1.2 and 2.7", "a leader counts nothing from an earlier term", commits::second_term),
+        ("2.3 and 2.4", "a leader brings an empty log up to date", commits::catch_up),
+        ("2.7", "neither half of four servers commits", halves),
     ],
 };
 
@@ -32,8 +46,9 @@ fn follower(run: &Run) -> Outcome {
     };
     expect(100, (0, 0), &log, 1, Some(3), "")?;
     shows(run, "n1", &["a"], "Exactly the committed entries are applied.")?;
-    expect(200, (4, 100), &[], 1, None, "It lacks the previous entry.")?;
-    expect(300, (3, 200), &[], 1, None, "Its previous entry has another term.")?;
+    expect(200, (4, 100), &[], 3, None, "It lacks the previous entry.")?;
+    expect(300, (3, 200), &[], 3, None, "Its previous entry has another term.")?;
+    shows(run, "n1", &["a"], "A refused request commits nothing.")?;
     expect(400, (0, 0), &log[..1], 1, Some(1), "The index is that of the request's last entry.")?;
     expect(500, (2, 100), &[], 3, Some(2), "Only a conflict shortens the log.")?;
     let rule = "A follower commits no further than the last entry of the request.";
@@ -41,6 +56,11 @@ fn follower(run: &Run) -> Outcome {
     let replacement = [entry(500, 4, "c")];
     expect(600, (2, 100), &replacement, 3, Some(3), "")?;
     shows(run, "n1", &["a", "b", "c"], "The leader's entry replaces one that conflicts with it.")?;
+    let (tail, replacement) =
+        ([entry(700, 5, "lost"), entry(700, 6, "lost")], [entry(800, 7, "d")]);
+    expect(700, (3, 500), &tail, 3, Some(5), "")?;
+    expect(800, (3, 500), &replacement, 3, Some(4), "")?;
+    expect(900, (5, 700), &[], 3, None, "A conflict also removes all later entries.")?;
 
     let answer = call(run, "n1", Body::Post { seq: 1, text: "Hi".into() })?;
     require(
@@ -60,23 +80,12 @@ fn up_to_date(run: &Run) -> Outcome {
     ] {
         require(puppets.vote("n3", term, last)?.1 == granted, complaint)?;
     }
-    Ok(())
-}
-
-fn figure_8(run: &Run) -> Outcome {
-    let puppets = Puppets::start(run, &THREE)?;
-    puppets.append("n3", 100, (0, 0), &[entry(100, 1, "old")], 0)?;
-    let term = puppets.elect(&["n2"])?;
-    run.until("The new leader does not send a no-op of its own term.", || {
-        let has_no_op = |body: &Body| matches!(body, Body::AppendEntries(it) if it.entries.iter().any(|e| e.term == term));
-        // A leader may send entries only after it has found where the logs agree.
-        let _ = puppets.tell("n2", Body::Appended { term, success: true, index: 1 });
-        puppets.received("n2").iter().any(has_no_op)
-    })?;
-    let complaint = "n1 commits an entry of an earlier term because a majority has it. See Figure 8 of the paper.";
-    run.during(1000, complaint, || texts(run, "n1").unwrap_or_default().is_empty())?;
-    puppets.tell("n2", Body::Appended { term, success: true, index: 2 })?;
-    shows(run, "n1", &["old"], "The no-op is on a majority, and commits all entries before it.")
+    let term =
+        run.wait("n1 does not campaign.", || puppets.campaigns().pop().filter(|it| *it > 500))?;
+    require(
+        puppets.received("n2").contains(&request_vote(term, (2, 100))),
+        "n1's REQUEST_VOTE does not name its last entry, which is 2@100.",
+    )
 }
 
 fn failovers(run: &Run) -> Outcome {
@@ -123,6 +132,19 @@ fn minority(run: &Run) -> Outcome {
         chat.iter().all(|post| post.text != "lost"),
         "The chat has a message that was never committed.",
     )
+}
+
+fn halves(run: &Run) -> Outcome {
+    let (four, mut alice) = (&FIVE[..4], Writer::new("alice"));
+    start(run, four, four)?;
+    alice.post(run, four, "before")?;
+    run.links.cut(&four[..2], &four[2..]);
+    run.during(3000, "Two of four servers confirm a message.", || {
+        alice.poll(run, four, "during").is_err()
+    })?;
+    run.links.heal();
+    alice.post(run, four, "during")?;
+    agree(run, four, &[alice]).map(drop)
 }
 
 /// The leader sends n3 the same entries again and again, until the system's buffers are full.

@@ -1,6 +1,5 @@
 //! The steps that the grader takes as a client of a Raft cluster.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::message::{Body, Message, Post};
@@ -24,6 +23,7 @@ pub(super) fn addresses(run: &Run, ids: &[&str]) -> Outcome<String> {
 }
 
 pub(super) fn start_with(run: &Run, id: &str, addresses: String) -> Outcome {
+    run.trace.observer.lock().size = addresses.split(',').count();
     run.start(
         id,
         &[("--cluster", addresses), ("--data", run.folder.join(id).display().to_string())],
@@ -62,27 +62,26 @@ pub(super) fn status(run: &Run, server: &str) -> Outcome<(u64, Option<String>)> 
 
 /// Waits until these servers agree on a term, and on one of them as its leader.
 pub(super) fn leader<'a>(run: &Run, ids: &[&'a str]) -> Outcome<&'a str> {
-    let leader = run.eventually(|| {
+    run.eventually(|| {
         let views = ids.iter().map(|id| status(run, id)).collect::<Outcome<Vec<_>>>()?;
         let is_agreed = |id: &&&str| {
             views.iter().all(|view| view.0 == views[0].0 && view.1.as_deref() == Some(id))
         };
-        let complaint = format!(
-            "{ids:?} do not agree on one of them as leader. Their terms and leaders are {views:?}."
-        );
-        ids.iter().find(is_agreed).ok_or(complaint)
-    })?;
-    let mut leaders = BTreeMap::new();
-    for arrow in run.trace.arrows() {
-        if let Body::AppendEntries(request) = arrow.message.body {
-            let first = leaders.entry(request.term).or_insert(arrow.from.clone());
-            require(
-                *first == arrow.from,
-                format!("{first} and {} both lead term {}.", arrow.from, request.term),
-            )?;
-        }
-    }
-    Ok(leader)
+        ids.iter().find(is_agreed).copied().ok_or_else(|| {
+            let each = ids.iter().zip(&views).map(|(id, (term, leader))| {
+                format!("{id} names {} in term {term}", leader.as_deref().unwrap_or("nobody"))
+            });
+            let each = each.collect::<Vec<_>>().join(", ");
+            format!("The servers do not agree on one of them as leader: {each}.")
+        })
+    })
+}
+
+/// Waits until a client's first message is confirmed as the first of the chat.
+pub(super) fn confirms(run: &Run, client: &Actor, rule: &str) -> Outcome {
+    let complaint = format!("{} does not get POSTED #1 at position 1. {rule}", client.name);
+    let answer = run.wait(&complaint, || client.take(|_| true))?;
+    require(answer.body == Body::Posted { seq: 1, position: 1 }, complaint)
 }
 
 /// The whole chat, as one server has it.
@@ -165,7 +164,8 @@ pub(super) fn agree(run: &Run, ids: &[&str], writers: &[Writer]) -> Outcome<Vec<
             for Writer { name, confirmed, .. } in writers {
                 for (seq, (text, position)) in (1..).zip(confirmed) {
                     let found = chat.get(position.wrapping_sub(1)).map(|post| (&*post.client, post.seq, &post.text));
-                    let complaint = format!("{name}'s #{seq} was confirmed at position {position}, where {id} has {found:?}.");
+                    let there = found.map_or("nothing".into(), |(name, seq, text)| format!("{name}'s #{seq} '{text:.20}'"));
+                    let complaint = format!("{name}'s #{seq} was confirmed at position {position}, where {id} has {there}.");
                     require(found == Some((name, seq, text)), complaint)?;
                 }
             }

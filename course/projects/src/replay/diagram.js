@@ -81,8 +81,12 @@ export class Diagram {
     ctx.fillStyle = colour;
     if (!to) ctx.fillRect(this.left, y, this.gap * this.replay.run.processes.length, 1);
     else if (!from) ctx.fillRect(this.xOf(to) - 4 * size, y - 4 * size, 8 * size, 8 * size);
-    else if (lost) drawLost(ctx, this.xOf(from), y - 4 * size, this.xOf(to), colours.down, size);
-    else drawArrow(ctx, this.xOf(from), this.yOf(sent ?? index), this.xOf(to), y, colour, true, size);
+    else if (lost) {
+      // It ends in the last gap, so that one sees for which process it was.
+      const x = this.xOf(to) - Math.sign(this.xOf(to) - this.xOf(from)) * this.gap;
+      drawArrow(ctx, this.xOf(from), y - 4 * size, x, y - 4 * size, colours.down, false, 0.8 * size);
+      drawLost(ctx, x, y - 4 * size, this.xOf(to), colours.down, size);
+    } else drawArrow(ctx, this.xOf(from), this.yOf(sent ?? index), this.xOf(to), y, colour, true, size);
   }
 
   /** @param {number} index */

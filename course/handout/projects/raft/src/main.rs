@@ -3,13 +3,15 @@
 #![allow(dead_code, reason = "the early stages use only some of the messages and options")]
 
 mod message;
+mod simulate;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::{env, io, panic, process};
 
-const USAGE: &str = "usage: raft server ID --port PORT --cluster ID=IP:PORT,... --data FOLDER";
+const USAGE: &str = "usage: raft server ID --port PORT --cluster ID=IP:PORT,... --data FOLDER
+       raft simulate";
 
 #[derive(Clone, Debug)]
 struct Config {
@@ -27,6 +29,11 @@ fn serve(config: Config) -> io::Result<()> {
     todo!("stage 1: accept connections on port {}", config.port)
 }
 
+/// Makes your Raft for the simulator.
+fn start_core(start: simulate::Start) -> Box<dyn simulate::Core> {
+    todo!("stage 5: make the core of {}", start.id)
+}
+
 fn main() -> io::Result<()> {
     env_logger::Builder::from_env(env_logger::Env::default().default_filter_or("info")).init();
     // A panic would otherwise end only its own thread, and leave a server that is half alive.
@@ -35,6 +42,9 @@ fn main() -> io::Result<()> {
         report(panic);
         process::exit(101);
     }));
+    if env::args().skip(1).eq(["simulate"]) {
+        return simulate::run(start_core);
+    }
     let Some(config) = parse(env::args().skip(1)) else {
         eprintln!("{USAGE}");
         process::exit(2);

@@ -1,0 +1,68 @@
+//! What happened in each step of a simulation. It becomes text only if the run fails.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use super::rules::Server;
+use crate::harness::Protocol;
+use crate::raft::message::Message;
+use crate::raft::view;
+use crate::replay::Step;
+
+#[derive(Clone)]
+pub(super) enum Event {
+    Start,
+    Restart,
+    /// This many milliseconds pass.
+    Tick(u64),
+    /// A message, and the step in which a server sent it.
+    Message(Rc<Message>, Option<usize>),
+}
+
+pub(super) struct Record {
+    pub(super) event: Event,
+    /// The servers that it happened to, as they were afterwards.
+    pub(super) servers: Vec<Server>,
+    /// What they sent, and to whom.
+    pub(super) sent: Vec<(String, Rc<Message>)>,
+}
+
+pub(super) fn draw(records: &[Record]) -> Vec<Step> {
+    let label = |message: &Message| message.label().unwrap_or_default();
+    let (mut time, mut latest) = (0, BTreeMap::new());
+    let step = |Record { event, servers, sent }: &Record| {
+        let id = servers[0].id;
+        let mut step = Step { to: Some(id.into()), ..Step::default() };
+        match event {
+            Event::Start => (step.to, step.text) = (None, "the servers start".into()),
+            Event::Restart => step.text = format!("{id} is killed, and restarts"),
+            Event::Tick(millis) => {
+                time += millis;
+                step.text = format!("{millis} ms pass for {id}");
+            }
+            Event::Message(message, sent) => {
+                (step.from, step.sent) = (Some(message.from.clone()), *sent);
+                (step.text, step.sort) = (label(message), Some(message.sort()));
+            }
+        }
+        let sent: Vec<_> = sent
+            .chunk_by(|a, b| a.1 == b.1)
+            .map(|copies| {
+                let recipients: Vec<_> = copies.iter().map(|(to, _)| to.as_str()).collect();
+                format!("{} to {}", label(&copies[0].1), recipients.join(" "))
+            })
+            .collect();
+        for Server { id, role, saved, commit, .. } in servers {
+            let mut state =
+                view::state(role.name(), saved.term, *commit, saved.log.iter().collect());
+            state.fields.extend(saved.voted_for.clone().map(|id| ("voted for", id)));
+            state.fields.extend((!sent.is_empty()).then(|| ("sent", sent.join("; "))));
+            step.states.insert(id.to_string(), state);
+        }
+        // An event is routine if it had the same result the last time.
+        let key = (id, step.from.clone(), step.text.clone());
+        let routine = latest.insert(key, step.states.clone()).as_ref() == Some(&step.states);
+        Step { time, routine, ..step }
+    };
+    records.iter().map(step).collect()
+}

@@ -1,0 +1,73 @@
+//! A server's role, term and log, as far as its messages tell them.
+
+use super::history::{History, Point, end_of};
+use super::message::{Body, Entry};
+use crate::replay::{Cell, State};
+
+/// The page shows this many entries from the end of a log.
+const ENTRIES_SHOWN: usize = 64;
+
+#[derive(Default)]
+pub(super) struct View {
+    role: &'static str,
+    pub(super) term: u64,
+    pub(super) commit: usize,
+    /// The term of each entry.
+    terms: Vec<u64>,
+}
+
+impl View {
+    pub(super) fn restart(&mut self) {
+        (self.role, self.commit) = ("follower", 0);
+    }
+
+    pub(super) fn sent(&mut self, id: &str, body: &Body, history: &History) {
+        let term = if let Body::Status { term, .. } = body { Some(*term) } else { body.term() };
+        let Some(term) = term.filter(|term| *term >= self.term) else { return };
+        if term > self.term {
+            (self.term, self.role) = (term, "follower");
+        }
+        match body {
+            Body::RequestVote { last_log_index, last_log_term, .. } if self.role != "leader" => {
+                self.role = "candidate";
+                self.holds((*last_log_index, *last_log_term), history);
+                self.terms.truncate(*last_log_index);
+            }
+            Body::AppendEntries(request) => {
+                (self.role, self.commit) = ("leader", self.commit.max(request.leader_commit));
+                self.holds(end_of(request), history);
+            }
+            Body::Status { leader: Some(leader), .. } if leader == id => self.role = "leader",
+            Body::Appended { success: true, .. } => self.role = "follower",
+            _ => {}
+        }
+    }
+
+    /// The server has this entry, and so all before it.
+    pub(super) fn holds(&mut self, (index, term): Point, history: &History) {
+        if index > 0
+            && self.terms.get(index - 1) != Some(&term)
+            && let Some(terms) = history.terms((index, term))
+        {
+            self.terms = terms;
+        }
+    }
+
+    pub(super) fn log<'a>(&self, history: &'a History) -> impl Iterator<Item = &'a Entry> {
+        (1..).zip(&self.terms).filter_map(|(index, term)| history.entry((index, *term)))
+    }
+
+    pub(super) fn state(&self, history: &History) -> State {
+        state(self.role, self.term, self.commit, self.log(history).collect())
+    }
+}
+
+pub(super) fn state(role: &'static str, term: u64, commit: usize, log: Vec<&Entry>) -> State {
+    let cell = |entry: &&Entry| Cell {
+        term: entry.term,
+        text: entry.post.as_ref().map_or("no-op".into(), |post| format!("{:.20}", post.text)),
+    };
+    let skipped = log.len().saturating_sub(ENTRIES_SHOWN);
+    let log = Some(log[skipped..].iter().map(cell).collect());
+    State { role, term: Some(term), commit: Some(commit), log, skipped, ..State::default() }
+}

@@ -1,0 +1,19 @@
+//! The input is a line with which a student's Raft answers the simulator. Reading it must not panic.
+
+#![no_main]
+#![allow(dead_code, reason = "the grader is no library, so its files are included")]
+
+#[path = "../../textbook/raft/src/message.rs"]
+mod message;
+#[path = "../../course/projects/src/raft/simulation"]
+mod simulation {
+    pub mod lines;
+}
+
+libfuzzer_sys::fuzz_target!(|data: &[u8]| {
+    if let Ok(simulation::lines::Output { save: Some(saved), commit, .. }) =
+        serde_json::from_slice(data)
+    {
+        assert_eq!(saved.term_at(commit).is_some(), commit <= saved.last().1);
+    }
+});
