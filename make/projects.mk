@@ -4,15 +4,28 @@
 PROJECT =
 STAGE =
 
-.PHONY: project projects-check
+.PHONY: project projects-check projects-test projects-verdicts projects-bench project-grader
 
 ##@ For students
 
 project: ## grade PROGRAM as a solution of PROJECT=node or raft; STAGE= is one stage, JSON=1 is for teachers
 	@cargo run --quiet --locked --package project-grader -- '$(PROJECT)' $(STAGE) $(if $(filter-out 0,$(JSON)),--json) \
+	  $(if $(ONLY),--only "$$ONLY") $(if $(SEED),--seed '$(SEED)') $(if $(filter file undefined,$(origin SEEDS)),,--seeds '$(SEEDS)') \
 	  --program $(if $(filter file,$(origin PROGRAM)),,$(PROGRAM))
 
 ##@ Tests of the course
 
-projects-check: ## check that each stage of the projects passes the real code ROUNDS=1 times, and names typical mistakes
+projects-check: projects-test ## check that each stage of the projects passes the real code ROUNDS=1 times, and names typical mistakes
 	@$(COURSE) check-projects '$(or $(ROUNDS),1)'
+
+projects-test: project-grader ## test the simulator of the Raft project, and the replay page in Chromium
+	python3 -B -m unittest discover --start-directory course/projects/tests
+
+projects-verdicts: project-grader ## grade a wrong solution for each rule, and the right ones, ROUNDS=1 times; ONLY= selects by name
+	@python3 -B course/projects/tests/verdicts.py --rounds '$(or $(ROUNDS),1)' "$$ONLY"
+
+projects-bench: project-grader ## time one Raft with processes and in the simulator
+	@python3 -B course/projects/tests/bench.py
+
+project-grader:
+	@cargo build --quiet --locked --package project-grader

@@ -1,0 +1,52 @@
+"""The graders as a student meets them. `make projects-verdicts` grades all variants; these are the quick ones."""
+
+import re
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from verdicts import GRADER, TASKS, judge_all, variants
+
+RAFT = variants("raft")
+
+
+class Grader(unittest.TestCase):
+    def setUp(self):
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+
+    def test_each_numbered_rule_has_a_wrong_solution(self):
+        for project in ("node", "raft"):
+            sections = re.split(r"(?m)^## (?=\d)", (TASKS / project / "PROTOCOL.md").read_text())[1:]
+            rules = {f"{section[0]}.{number}" for section in sections for number in re.findall(r"(?m)^(\d+)\. ", section[1:])}
+            self.assertEqual({it.rule for it in variants(project).values()}, {"", *rules})
+            for variant in variants(project).values():
+                compile(variant.source(), variant.name, "exec")
+
+    def test_unsafe_rafts_fail_with_processes_and_in_the_simulator(self):
+        verdicts = judge_all("commits-with-one|half-is|heartbeat-clears|leader-does-not-save|replication counts-old|prints-between")
+        self.assertEqual(verdicts, [True] * 10)
+
+    def test_a_right_core_passes(self):
+        self.assertIsNone(RAFT["right-pipelines"].grade(self.folder, "simulation", "--seeds", "12"))
+
+    def test_a_commit_without_a_majority_shrinks_and_its_seed_repeats_it(self):
+        wrong = RAFT["commits-with-one-follower"]
+        failure = wrong.grade(self.folder, "simulation")
+        seed, steps, before = re.search(r"Seed (\d+) fails in (\d+) steps, shrunk from (\d+)", failure["message"]).groups()
+        self.assertIn("Rule 2.7", failure["rule"])
+        self.assertLess(int(steps), min(int(before), 31))
+        again = wrong.grade(self.folder, "simulation", "--seed", seed)
+        self.assertEqual(Path(again["replay"]).read_bytes(), Path(failure["replay"]).read_bytes())
+
+    def test_a_kill_reaches_the_program_behind_a_script(self):
+        script = ["sh", "-c", '"$@"; exit', "sh"]
+        self.assertIsNone(RAFT["right"].grade(self.folder, "persistence", "--only", "the log survives", wrapper=script))
+
+    def test_a_program_that_is_no_core_is_told_why(self):
+        for script, words in [("echo usage >&2", "last printed:\nusage"), ("read x; echo {}", "missing field `commit`"), ("cat /dev/zero", "1 MiB")]:
+            self.assertIn(words, RAFT["right"].grade(self.folder, "simulation", wrapper=["sh", "-c", script])["message"])
+
+    def test_words_that_select_no_scenario_are_no_pass(self):
+        result = subprocess.run([GRADER, "raft", "election", "--only", "nonsense", "--program", "true"], check=False, capture_output=True, text=True)
+        self.assertEqual((result.returncode, result.stdout), (2, ""))

@@ -1,0 +1,85 @@
+"""Grades the variants of the solutions in Python: the right ones must pass, and each wrong one must fail in the stage of its rule."""
+
+import argparse
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import time
+import tomllib
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+TASKS = HERE.parents[1] / "handout/projects"
+GRADER = Path(os.environ.get("CARGO_TARGET_DIR", HERE.parents[2] / "target")).resolve() / "debug/project-grader"
+
+
+@dataclass
+class Variant:
+    project: str
+    name: str
+    changes: list  # Pairs of a text of the solution and its replacement.
+    rule: str = ""  # The rule of PROTOCOL.md that it breaks. Without one it is right.
+    says: str = ""  # A part of the report, where that is always the same.
+    only: str = ""  # Words of the scenario that must fail it. Without them the whole stage is played.
+    simulated: bool = False  # The simulator must fail it too.
+
+    def source(self):
+        source = (HERE / f"solutions/{self.project}.py").read_text()
+        for old, new in self.changes:
+            assert source.count(old) == 1, f"{self.name}: {old}"
+            source = source.replace(old, new)
+        return source
+
+    def stages(self):
+        names = re.findall(r"^## \d\. `(.+)`", (TASKS / self.project / "README.md").read_text(), re.MULTILINE)
+        return [names[int(self.rule[0]) - 1], *["simulation"] * self.simulated] if self.rule else names
+
+    def grade(self, folder, *arguments, wrapper=()):
+        """The grader's failure, or None."""
+        program = Path(folder, "solution.py")
+        program.write_text(self.source())
+        command = [GRADER, self.project, *arguments, "--json", "--program", *wrapper, sys.executable, "-S", program]
+        output = subprocess.run(command, check=False, stdout=subprocess.PIPE, env={**os.environ, "CARGO_TARGET_DIR": folder})
+        return json.loads(output.stdout)["failure"]
+
+
+def variants(project):
+    tables = tomllib.loads((HERE / f"solutions/{project}.toml").read_text())
+    return {name: Variant(project, name, **table) for name, table in tables.items()}
+
+
+def judge(variant, stage):
+    """Prints a line, and returns whether the verdict is the expected one."""
+    start = time.monotonic()
+    says, only = (variant.says, variant.only) if stage == variant.stages()[0] else ("", "")
+    with tempfile.TemporaryDirectory() as folder:
+        failure = variant.grade(folder, stage, "--only", only)
+    is_right = bool(variant.rule) and says in failure["message"] if failure else not variant.rule
+    verdict = " ".join(failure["message"].split()) if failure else "passes"
+    details = f"{failure['property']}\n{failure['diagram']}" if failure and not is_right else ""
+    line = f"{time.monotonic() - start:2.0f} s  {variant.project} {stage} {variant.name}: {verdict}"
+    print(f"{'ok' if is_right else 'WRONG':6}{line}\n{details}", end="", flush=True)
+    return is_right
+
+
+def judge_all(pattern, rounds=1, jobs=4):
+    """The verdicts on all whose 'project stage name' matches."""
+    runs = [(it, stage) for project in ("raft", "node") for it in variants(project).values() for stage in it.stages()]
+    runs = [(it, stage) for it, stage in runs if re.search(pattern, f"{it.project} {stage} {it.name}")]
+    with ThreadPoolExecutor(jobs) as pool:
+        return list(pool.map(lambda run: judge(*run), runs * rounds))
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("pattern", nargs="?", default="", help="a regular expression for 'project stage name'")
+    parser.add_argument("--rounds", type=int, default=1)
+    parser.add_argument("--jobs", type=int, default=4)
+    verdicts = judge_all(**vars(parser.parse_args()))
+    print(f"{sum(verdicts)} of {len(verdicts)} verdicts are right.")
+    sys.exit(not (verdicts and all(verdicts)))
