@@ -6,5 +6,6 @@ mod commands;
 mod links;
 mod outline;
 mod page;
+mod picture;
 mod quotations;
 mod settings;
