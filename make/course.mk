@@ -11,7 +11,7 @@ COURSE = cargo run --quiet --locked --package course --
 
 .PHONY: total-order1 total-order2 total-order3 total-order-client textbook-raft1 textbook-raft2 textbook-raft3
 .PHONY: textbook-raft-client gossip labs lab grade handout course-test labs-check textbook-raft-sim handout-check
-.PHONY: course-cross-check
+.PHONY: course-cross-check gossip1 gossip2 gossip3 gossip-client
 
 ##@ For students
 
@@ -28,6 +28,13 @@ textbook-raft1 textbook-raft2 textbook-raft3:
 
 textbook-raft-client:
 	@exec cargo run --quiet --locked --package textbook-raft -- client '$(or $(NAME),guest)' $(OPTIONS)
+
+gossip1: ## run one node of the chat on gossip; also gossip2, gossip3 and gossip-client
+gossip1 gossip2 gossip3:
+	@exec cargo run --quiet --locked --package textbook-gossip -- server $(@:gossip%=n%) $(OPTIONS)
+
+gossip-client:
+	@exec cargo run --quiet --locked --package textbook-gossip -- client '$(or $(NAME),guest)' $(OPTIONS)
 
 gossip: ## simulate a mesh, flooding and trees; OPTIONS="50 10" is 50 nodes that lose 10 % of their messages
 	@cargo run --quiet --locked --package textbook-gossip -- $(OPTIONS)
@@ -49,7 +56,7 @@ handout: ## write a repository for students to TO=student/handout: labs and proj
 ##@ Tests of the course
 
 course-test: ## check the graders of the textbook's labs and of the projects, the handout, and the small Raft
-	@for lab in framing vector-clock hold-back failure-detector election gossip; do $(COURSE) check $$lab || exit 1; done
+	@for lab in framing vector-clock hold-back failure-detector election total-order gossip; do $(COURSE) check $$lab || exit 1; done
 	@$(MAKE) --no-print-directory projects-check handout-check textbook-raft-sim
 
 labs-check: ## check that each lab passes the real code, and fails the empty and the wrong solutions

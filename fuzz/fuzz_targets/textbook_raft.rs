@@ -1,4 +1,4 @@
-//! The input is a log file, a frame and a time packet for the small Raft, which must not panic.
+//! The input is a log file, a frame, a list of servers and a time packet for the small Raft, which must not panic.
 //! Each line is also a message to a node, or else lets two seconds pass.
 
 #![no_main]
@@ -10,17 +10,17 @@ mod raft {
     pub mod disk;
     pub mod message;
     pub mod message_storage;
-    pub mod network;
     pub mod node;
     pub mod time_sync;
 }
 
 use std::time::Duration;
 
-use raft::{consensus, disk, message, message_storage, network, node, time_sync};
+use raft::{consensus, disk, message, message_storage, node, time_sync};
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
-    let _ = network::receive(data);
+    let _ = textbook_wire::receive::<message::Message>(data);
+    let _ = textbook_wire::parse_cluster(&String::from_utf8_lossy(data));
     if let Some(packet) = data.as_chunks().0.first_chunk() {
         time_sync::Sample::from_answer(*packet, 0, 1);
     }

@@ -15,7 +15,7 @@ macro_rules! stage {
         Stage {
             name: $name,
             runs: Runs::Cases(CASES.len()),
-            play: |run, story| CASES[run](&mut Scene::new(story)),
+            play: |run, story| check_timers().and_then(|()| CASES[run](&mut Scene::new(story))),
         }
     }};
 }
@@ -23,7 +23,7 @@ macro_rules! stage {
 pub(crate) const STAGES: &[Stage] = &[
     stage!("spread": own_post, post_of_another),
     stage!("order": duplicate, gap),
-    stage!("prune": pruned_by_a_neighbour, pruned_by_a_duplicate),
+    stage!("prune": pruned_by_a_neighbour, pruned_by_a_duplicate, old_duplicate, post_on_a_lazy_link),
     stage!("graft": late_post, post_in_time, repeated_offers, offer_by_a_gap, silent_neighbour),
     stage!("catch-up": graft_of_a_neighbour),
     stage!("compare": progress),
@@ -36,6 +36,15 @@ const ORIGIN: Id = 7;
 const OTHER_ORIGIN: Id = 8;
 /// No multiple of this equals a timeout, so `>` and `>=` are both right.
 const TICK: Duration = Duration::from_millis(30);
+
+/// The task's experiment changes a timer in the graded file, and the cases are timed for the given values.
+fn check_timers() -> Outcome {
+    if (GRAFT_AFTER, COMPARE_EVERY) == (Duration::from_millis(200), Duration::from_secs(1)) {
+        return Ok(());
+    }
+    let remedy = "Set GRAFT_AFTER back to 200 ms and COMPARE_EVERY to 1 s, and grade again.";
+    broken("the timers have their given values", remedy)
+}
 
 fn post(origin: Id, seq: usize) -> Post {
     Post::new(origin, seq, &format!("post {seq} of n{origin}"))
@@ -170,6 +179,18 @@ fn pruned_by_a_duplicate(scene: &mut Scene) -> Outcome {
     let other = Message::Gossip(post(OTHER_ORIGIN, 1));
     scene.receive(1, other.clone());
     scene.must_send("each origin has its own tree", &[(2, other.clone()), (3, other)])
+}
+
+fn old_duplicate(scene: &mut Scene) -> Outcome {
+    scene.receive(1, gossip(1)).receive(1, gossip(2)).receive(2, gossip(1)).must_deliver(&[])?;
+    scene.must_send("a duplicate of an earlier post prunes too", &[(2, Message::Prune(ORIGIN))])?;
+    scene.receive(1, gossip(3)).must_send(LAZY, &[(2, offer(3)), (3, gossip(3))])
+}
+
+fn post_on_a_lazy_link(scene: &mut Scene) -> Outcome {
+    scene.receive(1, Message::Prune(ORIGIN)).receive(1, gossip(1));
+    scene
+        .must_send("the sender gets nothing, even if it is lazy", &[(2, gossip(1)), (3, gossip(1))])
 }
 
 const PATIENT: &str = "an offered post gets time to arrive through the tree";

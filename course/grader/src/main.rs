@@ -11,6 +11,7 @@ mod framing;
 mod gossip;
 mod hold_back;
 mod recorder;
+mod total_order;
 mod vector_clock;
 
 use std::panic::{self, AssertUnwindSafe};
@@ -80,6 +81,7 @@ fn find(lab: &str, stage: &str) -> Option<&'static Stage> {
         "hold-back" => hold_back::STAGES,
         "failure-detector" => failure_detector::STAGES,
         "election" => election::STAGES,
+        "total-order" => total_order::STAGES,
         "gossip" => gossip::STAGES,
         _ => return None,
     };

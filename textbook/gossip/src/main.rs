@@ -1,4 +1,4 @@
-//! Compares a mesh, flooding and trees in the simulation.
+//! Compares a mesh, flooding and trees in the simulation, or runs the chat.
 
 mod picture;
 mod table;
@@ -13,11 +13,16 @@ const STRATEGIES: [(&str, Strategy); 3] =
 const USAGE: &str = "\
 usage: textbook-gossip [NODES [LOSS [SEED]]]   prints a table
        textbook-gossip picture                 prints the way of one post, as SVG
+       textbook-gossip server ID               runs a node of the chat; see server --help
+       textbook-gossip client NAME             chats
 
 NODES is 10 to 1000 (200), LOSS is 0 to 100 percent of the messages (2), and SEED is any number (1).";
 
 fn main() -> ExitCode {
     let args: Vec<_> = std::env::args_os().skip(1).map(|arg| arg.display().to_string()).collect();
+    if args.first().is_some_and(|role| role == "server" || role == "client") {
+        return textbook_gossip::chat::main(&args);
+    }
     let text = if args == ["picture"] { Some(picture::draw()) } else { tables(&args) };
     let Some(text) = text else {
         eprintln!("{USAGE}");

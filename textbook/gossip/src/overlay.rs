@@ -27,3 +27,17 @@ pub(crate) fn two_rings(count: usize, rng: &mut Rng) -> Vec<BTreeSet<Id>> {
 pub(crate) fn mesh(count: usize) -> Vec<BTreeSet<Id>> {
     (0..count).map(|id| (0..count).filter(|other| *other != id).collect()).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_node_has_two_to_four_neighbours_and_each_link_two_ends() {
+        let all = two_rings(50, &mut Rng::with_seed(1));
+        for (id, neighbours) in all.iter().enumerate() {
+            assert!((2..=4).contains(&neighbours.len()));
+            assert!(neighbours.iter().all(|&other| other != id && all[other].contains(&id)));
+        }
+    }
+}

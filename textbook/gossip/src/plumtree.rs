@@ -169,3 +169,21 @@ impl Broadcast for Plumtree {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_duplicate_prunes_a_link_and_a_late_post_grafts_it() {
+        let (mut node, mut out) = (Plumtree::new([1, 2].into()), Output::default());
+        let copy = Message::Gossip(Post::new(7, 1, "Lunch?"));
+        node.receive(1, copy.clone(), Duration::ZERO, &mut out);
+        node.receive(2, copy.clone(), Duration::ZERO, &mut out);
+        node.receive(2, Message::IHave(vec![(7, 2)]), Duration::ZERO, &mut out);
+        node.graft_when_due(GRAFT_AFTER, &mut out);
+        let graft = Message::Graft { origin: 7, after: 1 };
+        assert_eq!(out.sent, [(2, copy), (2, Message::Prune(7)), (2, graft)]);
+        assert_eq!(out.delivered.len(), 1);
+    }
+}

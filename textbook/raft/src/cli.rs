@@ -9,9 +9,9 @@ use std::{env, thread};
 
 use textbook::domain::names;
 use textbook::error::{Error, Result};
+use textbook_wire::{self as wire, Addresses};
 
 use crate::client::Client;
-use crate::network::Addresses;
 use crate::server::{self, Config};
 
 const CLUSTER: &str = "n1=127.0.0.1:7301,n2=127.0.0.1:7302,n3=127.0.0.1:7303";
@@ -25,7 +25,8 @@ usage: textbook-raft server ID [OPTIONS]
   --ntp HOST:PORT,...       time servers, tried in this order (default: none)
   --clock-skew SECONDS      start with a clock that is wrong, by at most 32767 s
 
-A client also knows /status and /quit.";
+A client also knows /status and /quit.
+RUST_LOG=debug also shows each vote, entry and commit of a server.";
 
 enum Command {
     Server(Config),
@@ -67,7 +68,8 @@ fn parse(args: &[String]) -> Result<Command> {
     names::check_name(id)?;
     let mut options: BTreeMap<_, _> =
         pairs.iter().map(|[name, text]| (name.as_str(), text.as_str())).collect();
-    let mut servers = cluster(options.remove("--cluster").unwrap_or(CLUSTER))?;
+    let cluster = options.remove("--cluster").unwrap_or(CLUSTER);
+    let mut servers = wire::parse_cluster(cluster).map_err(|reason| misuse(&reason))?;
     let command = match role.as_str() {
         "client" => Command::Client(id.clone(), servers),
         "server" => {
@@ -90,17 +92,6 @@ fn parse(args: &[String]) -> Result<Command> {
         _ => return Err(misuse("expected `server ID` or `client NAME`")),
     };
     options.keys().next().map_or(Ok(command), |name| Err(misuse(&format!("unknown option {name}"))))
-}
-
-fn cluster(list: &str) -> Result<Addresses> {
-    let mut servers = Addresses::new();
-    for server in list.split(',') {
-        let (id, address) = server.split_once('=').ok_or_else(|| misuse("expected ID=IP:PORT"))?;
-        if servers.insert(id.into(), value(address)?).is_some() {
-            return Err(misuse(&format!("{id} is in --cluster twice")));
-        }
-    }
-    Ok(servers)
 }
 
 fn value<T: FromStr>(text: &str) -> Result<T> {

@@ -3,22 +3,24 @@
 //! After a timeout it cannot know whether its message was committed. So it repeats the message under
 //! the same number until a leader confirms it, and only then sends the next one.
 
+use std::collections::VecDeque;
 use std::io::{self, BufRead, Write};
 use std::net::TcpStream;
 use std::thread;
 use std::time::Duration;
 
-use crossbeam_channel::{RecvTimeoutError, bounded};
+use crossbeam_channel::{Receiver, RecvTimeoutError, never};
 use textbook::domain::names;
 use textbook::error::{Error, Result};
-use textbook::threads;
+use textbook_wire::{self as wire, Addresses};
 
 use crate::failover;
 use crate::message::{Body, Message, Post};
-use crate::network::{self, Addresses};
 
 /// The pause between two attempts, and between two requests for new messages.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The most texts that wait. Then the keyboard thread waits too.
+const UNSENT_MAX: usize = 64;
 
 pub(crate) struct Client<W> {
     /// The name with a random suffix, because each new process numbers its messages from 1.
@@ -31,34 +33,53 @@ pub(crate) struct Client<W> {
     seq: u64,
     /// The position of the last message shown. It means the same at every server.
     position: usize,
+    keyboard: Receiver<String>,
+    /// The texts that were typed while an earlier one was waiting.
+    unsent: VecDeque<String>,
     screen: W,
 }
 
 impl<W: Write> Client<W> {
     pub(crate) fn new(name: &str, servers: Addresses, screen: W) -> Client<W> {
         let id = format!("{name}#{}", names::random_id());
-        Client { id, servers, current: 0, connection: None, seq: 0, position: 0, screen }
+        let (keyboard, unsent) = (never(), VecDeque::new());
+        Client {
+            id,
+            servers,
+            current: 0,
+            connection: None,
+            seq: 0,
+            position: 0,
+            keyboard,
+            unsent,
+            screen,
+        }
     }
 
-    /// Chats until the input ends. Lines that are typed during a failover wait in the channel.
+    /// Chats until the input ends.
     pub(crate) fn run(&mut self, input: impl BufRead + Send + 'static) -> Result<()> {
-        let (sender, lines) = bounded(64);
-        threads::spawn("keyboard", move || {
-            input.split(b'\n').map_while(io::Result::ok).all(|line| sender.send(line).is_ok());
-        })?;
+        self.keyboard = wire::start_keyboard(input)?;
         loop {
             self.show_new_messages()?;
-            match lines.recv_timeout(POLL_INTERVAL) {
-                Ok(line) => match String::from_utf8_lossy(&line).trim_end() {
-                    "" => {}
-                    "/quit" => return Ok(()),
-                    "/status" => self.show_status()?,
-                    text => self.post(text)?,
-                },
+            if let Some(text) = self.unsent.pop_front() {
+                self.post(&text)?;
+                continue;
+            }
+            match self.keyboard.recv_timeout(POLL_INTERVAL) {
+                Ok(line) => self.take_line(line)?,
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return Ok(()),
             }
         }
+    }
+
+    /// A text waits for its turn. `/status` does not, because it is needed most when texts wait.
+    fn take_line(&mut self, line: String) -> io::Result<()> {
+        if line == "/status" {
+            return self.show_status();
+        }
+        self.unsent.push_back(line);
+        Ok(())
     }
 
     fn post(&mut self, text: &str) -> Result<()> {
@@ -125,19 +146,26 @@ impl<W: Write> Client<W> {
             // On the old connection, a late answer could be taken for that of the next request.
             self.connection = None;
             thread::sleep(POLL_INTERVAL);
+            while self.unsent.len() < UNSENT_MAX
+                && let Ok(line) = self.keyboard.try_recv()
+            {
+                self.take_line(line)?;
+            }
         }
     }
 
     fn try_once(&mut self, request: &Message) -> Result<Message> {
         let address = *self.servers.values().nth(self.current).expect("there is a server");
-        let socket = self.connection.take().map_or_else(|| network::connect(address), Ok)?;
-        network::call(self.connection.insert(socket), request)
+        let socket = self.connection.take().map_or_else(|| wire::connect(address), Ok)?;
+        wire::call(self.connection.insert(socket), request)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use std::net::TcpListener;
+
+    use textbook::threads;
 
     use super::*;
 
@@ -150,11 +178,11 @@ mod tests {
         let n1 = threads::spawn("n1", move || {
             let mut upstream = Client::new("", [("n2".into(), real)].into(), io::sink());
             let (socket, _) = relay.accept().unwrap();
-            while let Ok(Message { from, body }) = network::receive(&socket) {
+            while let Ok(Message { from, body }) = wire::receive(&socket) {
                 upstream.id = from;
                 match upstream.call(body).unwrap() {
                     Body::Posted { .. } => break,
-                    body => drop(network::send(&socket, &Message { from: "n1".into(), body })),
+                    body => drop(wire::send(&socket, &Message { from: "n1".into(), body })),
                 }
             }
         });
@@ -166,5 +194,32 @@ mod tests {
             screen.lines().filter_map(|line| line.split(" alice: ").nth(1)).collect();
         assert_eq!(texts, ["One", "Two"]);
         assert!(screen.contains("* you are on n2") && screen.contains("! a text"), "{screen}");
+    }
+
+    #[test]
+    fn status_is_answered_while_a_text_waits() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let servers = [("n1".into(), listener.local_addr().unwrap())];
+        // n1 confirms nothing until it has been asked for its status.
+        let (asked, questions) = crossbeam_channel::unbounded();
+        let serve = move |socket| {
+            while let Ok(Message { body, .. }) = wire::receive(&socket) {
+                let body = match body {
+                    Body::GetStatus => {
+                        asked.send(()).unwrap();
+                        Body::Status { term: 7, leader: None }
+                    }
+                    Body::Post { .. } if questions.is_empty() => Body::NotLeader { leader: None },
+                    Body::Post { seq, .. } => Body::Posted { seq, position: 1 },
+                    _ => Body::Messages { posts: Vec::new() },
+                };
+                let _ = wire::send(&socket, &Message { from: "n1".into(), body });
+            }
+        };
+        wire::start_accepting(listener, serve).unwrap();
+        let mut client = Client::new("alice", servers.into(), Vec::new());
+        client.run(&b"One\nTwo\n/status\n"[..]).unwrap();
+        assert_eq!(client.seq, 2);
+        assert!(String::from_utf8(client.screen).unwrap().contains("nobody leads term 7"));
     }
 }

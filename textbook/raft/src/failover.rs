@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use crossbeam_channel::tick;
 use log::info;
+use textbook_wire::{self as wire, Addresses};
 
 use crate::message::{Body, Message};
-use crate::network::{self, Addresses};
 
 const HEALTH_CHECK_INTERVAL: Duration = Duration::from_secs(3);
 
@@ -51,7 +51,7 @@ impl Failover {
 /// Connecting alone would prove little: the system also accepts connections for a frozen process.
 pub(crate) fn status(from: &str, address: SocketAddr) -> Option<(u64, Option<String>)> {
     let request = Message { from: from.into(), body: Body::GetStatus };
-    match network::call(&network::connect(address).ok()?, &request).ok()?.body {
+    match wire::call(&wire::connect(address).ok()?, &request).ok()?.body {
         Body::Status { term, leader } => Some((term, leader)),
         _ => None,
     }

@@ -6,7 +6,7 @@
 //! 2. [`consensus`]: Raft, which makes the logs of all servers agree.
 //! 3. [`message_storage`]: the chat that the committed entries add up to.
 //! 4. [`node`]: both together, and the answers to clients.
-//! 5. [`disk`] and [`network`]: the log file, and frames.
+//! 5. [`disk`] and [`textbook_wire`]: the log file, and frames.
 //! 6. [`server`]: the threads, with [`failover`] and [`time_sync`] beside them.
 //! 7. [`client`]: the other end.
 
@@ -17,7 +17,6 @@ mod disk;
 mod failover;
 mod message;
 mod message_storage;
-mod network;
 mod node;
 mod server;
 #[cfg(test)]

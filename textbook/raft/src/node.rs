@@ -24,6 +24,7 @@ pub(crate) struct Output<C> {
     pub(crate) records: Vec<Record>,
     pub(crate) to_peers: Vec<(String, Body)>,
     pub(crate) to_clients: Vec<(C, Body)>,
+    pub(crate) commit_index: usize,
 }
 
 impl<C> Node<C> {
@@ -75,6 +76,7 @@ impl<C> Node<C> {
             records: mem::take(&mut self.raft.durable.unsaved),
             to_peers: mem::take(&mut self.raft.outbox),
             to_clients: mem::take(&mut self.answers),
+            commit_index: self.raft.commit_index,
         }
     }
 }

@@ -15,23 +15,23 @@
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
+use std::io;
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use std::{io, thread};
 
 use crossbeam_channel::{Receiver, Sender, bounded, tick};
-use log::{info, warn};
+use log::{debug, info};
 use parking_lot::Mutex;
 use textbook::error::{Error, Result};
 use textbook::threads;
+use textbook_wire::{self as wire, Addresses};
 
-use crate::consensus::{Raft, Settings};
+use crate::consensus::{Raft, Record, Settings};
 use crate::disk::Disk;
 use crate::failover::Failover;
 use crate::message::{Body, Message};
-use crate::network::{self, Addresses};
 use crate::node::Node;
 use crate::time_sync::Clock;
 
@@ -40,6 +40,8 @@ const TICK_INTERVAL: Duration = Duration::from_millis(20);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// This many entries with the longest text fit a frame.
 const BATCH_MAX: usize = 32;
+/// The most messages that wait for one peer.
+const QUEUE_MAX: usize = 64;
 
 pub(crate) struct Config {
     pub(crate) id: String,
@@ -78,15 +80,19 @@ pub(crate) fn start(config: Config) -> Result<SocketAddr> {
         Arc::new(Server { id, node, clock: Clock::new(clock_skew_seconds), wake_log_writer });
     let mut senders = BTreeMap::new();
     for (peer, address) in &peers {
-        senders.insert(peer.clone(), network::start_sender(*address)?);
+        senders.insert(peer.clone(), wire::start_sender(*address, QUEUE_MAX)?);
     }
 
     server.spawn("log-writer", move |server| server.write_log(disk, &senders, wakeups))?;
     server.spawn("timeout-checker", |server| server.check_timeouts())?;
-    server.spawn("tcp-accept", move |server| server.accept(&listener))?;
     server.spawn("health-monitor", |server| Failover::new(&server.id, peers).monitor())?;
     server.spawn("udp-listener", move |server| server.clock.serve(&time_socket))?;
     server.spawn("time-sync", move |server| server.clock.follow(&time_servers))?;
+    wire::start_accepting(listener, move |socket| {
+        if let Err(Error::Invalid(reason)) = server.read(&socket) {
+            let _ = wire::send(&socket, &server.message(Body::Error { reason }));
+        }
+    })?;
     Ok(address)
 }
 
@@ -114,6 +120,7 @@ impl Server {
         senders: &BTreeMap<String, Sender<Message>>,
         wakeups: Receiver<()>,
     ) {
+        let mut commit_index = 0;
         for () in wakeups {
             let output = self.node.lock().take_output();
             disk.append(&output.records).expect("a server that cannot write its log must stop");
@@ -122,6 +129,13 @@ impl Server {
             }
             for (client, body) in output.to_clients {
                 let _ = client.try_send(body);
+            }
+            for record in &output.records {
+                debug!("{} {}", self.id, describe(record));
+            }
+            if output.commit_index > commit_index {
+                commit_index = output.commit_index;
+                debug!("{} commits up to entry {commit_index}", self.id);
             }
         }
     }
@@ -140,27 +154,15 @@ impl Server {
         }
     }
 
-    fn accept(self: &Arc<Self>, listener: &TcpListener) {
-        for socket in listener.incoming() {
-            let reader = socket.and_then(|socket| {
-                self.spawn("reader", move |server| {
-                    if let Err(Error::Invalid(reason)) = server.read(&socket) {
-                        let _ = network::send(&socket, &server.message(Body::Error { reason }));
-                    }
-                })
-            });
-            if let Err(error) = reader {
-                warn!("cannot accept a connection: {error}");
-                thread::sleep(Duration::from_millis(500));
-            }
-        }
-    }
-
     /// A peer gets its answers through its sender thread, and a client on this connection.
     fn read(&self, socket: &TcpStream) -> Result<()> {
-        network::prepare(socket, IDLE_TIMEOUT)?;
+        wire::prepare(socket, IDLE_TIMEOUT)?;
         loop {
-            let message = network::receive(socket)?;
+            let message: Message = wire::receive(socket)?;
+            if let Body::Vote { term, granted } = message.body {
+                let verb = if granted { "grants" } else { "refuses" };
+                debug!("{} {verb} its vote in term {term}", message.from);
+            }
             if message.body.term().is_some() {
                 self.step(|node| node.raft.receive(&message.from, message.body));
                 continue;
@@ -169,12 +171,23 @@ impl Server {
             self.step(|node| node.request(message, client, self.clock.now()));
             // Waits without the lock: the commit needs other threads to take it.
             let Ok(body) = answer.recv_timeout(IDLE_TIMEOUT) else { return Ok(()) };
-            network::send(socket, &self.message(body))?;
+            wire::send(socket, &self.message(body))?;
         }
     }
 
     fn message(&self, body: Body) -> Message {
         Message { from: self.id.clone(), body }
+    }
+}
+
+fn describe(record: &Record) -> String {
+    match record {
+        Record::Term { term, voted_for: None } => format!("enters term {term}"),
+        Record::Term { term, voted_for: Some(id) } => format!("votes for {id} in term {term}"),
+        Record::Entry { index, entry } => {
+            let text = entry.post.as_ref().map_or("no-op".into(), |it| format!("{:?}", it.text));
+            format!("appends entry {index} of term {}: {text}", entry.term)
+        }
     }
 }
 
@@ -203,9 +216,9 @@ pub(crate) mod tests {
         let (address, _folder) = alone("n1");
         let [good, mut bad] = [(); 2].map(|()| TcpStream::connect(address).unwrap());
         bad.write_all(b"\0\0\0\x01?").unwrap();
-        assert!(matches!(network::receive(&bad).unwrap().body, Body::Error { .. }));
-        assert!(network::receive(&bad).is_err());
+        assert!(matches!(wire::receive::<Message>(&bad).unwrap().body, Body::Error { .. }));
+        assert!(wire::receive::<Message>(&bad).is_err());
         let request = Message { from: "alice".into(), body: Body::GetStatus };
-        assert!(matches!(network::call(&good, &request).unwrap().body, Body::Status { .. }));
+        assert!(matches!(wire::call(&good, &request).unwrap().body, Body::Status { .. }));
     }
 }

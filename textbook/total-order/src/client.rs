@@ -1,6 +1,6 @@
 //! A line-based client. When its connection ends, it catches up at the next node.
 
-use std::io::{self, BufRead, Write};
+use std::io::{self, BufReader, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,8 @@ const LINGER: Duration = Duration::from_secs(1);
 
 /// Chats until the input ends, or no node is left.
 pub(crate) fn run(name: &str, nodes: &[SocketAddr]) -> Result<()> {
-    let (mut lines, mut end, mut last_seq) = (start_keyboard()?, never(), 0);
+    let mut lines = textbook_wire::start_keyboard(BufReader::new(io::stdin()))?;
+    let (mut end, mut last_seq) = (never(), 0);
     let (mut conn, mut inbox) = connect(nodes, last_seq)?;
     loop {
         select! {
@@ -31,8 +32,7 @@ pub(crate) fn run(name: &str, nodes: &[SocketAddr]) -> Result<()> {
                 (conn, inbox) = connect(nodes, last_seq)?;
             },
             recv(lines) -> line => match line.as_deref() {
-                Ok("") => {}
-                Ok("/quit") | Err(_) => (lines, end) = (never(), after(LINGER)),
+                Err(_) => (lines, end) = (never(), after(LINGER)),
                 Ok(text) => {
                     let chat = Message::Chat(CLIENT, format!("<{name}> {text}")).seal(CLIENT);
                     conn.send(&chat).or_else(|error| show(&format!("! not sent: {error}")))?;
@@ -72,15 +72,6 @@ fn line_of(envelope: &Envelope, last_seq: &mut u64) -> String {
         Ok((_, other)) => format!("! unexpected: {other:?}"),
         Err(error) => format!("! {error}"),
     }
-}
-
-fn start_keyboard() -> Result<Receiver<String>> {
-    let (typed, lines) = bounded(0);
-    threads::spawn("keyboard", move || {
-        let mut input = io::stdin().lock().split(b'\n').map_while(io::Result::ok);
-        let _ = input.try_for_each(|it| typed.send(String::from_utf8_lossy(&it).trim_end().into()));
-    })?;
-    Ok(lines)
 }
 
 fn show(line: &str) -> Result<()> {

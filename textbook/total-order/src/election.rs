@@ -8,23 +8,24 @@
 //! Nobody counts votes, and nobody looks at the logs. Most of the protocol's failures begin here.
 
 use crate::membership::MembershipManager;
+use crate::message::{Millis, Term};
 use crate::node::Outbox;
 use crate::{Id, Message};
 
 /// How long a candidate waits for ELECTION_OK. For COORDINATOR it waits twice as long.
-pub const ELECTION_TIMEOUT_MS: u64 = 1000;
+pub const ELECTION_TIMEOUT_MS: Millis = 1000;
 
 /// What a candidate waits for, and until when.
 #[derive(Clone, Copy, Debug)]
 enum Wait {
-    Answer(u64),
-    Coordinator(u64),
+    Answer(Millis),
+    Coordinator(Millis),
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct ElectionManager {
     /// The highest term that this node knows. It is not saved.
-    pub(crate) term: u64,
+    pub(crate) term: Term,
     wait: Option<Wait>,
 }
 
@@ -37,9 +38,10 @@ impl ElectionManager {
     pub(crate) fn start(
         &mut self,
         members: &mut MembershipManager,
-        now: u64,
+        now: Millis,
         out: &mut Outbox,
     ) -> bool {
+        // LAB total-order: Rule 1. Ask the higher ids and wait, or `win` if there is none.
         let higher = members.get_higher_priority_peers();
         if higher.is_empty() {
             return self.win(members, out);
@@ -47,26 +49,31 @@ impl ElectionManager {
         (members.leader_id, self.wait) = (None, Some(Wait::Answer(now + ELECTION_TIMEOUT_MS)));
         out.extend(higher.into_iter().map(|id| (id, Message::Election)));
         false
+        // END LAB
     }
 
     /// Step 2.
-    pub(crate) fn on_election_ok(&mut self, now: u64) {
+    pub(crate) fn on_election_ok(&mut self, now: Millis) {
+        // LAB total-order: Rule 3. Wait for COORDINATOR from now on.
         self.wait = Some(Wait::Coordinator(now + 2 * ELECTION_TIMEOUT_MS));
+        // END LAB
     }
 
     /// Step 3.
     pub(crate) fn tick(
         &mut self,
         members: &mut MembershipManager,
-        now: u64,
+        now: Millis,
         out: &mut Outbox,
     ) -> bool {
+        // LAB total-order: Rules 2 and 3. What follows depends on which wait has ended.
         match self.wait {
             Some(Wait::Answer(until)) if now >= until => self.win(members, out),
             // The higher id has died in the meantime.
             Some(Wait::Coordinator(until)) if now >= until => self.start(members, now, out),
             _ => false,
         }
+        // END LAB
     }
 
     /// Step 4.
@@ -74,23 +81,27 @@ impl ElectionManager {
         &mut self,
         from: Id,
         members: &mut MembershipManager,
-        now: u64,
+        now: Millis,
         out: &mut Outbox,
     ) -> bool {
+        // LAB total-order: Rule 4. Answer a lower id, and perhaps `start`.
         if from >= members.node_id {
             return false;
         }
         out.push((from, Message::ElectionOk));
         !self.is_running() && !members.is_leader() && self.start(members, now, out)
+        // END LAB
     }
 
     /// Ends the election, unless the leader's `term` is old. Returns whether it is accepted.
-    pub(crate) fn accept_leader(&mut self, term: u64) -> bool {
+    pub(crate) fn accept_leader(&mut self, term: Term) -> bool {
+        // LAB total-order: Rule 5. Compare the terms.
         if term < self.term {
             return false;
         }
         (self.term, self.wait) = (term, None);
         true
+        // END LAB
     }
 
     fn win(&mut self, members: &mut MembershipManager, out: &mut Outbox) -> bool {

@@ -2,29 +2,31 @@
 //!
 //! It reads no clock. Times are milliseconds since any fixed moment, and the caller passes them in.
 
+use crate::message::Millis;
+
 /// How often the leader sends a heartbeat.
-pub const HEARTBEAT_INTERVAL_MS: u64 = 800;
+pub const HEARTBEAT_INTERVAL_MS: Millis = 800;
 /// How long the leader may be silent before a follower starts an election.
-pub const LEADER_TIMEOUT_MS: u64 = 2500;
+pub const LEADER_TIMEOUT_MS: Millis = 2500;
 
 #[derive(Debug, Default)]
 pub(crate) struct FailureDetector {
     /// When the leader last gave a sign of life. At the leader, that is its own last one.
-    last_seen_time: u64,
+    last_seen_time: Millis,
 }
 
 impl FailureDetector {
-    pub(crate) fn record_heartbeat(&mut self, now: u64) {
+    pub(crate) fn record_heartbeat(&mut self, now: Millis) {
         self.last_seen_time = now;
     }
 
     /// At the leader.
-    pub(crate) fn is_heartbeat_due(&self, now: u64) -> bool {
+    pub(crate) fn is_heartbeat_due(&self, now: Millis) -> bool {
         now >= self.last_seen_time + HEARTBEAT_INTERVAL_MS
     }
 
     /// At a follower. It cannot tell a dead leader from a slow one, or from a cut link.
-    pub(crate) fn suspects_leader(&self, now: u64) -> bool {
+    pub(crate) fn suspects_leader(&self, now: Millis) -> bool {
         now > self.last_seen_time + LEADER_TIMEOUT_MS
     }
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use crate::message::Term;
 use crate::{Id, Message};
 
 /// The most members. Further ones are ignored.
@@ -42,12 +43,12 @@ impl MembershipManager {
     }
 
     /// The seeds and the JOIN for them, while this node knows no leader or no other member.
-    pub(crate) fn bootstrap_join(&self, term: u64) -> Option<(Vec<SocketAddr>, Message)> {
+    pub(crate) fn bootstrap_join(&self, term: Term) -> Option<(Vec<SocketAddr>, Message)> {
         let is_outside = self.leader_id.is_none() || self.others().next().is_none();
         is_outside.then(|| (self.seed_peers.clone(), self.join_message(term)))
     }
 
-    pub(crate) fn join_message(&self, term: u64) -> Message {
+    pub(crate) fn join_message(&self, term: Term) -> Message {
         Message::Join(
             term,
             self.peers.iter().filter_map(|(id, addr)| Some((*id, (*addr)?))).collect(),

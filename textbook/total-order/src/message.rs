@@ -11,6 +11,15 @@ use textbook::error::{Error, Result};
 /// A node's id, from 1. It is also the node's priority in an election.
 pub type Id = u32;
 
+/// The number of an election. Each new leader counts it up.
+pub(crate) type Term = u64;
+
+/// A time, in milliseconds since any fixed moment, or a span of time.
+pub(crate) type Millis = u64;
+
+/// The nodes of a cluster, with their addresses.
+pub(crate) type Members = BTreeMap<Id, SocketAddr>;
+
 /// The id under which all clients send.
 pub(crate) const CLIENT: Id = 0;
 
@@ -20,8 +29,8 @@ pub(crate) const CLIENT: Id = 0;
 pub struct Entry {
     /// Its position in the total order, from 1.
     pub seq_no: u64,
-    /// The term of the leader that sent it.
-    pub term: u64,
+    /// The term of the leader that gave it its number.
+    pub term: Term,
     /// The node at which it was written.
     pub sender_id: Id,
     /// What was written.
@@ -30,7 +39,7 @@ pub struct Entry {
 
 impl Entry {
     /// An entry with these fields.
-    pub fn new(seq_no: u64, term: u64, sender_id: Id, text: &str) -> Entry {
+    pub fn new(seq_no: u64, term: Term, sender_id: Id, text: &str) -> Entry {
         Entry { seq_no, term, sender_id, text: text.to_string() }
     }
 }
@@ -47,15 +56,15 @@ impl fmt::Display for Entry {
 #[non_exhaustive]
 pub enum Message {
     /// The sender's term, and the members that it knows, itself included.
-    Join(u64, BTreeMap<Id, SocketAddr>),
+    Join(Term, Members),
     /// The leader of this term is alive.
-    Heartbeat(u64),
+    Heartbeat(Term),
     /// Asks whether a higher id is alive.
     Election,
     /// The answer of a higher id.
     ElectionOk,
     /// The sender leads in this term.
-    Coordinator(u64),
+    Coordinator(Term),
     /// A text on its way to the leader, and the node at which it was written.
     Chat(Id, String),
     /// A text with its sequence number.

@@ -3,12 +3,10 @@
 //! It has no socket, file or clock. After each call, the caller saves the new entries of
 //! [`Node::log`], and then sends what [`Node::take_sent`] returns.
 
-use std::collections::BTreeMap;
-use std::net::SocketAddr;
-
 use crate::election::ElectionManager;
 use crate::failure::FailureDetector;
 use crate::membership::MembershipManager;
+use crate::message::{Members, Millis, Term};
 use crate::ordering::OrderingManager;
 use crate::{Entry, Id, Message};
 
@@ -27,7 +25,7 @@ pub struct Node {
 
 impl Node {
     /// The node `id`, which starts at `now` as a follower, with the `log` from its disk.
-    pub fn new(id: Id, peers: &[Id], log: Vec<Entry>, now: u64) -> Node {
+    pub fn new(id: Id, peers: &[Id], log: Vec<Entry>, now: Millis) -> Node {
         let mut node = Node::default();
         node.membership.node_id = id;
         node.membership.peers.extend(peers.iter().map(|peer| (*peer, None)));
@@ -43,7 +41,7 @@ impl Node {
     }
 
     /// The leader that this node follows, and its term.
-    pub fn leader(&self) -> Option<(Id, u64)> {
+    pub fn leader(&self) -> Option<(Id, Term)> {
         self.membership.leader_id.map(|leader| (leader, self.election.term))
     }
 
@@ -58,7 +56,7 @@ impl Node {
     }
 
     /// Handles a message of another node. This `match` is the whole protocol.
-    pub fn on_receive_message(&mut self, from: Id, message: Message, now: u64) {
+    pub fn on_receive_message(&mut self, from: Id, message: Message, now: Millis) {
         match message {
             Message::Join(term, peers) => self.on_join(from, term, &peers),
             Message::Heartbeat(term) | Message::Coordinator(term) => {
@@ -71,19 +69,21 @@ impl Node {
             }
             Message::ElectionOk => self.election.on_election_ok(now),
             Message::Chat(sender_id, text) => self.on_chat(sender_id, &text),
+            // In a catch-up, the leader also sends the entries of earlier terms.
+            Message::SeqChat(entry) if self.membership.leader_id == Some(from) => {
+                self.ordering.on_seq_chat(entry, 0);
+            }
             Message::SeqChat(entry) => self.ordering.on_seq_chat(entry, self.election.term),
             Message::CatchupReq(last_seq) => {
                 for entry in self.ordering.get_messages_after(last_seq) {
-                    // With its old term, the follower would ignore it.
-                    let entry = Entry { term: self.election.term, ..entry.clone() };
-                    self.out.push((from, Message::SeqChat(entry)));
+                    self.out.push((from, Message::SeqChat(entry.clone())));
                 }
             }
         }
     }
 
     /// Sends heartbeats and checks the timers. Call it once in each monitoring interval.
-    pub fn tick(&mut self, now: u64) {
+    pub fn tick(&mut self, now: Millis) {
         if self.membership.is_leader() {
             if self.failure.is_heartbeat_due(now) {
                 self.failure.record_heartbeat(now);
@@ -97,18 +97,18 @@ impl Node {
     }
 
     /// Gives up the leader, and campaigns.
-    pub fn start_election(&mut self, now: u64) {
+    pub fn start_election(&mut self, now: Millis) {
         if self.election.start(&mut self.membership, now, &mut self.out) {
             self.begin_leading(now);
         }
     }
 
-    fn begin_leading(&mut self, now: u64) {
+    fn begin_leading(&mut self, now: Millis) {
         self.failure.record_heartbeat(now);
         self.ordering.buffer.clear();
     }
 
-    fn on_join(&mut self, from: Id, term: u64, peers: &BTreeMap<Id, SocketAddr>) {
+    fn on_join(&mut self, from: Id, term: Term, peers: &Members) {
         // A node may be among its own seeds.
         if from == self.membership.node_id {
             return;
@@ -117,21 +117,30 @@ impl Node {
         if self.membership.leader_id.is_none() {
             self.election.term = self.election.term.max(term);
         }
-        let news =
-            peers.iter().filter(|(id, addr)| self.membership.add_peer(**id, **addr, from)).count();
+        let mut has_news = false;
+        for (&id, &addr) in peers {
+            has_news |= self.membership.add_peer(id, addr, from);
+        }
         let join = self.membership.join_message(self.election.term);
-        if news > 0 {
+        if has_news {
             self.broadcast(&join);
         } else if peers.len() < self.membership.peers.len() {
             self.out.push((from, join));
         }
     }
 
-    fn on_leader(&mut self, from: Id, term: u64, now: u64) {
-        if self.election.accept_leader(term) {
-            self.failure.record_heartbeat(now);
-            if self.membership.leader_id.replace(from) != Some(from) {
+    /// A Bully follows a lower id only for one timeout, in which it catches up. Then it takes over.
+    fn on_leader(&mut self, from: Id, term: Term, now: Millis) {
+        let is_lower = from < self.membership.node_id;
+        if is_lower && self.election.is_running() {
+            self.election.term = self.election.term.max(term);
+        } else if self.election.accept_leader(term) {
+            let is_new = self.membership.leader_id.replace(from) != Some(from);
+            if is_new {
                 self.out.push((from, Message::CatchupReq(self.ordering.last_seq())));
+            }
+            if is_new || !is_lower {
+                self.failure.record_heartbeat(now);
             }
         }
     }
@@ -153,6 +162,8 @@ impl Node {
 
 #[cfg(test)]
 mod tests {
+    use std::net::SocketAddr;
+
     use super::*;
 
     #[test]
@@ -175,5 +186,25 @@ mod tests {
         node.take_sent();
         node.tick(2600);
         assert_eq!(node.take_sent(), [1, 2].map(|id| (id, Message::Coordinator(8))));
+    }
+
+    #[test]
+    fn a_higher_id_catches_up_with_the_old_terms_and_then_takes_over() {
+        // Node 3 is dead, so node 2 waits for its answer while the heartbeats of node 1 go on.
+        let log = vec![Entry::new(1, 1, 3, "old")];
+        let mut nodes = [Node::new(1, &[2], log.clone(), 0), Node::new(2, &[1, 3], Vec::new(), 0)];
+        nodes[0].start_election(0);
+        nodes[0].take_sent();
+        for now in (0..10_000).step_by(100) {
+            for (from, to) in [(0, 1), (1, 0)] {
+                nodes[from].tick(now);
+                for (_, message) in nodes[from].take_sent().into_iter().filter(|it| it.0 != 3) {
+                    nodes[to].on_receive_message(from as Id + 1, message, now);
+                }
+            }
+        }
+        for node in &nodes {
+            assert_eq!((node.leader(), node.log()), (Some((2, 3)), &log[..]));
+        }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::message::Term;
 use crate::{Entry, Id};
 
 #[derive(Debug, Default)]
@@ -18,14 +19,17 @@ impl OrderingManager {
     }
 
     /// At the leader: numbers a text and delivers it, although no other node has it yet.
-    pub(crate) fn assign(&mut self, term: u64, sender_id: Id, text: &str) -> Entry {
+    pub(crate) fn assign(&mut self, term: Term, sender_id: Id, text: &str) -> Entry {
+        // LAB total-order: Rule 6. Append the next entry to the log, and return it.
         let entry = Entry::new(self.last_seq() + 1, term, sender_id, text);
         self.log.push(entry.clone());
         entry
+        // END LAB
     }
 
-    /// At a follower in `term`: delivers, buffers or ignores the entry.
-    pub(crate) fn on_seq_chat(&mut self, entry: Entry, term: u64) {
+    /// At a follower: delivers, buffers or ignores the entry. `term` is the oldest that counts.
+    pub(crate) fn on_seq_chat(&mut self, entry: Entry, term: Term) {
+        // LAB total-order: Rules 7 and 8. One entry may release many from the buffer.
         if entry.term < term || entry.seq_no <= self.last_seq() {
             return;
         }
@@ -33,6 +37,7 @@ impl OrderingManager {
         while let Some(next) = self.buffer.remove(&(self.last_seq() + 1)) {
             self.log.push(next);
         }
+        // END LAB
     }
 
     /// For catch-up. It reads the copy in memory, because the caller holds the node's lock.

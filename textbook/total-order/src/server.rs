@@ -26,7 +26,7 @@ use textbook::error::{Error, Result};
 use textbook::network::{ConnectionManager, TCPConnection};
 use textbook::threads;
 
-use crate::message::CLIENT;
+use crate::message::{CLIENT, Millis};
 use crate::storage::StorageManager;
 use crate::transport::TransportLayer;
 use crate::{Entry, Id, Message, Node};
@@ -74,10 +74,10 @@ pub(crate) fn start(id: Id, listen: SocketAddr, seeds: Vec<SocketAddr>, log: &Pa
 
 impl Server {
     /// Lets the node act under the lock, and queues the effects before it unlocks.
-    fn step<T>(&self, act: impl FnOnce(&mut Node, u64) -> T) -> T {
+    fn step<T>(&self, act: impl FnOnce(&mut Node, Millis) -> T) -> T {
         let mut node = self.node.lock();
         let (delivered, leader) = (node.log().len(), node.leader());
-        let result = act(&mut node, self.started.elapsed().as_millis() as u64);
+        let result = act(&mut node, self.started.elapsed().as_millis() as Millis);
         node.log()[delivered..].iter().for_each(|entry| self.queue(Job::Deliver(entry.clone())));
         for (to, message) in node.take_sent() {
             let addr = node.membership.peers.get(&to).copied().flatten();
@@ -152,9 +152,10 @@ fn write(id: Id, mut storage: StorageManager, jobs: Receiver<Job>) -> Result<()>
                 storage.append_message(&entry)?;
                 info!("{entry}");
                 let envelope = Message::SeqChat(entry).seal(id);
-                clients.retain(|client| {
-                    client.upgrade().inspect(|conn| to_clients.send(conn, &envelope)).is_some()
-                });
+                clients.retain(|client| client.strong_count() > 0);
+                for conn in clients.iter().filter_map(Weak::upgrade) {
+                    to_clients.send(&conn, &envelope);
+                }
             }
             Job::Send(addrs, message) => transport.broadcast(&addrs, &message.seal(id))?,
             Job::Subscribe(conn, missed) => {

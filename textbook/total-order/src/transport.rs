@@ -9,15 +9,14 @@ use std::collections::btree_map::Entry;
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
-use std::thread;
-use std::time::Duration;
 
 use crossbeam_channel::{Receiver, Sender, unbounded};
 use log::{debug, warn};
 use textbook::domain::Message as Envelope;
-use textbook::error::{Error, Result};
+use textbook::error::Result;
 use textbook::network::{ConnectionManager, TCPConnection};
 use textbook::threads;
+use textbook_wire as wire;
 
 /// The pool of outbound connections.
 #[derive(Default)]
@@ -27,25 +26,16 @@ pub(crate) struct TransportLayer {
 
 impl TransportLayer {
     /// Starts the accept thread, which runs `read` on a reader thread for each connection.
-    #[expect(clippy::disallowed_methods, reason = "a thread may sleep, an algorithm may not")]
     pub(crate) fn start_server(
         listener: TcpListener,
         read: impl Fn(Arc<TCPConnection>) + Clone + Send + 'static,
     ) -> Result<()> {
-        threads::spawn("tcp-accept", move || {
-            for socket in listener.incoming() {
-                let conn = socket.map_err(Error::Io).and_then(ConnectionManager::wrap_socket);
-                let read = read.clone();
-                if let Err(error) =
-                    conn.and_then(|conn| Ok(threads::spawn("reader", move || read(conn))?))
-                {
-                    warn!("cannot accept a connection: {error}");
-                    // The usual cause is too many connections, so trying again at once would spin.
-                    thread::sleep(Duration::from_millis(500));
-                }
+        wire::start_accepting(listener, move |socket| {
+            match ConnectionManager::wrap_socket(socket) {
+                Ok(conn) => read(conn),
+                Err(error) => warn!("cannot accept a connection: {error}"),
             }
-        })?;
-        Ok(())
+        })
     }
 
     /// Opens a connection. This blocks.

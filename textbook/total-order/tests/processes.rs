@@ -70,6 +70,7 @@ fn the_chat_outlives_its_leader_which_recovers_and_catches_up() {
 
     let (_, n3) = node(3, &a2);
     assert_eq!(n3.sees("[seq="), "2] node_1: <alice> Where?");
+    n1.sees("node_3 leads");
     drop((n1, n2, n3, alice));
     let log =
         |id: u32| fs::read_to_string(folder.join(format!("data/total-order/{id}.jsonl"))).unwrap();
