@@ -1,0 +1,93 @@
+//! The class diagram's causal multicast, with one room and one client at each server.
+
+use std::any::Any;
+
+use serde_json::{Value, json};
+use textbook::domain::{Message, MessageType, Room};
+use textbook::server::{CausalMulticastHandler, FailureDetector};
+
+use super::{Effect, Node, Outbox, Packet, name, open, with_log};
+use crate::Result;
+
+pub(super) const NODES: usize = 3;
+const CLIENTS: [&str; NODES] = ["alice", "bob", "carol"];
+const SYNC_INTERVAL: u64 = FailureDetector::HEARTBEAT_INTERVAL.as_millis() as u64;
+
+pub(super) struct Server {
+    id: usize,
+    incarnation: u32,
+    handler: CausalMulticastHandler,
+    room: Room,
+    sync_at: u64,
+    outbox: Outbox,
+}
+
+impl Server {
+    pub(super) fn new(id: usize, incarnation: u32) -> Server {
+        // As in the real client, each connection has a new entry in the clocks.
+        let suffix = if incarnation > 1 { format!("#{incarnation}") } else { String::new() };
+        let mut room = Room::new("lobby");
+        room.add_client(&format!("{}{suffix}", CLIENTS[id]));
+        let handler = CausalMulticastHandler::new(&name(id));
+        Server { id, incarnation, handler, room, sync_at: SYNC_INTERVAL, outbox: Outbox::default() }
+    }
+
+    fn chat(&mut self, message: Message) -> Effect {
+        self.handler.handle_chat_message(message, &mut self.room, &self.outbox);
+        self.effect("causal_multicast_handler.rs: handle_chat_message")
+    }
+
+    fn effect(&self, source: &'static str) -> Effect {
+        let sent = self.outbox.take(self.id, NODES).into_iter().map(|(to, message)| {
+            let is_routine = message.message_type == MessageType::Sync;
+            let (text, sort) = if is_routine {
+                (format!("SYNC {}", message.vector_clock), "beat")
+            } else {
+                (format!("CHAT “{}” {}", message.content, message.vector_clock), "chat")
+            };
+            Packet { to, text, sort, is_routine, body: Box::new(message) }
+        });
+        Effect { source, sent: sent.collect() }
+    }
+}
+
+impl Node for Server {
+    fn tick(&mut self, now: u64, _: &[usize]) -> Effect {
+        if now >= self.sync_at {
+            self.sync_at = now + SYNC_INTERVAL;
+            self.handler.send_sync(&self.room, &self.outbox);
+        }
+        self.effect("causal_multicast_handler.rs: send_sync")
+    }
+
+    fn receive(&mut self, _: usize, body: Box<dyn Any>, _: u64) -> Effect {
+        let message: Message = open(body);
+        if message.message_type == MessageType::Chat {
+            return self.chat(message);
+        }
+        CausalMulticastHandler::handle_sync(&message, &self.room, &self.outbox);
+        self.effect("causal_multicast_handler.rs: handle_sync")
+    }
+
+    fn say(&mut self, text: &str) -> Result<Effect> {
+        let client = &self.room.client_ids[0];
+        let mut message = Message::in_room(MessageType::Chat, client, &self.room.room_id);
+        (message.content, message.vector_clock) = (text.into(), self.room.vector_clock.copy());
+        message.vector_clock.increment(client);
+        Ok(self.chat(message))
+    }
+
+    fn restart(&mut self, _: u64) {
+        *self = Server::new(self.id, self.incarnation + 1);
+    }
+
+    fn state(&self) -> Value {
+        let room = &self.room;
+        let state = json!({
+            "clock": room.vector_clock,
+            "held": room.hold_back_queue.iter().map(|it| it.content.as_str()).collect::<Value>(),
+            "fields": { "client": room.client_ids[0] },
+        });
+        with_log(state, room.message_history.iter().map(|it| (None, it.content.as_str())))
+    }
+}

@@ -1,0 +1,124 @@
+//! The class diagram's election. Its failure detector needs `Instant`, so here a server is told which others it reaches.
+
+use std::any::Any;
+
+use serde_json::{Value, json};
+use textbook::domain::Message;
+use textbook::server::{ElectionMessage, ElectionModule, RingNeighbor, RingPosition};
+
+use super::{Effect, Node, Outbox, Packet, name, open};
+
+pub(super) const NODES: usize = 5;
+/// As in the election thread.
+const RETRY_INTERVAL: u64 = 1000;
+
+pub(super) struct Server {
+    id: usize,
+    election: ElectionModule,
+    leader: Option<String>,
+    /// Empty until the first tick.
+    ring: Vec<usize>,
+    retry_at: u64,
+    outbox: Outbox,
+}
+
+impl Server {
+    pub(super) fn new(id: usize) -> Server {
+        let election = ElectionModule::new(RingPosition::alone(&name(id)));
+        Server {
+            id,
+            election,
+            leader: None,
+            ring: Vec::new(),
+            retry_at: 0,
+            outbox: Outbox::default(),
+        }
+    }
+
+    fn position(&self) -> RingPosition {
+        let (at, count) = (self.ring.partition_point(|id| *id < self.id), self.ring.len());
+        let neighbour = |offset| RingNeighbor::new(&name(self.ring[(at + offset) % count]));
+        RingPosition {
+            server_id: name(self.id),
+            left: neighbour(count - 1),
+            right: neighbour(1),
+            members: self.ring.iter().copied().map(name).collect(),
+        }
+    }
+
+    fn effect(&self, source: &'static str, is_routine: bool) -> Effect {
+        let sent = self.outbox.take(self.id, NODES).into_iter().map(|(to, message)| {
+            let (text, sort, _) = describe(&message);
+            Packet { to, text, sort, is_routine, body: Box::new(message) }
+        });
+        Effect { source, sent: sent.collect() }
+    }
+}
+
+/// The words, the colour and the handler of a message.
+fn describe(message: &Message) -> (String, &'static str, &'static str) {
+    match ElectionModule::parse_message(message).expect("a server has made it").1 {
+        ElectionMessage::Probe { id, k, d, .. } => (
+            format!("PROBE of {id}, phase {k}, hop {d}"),
+            "vote",
+            "election_module.rs: handle_probe",
+        ),
+        ElectionMessage::Reply { id, k, .. } => {
+            (format!("REPLY for {id}, phase {k}"), "ack", "election_module.rs: handle_reply")
+        }
+        ElectionMessage::Leader { id } => (format!("LEADER {id}"), "order", DISPATCH),
+    }
+}
+
+const DISPATCH: &str = "election_module.rs: handle_message";
+
+impl Node for Server {
+    fn tick(&mut self, now: u64, reachable: &[usize]) -> Effect {
+        if self.ring == reachable && now < self.retry_at {
+            return Effect::default();
+        }
+        self.retry_at = now + RETRY_INTERVAL;
+        if self.ring != reachable {
+            self.ring = reachable.into();
+            self.election = ElectionModule::new(self.position());
+            self.leader = self.election.start_election(&self.outbox);
+            return self.effect("election_module.rs: start_election", false);
+        }
+        match &self.leader {
+            None => {
+                self.election.send_probes(&self.outbox);
+                self.effect("election_module.rs: send_probes", false)
+            }
+            Some(leader) if *leader == name(self.id) && self.ring.len() > 1 => {
+                self.election.announce(leader, &self.outbox);
+                self.effect("election_module.rs: announce", true)
+            }
+            Some(_) => Effect::default(),
+        }
+    }
+
+    fn receive(&mut self, _: usize, body: Box<dyn Any>, _: u64) -> Effect {
+        let message = open(body);
+        let (ring, _) = ElectionModule::parse_message(&message).expect("a server has made it");
+        let source =
+            if ring == self.election.node.members { describe(&message).2 } else { DISPATCH };
+        let leader = self.election.handle_message(&message, &self.outbox).expect("it was parsed");
+        let is_repeat = leader.is_some() && leader == self.leader;
+        self.leader = leader.or(self.leader.take());
+        self.effect(source, is_repeat)
+    }
+
+    fn restart(&mut self, _: u64) {
+        *self = Server::new(self.id);
+    }
+
+    fn state(&self) -> Value {
+        let role = match &self.leader {
+            Some(leader) if *leader == name(self.id) => "leader",
+            Some(_) => "follower",
+            None => "candidate",
+        };
+        let (ring, phase) = (self.election.node.members.join(" "), self.election.k.to_string());
+        json!({ "role": role, "fields": { "leader": self.leader, "phase": phase, "ring": ring } })
+    }
+}

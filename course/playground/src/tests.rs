@@ -1,0 +1,125 @@
+//! Each story shows what its words say, whatever the seed.
+
+use std::collections::BTreeMap;
+
+use super::*;
+
+/// The nodes after a part of a story, and the texts of that part's steps.
+#[derive(Clone, Default)]
+struct Part {
+    states: BTreeMap<String, Value>,
+    texts: String,
+}
+
+impl Part {
+    fn logs(&self) -> Vec<String> {
+        let texts = |state: &Value| {
+            let log = state["log"].as_array().unwrap().iter();
+            log.map(|entry| entry["text"].as_str().unwrap()).collect::<Vec<_>>().join(" ")
+        };
+        self.states.values().map(texts).collect()
+    }
+
+    fn leaders(&self) -> Vec<&str> {
+        self.states.iter().filter(|it| it.1["role"] == "leader").map(|it| it.0.as_str()).collect()
+    }
+}
+
+fn plays(program: &str) -> impl Iterator<Item = Vec<Part>> {
+    let story =
+        std::fs::read_to_string(format!("{}/stories/{program}.txt", env!("CARGO_MANIFEST_DIR")))
+            .unwrap();
+    (0..30).map(move |seed| {
+        let (mut playground, mut part, mut parts) =
+            (Playground::default(), Part::default(), Vec::new());
+        for lines in format!("start {program} {seed}\n{story}").split("\n\n") {
+            part.texts.clear();
+            for line in lines.lines() {
+                for step in playground.run(line).unwrap()["steps"].as_array().unwrap() {
+                    part.states.extend(step["states"].as_object().cloned().unwrap_or_default());
+                    part.texts += step["text"].as_str().unwrap();
+                }
+            }
+            parts.push(part.clone());
+        }
+        parts
+    })
+}
+
+#[test]
+fn an_answer_waits_for_its_question() {
+    for parts in plays("causal") {
+        assert_eq!(parts[1].states["n3"]["held"][0], "Yes!");
+        assert_eq!(parts[1].logs()[2], "");
+        assert_eq!(parts[2].logs(), ["Lunch? Yes!"; 3]);
+        assert_eq!(parts[3].logs()[..2], ["Lunch? Yes! Pizza Soup", "Lunch? Yes! Soup Pizza"]);
+    }
+}
+
+#[test]
+fn each_ring_elects_its_highest_id() {
+    for parts in plays("election") {
+        let phases = parts[0].states.values().map(|state| &state["fields"]["phase"]);
+        assert!(phases.eq(["0", "0", "0", "0", "1"]));
+        assert_eq!(parts[1].states["n5"]["fields"]["phase"], "3");
+        let leaders: Vec<_> = parts.iter().map(|part| part.leaders().join(" ")).collect();
+        assert_eq!(leaders, ["", "n5", "n4", "n2 n4"]);
+    }
+}
+
+#[test]
+fn a_partition_splits_the_total_order() {
+    for parts in plays("total-order") {
+        assert_eq!(parts[1].leaders(), ["n2", "n3"]);
+        assert_eq!(parts[3].leaders(), ["n3"]);
+        assert_eq!(parts[3].logs(), ["Lunch? Soup", "Lunch? Soup", "Lunch? Pizza"]);
+    }
+}
+
+#[test]
+fn figure_8_replaces_an_entry_that_a_majority_had() {
+    for parts in plays("raft") {
+        let copies = parts.iter().map(|part| part.logs().join(" ").matches("Pizza").count());
+        assert_eq!(copies.collect::<Vec<_>>(), [0, 2, 2, 3, 1, 0]);
+        assert!(parts.iter().flat_map(Part::leaders).eq(["n1", "n1", "n5", "n1", "n5", "n5"]));
+        assert!(parts[3].states.values().all(|state| state["commit"].as_u64() < Some(2)));
+        assert!(parts[5].states.values().all(|state| state["commit"] == 3));
+    }
+}
+
+#[test]
+fn a_tree_is_pruned_and_mended() {
+    for parts in plays("gossip") {
+        assert!(parts[0].texts.contains("PRUNE") && parts[3].texts.contains("GRAFT"));
+        assert_eq!(parts[1].texts.matches("GOSSIP").count(), 4);
+        assert_eq!([2, 3].map(|at| parts[at].logs().remove(4)), ["One Two", "One Two Three"]);
+    }
+}
+
+#[test]
+fn a_mistake_is_named() {
+    let mut playground = Playground::default();
+    assert!(playground.run("step").unwrap_err().starts_with("Begin with"));
+    playground.run("start raft 1").and_then(|_| playground.run("kill n2")).unwrap();
+    for (line, reason) in [
+        ("start paxos 1", "The programs are"),
+        ("start raft -1", "no whole number"),
+        ("kill n6", "no node n6"),
+        ("say n2 hi", "n2 is down"),
+        ("say n1 hi", "knows no leader"),
+        ("say n1 \x1b", "no control characters"),
+        ("hold 7", "not on its way"),
+        ("wait 60001", "The longest wait"),
+        ("jump", "is no command"),
+    ] {
+        assert!(playground.run(line).unwrap_err().contains(reason), "{line}");
+    }
+}
+
+#[test]
+fn nobody_wins_while_the_servers_disagree_on_the_ring() {
+    let mut playground = Playground::default();
+    let reports = ["start election 1", "cut n1 n3", "wait 5000", "mend n1 n3", "wait 5000"]
+        .map(|line| playground.run(line).unwrap().to_string());
+    assert!(!reports[2].contains("LEADER") && reports[4].contains("LEADER n5"));
+}

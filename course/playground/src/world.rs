@@ -1,0 +1,256 @@
+//! The network and the time around the nodes of one program. Each event becomes a step of the replay.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
+use std::ops::RangeInclusive;
+
+use fastrand::Rng;
+use serde_json::{Value, json};
+use textbook::domain::names;
+
+use crate::Result;
+use crate::programs::{self, Effect, Node, Packet, name};
+
+/// All times are milliseconds.
+const TICK: u64 = 10;
+const DELAY: RangeInclusive<u64> = 10..=40;
+/// How long [`World::step`] waits for something to happen. It is longer than every timeout.
+const QUIET: u64 = 4000;
+/// A run takes no further command after this many steps, because the page keeps them all.
+const STEPS_MAX: usize = 100_000;
+
+/// A message on its way.
+struct Flight {
+    from: usize,
+    packet: Packet,
+    /// The index of the step in which it left.
+    sent: usize,
+    /// `None` while it is held back.
+    arrival: Option<u64>,
+}
+
+pub(crate) struct World {
+    nodes: Vec<Box<dyn Node>>,
+    down: BTreeSet<usize>,
+    /// Both directions of each link that is cut.
+    cut: BTreeSet<(usize, usize)>,
+    /// By their numbers, which count up.
+    flights: BTreeMap<u64, Flight>,
+    last_flight: u64,
+    now: u64,
+    rng: Rng,
+    /// The last state that a step has shown of each node.
+    states: Vec<Value>,
+    /// The steps since the last report.
+    steps: Vec<Value>,
+    step_count: usize,
+}
+
+impl World {
+    pub(crate) fn new(program: &str, seed: u64) -> Result<World> {
+        let mut rng = Rng::with_seed(seed);
+        let nodes = programs::nodes(program, &mut rng)?;
+        let states: Vec<_> = nodes.iter().map(|node| node.state()).collect();
+        let all: Value = (0..).map(name).zip(states.clone()).collect();
+        Ok(World {
+            nodes,
+            down: BTreeSet::new(),
+            cut: BTreeSet::new(),
+            flights: BTreeMap::new(),
+            last_flight: 0,
+            now: 0,
+            rng,
+            states,
+            steps: vec![json!({ "time": 0, "text": "All nodes start", "states": all })],
+            step_count: 1,
+        })
+    }
+
+    pub(crate) fn report(&mut self) -> Value {
+        let flights = self.flights.iter().map(|(id, flight)| {
+            json!({ "id": id, "text": flight.label(), "held": flight.arrival.is_none() })
+        });
+        json!({
+            "steps": mem::take(&mut self.steps),
+            "time": self.now,
+            "nodes": (0..self.nodes.len()).map(name).collect::<Value>(),
+            "down": self.down.iter().copied().map(name).collect::<Value>(),
+            "cut": self.cut.iter().map(|&(a, b)| [a, b].map(name).join(" ")).collect::<Value>(),
+            "flights": flights.collect::<Value>(),
+        })
+    }
+
+    pub(crate) fn check_length(&self) -> Result<()> {
+        if self.step_count >= STEPS_MAX {
+            return Err(format!("A run ends after {STEPS_MAX} steps. Start a new one."));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn index(&self, node: &str) -> Result<usize> {
+        (0..self.nodes.len())
+            .find(|id| name(*id) == node)
+            .ok_or(format!("There is no node {node}."))
+    }
+
+    pub(crate) fn live(&self, node: &str) -> Result<usize> {
+        let id = self.index(node)?;
+        if self.down.contains(&id) { Err(format!("{node} is down.")) } else { Ok(id) }
+    }
+
+    pub(crate) fn on_link(&self, from: usize, to: usize) -> Vec<u64> {
+        let flights = self.flights.iter().filter(|(_, it)| (it.from, it.packet.to) == (from, to));
+        flights.map(|(id, _)| *id).collect()
+    }
+
+    pub(crate) fn say(&mut self, id: usize, text: &str) -> Result<()> {
+        if text.is_empty() {
+            return Err("Write a text first.".into());
+        }
+        names::check_text(text).map_err(|error| format!("Not sent: {error}."))?;
+        let effect = self.nodes[id].say(text)?;
+        let text = format!("A client of {} writes “{text}”", name(id));
+        self.apply(id, json!({ "text": text, "sort": "chat" }), effect);
+        Ok(())
+    }
+
+    /// The node's messages die with it, except for those that are held back.
+    pub(crate) fn kill(&mut self, id: usize) {
+        self.down.insert(id);
+        self.flights.retain(|_, flight| flight.from != id || flight.arrival.is_none());
+        let step = json!({ "text": format!("{} is killed", name(id)), "sort": "error" });
+        self.apply(id, step, Effect::default());
+    }
+
+    pub(crate) fn restart(&mut self, id: usize) {
+        self.down.remove(&id);
+        self.nodes[id].restart(self.now);
+        self.apply(id, json!({ "text": format!("{} restarts", name(id)) }), Effect::default());
+    }
+
+    pub(crate) fn time_out(&mut self, id: usize) -> Result<()> {
+        let effect = self.nodes[id].time_out(self.now)?;
+        self.apply(
+            id,
+            json!({ "text": format!("{} times out", name(id)), "sort": "vote" }),
+            effect,
+        );
+        Ok(())
+    }
+
+    pub(crate) fn set_link(&mut self, a: usize, b: usize, is_cut: bool) {
+        let both = [(a, b), (b, a)];
+        self.cut.retain(|link| !both.contains(link));
+        if is_cut && a != b {
+            self.cut.extend(both);
+        }
+        let verb = if is_cut { "cut" } else { "mended" };
+        self.record(json!({ "text": format!("The link {}–{} is {verb}", name(a), name(b)) }));
+    }
+
+    /// Holds a message back, or delivers or loses it at once.
+    pub(crate) fn decide(&mut self, verb: &str, id: u64) -> Result<()> {
+        let flight = self.flights.remove(&id).ok_or("That message is not on its way.")?;
+        if verb == "hold" {
+            self.record(json!({ "text": format!("The network holds back {}", flight.label()) }));
+            self.flights.insert(id, Flight { arrival: None, ..flight });
+        } else {
+            self.arrive(flight, verb == "lose");
+        }
+        Ok(())
+    }
+
+    /// Goes on until something happens that is no routine.
+    pub(crate) fn step(&mut self) {
+        let end = self.now + QUIET;
+        while self.steps.iter().all(|step| step["routine"] == true) && self.advance(end) {}
+    }
+
+    pub(crate) fn wait(&mut self, millis: u64) {
+        let end = self.now + millis;
+        while self.advance(end) {}
+    }
+
+    /// Delivers a message that is due, or else lets a millisecond pass. Returns false at `end`.
+    fn advance(&mut self, end: u64) -> bool {
+        let due = self.flights.extract_if(.., |_, it| it.arrival == Some(self.now)).next();
+        if let Some((_, flight)) = due {
+            self.arrive(flight, false);
+        } else if self.now < end {
+            self.now += 1;
+            // The nodes take turns, so that one call makes at most one step.
+            let id = (self.now % TICK) as usize;
+            if id < self.nodes.len() && !self.down.contains(&id) {
+                self.tick(id);
+            }
+        } else {
+            return false;
+        }
+        true
+    }
+
+    fn reaches(&self, from: usize, to: usize) -> bool {
+        !self.down.contains(&to) && !self.cut.contains(&(from, to))
+    }
+
+    fn tick(&mut self, id: usize) {
+        let reachable: Vec<_> = (0..self.nodes.len()).filter(|to| self.reaches(id, *to)).collect();
+        let effect = self.nodes[id].tick(self.now, &reachable);
+        if !effect.sent.is_empty() || self.nodes[id].state() != self.states[id] {
+            let text = format!("A timer of {} expires", name(id));
+            self.apply(id, json!({ "text": text, "routine": true }), effect);
+        }
+    }
+
+    fn arrive(&mut self, Flight { from, packet, sent, .. }: Flight, is_lost: bool) {
+        let Packet { to, text, sort, is_routine, body } = packet;
+        let mut step = json!({
+            "from": name(from), "sent": sent, "text": text, "sort": sort, "routine": is_routine,
+        });
+        let effect = if is_lost || !self.reaches(from, to) {
+            step["lost"] = true.into();
+            Effect::default()
+        } else {
+            self.nodes[to].receive(from, body, self.now)
+        };
+        self.apply(to, step, effect);
+    }
+
+    /// Records a step of the node `id`, and sends its messages. A step with consequences is no routine.
+    fn apply(&mut self, id: usize, mut step: Value, Effect { source, sent }: Effect) {
+        let mut state = self.nodes[id].state();
+        if self.down.contains(&id) {
+            state["role"] = "down".into();
+        }
+        if state != self.states[id] || sent.iter().any(|packet| !packet.is_routine) {
+            step["routine"] = false.into();
+        }
+        if state != self.states[id] {
+            step["states"][name(id)] = state.clone();
+            self.states[id] = state;
+        }
+        (step["to"], step["source"]) = (name(id).into(), source.into());
+        for packet in sent {
+            // Like TCP, a link keeps the order of its messages.
+            let earlier = self.on_link(id, packet.to).into_iter();
+            let last = earlier.filter_map(|other| self.flights[&other].arrival).max();
+            let arrival = last.max(Some(self.now + self.rng.u64(DELAY)));
+            self.last_flight += 1;
+            let flight = Flight { from: id, packet, sent: self.step_count, arrival };
+            self.flights.insert(self.last_flight, flight);
+        }
+        self.record(step);
+    }
+
+    fn record(&mut self, mut step: Value) {
+        step["time"] = self.now.into();
+        self.steps.push(step);
+        self.step_count += 1;
+    }
+}
+
+impl Flight {
+    fn label(&self) -> String {
+        format!("{} → {}: {}", name(self.from), name(self.packet.to), self.packet.text)
+    }
+}
