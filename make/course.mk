@@ -7,11 +7,17 @@ JSON =
 REPLAY =
 # Where `make handout` writes.
 TO = student/handout
+# Where `make playground` writes, and its compiler. CODE=0 leaves out the functions' source, which solves labs and projects.
+BUILT = $(or $(CARGO_TARGET_DIR),target)
+PAGE = $(BUILT)/playground.html
+CODE = 1
+WASM_RUSTC ?= rustc
+WASM = wasm32-unknown-unknown
 COURSE = cargo run --quiet --locked --package course --
 
 .PHONY: total-order1 total-order2 total-order3 total-order-client textbook-raft1 textbook-raft2 textbook-raft3
 .PHONY: textbook-raft-client gossip labs lab grade handout course-test labs-check textbook-raft-sim handout-check
-.PHONY: course-cross-check gossip1 gossip2 gossip3 gossip-client
+.PHONY: course-cross-check gossip1 gossip2 gossip3 gossip-client experiment playground playground-test
 
 ##@ For students
 
@@ -48,16 +54,32 @@ lab: ## begin the lab LAB: a copy of the code in student/, with one part removed
 grade: ## judge your solution of LAB; JSON=1 is for teachers, FROM= names another folder
 	@$(COURSE) grade '$(LAB)' $(if $(FROM),'--from=$(FROM)') $(if $(filter-out 0,$(JSON)),--json) $(if $(REPLAY),'--replay=$(REPLAY)')
 
+experiment: ## run the code of LAB on threads; OPTIONS= is the number that its task names
+	@cargo run --quiet --locked --package textbook-grader --no-default-features --example experiment -- '$(LAB)' $(OPTIONS)
+
 ##@ For teachers
+
+playground: ### write one page that runs the small programs in a browser
+	@test -d "$$('$(WASM_RUSTC)' --print target-libdir --target $(WASM))" || \
+	  { echo 'The playground needs: rustup target add $(WASM)' >&2; exit 1; }
+	@RUSTC='$(WASM_RUSTC)' cargo rustc --quiet --locked --package playground --lib --crate-type cdylib --target $(WASM) \
+	  --target-dir '$(BUILT)/wasm' --release --config 'profile.release.opt-level="s"' -- -C strip=symbols
+	@cargo run --quiet --locked --package playground -- page '$(BUILT)/wasm/$(WASM)/release/playground.wasm' '$(PAGE)' \
+	  $(if $(filter 0,$(CODE)),--without-code)
 
 handout: ## write a repository for students to TO=student/handout: labs and projects, without solutions
 	@$(COURSE) handout '$(TO)'
+	@$(MAKE) --no-print-directory playground CODE=0 PAGE='$(TO)/playground.html' || \
+	  echo "The handout lacks only the playground. Add it with: make playground CODE=0 PAGE='$(TO)/playground.html'"
 
 ##@ Tests of the course
 
 course-test: ## check the graders of the textbook's labs and of the projects, the handout, and the small Raft
 	@for lab in framing vector-clock hold-back failure-detector election total-order gossip; do $(COURSE) check $$lab || exit 1; done
-	@$(MAKE) --no-print-directory projects-check handout-check textbook-raft-sim
+	@$(MAKE) --no-print-directory projects-check playground-test handout-check textbook-raft-sim
+
+playground-test: playground ## play each story in Chromium, and compare it with the native run
+	$(UNITTEST) course/playground/tests
 
 labs-check: ## check that each lab passes the real code, and fails the empty and the wrong solutions
 	@$(COURSE) check '$(LAB)'

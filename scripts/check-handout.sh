@@ -1,11 +1,16 @@
 #!/bin/sh
-# Follows a new handout as a student would: all is graded as missing, and the real solutions pass the labs.
+# Follows a new handout as a student would: all is graded as missing, the real solutions pass the labs and run
+# their experiments, and two people chat.
 set -eu
 
 root=$(pwd)
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-cargo run --quiet --locked --package course handout "$folder/handout"
+make --no-print-directory handout "TO=$folder/handout"
+if grep -qs 'fn handle_' "$folder/handout/playground.html"; then
+    echo "the handout's playground shows solutions" >&2
+    exit 1
+fi
 export CARGO_TARGET_DIR="$root/target/handout"
 cd "$folder/handout"
 
@@ -17,12 +22,26 @@ expect_todo() {
     echo "ok    make $* stops at a todo!()"
 }
 
+expect_experiment() {
+    make experiment "LAB=$1" >../report
+    grep "$2" ../report || { cat ../report && exit 1; }
+}
+
 expect_todo project PROJECT=node
 expect_todo project PROJECT=raft
-for lab in framing vector-clock hold-back failure-detector election gossip; do
+for lab in framing vector-clock hold-back failure-detector election total-order gossip; do
     expect_todo grade "LAB=$lab"
-    file=$(grep -rl "// LAB $lab:" textbook)
-    cp "$root/$file" "$file"
+    grep -rl "// LAB $lab:" textbook | while read -r file; do cp "$root/$file" "$file"; done
     make grade "LAB=$lab"
+    case $lab in
+    framing) expect_experiment "$lab" 'bob receives "At noon?"' ;;
+    vector-clock) expect_experiment "$lab" 'n3 at .* gets "Yes!" {alice: 1, bob: 1' ;;
+    hold-back) expect_experiment "$lab" 'n3 shows carol "Yes!"' ;;
+    failure-detector) expect_experiment "$lab" 'n2 gives up n1' ;;
+    election) expect_experiment "$lab" 'n1 knows that n4 leads' ;;
+    esac
 done
 cargo test --quiet --locked
+for package in textbook textbook-raft textbook-gossip; do cargo build --quiet --locked --package "$package"; done
+cd "$root"
+HANDOUT=$folder/handout python3 -B -m unittest discover --verbose --start-directory course/tests

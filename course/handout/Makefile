@@ -1,9 +1,24 @@
-# README.md has the same commands without make.
+# README.md explains these targets, and has the same commands without make.
+
+# Who chats, and further options of a server or a client.
+NAME = guest
+ROOM = lobby
+OPTIONS =
+# 1 builds a small program from textbook/, with your solutions of the labs, although bin/ has it.
+MINE =
+# The ports of your own servers.
+NODE_PORTS = 7101 7102 7103
+DISCOVERY = 5100
+RAFT_PORTS = 7301 7302 7303
 
 RUN = cargo run --quiet --package
 AS_JSON = $(if $(filter-out 0,$(JSON)),--json)
+BIN = bin/$(shell rustc --print host-tuple)
+given = $(or $(if $(filter-out 0,$(MINE)),,$(wildcard $(BIN)/$1 $(BIN)/$1.exe)),$(RUN) $1 --)
+member = n$1=127.0.0.1:$(word $1,$(RAFT_PORTS))
+CLUSTER = $(call member,1),$(call member,2),$(call member,3)
 
-.PHONY: labs grade project
+.PHONY: labs grade experiment project gossip
 
 labs:
 	@$(RUN) course list
@@ -11,5 +26,45 @@ labs:
 grade:
 	@$(RUN) course grade '$(LAB)' $(AS_JSON) $(if $(REPLAY),'--replay=$(REPLAY)')
 
+experiment:
+	@$(RUN) textbook-grader --no-default-features --example experiment -- '$(LAB)' $(OPTIONS)
+
 project:
-	@$(RUN) project-grader '$(PROJECT)' $(STAGE) $(AS_JSON) $(if $(PROGRAM),--program $(PROGRAM))
+	@$(RUN) project-grader '$(PROJECT)' $(STAGE) $(AS_JSON) $(if $(SEED),--seed $(SEED)) $(if $(SEEDS),--seeds $(SEEDS)) \
+	  $(if $(ONLY),--only "$$ONLY") $(if $(PROGRAM),--program $(PROGRAM))
+
+# Your servers.
+
+node1 node2 node3: node%:
+	@exec $(or $(PROGRAM),$(RUN) node --) server n$* --port $(word $*,$(NODE_PORTS)) --public-port $(word $*,$(NODE_PORTS)) \
+	  --discovery-port $(DISCOVERY) $(OPTIONS)
+
+raft1 raft2 raft3: raft%:
+	@mkdir -p data/raft/n$*
+	@exec $(or $(PROGRAM),$(RUN) raft --) server n$* --port $(word $*,$(RAFT_PORTS)) --cluster $(CLUSTER) --data data/raft/n$* $(OPTIONS)
+
+# The small programs. Their clients also chat through your servers.
+
+textbook1 textbook2 textbook3: textbook%:
+	@exec $(call given,textbook) server n$* --port $(word $*,$(NODE_PORTS)) --discovery-port $(DISCOVERY) $(OPTIONS)
+
+textbook-client node-client:
+	@exec $(call given,textbook) client '$(NAME)' --room '$(ROOM)' --discovery-port $(DISCOVERY) $(OPTIONS)
+
+textbook-raft1 textbook-raft2 textbook-raft3: textbook-raft%:
+	@exec $(call given,textbook-raft) server n$* --cluster $(CLUSTER) $(OPTIONS)
+
+textbook-raft-client raft-client:
+	@exec $(call given,textbook-raft) client '$(NAME)' --cluster $(CLUSTER) $(OPTIONS)
+
+total-order1 total-order2 total-order3: total-order%:
+	@exec $(call given,textbook-total-order) server $* $(OPTIONS)
+
+gossip1 gossip2 gossip3: gossip%:
+	@exec $(call given,textbook-gossip) server n$* $(OPTIONS)
+
+total-order-client gossip-client: %-client:
+	@exec $(call given,textbook-$*) client '$(NAME)' $(OPTIONS)
+
+gossip:
+	@$(call given,textbook-gossip) $(OPTIONS)

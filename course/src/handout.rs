@@ -1,10 +1,12 @@
-//! Writes the repository that students get: tasks, starter code and graders, and no solution.
+//! Writes the repository that students get: lessons, tasks, starter code, clients and graders.
 //!
 //! The textbook's threads are the solution of the first project, and the server contains that of the
-//! second. So a file is handed out only if it is listed here.
+//! second. So a file is handed out only if it is listed here, and the small programs come compiled.
+
+mod lessons;
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::{env, fs};
 
 use crate::lab::{Lab, Solution};
@@ -14,8 +16,9 @@ use crate::{Result, tree};
 const COPIED: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml \
     course/Cargo.toml course/src course/grader course/projects/Cargo.toml course/projects/src \
     src/gateway/web/cluster/colours.css src/gateway/web/cluster/marks.js \
-    textbook/src/domain textbook/src/error.rs textbook/raft/src/message.rs \
-    textbook/gossip/Cargo.toml textbook/gossip/src";
+    textbook/src/domain textbook/src/network textbook/src/client textbook/src/error.rs \
+    textbook/src/cli.rs textbook/src/main.rs textbook/src/threads.rs textbook/wire \
+    textbook/total-order textbook/gossip/Cargo.toml textbook/gossip/src docs/learn/gossip.svg";
 
 /// Files and folders that get another path.
 const MOVED: &[(&str, &str)] = &[
@@ -24,18 +27,16 @@ const MOVED: &[(&str, &str)] = &[
     ("textbook/raft/src/message.rs", "projects/raft/src/message.rs"),
 ];
 
-/// The modules that the labs need from these folders of the textbook. None has a thread or a lock.
-const MODULES: &[(&str, &str)] = &[
-    ("network", "tcp_connection transport"),
-    (
-        "server",
-        "causal_multicast_handler election_message election_module failure_detector \
-         metadata_store ring_neighbor",
-    ),
-];
+/// The modules of the textbook's server that the labs and the command line need. None has a thread or a lock.
+const SERVER: &str = "causal_multicast_handler config election_message election_module \
+    failure_detector metadata_store ring_neighbor slow_link";
+/// The modules of the small Raft that its client and the lesson on clocks need.
+const RAFT: &str = "cli client failover message time_sync";
 
-const LIBRARY: &str = "//! The parts of the textbook that the labs need.\n\n\
-    pub mod domain;\npub mod error;\npub mod network;\npub mod server;\n";
+const LIBRARY: &str = "//! The textbook without its server's threads.\n\n\
+    #![allow(unused, reason = \"only those threads and the solutions use some parts\")]\n\n\
+    pub mod cli;\npub mod client;\npub mod domain;\npub mod error;\npub mod network;\n\
+    pub mod server;\npub mod threads;\n";
 
 /// Whether `root` is a handout. Students do the labs there in place.
 pub(crate) fn is_handout(root: &Path) -> bool {
@@ -55,11 +56,34 @@ pub(crate) fn write(root: &Path, labs: &[Lab], folder: &Path) -> Result<()> {
         tree::write_if_changed(&folder.join(file), text.as_bytes())?;
     }
     // Drops the server's packages from Cargo.lock, and keeps the versions of the others.
-    let status = Command::new(env::var_os("CARGO").unwrap_or("cargo".into()))
-        .args(["update", "--quiet", "--workspace"])
-        .current_dir(folder)
-        .status()?;
-    status.success().then_some(()).ok_or("cargo cannot write the handout's Cargo.lock".into())
+    output("cargo", "update --quiet --workspace", folder)?;
+    write_programs(root, folder)
+}
+
+/// Compiles the small programs for this system, into `bin/SYSTEM/`.
+fn write_programs(root: &Path, folder: &Path) -> Result<()> {
+    let bin = folder.join("bin").join(output("rustc", "--print host-tuple", root)?.trim());
+    fs::create_dir_all(&bin)?;
+    let build = "build --quiet --locked --message-format json-render-diagnostics \
+        -p textbook -p textbook-total-order -p textbook-raft -p textbook-gossip";
+    for line in output("cargo", build, root)?.lines() {
+        let event: serde_json::Value = serde_json::from_str(line)?;
+        if let Some(program) = event["executable"].as_str().map(Path::new) {
+            fs::copy(program, bin.join(program.file_name().ok_or("a program has a name")?))?;
+        }
+    }
+    Ok(())
+}
+
+/// Runs a tool of Rust in `folder`, and returns what it prints.
+fn output(tool: &str, args: &str, folder: &Path) -> Result<String> {
+    let mut command = Command::new(env::var_os(tool.to_uppercase()).unwrap_or(tool.into()));
+    let done =
+        command.args(args.split(' ')).current_dir(folder).stderr(Stdio::inherit()).output()?;
+    if !done.status.success() {
+        return Err(format!("`{tool} {args}` has failed").into());
+    }
+    Ok(String::from_utf8(done.stdout)?)
 }
 
 fn files(root: &Path, labs: &[Lab]) -> Result<Solution> {
@@ -74,13 +98,18 @@ fn files(root: &Path, labs: &[Lab]) -> Result<Solution> {
             }
         }
     }
-    for (folder, modules) in MODULES {
-        let path = |module| PathBuf::from(format!("textbook/src/{folder}/{module}.rs"));
-        let modules: Vec<_> = modules.split_whitespace().collect();
-        files.insert(path("mod"), only_modules(&read(&path("mod"))?, &modules));
-        for module in modules {
-            files.insert(path(module), read(&path(module))?);
-        }
+    let path = |module| PathBuf::from(format!("textbook/src/server/{module}.rs"));
+    // `course/handout` has a stand-in for the node.
+    let modules: Vec<_> = SERVER.split_whitespace().chain(["server_node"]).collect();
+    files.insert(path("mod"), only_modules(&read(&path("mod"))?, &modules));
+    for module in SERVER.split_whitespace() {
+        files.insert(path(module), read(&path(module))?);
+    }
+    for module in RAFT.split_whitespace() {
+        let file = PathBuf::from(format!("textbook/raft/src/{module}.rs"));
+        // Their tests need the server.
+        let code = read(&file)?.split("\n#[cfg(test)]").take(1).collect();
+        files.insert(file, code);
     }
     let manifest = PathBuf::from("textbook/Cargo.toml");
     let package = only_tables(&read(&manifest)?, &["[package]", "[dependencies]", "[lints]"]);
@@ -95,6 +124,16 @@ fn files(root: &Path, labs: &[Lab]) -> Result<Solution> {
         // The other tables quote the solution.
         let stages = only_tables(&read(&path("lab.toml"))?, &["[[stage]]"]);
         files.insert(path("lab.toml"), format!("wrong = []\n{stages}"));
+    }
+
+    let page = |name| Path::new("docs/learn").join(name);
+    for (name, end) in lessons::LESSONS {
+        let text = lessons::shorten(&read(&page(name))?.replace("\r\n", "\n"), *end);
+        files.insert(page(name), text.ok_or(format!("{name} lacks the heading {end:?}"))?);
+    }
+    for (name, _) in lessons::LESSONS {
+        let text = lessons::relink(&files[&page(name)], |file| files.contains_key(file));
+        files.insert(page(name), text);
     }
     Ok(files)
 }
@@ -137,9 +176,21 @@ mod tests {
                 assert!(empty.contains(line) || !all.contains(line), "{}: {line}", lab.name);
             }
         }
-        for (file, text) in files.iter().filter(|(file, _)| file.starts_with("textbook")) {
-            assert!(!text.contains(".lock()"), "{} belongs to a project", file.display());
+        for (file, text) in &files {
+            if ["textbook/src", "textbook/raft", "docs"].iter().any(|it| file.starts_with(it)) {
+                let text = text.replace("stdin().lock()", "");
+                let has_solution = text.contains(".lock()") || text.contains("self.durable");
+                assert!(!has_solution, "{} belongs to a project", file.display());
+            }
         }
+        let plan = Path::new("docs/learn/weeks.md");
+        let whole = fs::read_to_string(root.join(plan)).unwrap().replace("course/handout/", "");
+        let weeks = whole.lines().filter(|line| line.starts_with("| "));
+        assert_eq!(
+            weeks.filter(|row| files[plan].contains(row)).count(),
+            13,
+            "a week has lost a link"
+        );
         assert!(!files.keys().any(|file| file.ends_with("mistakes.toml")));
         assert!(!files.keys().any(|file| file.starts_with("course/projects/tests")));
         let of_server = files.keys().filter(|file| file.starts_with("src"));
@@ -149,7 +200,7 @@ mod tests {
         for (file, text) in &files {
             tree::write_if_changed(&folder.path().join(file), text.as_bytes()).unwrap();
         }
-        assert_eq!(Lab::all(folder.path()).unwrap().len(), 6);
+        assert_eq!(Lab::all(folder.path()).unwrap().len(), 7);
         assert!(is_handout(folder.path()) && !is_handout(&root));
         assert!(write(&root, &labs, folder.path()).is_err(), "it must not overwrite");
     }

@@ -8,9 +8,11 @@
 mod election;
 mod failure_detector;
 mod framing;
+#[cfg(feature = "other-programs")]
 mod gossip;
 mod hold_back;
 mod recorder;
+#[cfg(feature = "other-programs")]
 mod total_order;
 mod vector_clock;
 
@@ -81,7 +83,9 @@ fn find(lab: &str, stage: &str) -> Option<&'static Stage> {
         "hold-back" => hold_back::STAGES,
         "failure-detector" => failure_detector::STAGES,
         "election" => election::STAGES,
+        #[cfg(feature = "other-programs")]
         "total-order" => total_order::STAGES,
+        #[cfg(feature = "other-programs")]
         "gossip" => gossip::STAGES,
         _ => return None,
     };

@@ -109,10 +109,13 @@ impl<'a> Scene<'a> {
         broken(property, format!("At the end n{} should have sent {}.", self.id, listed(wanted)))
     }
 
-    /// The node has sent `first` and then COORDINATOR. One that is not told of its win sends an early heartbeat.
+    /// The node has sent `first` and then COORDINATOR. One that is not told of its win campaigns again, or sends an early heartbeat.
     fn must_win(&mut self, property: &'static str, first: &[(Id, Message)]) -> Outcome {
         let others = (1..=4).filter(|id| *id != self.id).map(|id| (id, Coordinator(1)));
         let wanted: Vec<_> = first.iter().cloned().chain(others).collect();
+        if self.sent.iter().any(|it| it.1 == Coordinator(1)) && self.node.leader().is_none() {
+            return broken("a step that wins returns true", "The node has won, and does not lead.");
+        }
         self.must_send(property, &wanted)?;
         self.wait(MARGIN).must_send("a step that wins returns true", &[])
     }

@@ -1,0 +1,114 @@
+"""In the handout that HANDOUT names, two people chat through three servers, and one is killed. scripts/check-handout.sh runs this."""
+
+import os
+import re
+import signal
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from tests.harness.servers import free_port, until
+
+HANDOUT = Path(os.environ["HANDOUT"])
+
+
+class Terminal:
+    def __init__(self, case, *words):
+        self.screen = Path(case.enterContext(tempfile.TemporaryDirectory()), "screen")
+        with self.screen.open("w") as screen:
+            files = {"stdin": subprocess.PIPE, "stdout": screen, "stderr": screen}
+            self.make = subprocess.Popen(["make", *words], cwd=HANDOUT, env={**os.environ, "RUST_LOG": "debug"}, start_new_session=True, **files)
+        case.addCleanup(self.kill)
+
+    def kill(self):
+        if self.make.returncode is None:
+            os.killpg(self.make.pid, signal.SIGKILL)
+            self.make.communicate()
+
+    def say(self, text):
+        os.write(self.make.stdin.fileno(), f"{text}\n".encode())
+
+    def all(self, pattern):
+        return re.findall(pattern, self.screen.read_text())
+
+    def sees(self, pattern):
+        try:
+            until(f"{self.make.args} prints {pattern}", lambda: self.all(pattern))
+        except AssertionError as error:
+            raise AssertionError(f"{error}\n{self.screen.read_text()[-2000:]}") from None
+        return self.all(pattern)[-1]
+
+
+def solution(name):
+    return f"PROGRAM={next(HANDOUT.glob(f'bin/*/{name}'))}"
+
+
+def three_ports():
+    ports = set()
+    while len(ports) < 3:
+        ports.add(str(free_port()))
+    return ports
+
+
+class Handout(unittest.TestCase):
+    def servers(self, target, *variables):
+        servers = {f"n{number}": Terminal(self, f"{target}{number}", *variables) for number in (1, 2, 3)}
+        for server in servers.values():
+            server.sees("listens on")
+        return servers
+
+    def chat(self, target, variable, kill):
+        """alice has the compiled client, and bob builds his from the handout's source."""
+        people = alice, bob = Terminal(self, target, "NAME=alice", variable), Terminal(self, target, "NAME=bob", "MINE=1", variable)
+        alice.say("Lunch?")
+        for person in people:
+            person.sees("alice: Lunch")
+        kill(people)
+        bob.say("Yes!")
+        alice.sees("bob: Yes")
+        alice.say("Good.")
+        for person in people:
+            person.sees("alice: Good")
+            self.assertEqual(person.all(r"(?m)(?:^|\d )(?:alice|bob): (.*)"), ["Lunch?", "Yes!", "Good."])
+
+    def test_the_first_project(self):
+        discovery = f"DISCOVERY={min(free_port(), 65000)}"
+        servers = self.servers("node", solution("textbook"), discovery, "NODE_PORTS=" + " ".join(three_ports()))
+        for server in servers.values():
+            server.sees("n3 leads n1 n2 n3")
+
+        def kill(people):
+            host = people[0].sees(r"lobby, on (n\d)")
+            for server in servers.values():
+                server.sees("delivers")
+            servers[host].kill()
+            for person in people:
+                person.sees(f"lobby, on (?!{host})n")
+
+        self.chat("node-client", discovery, kill)
+
+    def test_the_second_project(self):
+        ports = "RAFT_PORTS=" + " ".join(three_ports())
+        servers = self.servers("raft", solution("textbook-raft"), ports)
+
+        def kill(_):
+            leader = servers[servers["n1"].sees(r"(n\d) leads")]
+            for words in ("votes for", "grants its vote", "appends entry .*Lunch", "commits up to"):
+                leader.sees(words)
+            leader.kill()
+
+        self.chat("raft-client", ports, kill)
+
+    def test_gossip_from_the_labs_code(self):
+        cluster = "OPTIONS=--cluster " + ",".join(f"n{number}=127.0.0.1:{port}" for number, port in enumerate(three_ports(), 1))
+        servers = self.servers("gossip", "MINE=1", cluster)
+
+        def kill(people):
+            servers["n2"].sees("alice: Lunch")
+            servers["n1"].kill()
+            for person in people:
+                person.sees("you are on n[23]")
+
+        self.chat("gossip-client", cluster, kill)
+        Terminal(self, "gossip1", cluster).sees("alice: Lunch")
