@@ -18,7 +18,7 @@ const COPIED: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml \
     src/gateway/web/cluster/colours.css src/gateway/web/cluster/marks.js \
     textbook/src/domain textbook/src/network textbook/src/client textbook/src/error.rs \
     textbook/src/cli.rs textbook/src/main.rs textbook/src/threads.rs textbook/wire \
-    textbook/total-order textbook/gossip/Cargo.toml textbook/gossip/src docs/learn/gossip.svg";
+    textbook/total-order textbook/gossip/Cargo.toml textbook/gossip/src";
 
 /// Files and folders that get another path.
 const MOVED: &[(&str, &str)] = &[
@@ -54,6 +54,9 @@ pub(crate) fn write(root: &Path, labs: &[Lab], folder: &Path) -> Result<()> {
     }
     for (file, text) in files(root, labs)? {
         tree::write_if_changed(&folder.join(file), text.as_bytes())?;
+    }
+    for picture in lessons::PICTURES {
+        fs::copy(root.join(picture), folder.join(picture))?;
     }
     // Drops the server's packages from Cargo.lock, and keeps the versions of the others.
     output("cargo", "update --quiet --workspace", folder)?;
@@ -132,7 +135,10 @@ fn files(root: &Path, labs: &[Lab]) -> Result<Solution> {
         files.insert(page(name), text.ok_or(format!("{name} lacks the heading {end:?}"))?);
     }
     for (name, _) in lessons::LESSONS {
-        let text = lessons::relink(&files[&page(name)], |file| files.contains_key(file));
+        let has = |file: &Path| {
+            files.contains_key(file) || lessons::PICTURES.iter().any(|it| file == Path::new(it))
+        };
+        let text = lessons::relink(&files[&page(name)], has);
         files.insert(page(name), text);
     }
     Ok(files)
