@@ -15,7 +15,8 @@ pub(super) const LESSONS: &[(&str, Option<&str>)] = &[
     ("projects.md", Some("## Check the grader")),
 ];
 
-pub(super) const PICTURES: &[&str] = &["docs/learn/gossip.svg", "docs/learn/replay.png"];
+pub(super) const PICTURES: &[&str] =
+    &["docs/learn/class-diagram.svg", "docs/learn/gossip.svg", "docs/learn/replay.png"];
 
 /// `page` up to the heading `end`, or `None` if that is missing.
 pub(super) fn shorten(page: &str, end: Option<&str>) -> Option<String> {
