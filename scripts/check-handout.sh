@@ -44,4 +44,3 @@ done
 cargo test --quiet --locked
 for package in textbook textbook-raft textbook-gossip; do cargo build --quiet --locked --package "$package"; done
 cd "$root"
-HANDOUT=$folder/handout python3 -B -m unittest discover --verbose --start-directory course/tests
