@@ -66,7 +66,7 @@ pub enum RequestError {
         /// Why it is invalid.
         fault: String,
     },
-    /// `JOIN_FIRST`: only STATUS, DISCOVERY, MEMBER and HELLO are answered before CLIENT_JOIN.
+    /// `JOIN_FIRST`: this type of request is answered only after CLIENT_JOIN.
     #[error("{}", join_first(message_type.kind()))]
     JoinFirst {
         /// The id of the request.

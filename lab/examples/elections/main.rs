@@ -2,8 +2,9 @@
 //!
 //! `cargo run --release --package roundtable-lab --example elections` prints the table; with `write` behind it (`make elections`) it renews the table and
 //! the plot of the guide. Everything is drawn from fixed seeds, so that both are the same each time. What the theory says for sure
-//! makes the program panic when it is not so.
+//! makes the program panic when it is not so. With `bounds`, it checks the [`bounds`] on messages in larger clusters instead.
 
+mod bounds;
 mod plot;
 mod race;
 
@@ -33,10 +34,14 @@ pub(crate) struct Row {
 }
 
 fn main() {
+    let word = std::env::args().nth(1).unwrap_or_default();
+    if word == "bounds" {
+        return bounds::print();
+    }
     let rows: Vec<Row> = SIZES.into_iter().map(measure).collect();
     let table = table(&rows);
     print!("{table}");
-    if std::env::args().nth(1).is_some_and(|word| word == "write") {
+    if word == "write" {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/learn");
         let picture = plot::svg(&rows).expect("a plot of numbers");
         for (name, text) in [("elections.txt", &table), ("elections.svg", &picture)] {
@@ -59,7 +64,7 @@ fn measure(n: usize) -> Row {
         ring: [(Ring::InOrder, true), (Ring::InOrder, false), (Ring::Spread, false)]
             .map(|(ring, alone)| race::hirschberg_sinclair(n, &ring, alone)),
         ring_anywhere: middle(anywhere.collect(), by_messages),
-        bully: [n - 1, 0].map(|starter| race::bully(n, starter)),
+        bully: [n - 1..n, 0..1].map(|starters| race::bully(n, starters)),
         raft: [
             race::raft(n, 1000, Some(1), 0),
             middle((0..DRAWS).map(|seed| race::raft(n, 1000, Some(n), seed)).collect(), by_delays),

@@ -3,6 +3,7 @@
 #![expect(clippy::disallowed_methods, reason = "one fixed start for virtual time")]
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
@@ -55,7 +56,7 @@ impl Ring {
     }
 }
 
-fn id(number: usize) -> NodeId {
+pub(crate) fn id(number: usize) -> NodeId {
     format!("n{number}").parse().expect("it is an id")
 }
 
@@ -74,10 +75,10 @@ pub(crate) fn hirschberg_sinclair(n: usize, ring: &Ring, alone: bool) -> Outcome
     })
 }
 
-/// The server at place `starter` stands, counted from the lowest id.
-pub(crate) fn bully(n: usize, starter: usize) -> Outcome {
+/// The servers at the indexes `starters` campaign, counted from the lowest id.
+pub(crate) fn bully(n: usize, starters: Range<usize>) -> Outcome {
     let ids = ids(n);
-    elect(&ids, vec![ids[starter].clone()], |id| {
+    elect(&ids, ids[starters].to_vec(), |id| {
         let (incarnation, timing) = (Incarnation::new(id, 1, 0), ElectionTiming::default());
         Box::new(BullyElection::new(id.clone(), incarnation, "host:1".into(), timing))
     })
@@ -97,7 +98,7 @@ fn elect(
     for starter in &starters {
         nodes.get_mut(starter).expect("one of them").start_election(now, &outbox);
     }
-    let (mut delays, mut agreed, mut messages) = (0, None, 0);
+    let (mut delays, mut agreed, mut messages) = (0, (ring.len() == 1).then_some(0), 0);
     let mut under_way = outbox.take_to_nodes();
     while !under_way.is_empty() {
         delays += 1;
@@ -110,6 +111,10 @@ fn elect(
         if agree(nodes.values().map(|node| node.leader())) {
             agreed = agreed.or(Some(delays));
         }
+    }
+    for node in nodes.values() {
+        assert_eq!(node.leader(), Some(id(ring.len())));
+        assert_eq!(node.term().map(|term| term.counter), Some(1));
     }
     Outcome { messages, delays: agreed.expect("they agree") }
 }

@@ -12,7 +12,7 @@
 //! round: a question and an answer for each pair, then `n - 1` announcements. Needs: unique ids, a link between any two
 //! servers, links that keep order, an answer within a known time.
 //!
-//! `cargo run --release --example election_counts` checks both numbers.
+//! `cargo run --release -p roundtable-lab --example elections bounds` checks both numbers.
 //!
 //! The paper has no terms and trusts its timeouts. This implementation differs:
 //!

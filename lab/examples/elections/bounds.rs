@@ -1,4 +1,4 @@
-//! Counts the messages of elections, announcements aside: `cargo run --release --example election_counts`.
+//! Counts the messages of elections among up to 1,024 servers, announcements aside.
 //!
 //! Hirschberg and Sinclair against their bound `8n(1 + ceil(log2 n))`. For each size of the ring: ids anywhere on it, 200 elections each with one server that starts, all at once,
 //! and some at any moments; messages in any order that keeps the order of each link. Every election must
@@ -10,14 +10,16 @@
 //! panics. When the leader has died and was counted, n is one less.
 #![expect(clippy::disallowed_methods, reason = "one fixed start for virtual time")]
 
-use std::collections::{BTreeMap, VecDeque};
-use std::ops::Range;
+use std::collections::VecDeque;
 use std::time::Instant;
 
 use fastrand::Rng;
 use roundtable::domain::{Incarnation, Message, NodeId};
 use roundtable::network::transport::Outbox;
-use roundtable::server::election::{BullyElection, Election, ElectionModule, ElectionTiming};
+use roundtable::server::election::{Election, ElectionModule, ElectionTiming};
+
+use crate::race::{bully, id};
+use crate::ring_bound;
 
 const SEED: u64 = 1980;
 const RUNS: u64 = 200;
@@ -30,13 +32,13 @@ enum Starters {
     All,
 }
 
-fn main() {
+pub(crate) fn print() {
     let mut rng = Rng::with_seed(SEED);
     println!(
         "servers   bound  one starts  some start  all start    most  of bound   bully: best    worst"
     );
     for n in [1_usize, 2, 3, 4, 5, 8, 16, 32, 64, 100, 128, 256, 512, 1000, 1024] {
-        let bound = 8 * n as u64 * (1 + u64::from(n.next_power_of_two().trailing_zeros()));
+        let bound = ring_bound(n as u64) - n as u64;
         let mut most = 0;
         print!("{n:7} {bound:7} ");
         for starters in [Starters::One, Starters::Some, Starters::All] {
@@ -45,40 +47,11 @@ fn main() {
             print!(" {:10.0}", counts.iter().sum::<u64>() as f64 / RUNS as f64);
         }
         print!(" {most:7} {:8.0}%", 100.0 * most as f64 / bound as f64);
-        println!(" {:13} {:8}", bully(n, n - 1..n), bully(n, 0..n));
+        let [best, worst] = [n - 1..n, 0..n].map(|starters| bully(n, starters).messages as usize);
+        println!(" {best:13} {worst:8}");
+        assert_eq!((best, worst), (n - 1, n * n - 1));
         assert!(most <= bound, "{most} messages among {n} servers, the bound is {bound}");
     }
-}
-
-/// A Bully election among `n` servers of which `starters` stand at the same time; returns the number of messages.
-fn bully(n: usize, starters: Range<usize>) -> u64 {
-    let ids: Vec<NodeId> = (0..n).map(id).collect();
-    let module = |id: &NodeId| {
-        let incarnation = Incarnation::new(id, 1, 0);
-        BullyElection::new(id.clone(), incarnation, "host:1".into(), ElectionTiming::default())
-    };
-    let mut nodes: BTreeMap<NodeId, BullyElection> =
-        ids.iter().map(|id| (id.clone(), module(id))).collect();
-    let (outbox, now, mut sent) = (Outbox::new(), Instant::now(), 0);
-    for node in nodes.values_mut() {
-        node.members_changed(&ids, now, &outbox);
-    }
-    for starter in &ids[starters] {
-        nodes.get_mut(starter).expect("one of them").start_election(now, &outbox);
-    }
-    let mut queue = VecDeque::from(outbox.take_to_nodes());
-    while let Some((to, msg)) = queue.pop_front() {
-        sent += 1;
-        let to = to.expect("each message has one receiver");
-        nodes.get_mut(&to).expect("one of them").handle_message(&msg, now, &outbox);
-        queue.extend(outbox.take_to_nodes());
-    }
-    for node in nodes.values() {
-        assert_eq!((node.leader(), node.counter()), (ids.last().cloned(), 1), "{n} servers agree");
-    }
-    let n = n as u64;
-    assert!((n - 1..n * n).contains(&sent), "{sent} messages among {n} servers");
-    sent
 }
 
 /// One election among `n` servers; returns the number of probes and replies.
@@ -110,10 +83,6 @@ fn elect(n: usize, starters: Starters, rng: &mut Rng) -> u64 {
     }
     assert_eq!(highest, Some(id(n - 1)), "the highest id leads");
     ring.sent - if n > 1 { n as u64 } else { 0 } // The announcement, once round.
-}
-
-fn id(number: usize) -> NodeId {
-    format!("n{number}").parse().expect("it is an id")
 }
 
 /// Servers in their order on the ring, and a queue in each direction of each link.
