@@ -44,8 +44,16 @@ class Changes(unittest.TestCase):
             self.assertEqual([bot.ask(server, *request)[0] for request in requests], [204] * 3)
         _, now = bot.ask(two, "GET", message)
         self.assertEqual((now["text"], now["reactions"]), ("deployed", [{"by": ["keys"], "emoji": "👀"}]))
-        self.assertEqual(bot.refusal(two, "PATCH", message, b"other", key), (409, "CHANGE_REFUSED"))
         self.assertEqual([bot.ask(two, "DELETE", message, None, it)[0] for it in [key, key, {"Idempotency-Key": "new"}, {}]], [204, 204, 404, 404])
+
+    def test_one_key_serves_several_edits_and_each_has_one_effect(self):
+        bot, key = Bot(self.cluster, "job"), {"Idempotency-Key": "job"}
+        message = f"rooms/job/messages/{bot.post(self.servers[0], 'job', 'queued', 'job')}"
+        shown = []
+        for server, text in zip(self.servers * 2, ["built", "tested", "deployed", "tested", "built", "done"], strict=True):
+            self.assertEqual(bot.ask(server, "PATCH", message, text, key)[0], 204)
+            shown.append(bot.ask(server, "GET", message)[1]["text"])
+        self.assertEqual(shown, ["built", "tested", "deployed", "deployed", "deployed", "done"])
 
     def test_an_edit_without_a_key_is_dropped_if_its_client_has_left(self):
         bot = Bot(self.cluster, "late")

@@ -6,7 +6,7 @@ use super::bot::{Bot, new_id};
 use super::call::{Call, decoded, must_be_single, number_of, room_of};
 use super::{Answer, ApiError, json};
 use crate::domain::content::{Deletion, Edit, React, emoji_of};
-use crate::domain::keyed_id::KeyedId;
+use crate::domain::keyed_id::{KEY_IN_USE, KeyedId};
 use crate::domain::{ChatText, Index, Kind, Message};
 use crate::gateway::web::request::Head;
 use crate::gateway::web::response::Response;
@@ -136,7 +136,7 @@ impl<'a> Change<'a> {
         Ok(Self { head: call.head, key: call.key()? })
     }
 
-    /// Sends `request`, which sets `text`, unless its client has given up. A key counts for one method and path.
+    /// Sends `request`, which sets `text`, unless its client has given up. A key counts for one method, path and text.
     pub(super) fn make(
         &self,
         bot: &mut Bot,
@@ -149,11 +149,18 @@ impl<'a> Change<'a> {
             return Err(ApiError::new("NOT_READY", "the client has closed the connection"));
         }
         let path = decoded(&self.head.request.path)?;
-        let keyed = self.key.map(|key| KeyedId {
-            key: bot.digest(&["key", key, &self.head.method, &path]),
-            message: bot.digest(&[text]),
-        });
-        bot.ask(request.with_id(keyed.map_or_else(new_id, |key| key.with(&new_id()))))?;
+        let mut send = |scope: &[&str]| {
+            let keyed = self.key.map(|key| KeyedId {
+                key: bot.digest(&[&["key", key, &self.head.method], scope].concat()),
+                message: bot.digest(&[text]),
+            });
+            bot.ask(request.clone().with_id(keyed.map_or_else(new_id, |key| key.with(&new_id()))))
+        };
+        // The key of the first text is the one that version 0.4 stores, so a repeat is also recognised during an upgrade.
+        match send(&[&path]) {
+            Err(error) if error.reason() == KEY_IN_USE => send(&[&path, text]),
+            answer => answer,
+        }?;
         Ok(Response::empty().into())
     }
 }

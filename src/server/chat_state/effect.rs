@@ -8,6 +8,7 @@ use super::pins::PINS_MAX;
 use super::push::SUBSCRIPTIONS_MAX;
 use super::revisions::{EMOJI_MAX, REACTIONS_MAX};
 use crate::domain::content::Deletion;
+use crate::domain::keyed_id::KEY_IN_USE;
 use crate::domain::{Index, Message, RequestError};
 use crate::input::quantity::size_text;
 
@@ -157,7 +158,7 @@ impl Denial {
             Self::NotSender => {
                 E::NotAllowed { message_id, reason: "only its sender edits a message".into() }
             }
-            Self::KeyInUse => no_change("another message has this key"),
+            Self::KeyInUse => no_change(KEY_IN_USE),
             Self::TooManyReactions => limit(format!(
                 "a message takes {EMOJI_MAX} different emoji, and {REACTIONS_MAX} reactions"
             )),
