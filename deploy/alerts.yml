@@ -1,5 +1,5 @@
 # Alerts for Prometheus. Each has a remedy. `job` is the name of the job in prometheus.yml; one job watches one cluster.
-# alerts-test.yml tests them: make deploy-check. test-alerts.py provokes each by a real fault: make alerts-test
+# alerts-test.yml tests them: make deploy-check. tests/deploy/alerts.py provokes each by a real fault: make alerts-test
 groups:
   - name: roundtable
     rules:

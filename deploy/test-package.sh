@@ -111,7 +111,7 @@ addresses=()
 for host in host1 host2 host3; do
     addresses+=("$host=$(docker inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$project-$host")")
 done
-PYTHONPATH=tests/browser python3 -B tests/operation/first_admin.py \
+python3 -B -m tests.deploy.first_admin \
     "$(on laptop grep -o 'https.*#invitation.*' /root/init)" "$temp/authority.crt" "$project-host1" "${addresses[@]}"
 docker start "$project-host1" >/dev/null
 wait_until "host1 is back" on host1 roundtable status --check ready --connect 127.0.0.1:7001

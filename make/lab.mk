@@ -51,7 +51,7 @@ torture: ## break real servers of each design for FOR=60s, by a random seed
 	  $(LABORATORY) -- torture --design $$design --for '$(FOR)' || exit 1; echo; done
 
 files-torture: build ## upload files for ten minutes while servers are killed and wiped; OPTIONS="--seconds 60 --seed 1"
-	@exec python3 -B tests/browser/files_torture.py "$(PROGRAM)" $(OPTIONS)
+	@exec $(PYTHON) tests.long.files_torture "$(PROGRAM)" $(OPTIONS)
 
 bucket-torture: build ## pass 1 GiB of files through caches of 100 MiB while servers are killed (weed)
 	LONG=1 $(OPERATION) -k a_gib

@@ -36,11 +36,11 @@ pages: ## time the chat page with 50 rooms of a million messages, and scrolling 
 
 files-bench: ## measure memory and the delay of other messages while files of 100 MiB are uploaded (Linux)
 	@cargo build --profile $(PROFILE) --locked
-	@exec python3 -B tests/browser/files_bench.py "$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(OPTIONS)
+	@exec $(PYTHON) tests.long.files_bench "$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(OPTIONS)
 
 import-bench: ## import 100,000 and 1 million messages into three servers, and again while the leader is killed (Linux)
 	@cargo build --profile $(PROFILE) --locked
-	@exec python3 -B tests/browser/import_bench.py "$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(OPTIONS)
+	@exec $(PYTHON) tests.long.import_bench "$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(OPTIONS)
 
 sites-scale: ## count the messages of 200 simulated sites, and the entries of up to 32
 	$(RELEASE_TEST) --lib sites::scale -- --ignored --nocapture

@@ -34,7 +34,7 @@ upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(W
 
 first-release-test: target/releases/$(FIRST_RELEASE)/roundtable ## fail over with the client of 0.1.0, and upgrade clusters of that version
 	cargo build --locked
-	tests/releases/first_release.py '$<' $(PROGRAM)
+	$(PYTHON) tests.releases.first_release '$<' $(PROGRAM)
 
 browser-test: build ## the chat page with Firefox, with certificates from pebble, and with a stopped server; needs firefox-esr, geckodriver, certbot, pebble
 	TEST_BROWSER=firefox $(BROWSER_TEST) -k Story
@@ -46,13 +46,13 @@ page-looks: build ## save each state of the page in target/looks; PEOPLE=3000 is
 	SCREENSHOTS=target/looks PEOPLE=$(or $(PEOPLE),30) $(BROWSER_TEST) -k Looks
 
 webhook-test: build ## tools for Slack post to a webhook (Debian's prometheus-alertmanager, and pip install slack_sdk)
-	PYTHONPATH=tests/browser:$$PYTHONPATH python3 -B -m unittest discover --start-directory tests/webhooks --verbose
+	$(UNITTEST) tests/webhooks
 
 webhook-memory-test: build ## post 64 of the costliest webhook bodies at once to a server with 512 MiB, for some minutes (Linux)
-	LONG=1 PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/api --verbose -k 512_mib
+	LONG=1 $(UNITTEST) tests/api -k 512_mib
 
 api-test: build ## look for answers of the HTTP API that contradict its description (pip install schemathesis)
-	PYTHONPATH='$(CURDIR)/tests/api:tests/browser' PYTHONDONTWRITEBYTECODE=1 python3 tests/api/described.py $(OPTIONS)
+	$(PYTHON) tests.api.described $(OPTIONS)
 
 deploy-test: build ## containers: cut one off, kill another, compare (Docker); DESIGN=ring is another design than raft
 	@DESIGN='$(if $(filter file,$(origin DESIGN)),raft,$(DESIGN))' exec deploy/test.sh "$(PROGRAM)"
@@ -61,7 +61,7 @@ deploy-check: ## check the files in deploy/ and test the alerts (pip, and promto
 	@deploy/check.sh
 
 alerts-test: build ## provoke each alert by a real fault, for some five minutes (root, and Debian's prometheus and nftables)
-	@exec deploy/test-alerts.py "$(PROGRAM)"
+	@exec $(PYTHON) tests.deploy.alerts "$(PROGRAM)"
 
 https-test: build ## try certificates and proxies as the manual says (Debian's certbot, pebble, nginx, caddy and libnss3-tools)
-	@exec deploy/test-https.py "$(PROGRAM)"
+	PROGRAM="$(PROGRAM)" $(UNITTEST) tests/deploy

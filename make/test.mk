@@ -9,9 +9,12 @@ PROCESS_TESTS = 4
 SUITES = 2
 # Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
-BROWSER_TEST = python3 -B -m unittest discover --start-directory tests/browser --verbose
-OPERATION = PYTHONPATH=tests/browser:tests/api python3 -B -m unittest discover --start-directory tests/operation --verbose
-SITES_TEST = PYTHONPATH=tests/browser:tests/api:tests/login:tests/operation python3 -B -m unittest discover --start-directory tests/sites --verbose
+# With -m, Python finds tests.harness from this folder.
+PYTHON = python3 -B -m
+UNITTEST = $(PYTHON) unittest discover --verbose --start-directory
+BROWSER_TEST = $(UNITTEST) tests/browser
+OPERATION = $(UNITTEST) tests/operation
+SITES_TEST = $(UNITTEST) tests/sites
 
 .PHONY: test regression-test check build-tests test-processes test-units test-browser team-test login-test push-test
 .PHONY: operation-test sites-test lint-code lint docs build-simulated build-others test-simulated lint-last
@@ -40,7 +43,7 @@ build-tests:
 test-processes:
 	$(TEST) --test processes -- --test-threads $(PROCESS_TESTS)
 	$(TEST) --test textbook
-	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/api --verbose
+	$(UNITTEST) tests/api
 
 test-units:
 	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide --test failures --test gossip
@@ -54,10 +57,10 @@ team-test: build ## a working day of three people in browsers, and the dialogs f
 	LONG=1 $(BROWSER_TEST) -k WorkingDay -k Dialogs
 
 login-test: build ## single sign-on, JWTs and the second factor, also in a browser (apt-get install glewlwyd oathtool)
-	PYTHONPATH=tests/browser:tests/api python3 -B -m unittest discover --start-directory tests/login --verbose
+	$(UNITTEST) tests/login
 
 push-test: build ## Web Push to a mock service on loopback, also while the leader is killed (pip install http-ece)
-	PYTHONPATH=tests/browser python3 -B -m unittest discover --start-directory tests/push --verbose
+	$(UNITTEST) tests/push
 
 operation-test: build ## test init, join, backups, the audit trail, and files in a bucket (weed, of conda-forge's seaweedfs)
 	$(OPERATION)

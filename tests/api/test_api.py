@@ -11,8 +11,8 @@ from contextlib import closing
 from itertools import islice
 from pathlib import Path
 
-from bots import Bot, save_authority
-from servers import DEADLINE, ENV, PROGRAM, ROOT, Client, Cluster, until
+from tests.harness.bots import Bot, save_authority
+from tests.harness.servers import DEADLINE, ENV, PROGRAM, ROOT, Client, Cluster, until
 
 PASSWORD = "open sesame"
 

@@ -12,9 +12,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
-from bots import Bot, connect
-from hooks import Hooked
-from servers import ENV, until
+from tests.harness.bots import Bot, connect
+from tests.harness.hooks import Hooked
+from tests.harness.servers import ENV, until
 
 MIB = 1 << 20
 DENSE = {"text": "x", "blocks": [{"a": 0}] * 130_000}
@@ -108,7 +108,7 @@ class Bodies(unittest.TestCase):
             ({"text": "x" * (MIB - 200)}, 200),
             ({"attachments": [{"title": "a\n" * 349_000}]}, 413),
         ]
-        self.enterContext(mock.patch("hooks.DEADLINE", 600))
+        self.enterContext(mock.patch("tests.harness.hooks.DEADLINE", 600))
         for webhooks in (1, 8):
             with self.subTest(webhooks=webhooks):
                 self.check_memory(webhooks, table)

@@ -11,8 +11,8 @@ from contextlib import closing
 from itertools import takewhile
 from pathlib import Path
 
-from bots import Bot, connect
-from servers import DEADLINE, Client, Cluster, until
+from tests.harness.bots import Bot, connect
+from tests.harness.servers import DEADLINE, Client, Cluster, until
 
 PASSWORD = "open sesame"
 

@@ -14,8 +14,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from bots import Bot
-from servers import DEADLINE, ENV, PROGRAM, Cluster, Server, until
+from tests.harness.bots import Bot
+from tests.harness.servers import DEADLINE, ENV, PROGRAM, Cluster, Server, until
 
 # Long enough for two blocks.
 TEXTS = [f"tea {number}" + " leaf" * 7000 for number in range(2)]

@@ -6,8 +6,8 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
-from bots import Bot, connect
-from servers import Client, Cluster, until
+from tests.harness.bots import Bot, connect
+from tests.harness.servers import Client, Cluster, until
 
 PICTURE = b"GIF89a" + bytes(100)
 

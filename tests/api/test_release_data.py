@@ -11,8 +11,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from bots import connect
-from servers import ROOT, Client, Cluster, until
+from tests.harness.bots import connect
+from tests.harness.servers import ROOT, Client, Cluster, until
 
 
 def covers(found, wanted):

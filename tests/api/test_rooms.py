@@ -6,8 +6,8 @@ import unittest
 from itertools import islice
 from pathlib import Path
 
-from bots import Bot
-from servers import Client, Cluster, until
+from tests.harness.bots import Bot
+from tests.harness.servers import Client, Cluster, until
 
 
 class Rooms(unittest.TestCase):

@@ -4,9 +4,9 @@ import json
 import os
 import unittest
 
-from browser import PASSWORD
-from hooks import Hooked
-from servers import Client
+from tests.harness.browser import PASSWORD
+from tests.harness.hooks import Hooked
+from tests.harness.servers import Client
 
 
 class Addresses(unittest.TestCase):

@@ -5,8 +5,8 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from browser import Case
-from servers import DEADLINE, ENV, PROGRAM
+from tests.harness.browser import Case
+from tests.harness.servers import DEADLINE, ENV, PROGRAM
 
 LABORATORY = Path(PROGRAM).with_name("roundtable-lab")
 # Two messages from n1 to n2: the first seems to arrive before it was sent, the second never arrives.

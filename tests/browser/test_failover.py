@@ -6,8 +6,8 @@ import time
 import unittest
 from pathlib import Path
 
-from browser import DIRECT, ENTER, PASSWORD, Case
-from servers import Client, Proxy, Server
+from tests.harness.browser import DIRECT, ENTER, PASSWORD, Case
+from tests.harness.servers import Client, Proxy, Server
 
 # The names of the three machines, if they resolve to loopback.
 HOSTS = os.environ.get("HOSTS", "127.0.0.2 127.0.0.3 127.0.0.4").split()

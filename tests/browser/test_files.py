@@ -9,8 +9,8 @@ import unittest
 import urllib.parse
 from pathlib import Path
 
-from servers import until
-from sharing import Sharer, Team
+from tests.harness.servers import until
+from tests.harness.sharing import Sharer, Team
 
 PASSWORD = "a long enough phrase"
 PICTURE = b"\x89PNG\r\n\x1a\n" + os.urandom(200_000)

@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from browser import ENTER, PASSWORD, Case
-from servers import Client
+from tests.harness.browser import ENTER, PASSWORD, Case
+from tests.harness.servers import Client
 
 HERE = Path(__file__).parent
 MESSAGES = 40

@@ -4,47 +4,12 @@ import csv
 import json
 import tempfile
 import unittest
-import zipfile
 from pathlib import Path
 
-from browser import PASSWORD, Case
-from servers import ROOT, Client, Cluster, until
-from sharing import Team
-
-# 13 September 2020, in seconds since 1970.
-THEN = 1_600_000_000
-
-
-def packed(path, entries):
-    with zipfile.ZipFile(path, "w") as archive:
-        for name, content in entries.items():
-            archive.writestr(name, content if isinstance(content, bytes | str) else json.dumps(content))
-    return path
-
-
-def slack(folder, more=()):
-    def said(second, user, text, **fields):
-        return {"type": "message", "ts": f"{THEN + second}.000100", "user": user, "text": text, **fields}
-
-    people = {"U1": "anna.berg", "U2": "bob", "U3": "cleo"}
-    general = [
-        said(0, "U2", "*Lunch* at noon, <@U1>?", reactions=[{"name": "tada", "users": ["U1"]}, {"name": "our-logo", "users": ["U3"]}]),
-        said(1, "U1", "yes", thread_ts=f"{THEN}.000100"),
-        said(2, "U3", "see you"),
-        *(said(100 + at, "U3", text) for at, text in enumerate(more)),
-    ]
-    entries = {
-        "users.json": [{"id": key, "name": name, "profile": {"email": f"{name}@example.org"}} for key, name in people.items()],
-        "channels.json": [{"id": "C1", "name": "general", "members": list(people), "topic": {"value": "all of us"}}],
-        "groups.json": [{"id": "G1", "name": "plans", "members": ["U1", "U2"]}],
-        "dms.json": [{"id": "D1", "members": ["U1", "U2"]}],
-        "mpims.json": [{"id": "G2", "name": "mpdm-all-1", "members": list(people)}],
-        "general/2020-09-13.json": general,
-        "plans/2020-09-13.json": [said(3, "U2", "the secret plan")],
-        "D1/2020-09-13.json": [said(4, "U2", "between us")],
-        "mpdm-all-1/2020-09-13.json": [said(5, "U3", "the three of us")],
-    }
-    return packed(folder / "slack.zip", entries)
+from tests.harness.browser import PASSWORD, Case
+from tests.harness.exports import THEN, packed, slack
+from tests.harness.servers import ROOT, Client, Cluster, until
+from tests.harness.sharing import Team
 
 
 def history(client, room):

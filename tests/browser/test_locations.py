@@ -4,7 +4,7 @@ import random
 import struct
 import zlib
 
-from browser import Case
+from tests.harness.browser import Case
 
 CLEAN = """
     const files = arguments[0];

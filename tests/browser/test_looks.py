@@ -4,9 +4,9 @@ import os
 import unittest
 from pathlib import Path
 
-from browser import ESCAPE, PASSWORD, Case
-from servers import ROOT, Client
-from test_parts import outcome
+from tests.browser.test_parts import outcome
+from tests.harness.browser import ESCAPE, PASSWORD, Case
+from tests.harness.servers import ROOT, Client
 
 NAMES = {"alice": "Alice", "bob": "Bob", "carol": "Carol", "dave": "Dave"}
 # The clicks that lead to each state. A step that this size of the page does not need is left out.

@@ -8,10 +8,11 @@ import zipfile
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from unittest import mock
 
-import servers
-from browser import PASSWORD, Case
-from servers import Client
-from test_import import THEN, history, packed
+from tests.browser.test_import import history
+from tests.harness import servers
+from tests.harness.browser import PASSWORD, Case
+from tests.harness.exports import THEN, packed
+from tests.harness.servers import Client
 
 EVIL = '</title><img src=x onerror="document.title=1"> ../../=1+1'
 

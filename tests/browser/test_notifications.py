@@ -3,8 +3,8 @@
 import json
 import unittest
 
-from browser import IS_FIREFOX, PASSWORD, Case
-from servers import Client
+from tests.harness.browser import IS_FIREFOX, PASSWORD, Case
+from tests.harness.servers import Client
 
 STAND_IN = """
   const keys = { p256dh: "B".repeat(87), auth: "A".repeat(22) };

@@ -1,7 +1,7 @@
 """The chat page on a second day: logins, tabs, what was missed, and text as people write it."""
 
-from browser import ENTER, ESCAPE, PASSWORD, RELEASE, SHIFT, TAB, UP, Case
-from servers import Client
+from tests.harness.browser import ENTER, ESCAPE, PASSWORD, RELEASE, SHIFT, TAB, UP, Case
+from tests.harness.servers import Client
 
 # Texts, and the address of their first link.
 LINKS = {

@@ -7,8 +7,8 @@ import unittest
 import urllib.request
 from pathlib import Path
 
-from browser import DIRECT, ENTER, PASSWORD, Case
-from servers import Client
+from tests.harness.browser import DIRECT, ENTER, PASSWORD, Case
+from tests.harness.servers import Client
 
 ESCAPE, RIGHT, DOWN = "\ue00c", "\ue014", "\ue015"
 ADMIN, ACCOUNT = "#show-admin", "#me"

@@ -1,9 +1,9 @@
 """A message that is sent while its file is uploading waits in the timeline, and goes out by itself."""
 
-from browser import ENTER, PASSWORD
-from servers import Client
-from test_failover import TeamCase
-from test_pictures import opened
+from tests.browser.test_failover import TeamCase
+from tests.browser.test_pictures import opened
+from tests.harness.browser import ENTER, PASSWORD
+from tests.harness.servers import Client
 
 # Holds back the bytes of uploads, until `release()` or a reload. With `release(true)` the server refuses them.
 HOLD = """

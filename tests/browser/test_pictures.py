@@ -2,8 +2,8 @@
 
 import shutil
 
-from browser import ENTER, PASSWORD
-from test_failover import TeamCase
+from tests.browser.test_failover import TeamCase
+from tests.harness.browser import ENTER, PASSWORD
 
 # Makes `window.file`, a noisy picture of 1200 by 800 pixels. As a JPEG it has a location, and was taken with the camera turned.
 MAKE = """

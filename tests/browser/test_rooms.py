@@ -1,8 +1,8 @@
 """Rooms with members in the page: the directory, the menu, newcomers, restricted guests, and what a login and a move ask for."""
 
-from browser import ENTER, PASSWORD, Case
-from servers import Client
-from test_parts import agree, fill, open_row, outcome
+from tests.browser.test_parts import agree, fill, open_row, outcome
+from tests.harness.browser import ENTER, PASSWORD, Case
+from tests.harness.servers import Client
 
 TITLE = "Планы <img src=x>"
 # Records the requests of the last connection. While `isCut`, no connection opens.

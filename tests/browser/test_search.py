@@ -2,8 +2,8 @@
 
 import json
 
-from browser import CONTROL, ENTER, PASSWORD, RELEASE, Case
-from servers import Client
+from tests.harness.browser import CONTROL, ENTER, PASSWORD, RELEASE, Case
+from tests.harness.servers import Client
 
 IS_IN_VIEW = """
     const [one, frame] = [arguments[0], '#scroller'].map((it) => document.querySelector(it).getBoundingClientRect());

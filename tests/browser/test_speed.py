@@ -8,9 +8,9 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-import servers
-from browser import PASSWORD, Case
-from servers import Client, until
+from tests.harness import servers
+from tests.harness.browser import PASSWORD, Case
+from tests.harness.servers import Client, until
 
 # Notes when the list of rooms first has the labels WANTED, in a frame that is drawn.
 WATCH = """window.shown = new Promise(function look(resolve) {

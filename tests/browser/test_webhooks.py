@@ -5,9 +5,9 @@ import os
 import re
 import unittest
 
-from browser import PASSWORD, Case
-from hooks import Hooked
-from test_parts import ADMIN, agree, fill, outcome
+from tests.browser.test_parts import ADMIN, agree, fill, outcome
+from tests.harness.browser import PASSWORD, Case
+from tests.harness.hooks import Hooked
 
 ALERT = {
     "text": "*Disk* of <https://db.example/disks|db1> is full :warning: <!here>",

@@ -3,11 +3,20 @@
 import os
 import unittest
 
-from browser import CONTROL, ENTER, ESCAPE, PASSWORD, RELEASE, SHIFT, TAB, UP
-from servers import ROOT
-from test_failover import TeamCase
-from test_parts import fill, open_row, outcome
-from test_rooms import use_menu
+from tests.browser.test_failover import TeamCase
+from tests.browser.test_parts import fill, open_row, outcome
+from tests.browser.test_rooms import use_menu
+from tests.harness.browser import (
+    CONTROL,
+    ENTER,
+    ESCAPE,
+    PASSWORD,
+    RELEASE,
+    SHIFT,
+    TAB,
+    UP,
+)
+from tests.harness.servers import ROOT
 
 PICTURE = ROOT / "src/gateway/web/chat/icon.png"
 MARKUP = "<img src=x onerror=window.ran=1><b>bold</b>"

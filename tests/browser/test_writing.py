@@ -1,8 +1,8 @@
 """The field and its buttons, and what the page offers to the first user of a room."""
 
-from browser import CONTROL, ENTER, ESCAPE, PASSWORD, RELEASE, UP, Case
-from servers import Client
-from test_parts import fill
+from tests.browser.test_parts import fill
+from tests.harness.browser import CONTROL, ENTER, ESCAPE, PASSWORD, RELEASE, UP, Case
+from tests.harness.servers import Client
 
 
 class Writing(Case):

@@ -2,11 +2,11 @@
 
 import contextlib
 
-from bots import save_authority
-from browser import ENTER, PASSWORD, Case
-from doors import THREE, App, irc, join, post
-from providers import AUDIENCE, Glewlwyd, Mock, flags_for
-from servers import Proxy
+from tests.harness.bots import save_authority
+from tests.harness.browser import ENTER, PASSWORD, Case
+from tests.harness.doors import THREE, App, irc, join, post
+from tests.harness.providers import AUDIENCE, Glewlwyd, Mock, flags_for
+from tests.harness.servers import Proxy
 
 
 def arrive(browser, selector):

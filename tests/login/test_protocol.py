@@ -9,10 +9,10 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from browser import PASSWORD, Case
-from doors import THREE, App, ask, come_back, irc, join, post, sign_on
-from providers import AUDIENCE, CLIENT, Key, Mock, flags_for
-from servers import DEADLINE, ENV, PROGRAM, Client, until
+from tests.harness.browser import PASSWORD, Case
+from tests.harness.doors import THREE, App, ask, come_back, irc, join, post, sign_on
+from tests.harness.providers import AUDIENCE, CLIENT, Key, Mock, flags_for
+from tests.harness.servers import DEADLINE, ENV, PROGRAM, Client, until
 
 
 def make_token(server, name, password, request=("LOGIN", "token")):

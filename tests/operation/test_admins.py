@@ -2,9 +2,9 @@
 
 import json
 
-from bots import Bot, save_authority
-from browser import ENTER, PASSWORD, Case
-from servers import Client, until
+from tests.harness.bots import Bot, save_authority
+from tests.harness.browser import ENTER, PASSWORD, Case
+from tests.harness.servers import Client, until
 
 
 class Admins(Case):

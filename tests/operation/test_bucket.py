@@ -14,9 +14,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from bots import Bot
-from machines import SECRET, MachineCase, Seaweed, file_of, run
-from servers import until
+from tests.harness.bots import Bot
+from tests.harness.machines import SECRET, MachineCase, Seaweed, file_of, run
+from tests.harness.servers import until
 
 KIB, MIB = 1 << 10, 1 << 20
 

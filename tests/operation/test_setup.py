@@ -5,9 +5,9 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from bots import Bot
-from machines import MachineCase, run, tokens_in
-from servers import ENV, PROGRAM, Server, until
+from tests.harness.bots import Bot
+from tests.harness.machines import MachineCase, run, tokens_in
+from tests.harness.servers import ENV, PROGRAM, Server, until
 
 
 class Setup(MachineCase):

@@ -14,8 +14,8 @@ import urllib.request
 from pathlib import Path
 from unittest import mock
 
-from servers import ENV, Client, Cluster, until
-from service import Service, write_certificate
+from tests.harness.servers import ENV, Client, Cluster, until
+from tests.push.service import Service, write_certificate
 
 PASSWORD = "a long enough phrase"
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))

@@ -1,24 +1,20 @@
-#!/usr/bin/env python3
 """This version with the program of the first release, on loopback: `make first-release-test`.
 
-first_release.py OLD_PROGRAM NEW_PROGRAM
+usage: python3 -m tests.releases.first_release OLD_PROGRAM NEW_PROGRAM
 """
 
-import contextlib
 import json
-import os
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 from pathlib import Path
 
+from tests.harness.servers import ENV, Server, until
+
 OLD, NEW = (str(Path(program).resolve()) for program in sys.argv[1:3])
 DESIGNS = ("ring", "sequencer", "raft")
-ENVIRONMENT = {k: v for k, v in os.environ.items() if not k.startswith("ROUNDTABLE_")}
 DEADLINE = 120
 
 
@@ -29,19 +25,14 @@ def run(program, *words, text=""):
         input=text,
         capture_output=True,
         text=True,
-        env=ENVIRONMENT,
+        env=ENV,
         timeout=DEADLINE,
         check=False,
     )
 
 
 def wait_until(what, probe):
-    end = time.monotonic() + DEADLINE
-    while not (found := probe()):
-        if time.monotonic() > end:
-            raise AssertionError(f"waited in vain until {what}")
-        time.sleep(0.02)
-    return found
+    return until(what, probe, DEADLINE)
 
 
 def chats(output):
@@ -51,16 +42,10 @@ def chats(output):
 class Cluster:
     def __init__(self, design, *flags, ids=("n1", "n2", "n3")):
         self.folder = Path(tempfile.mkdtemp())
-        with contextlib.ExitStack() as stack:
-            ports = [
-                stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in ids
-            ]
-            self.addresses = {
-                n: f"127.0.0.1:{it.getsockname()[1]}"
-                for n, it in zip(ids, ports, strict=True)
-            }
+        self.servers = {n: Server(n, "127.0.0.1", self.folder) for n in ids}
+        self.addresses = {n: it.address for n, it in self.servers.items()}
         self.all = ",".join(self.addresses.values())
-        self.flags = ["--design", design, "--no-discovery", "--peers", self.all, *flags]
+        self.flags = ["--design", design, "--peers", self.all, *flags]
         self.running = {}
 
     def __enter__(self):
@@ -74,19 +59,9 @@ class Cluster:
             shutil.rmtree(self.folder)
 
     def launch(self, program, node):
-        words = [
-            "server",
-            "--id",
-            node,
-            "--listen",
-            self.addresses[node],
-            "--data",
-            self.folder / node,
-        ]
-        with (self.folder / f"{node}.log").open("a") as log:
-            self.running[node] = subprocess.Popen(
-                [program, *words, *self.flags], stdout=log, stderr=log, env=ENVIRONMENT
-            )
+        server = self.running[node] = self.servers[node]
+        server.flags = self.flags
+        server.start(program=program)
 
     def start(self, program, *nodes):
         for node in nodes or self.addresses:
@@ -95,7 +70,7 @@ class Cluster:
 
     def wait_ready(self, program):
         def is_ready(node):
-            assert self.running[node].poll() is None, (
+            assert self.running[node].process.poll() is None, (
                 self.folder / f"{node}.log"
             ).read_text()
             ready = ["status", "--check", "ready", "--connect", self.addresses[node]]
@@ -104,9 +79,8 @@ class Cluster:
         wait_until("all are ready", lambda: all(map(is_ready, self.running)))
 
     def kill(self, *nodes):
-        for process in [self.running.pop(node) for node in nodes]:
-            process.kill()
-            process.wait()
+        for node in nodes:
+            self.running.pop(node).kill()
 
     def status(self, node):
         return json.loads(
@@ -160,7 +134,7 @@ class OldClient(unittest.TestCase):
                 words += ["--password-file", cluster.folder / "password"]
             pipes = dict.fromkeys(["stdin", "stdout", "stderr"], subprocess.PIPE)
             with subprocess.Popen(
-                [OLD, *words], text=True, env=ENVIRONMENT, **pipes
+                [OLD, *words], text=True, env=ENV, **pipes
             ) as client:
                 client.stdin.write("".join(f"{text}\n" for text in texts))
                 client.stdin.close()

@@ -5,11 +5,11 @@ import statistics
 import time
 import unittest
 
-from bots import save_authority
-from browser import ENTER
-from import_bench import generate
-from offices import PASSWORD, Office, SiteCase, texts
-from servers import Client, until
+from tests.harness.bots import save_authority
+from tests.harness.browser import ENTER
+from tests.harness.exports import generate
+from tests.harness.offices import PASSWORD, Office, SiteCase, texts
+from tests.harness.servers import Client, until
 
 ROUND_TRIP = 0.1
 

@@ -6,10 +6,10 @@ import socket
 import subprocess
 import unittest
 
-from bots import Bot
-from machines import MachineCase, run, tokens_in
-from offices import PASSWORD, SiteCase, history, texts, wait_for_links
-from servers import DEADLINE, ENV, until
+from tests.harness.bots import Bot
+from tests.harness.machines import MachineCase, run, tokens_in
+from tests.harness.offices import PASSWORD, SiteCase, history, texts, wait_for_links
+from tests.harness.servers import DEADLINE, ENV, until
 
 PICTURE = b"\x89PNG\r\n\x1a\n" + bytes(range(200))
 

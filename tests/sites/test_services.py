@@ -2,12 +2,12 @@
 
 import os
 
-from doors import ask, join, sign_on
-from machines import Seaweed
-from offices import Office, SiteCase, texts, wait_for_links
-from providers import Mock
-from servers import until
-from test_import import slack
+from tests.harness.doors import ask, join, sign_on
+from tests.harness.exports import slack
+from tests.harness.machines import Seaweed
+from tests.harness.offices import Office, SiteCase, texts, wait_for_links
+from tests.harness.providers import Mock
+from tests.harness.servers import until
 
 
 class Services(SiteCase):

@@ -7,11 +7,12 @@ import subprocess
 import unittest
 import urllib.request
 
-from browser import DIRECT, PASSWORD
-from hooks import Hooked
-from servers import Client, free_port, listens, until
 from slack_sdk.models.blocks import HeaderBlock, SectionBlock
 from slack_sdk.webhook import WebhookClient
+
+from tests.harness.browser import DIRECT, PASSWORD
+from tests.harness.hooks import Hooked
+from tests.harness.servers import Client, free_port, listens, until
 
 
 class Tools(unittest.TestCase):

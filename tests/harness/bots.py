@@ -5,7 +5,7 @@ import json
 import ssl
 import subprocess
 
-from servers import DEADLINE
+from tests.harness.servers import DEADLINE
 
 
 def connect(server, authority=None):

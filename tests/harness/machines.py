@@ -10,8 +10,8 @@ import subprocess
 import urllib.request
 from pathlib import Path
 
-from browser import DIRECT, Case
-from servers import ENV, PROGRAM, free_port, listens, until
+from tests.harness.browser import DIRECT, Case
+from tests.harness.servers import ENV, PROGRAM, free_port, listens, until
 
 SECRET = "secret-of-the-test-store"
 

@@ -1,6 +1,6 @@
 """For deploy/test-package.sh: a browser opens the first admin's link, and writes on when that machine dies.
 
-usage: first_admin.py LINK AUTHORITY CONTAINER NAME=ADDRESS...
+usage: python3 -m tests.deploy.first_admin LINK AUTHORITY CONTAINER NAME=ADDRESS...
 """
 
 import contextlib
@@ -9,7 +9,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from browser import PASSWORD, Browser, chromium_options
+from tests.harness.browser import PASSWORD, Browser, chromium_options
 
 link, authority, container, *hosts = sys.argv[1:]
 with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as home, contextlib.closing(Browser(Path(home), authority)) as page:

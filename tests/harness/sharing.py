@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from servers import DEADLINE, Client, Cluster, Server, until
+from tests.harness.servers import DEADLINE, Client, Cluster, Server, until
 
 
 class Answer(NamedTuple):

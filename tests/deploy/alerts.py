@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Provokes every alert of alerts.yml by a real fault, and repairs the fault.
 
-usage: deploy/test-alerts.py PROGRAM [ALERT ...]
+usage: python3 -m tests.deploy.alerts PROGRAM [ALERT ...]
 
 Three raft servers run, and a Prometheus with prometheus.yml and alerts.yml. The expressions and thresholds are the real ones.
 Only the durations are shorter: every `for`, range and offset is divided by 30, and Prometheus asks every second.
@@ -23,7 +22,9 @@ import time
 import urllib.request
 from pathlib import Path
 
-DEPLOY = Path(__file__).resolve().parent
+from tests.harness.servers import ROOT, Server
+
+DEPLOY = ROOT / "deploy"
 FASTER = 30
 DEADLINE_SECONDS = 180
 PORTS = {"n1": 7001, "n2": 7002, "n3": 7003}
@@ -60,9 +61,9 @@ def wait_for(what, condition, meanwhile=lambda: None):
     sys.exit(f"FAILED: waited {DEADLINE_SECONDS} s for {what}. Alerts: {alerts('pending', 'firing')}")
 
 
-def spawn(name, *command, **options):
+def spawn(name, *command):
     with open(f"{name}.log", "a") as log:
-        processes[name] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, **options)
+        processes[name] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
 
 def kill(name):
@@ -76,9 +77,11 @@ def wipe(node):
 
 
 def start(node, *flags, peers=EVERYONE):
-    spawn(node, "roundtable", "server", "--id", node, "--design", "raft", "--listen", ADDRESSES[node], "--no-discovery",
-          *(["--peers", peers] if peers else []), "--data", f"{node}/data", "--key-file", "key", "--rooms-max", "2",
-          "--tls-cert", f"{node}.crt", "--tls-key", "tls.key", *flags, group=PORTS[node])
+    server = Server(node, "127.0.0.1", Path(), PORTS[node])
+    server.flags = ["--design", "raft", *(["--peers", peers] if peers else []), "--key-file", "key", "--rooms-max", "2",
+                    "--tls-cert", f"{node}.crt", "--tls-key", "tls.key", *flags]
+    server.start(program="./roundtable", data=f"{node}/data", group=PORTS[node])
+    processes[node] = server.process
 
 
 def certify(node, days):
@@ -289,7 +292,7 @@ def main():
     if "ALERTS_TEST_IN_NAMESPACE" not in os.environ:
         # The new environment also keeps proxies and ROUNDTABLE_ settings out.
         environment = {"ALERTS_TEST_IN_NAMESPACE": "1", "PATH": os.environ["PATH"]}
-        os.execvpe("unshare", ["unshare", "--net", "--mount", sys.executable, "-u", *sys.argv], environment)
+        os.execvpe("unshare", ["unshare", "--net", "--mount", sys.executable, "-uBm", __spec__.name, *sys.argv[1:]], environment)
     program = os.path.abspath(shutil.which(sys.argv[1]))
     folder = tempfile.mkdtemp(prefix="roundtable-alerts-")
     os.chdir(folder)

@@ -1,4 +1,4 @@
-"""Real servers for the tests of the chat page, a client of the JSON protocol, and a reverse proxy. All on loopback."""
+"""Real servers, a client of the JSON protocol, and a reverse proxy. All on loopback."""
 
 import contextlib
 import json
@@ -38,17 +38,17 @@ def listens(host, port):
 
 
 class Server:
-    def __init__(self, name, host, folder):
+    def __init__(self, name, host, folder, port=None):
         self.name, self.ip = name, socket.getaddrinfo(host, 0)[0][4][0]
-        self.port = free_port(self.ip)
+        self.port = port or free_port(self.ip)
         self.address, self.listen = (f"[{it}]:{self.port}" if ":" in it else f"{it}:{self.port}" for it in (host, self.ip))
         self.folder, self.flags, self.process = folder, [], None
 
-    def start(self, env=ENV):
-        own = ["--id", self.name, "--listen", self.listen, "--advertise", self.address, "--data", self.folder / self.name]
+    def start(self, env=ENV, program=None, data=None, **options):
+        own = ["--id", self.name, "--listen", self.listen, "--advertise", self.address, "--data", data or self.folder / self.name]
         with open(self.folder / f"{self.name}.log", "ab") as log:
-            command = [PROGRAM, "server", "--no-discovery", *own, *self.flags]
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=env)
+            command = [program or PROGRAM, "server", "--no-discovery", *own, *self.flags]
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=env, **options)
 
     def kill(self):
         self.process.kill()

@@ -9,8 +9,8 @@ import socket
 import subprocess
 import time
 
-from browser import PASSWORD
-from servers import DEADLINE
+from tests.harness.browser import PASSWORD
+from tests.harness.servers import DEADLINE
 
 THREE = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
 

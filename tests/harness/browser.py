@@ -13,7 +13,7 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from servers import DEADLINE, ENV, Cluster, free_port, listens, until
+from tests.harness.servers import DEADLINE, ENV, Cluster, free_port, listens, until
 
 IS_FIREFOX = os.environ.get("TEST_BROWSER") == "firefox"
 DRIVER = "geckodriver" if IS_FIREFOX else "chromedriver"

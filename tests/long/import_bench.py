@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Imports generated exports of Slack into three servers with TLS: a small one, one of ten times its size, and that again while the
 leader is killed and returns. After each import, the count of each room at each server must be that of the export. Then a server's data is exported. Linux only.
 
@@ -9,49 +8,19 @@ import argparse
 import contextlib
 import json
 import os
-import random
 import re
 import subprocess
 import sys
 import tempfile
 import time
-import zipfile
 from collections import Counter
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
-import servers
+from tests.harness import servers
+from tests.harness.exports import generate
 
-PEOPLE, ROOMS, PER_DAY, FIRST_DAY = 200, 50, 1000, 17_000
 SECONDS_MAX, MIB_MAX, RATIO_MAX = 300, 200, 15
-
-
-def generate(path: Path, count: int) -> Counter[str]:
-    """Returns the number of messages of each room."""
-    rng, counts = random.Random(1), Counter[str]()
-    words = ["".join(rng.choices("etaoinshrdlucmfw", k=rng.randint(2, 9))) for _ in range(5000)]
-    people, rooms = [f"U{it:08}" for it in range(PEOPLE)], [f"room-{it}" for it in range(ROOMS)]
-    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as export:
-        export.writestr("users.json", json.dumps([{"id": it, "name": it.lower()} for it in people]))
-        export.writestr("channels.json", json.dumps([{"id": f"C{at}", "name": it, "members": people} for at, it in enumerate(rooms)]))
-        for day in range(FIRST_DAY, FIRST_DAY + count // PER_DAY):
-            of_day = Counter(rng.choices(rooms, [1 / rank for rank in range(1, ROOMS + 1)], k=PER_DAY))
-            counts += of_day
-            for room, number in of_day.items():
-                messages, roots = [], list[str]()
-                for second in sorted(rng.sample(range(86_400), number)):
-                    text = " ".join(rng.choices(words, k=rng.randint(3, 25))) + (f" <@{rng.choice(people)}>" if rng.random() < 0.1 else "")
-                    stamp = f"{day * 86_400 + second}.000100"
-                    message: dict[str, object] = {"type": "message", "ts": stamp, "user": rng.choice(people), "text": text}
-                    if roots and rng.random() < 0.2:
-                        message["thread_ts"] = rng.choice(roots[-5:])
-                    else:
-                        roots.append(stamp)
-                    if rng.random() < 0.1:
-                        message["reactions"] = [{"name": "tada", "users": rng.sample(people, 2), "count": 2}]
-                    messages.append(message)
-                export.writestr(f"{room}/{time.strftime('%Y-%m-%d', time.gmtime(day * 86_400))}.json", json.dumps(messages))
-    return counts
 
 
 def processor_seconds(server: servers.Server) -> float:

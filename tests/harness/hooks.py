@@ -6,8 +6,8 @@ import tempfile
 import urllib.parse
 from pathlib import Path
 
-from browser import DIRECT
-from servers import DEADLINE, Cluster
+from tests.harness.browser import DIRECT
+from tests.harness.servers import DEADLINE, Cluster
 
 
 class Hooked:

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Uploads files of 100 MiB to three servers with TLS, and measures their memory and the acknowledgements of other messages. Linux only.
 
 Messages go to each server at a fixed rate, whether or not the earlier ones are acknowledged. So a pause counts for each that it delays.
@@ -17,8 +16,8 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import servers
-from sharing import Sharer, Team
+from tests.harness import servers
+from tests.harness.sharing import Sharer, Team
 
 FILE_BYTES = 100 << 20
 MESSAGES_PER_SECOND = 100

@@ -8,9 +8,9 @@ import socket
 import threading
 import time
 
-from browser import Case
-from servers import Cluster, until
-from sharing import Sharer, Team
+from tests.harness.browser import Case
+from tests.harness.servers import Cluster, until
+from tests.harness.sharing import Sharer, Team
 
 PASSWORD = "open sesame 12"
 NAMES = ["oslo", "lyon", "pune"]

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Uploads files to three servers while they are killed and their disks are wiped. Then reads each acknowledged file from each server.
 
 The seed decides the faults and the files, but not their timing.
@@ -19,8 +18,8 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import servers
-from sharing import Sharer, Team
+from tests.harness import servers
+from tests.harness.sharing import Sharer, Team
 
 # What a client sees of a server that dies, or has no majority.
 FAILURES = (OSError, AssertionError, ValueError, http.client.HTTPException)

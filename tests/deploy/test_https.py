@@ -1,9 +1,6 @@
-#!/usr/bin/env python3
-"""Follows docs/operate/certificates.md and docs/operate/proxy.md with real programs, on loopback.
+"""Follows docs/operate/certificates.md and docs/operate/proxy.md with real programs, on loopback: `make https-test`.
 
 Needs Debian's certbot, pebble, nginx, caddy, libnss3-tools, openssl and curl.
-
-usage: deploy/test-https.py PROGRAM [unittest's arguments]
 """
 
 import contextlib
@@ -14,14 +11,13 @@ import re
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
-import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+from tests.harness.servers import PROGRAM, ROOT, Cluster, free_port, listens, until
+
 SITE = "www.chat.test"
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not re.match("(?i)roundtable_|.*_proxy$", name)}
 UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n"
@@ -29,24 +25,6 @@ UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 1
 
 def run(*words, check=True):
     return subprocess.run(list(map(str, words)), check=check, env=ENVIRONMENT, stdin=subprocess.DEVNULL, capture_output=True, text=True)
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
-
-
-def listens(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
-
-
-def wait_until(what, look):
-    deadline = time.monotonic() + 90
-    while not look():
-        if time.monotonic() > deadline:
-            raise TimeoutError(what)
-        time.sleep(0.2)
 
 
 def documented(language):
@@ -67,18 +45,10 @@ class Case(unittest.TestCase):
         return process
 
     def start(self, count, *flags):
-        """Starts a cluster. Returns the processes by their ports."""
-        ports = [free_port() for _ in range(count)]
-        peers = ",".join(f"127.0.0.1:{port}" for port in ports)
-        common = ["--design", "raft", "--no-discovery", "--key-file", self.key, "--peers", peers, *flags]
-        servers = {
-            port: self.spawn(PROGRAM, "server", "--id", f"n{port}", "--listen", f"127.0.0.1:{port}", "--data", self.folder / str(port), *common)
-            for port in ports
-        }
-        for port in ports:
-            ready = [PROGRAM, "status", "--check", "ready", "--connect", f"127.0.0.1:{port}"]
-            wait_until("a server is ready", lambda ready=ready: run(*ready, check=False).returncode == 0)
-        return servers
+        """Starts a cluster. Returns the servers by their ports."""
+        cluster = Cluster(Path(tempfile.mkdtemp(dir=self.folder)), ["127.0.0.1"] * count, "--key-file", self.key, *flags)
+        self.addCleanup(cluster.close)
+        return {server.port: server for server in cluster.wait().servers}
 
     def authority(self, port):
         file = self.folder / f"authority-{port}.crt"
@@ -141,7 +111,7 @@ class Certificates(Case):
             with self.connect(port, SITE, root) as new:
                 return new.getpeercert()["serialNumber"] != old.getpeercert()["serialNumber"]
 
-        wait_until("the server shows the new certificate", is_renewed)
+        until("the server shows the new certificate", is_renewed)
         self.assertTrue(is_renewed())
 
 
@@ -190,7 +160,7 @@ class Proxies(Case):
         self.spawn("caddy", "run", "--config", file)
 
     def check(self):
-        wait_until("the proxy listens", lambda: listens(self.port))
+        until("the proxy listens", lambda: listens("127.0.0.1", self.port))
 
         def status(path, headers=""):
             return self.ask(self.connect(self.port, SITE, self.chain), path, headers)[0]
@@ -210,7 +180,7 @@ class Proxies(Case):
         next(iter(self.servers.values())).kill()
         self.assertEqual([status("/team/") for _ in range(6)], [200] * 6)
         names = (f"after{number}" for number in range(1000))
-        wait_until("a client enters again", lambda: enters(next(names)))
+        until("a client enters again", lambda: enters(next(names)))
 
     def bot(self, name):
         return run(PROGRAM, "user", "add", name, "--bot", "--key-file", self.key, "--connect", f"127.0.0.1:{min(self.servers)}").stdout.strip()
@@ -231,7 +201,7 @@ class Proxies(Case):
 
     def check_uploads(self):
         """While one user breaks off 100 uploads, and sends 100 that are too large, each request of another one succeeds."""
-        wait_until("the proxy listens", lambda: listens(self.port))
+        until("the proxy listens", lambda: listens("127.0.0.1", self.port))
         careless, other, upload = self.bot("careless"), self.bot("other"), "api/v1/rooms/ci/files?name=a.bin"
         self.assertEqual(self.request(other, upload, b"notes")[0], 201)
         file = json.loads(self.request(other, "api/v1/rooms/ci/messages")[1])["messages"][0]["files"][0]["id"]
@@ -264,10 +234,3 @@ class Proxies(Case):
     def test_caddy(self):
         self.start_caddy()
         self.check()
-
-
-if __name__ == "__main__":
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    PROGRAM = Path(sys.argv.pop(1)).resolve()
-    unittest.main()

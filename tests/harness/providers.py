@@ -15,8 +15,8 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
-from browser import PASSWORD
-from servers import DEADLINE, free_port, listens, until
+from tests.harness.browser import PASSWORD
+from tests.harness.servers import DEADLINE, free_port, listens, until
 
 CLIENT, SECRET, AUDIENCE = "chat", "the-secret-of-the-client", "chat-api"
 

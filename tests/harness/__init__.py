@@ -1,0 +1,1 @@
+"""What the tests in Python share: real servers, browsers and other clients, and the services around them. All on loopback."""
