@@ -27,10 +27,14 @@ LIST = echo 'make TARGET [VARIABLE=VALUE ...]' && awk -f make/help.awk
 
 .DEFAULT_GOAL = help
 
-.PHONY: textbook1 textbook2 textbook3 textbook-client textbook-test cluster node1 node2 node3 client status explain build
+.PHONY: textbook textbook1 textbook2 textbook3 textbook-client textbook-test cluster node1 node2 node3 client status explain build
 .PHONY: install clean help help-all
 
 ##@ The textbook: the class diagram as a small program
+
+textbook: ### run three nodes until ctrl-c, and say how to chat and which one to kill
+	@cargo build --locked --package textbook
+	@exec sh scripts/cluster.sh --textbook "$${CARGO_TARGET_DIR:-target}/debug/textbook" 7101 7102 7103 -- $(OPTIONS)
 
 textbook1: ### run one node, for three terminals; also textbook2 and textbook3
 textbook1 textbook2 textbook3:

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs the commands of README.md in the order in which they stand there. The ports 7001 to 7003 must be free.
+# Runs the commands of README.md in the order in which they stand there. The ports 7001 to 7003 and 7101 to 7103 must be free.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -9,14 +9,16 @@ cluster=
 stop() {
     [ -z "$cluster" ] || kill -TERM "$cluster" 2>/dev/null || true
     wait
-    rm -f "$log"
 }
-trap stop EXIT
+trap 'stop; rm -f "$log"' EXIT
 
-# Waits until a server takes clients. `make cluster` builds the program first, which takes minutes on a slow machine.
-wait_ready() {
+# Starts $command in place of the last cluster, and waits until the arguments succeed. It builds first, which takes minutes on a slow machine.
+start() {
+    stop
+    sh -c "exec $command" >"$log" 2>&1 </dev/null &
+    cluster=$!
     tries=0
-    until target/debug/roundtable status --connect 127.0.0.1:7001 --check ready >/dev/null 2>&1; do
+    until "$@" >/dev/null 2>&1; do
         tries=$((tries + 1))
         if [ $tries -gt 6000 ] || ! kill -0 "$cluster" 2>/dev/null; then
             cat "$log" >&2
@@ -30,14 +32,11 @@ wait_ready() {
 while IFS= read -r command; do
     echo "README: $command"
     case $command in
-    'make test') ;; # The caller of this script has run the tests.
+    'make test' | 'make test-all' | 'make textbook-test') ;; # The caller of this script has run the tests.
     'make install') make --dry-run install ;; # A release build takes too long.
-    'make cluster'*)
-        sh -c "exec $command" >"$log" 2>&1 </dev/null &
-        cluster=$!
-        wait_ready
-        ;;
-    'make client'*) echo "said by: $command" | sh -c "$command" ;;
+    'make textbook') start grep 'n3 leads n1 n2 n3' "$log" ;;
+    'make cluster'*) start target/debug/roundtable status --connect 127.0.0.1:7001 --check ready ;;
+    'make client'* | 'make textbook-client'*) echo "said by: $command" | sh -c "$command" ;;
     *) sh -c "$command" </dev/null ;;
     esac
 done <<END

@@ -1,12 +1,17 @@
 #!/bin/sh
 # Runs the servers of a cluster on this machine until ctrl-c, their logs prefixed with their names.
 #
-#   usage: scripts/cluster.sh PROGRAM PORT... [-- OPTION...]
+#   usage: scripts/cluster.sh [--textbook] PROGRAM PORT... [-- OPTION...]
 #
 # The first port is that of n1, and so on. The options are handed to every server. The data folders are
-# $DATA/n1 and so on, ./data/n1 when DATA is not set.
+# $DATA/n1 and so on, ./data/n1 when DATA is not set. The textbook's nodes have no data, and find each other by UDP.
 set -eu
 
+kind=server
+if [ "$1" = --textbook ]; then
+    kind=textbook
+    shift
+fi
 program=$1
 shift
 ports=
@@ -22,10 +27,14 @@ for port in $ports; do
 done
 
 temp=$(mktemp -d "${TMPDIR:-/tmp}/roundtable.XXXXXX")
-trap 'rm -rf "$temp" data/addresses' EXIT
-# `make client` and its like look here.
-mkdir -p data
-echo "$peers" >data/addresses
+if [ $kind = textbook ]; then
+    trap 'rm -rf "$temp"' EXIT
+else
+    trap 'rm -rf "$temp" data/addresses' EXIT
+    # `make client` and its like look here.
+    mkdir -p data
+    echo "$peers" >data/addresses
+fi
 escape=$(printf '\033')
 
 # Prints standard input with "n1 | " before each line, in the colour of server $1 on a terminal.
@@ -47,6 +56,14 @@ if [ -t 0 ] && [ -t 2 ] && set -m 2>/dev/null; then
     own_groups=yes
 fi
 
+run_server() {
+    exec "$program" server --id "n$number" --listen "127.0.0.1:$port" --peers "$peers" --data "${DATA:-data}/n$number" "$@"
+}
+
+run_textbook() {
+    exec "$program" server "n$number" --port "$port" "$@"
+}
+
 servers=
 printers=
 number=0
@@ -55,13 +72,21 @@ for port in $ports; do
     mkfifo "$temp/n$number"
     prefix "$number" <"$temp/n$number" &
     printers="$printers $!"
-    "$program" server --id "n$number" --listen "127.0.0.1:$port" --peers "$peers" \
-        --data "${DATA:-data}/n$number" "$@" </dev/null >"$temp/n$number" 2>&1 &
+    "run_$kind" "$@" </dev/null >"$temp/n$number" 2>&1 &
     servers="$servers $!"
     echo "n$number listens on 127.0.0.1:$port, process $!"
 done
 [ $own_groups = no ] || set +m # Some shells would report each job that ends.
-echo "ctrl-c stops them all"
+# One write, so that no line of a log comes between these.
+if [ $kind = textbook ]; then
+    hints="to chat, in two other terminals:   make textbook-client NAME=alice   and   make textbook-client NAME=bob
+to kill the leader, which is n$number:   kill -9 $!
+to start it again:                 make textbook$number"
+else
+    hints="to chat, in two other terminals:   make client NAME=alice   and   make client NAME=bob
+to kill the leader:                kill -9 with its process from above; the log says who leads"
+fi
+printf '\n%s\nctrl-c stops them all\n\n' "$hints"
 
 any_left() {
     for pid in $servers; do
@@ -82,7 +107,8 @@ stop() {
         tenths=$((tenths + 1))
     done
     for pid in $servers; do
-        kill -INT "$pid" 2>/dev/null || true
+        # Not INT: a background job of a script ignores that, unless it has a handler.
+        kill -TERM "$pid" 2>/dev/null || true
     done
 }
 if [ $own_groups = yes ]; then
