@@ -3,12 +3,14 @@
 TEST = cargo test --locked --workspace --features roundtable/deadlock-detection
 # Always both packages: each alone would build the library with other features.
 RELEASE_TEST = cargo test --locked --release --package roundtable --package roundtable-lab
-# How many tests of processes run at once. They mostly wait, so two cores take more than two.
+# More features for `make test`. Without any, it links the library that `make build` has built.
+FEATURES =
+# How many tests run at once in `make test-all`. Those of processes mostly wait, so two cores take more than two.
 PROCESS_TESTS = 4
-# 2 runs the unit tests beside them. With 1, servers on slow cores keep their timeouts.
-SUITES = 2
-# Keeps the output of parallel targets apart. The make of macOS, 3.81, cannot.
-OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
+# The stages of `make test-all`. These run one by one, because their servers must keep their timeouts.
+SUITES_ALONE = test-rust test-api test-browser
+# These run side by side, because some compute while others wait. Other files add to them.
+SUITES_ALL += regression-test course-test operation-test sites-test team-test login-test push-test
 # With -m, Python finds tests.harness from this folder.
 PYTHON = python3 -B -m
 UNITTEST = $(PYTHON) unittest discover --verbose --start-directory
@@ -16,42 +18,40 @@ BROWSER_TEST = $(UNITTEST) tests/browser
 OPERATION = $(UNITTEST) tests/operation
 SITES_TEST = $(UNITTEST) tests/sites
 
-.PHONY: test regression-test check build-tests test-processes test-units test-browser team-test login-test push-test
-.PHONY: operation-test sites-test lint-code lint docs build-simulated build-others test-simulated lint-last
+.PHONY: test test-all build-tests test-rust test-api test-browser regression-test team-test login-test push-test operation-test
+.PHONY: sites-test readme-test network-test lint-code lint docs
+.PHONY: check test-units test-processes test-simulated lint-last build-simulated build-others
 
 ##@ Tests and lints
 
-test: build-tests ### run the tests for every commit, and name those that are left to .ci/run
-	@$(MAKE) --no-print-directory -j $(SUITES) $(OUTPUT_SYNC) test-units test-processes
-	@$(MAKE) --no-print-directory test-browser
-	@echo
-	@{ command -v chromedriver && command -v certutil; } >/dev/null || echo 'Skipped: the tests in a browser, which need chromium-driver and libnss3-tools.'
-	@echo 'Left to .ci/run: make lint regression-test team-test push-test course-test sites-test.'
-	@echo 'Left to a release: the long tests that `make help` lists, such as soak, planted, fuzz and upgrade-test.'
+test: ### run the quick tests: units, golden scripts, textbooks, and a failover in each design
+	@cargo test --locked --features '$(FEATURES)' --lib --test golden --test class_diagram --test structure --test failover \
+	  -- --quiet --exact $$(sed -n 's/^[a-z]/--skip &/p' tests/slow.txt)
+	@$(MAKE) --no-print-directory textbook-test
+	@echo 'Passed. `make test-all` adds the slow unit tests, more processes, the laboratory, browsers and the course.'
 
-regression-test: ## replay the seeds that once broke a promise, and start servers on old copies of their disks
-	$(TEST) --lib --test simulation -- --ignored seeds_that_once old_copies::
-
-check: build-tests ## run the tests, and lint
-	@$(MAKE) --no-print-directory -j 2 $(OUTPUT_SYNC) lint-last test-processes
-	@$(MAKE) --no-print-directory test-browser
+# A failed stage does not stop the later ones. BUILD=true keeps the program that detects deadlocks.
+test-all: build-tests ### run every test of CI; docs/reference/development.md lists the tools for that
+	@stages() { xargs -P $$1 -I % scripts/stage.sh % BUILD=true; }; \
+	  printf '%s\n' $(SUITES_ALONE) | stages 1; alone=$$?; \
+	  printf '%s\n' $(SUITES_ALL) | stages 4 && exit $$alone
 
 build-tests:
 	@$(TEST) --no-run
 
-# Tests of processes mostly wait, the others compute: side by side they take half as long.
-test-processes:
-	$(TEST) --test processes -- --test-threads $(PROCESS_TESTS)
-	$(TEST) --test textbook
+# It names no test and skips none, so none can be forgotten.
+test-rust: ## every test in Rust that is not marked as ignored, with detection of deadlocks
+	$(TEST) --no-fail-fast -- --test-threads $(PROCESS_TESTS)
+
+test-api: build ## the HTTP API of real servers, also with the data of earlier releases
 	$(UNITTEST) tests/api
 
-test-units:
-	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide --test failures --test gossip
-	$(TEST) --doc
-
-# Alone, because one of them measures a failover. They are skipped without Debian's chromium-driver and libnss3-tools.
-test-browser:
+test-browser: ## the pages in Chromium, after `make build` (Debian's chromium-driver and libnss3-tools)
 	$(BROWSER_TEST)
+	@{ command -v chromedriver && command -v certutil; } >/dev/null || echo 'Skipped: the tests in a browser, which need chromium-driver and libnss3-tools.'
+
+regression-test: ## replay the seeds that once broke a promise, and start servers on old copies of their disks
+	$(TEST) --lib --test simulation -- --ignored seeds_that_once old_copies::
 
 team-test: build ## a working day of three people in browsers, and the dialogs for accounts and admins, for some two minutes
 	LONG=1 $(BROWSER_TEST) -k WorkingDay -k Dialogs
@@ -68,6 +68,12 @@ operation-test: build ## test init, join, backups, the audit trail, and files in
 sites-test: build ## link real sites with TLS, and try files, search, IRC, the API, a restore and the page across them (weed)
 	$(SITES_TEST)
 
+readme-test: ## run the commands of the README
+	@scripts/check-readme.sh
+
+network-test: build ## three servers in network namespaces of their own (root, iproute2, tcpdump)
+	@scripts/three-machines.sh
+
 lint-code:
 	scripts/lint-scripts.sh
 	cargo fmt --check
@@ -75,7 +81,7 @@ lint-code:
 	sh scripts/check-dependencies.sh
 	scripts/check-features.sh
 
-lint: lint-code ## check format, lints, documentation and dependencies; warnings are errors (biome, tsc, ruff, mypy, shellcheck)
+lint: lint-code ### check format, lints and documentation (biome, tsc, ruff, mypy, shellcheck)
 	RUSTDOCFLAGS='-D warnings' cargo doc --locked --workspace --no-deps --document-private-items
 	cargo check --locked --quiet --no-default-features --features ring
 	cargo check --locked --quiet --no-default-features --features replicated-log
@@ -83,7 +89,20 @@ lint: lint-code ## check format, lints, documentation and dependencies; warnings
 docs: ## build the documentation of the API; start at target/doc/roundtable/index.html
 	cargo doc --locked --workspace --no-deps --document-private-items
 
-# The names of version 0.1.
+# Targets of earlier releases, which run parts of the above.
+
+check: build-tests
+	@$(MAKE) --no-print-directory BUILD=true $(SUITES_ALONE) lint
+
+test-units:
+	$(TEST) --lib --bins --example elections --test simulation --test golden --test class_diagram --test structure --test guide --test failures --test gossip
+	$(TEST) --doc
+
+test-processes:
+	$(TEST) --test processes -- --test-threads $(PROCESS_TESTS)
+	$(TEST) --test textbook
+	$(UNITTEST) tests/api
+
 build-simulated build-others: build-tests
 test-simulated:
 	$(TEST) --test simulation
