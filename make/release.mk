@@ -1,9 +1,10 @@
 # The package, and the tests that run before a release.
 
-# The commits of versions 0.1.0, 0.2.0 and 0.3.0, and one before 0.2.0 that lacks a type of entry.
+# The commits of versions 0.1.0 to 0.4.0, and one before 0.2.0 that lacks a type of entry.
 FIRST_RELEASE = 07c76bc
 PREVIOUS_RELEASE = e7d39548
 THIRD_RELEASE = db16485d
+FOURTH_RELEASE = f02c3316
 WITHOUT_ERASE = 2a139b9
 
 .PHONY: package package-test upgrade-test first-release-test browser-test page-looks webhook-test webhook-memory-test api-test
@@ -26,11 +27,16 @@ target/releases/%/roundtable:
 	cargo build --locked --manifest-path '$(@D)/Cargo.toml' --target-dir "$${CARGO_TARGET_DIR:-target}"
 	mv $(PROGRAM) '$@'
 
-upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(WITHOUT_ERASE)/roundtable target/releases/$(THIRD_RELEASE)/roundtable ## upgrade and downgrade a busy cluster ten times, from 0.2.0 and from 0.3.0
+upgrade-test: target/releases/$(PREVIOUS_RELEASE)/roundtable target/releases/$(WITHOUT_ERASE)/roundtable ## upgrade and downgrade a busy cluster ten times, from each release since 0.2.0
 	PREVIOUS_PROGRAM='$(CURDIR)/$<' PROGRAM_WITHOUT_ERASE='$(CURDIR)/$(word 2,$^)' \
 	  $(TEST) --test processes upgrade:: -- --ignored --nocapture
-	PREVIOUS_PROGRAM='$(CURDIR)/$(word 3,$^)' $(TEST) --test processes upgrade::ten_rolling -- --ignored --nocapture
-	OLD_CLIENTS='$< $(word 3,$^)' $(SITES_TEST) -k released_client
+	OLD_CLIENTS='$<' $(SITES_TEST) -k released_client
+	@$(MAKE) --no-print-directory upgrade-from-$(THIRD_RELEASE) upgrade-from-$(FOURTH_RELEASE)
+
+.PRECIOUS: target/releases/%/roundtable
+upgrade-from-%: target/releases/%/roundtable
+	PREVIOUS_PROGRAM='$(CURDIR)/$<' $(TEST) --test processes upgrade::ten_rolling -- --ignored --nocapture
+	OLD_CLIENTS='$<' $(SITES_TEST) -k released_client
 
 first-release-test: target/releases/$(FIRST_RELEASE)/roundtable ## fail over with the client of 0.1.0, and upgrade clusters of that version
 	cargo build --locked

@@ -17,8 +17,7 @@ const FIELDS_MAX: usize = 20;
 /// The most methods of `LogEngine`, with those of its traits.
 const ENGINE_METHODS_MAX: usize = 110;
 /// The public items that no release has, sorted. Add one only if a user of the library needs it: the next release freezes it.
-const NEW_PUBLIC_ITEMS: &[&str] =
-    &["Kind::ALL", "Kind::as_str", "Message::kind", "Message::of", "definition"];
+const NEW_PUBLIC_ITEMS: &[&str] = &[];
 /// Public items that the guards cannot name: they need a feature, come from a macro, or have no public path under this name.
 const UNGUARDED: &str = "$is_planted plant plant_everywhere fuzzing History::iter as_str InviteArgs Removal run_filter run_interactive run_user";
 /// The number of public structs and enums without `#[non_exhaustive]`. All are released, so it never changes.

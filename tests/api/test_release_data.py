@@ -1,4 +1,4 @@
-"""The data folders of 0.3.0 give the answers that this release gave: threads, files, groups, search, counts and webhooks.
+"""What the releases since 0.3.0 have stored gives the answers that they gave: threads, files, groups, search, marks and more.
 
 tests/processes/old_data.rs describes the archives, and compares their plain messages.
 """
@@ -12,7 +12,9 @@ import unittest
 from pathlib import Path
 
 from tests.harness.bots import connect
-from tests.harness.servers import ROOT, Client, Cluster, until
+from tests.harness.doors import join
+from tests.harness.machines import Machine, run
+from tests.harness.servers import ROOT, Client, Cluster, Server, until
 
 
 def covers(found, wanted):
@@ -37,25 +39,97 @@ def answer_to(server, question, token):
         return json.load(answer) if is_json else {"sha256": hashlib.sha256(answer.read()).hexdigest()}
 
 
-class Release3(unittest.TestCase):
-    def check(self, kind):
+def view_of(server, token, room):
+    """A room with its messages. An import changes numbers, so a thread is named by its first text, and a file by its hash."""
+
+    def get(path):
+        return answer_to(server, {"get": path}, token)
+
+    messages = get(f"rooms/{room}/messages?limit=1000").get("messages")
+    if messages is None:
+        return "closed"
+    for message in messages:
+        message["thread"] = next((it["text"] for it in messages if it["id"] == message["thread"]), None)
+        message["files"] = [[it["name"], get(f"files/{it['id']}")["sha256"]] for it in message["files"]]
+    about = next((it for it in get("rooms")["rooms"] if it["name"] == room), {})
+    return about | {"messages": [it for it in messages if it["kind"] == "text"]}
+
+
+class Sample(unittest.TestCase):
+    def unpack(self, kind):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        subprocess.run(["tar", "-xzf", ROOT / f"tests/releases/data/db16485d-{kind}.tar.gz", "-C", folder], check=True)
+        subprocess.run(["tar", "-xzf", ROOT / f"tests/releases/data/{self.commit}-{kind}.tar.gz", "-C", folder], check=True)
+        return folder, json.loads((folder / "expected.json").read_bytes())
+
+    def check(self, design):
+        folder, expected = self.unpack(design)
         (folder / "data").rename(folder / "n1")
-        expected = json.loads((folder / "expected.json").read_bytes())
-        cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"], design=kind)))
-        [server] = cluster.wait().servers
+        cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"], design=design)))
+        self.compare(cluster.servers[0], expected)
+
+    def compare(self, server, expected, *key):
+        at = ["--connect", server.address, *key]
+        until("it is ready", lambda: run("status", "--check", "ready", *at, code=None).returncode == 0)
         tokens = {it["name"]: it["tokens"][0] for it in expected["accounts"] if it.get("tokens")}
         for question in (it for it in expected["questions"] if "events" not in it):
             # The search index is filled in the background.
             until(question["what"], lambda it=question: covers(answer_to(server, it, tokens[it["as"]]), it["answer"]))
-        for hook in expected["webhooks"]:
+        for hook in expected.get("webhooks", []):
             with contextlib.closing(connect(server)) as connection:
                 connection.request("POST", hook["path"], '{"text": "new"}')
                 self.assertEqual(connection.getresponse().status, hook["status"])
+        if "audit" in expected:
+            trail = [json.loads(line) for line in run("audit", "--format", "json", *at).stdout.splitlines()]
+            self.assertEqual([record for record in expected["audit"] if not any(covers(it, record) for it in trail)], [])
+        for factor in expected.get("factors", []):
+            codes = {None: False} | ({factor["used"]: False, factor["recovery"][0]: True} if "used" in factor else {})
+            self.assertEqual({code: join(server, factor["name"], factor["password"], code=code) == "in" for code in codes}, codes)
+
+
+class Release3(Sample):
+    commit = "db16485d"
 
     def test_raft(self):
         self.check("raft")
 
     def test_sequencer(self):
         self.check("sequencer")
+
+
+class Release4(Release3):
+    commit = "f02c3316"
+
+    def test_init_starts_its_folder(self):
+        folder, expected = self.unpack("raft-init")
+        machine = self.enterContext(contextlib.closing(Machine(folder, 1)))
+        settings = (folder / "chat").rename(machine.folder) / "settings.json"
+        for mark, value in [("$FOLDER/chat", machine.folder), ("$FOLDER", folder), ("$PORT", machine.port)]:
+            settings.write_text(settings.read_text().replace(mark, str(value)))
+        run("init", "--dir", machine.folder)
+        self.compare(machine, expected, "--key-file", machine.key)
+
+    def test_an_automatic_backup_is_restored(self):
+        folder, expected = self.unpack("raft-generation")
+        machine = self.enterContext(contextlib.closing(Machine(folder, 1)))
+        machine.set_up("init", "--restore", folder / "backups", "--key-file", folder / "cluster.key")
+        self.compare(machine, expected, "--key-file", machine.key)
+
+    def test_each_site_is_whole(self):
+        folder, expected = self.unpack("raft-sites")
+        key = ["--key-file", folder / "cluster.key"]
+        for name, site in expected["sites"].items():
+            server = Server(f"{name}1", "127.0.0.1", folder)
+            server.flags = ["--design", "raft", "--guests", "no", *key]
+            server.start(data=folder / name)
+            self.addCleanup(server.kill)
+            self.compare(server, site, *key)
+
+    def test_an_export_is_imported(self):
+        folder, expected = self.unpack("raft-export")
+        cluster = self.enterContext(contextlib.closing(Cluster(folder, ["127.0.0.1"]))).wait()
+        cluster.operate("import", "roundtable", folder / "chat.zip")
+        for reader in expected["readers"]:
+            token = cluster.operate("user", "token", reader).stdout.strip()
+            for room, wanted in expected["view"][reader].items():
+                found = view_of(cluster.servers[0], token, room)
+                self.assertTrue(covers(found, wanted), (reader, room, found, wanted))

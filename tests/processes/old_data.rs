@@ -1,7 +1,7 @@
 //! Data folders that the releases wrote open whole.
 //!
 //! Each archive in `releases/data/` has a folder, and an `expected.json` that says what must be readable from it. The names are made up,
-//! and the key in `raft-key` protects nothing else.
+//! and the keys, passwords and tokens protect nothing else.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -220,6 +220,12 @@ fn format_1_opens_whole() {
 #[cfg(feature = "tls")]
 fn the_folders_of_version_0_3_open_whole() {
     check_release("db16485d");
+}
+
+#[test]
+#[cfg(feature = "tls")]
+fn the_folders_of_version_0_4_open_whole() {
+    check_release("f02c3316");
 }
 
 fn check_release(commit: &str) {

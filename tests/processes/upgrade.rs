@@ -1,5 +1,5 @@
 //! This version beside earlier releases. `make upgrade-test` builds them, and names a program in `PREVIOUS_PROGRAM`: 0.2 for all tests, and
-//! 0.3 for the rolling upgrade.
+//! each later one for the rolling upgrade.
 
 use std::fs::{self, File};
 use std::io::Write;

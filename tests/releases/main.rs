@@ -14,3 +14,6 @@ mod e7d39548;
 #[rustfmt::skip]
 #[cfg(all(feature = "import", feature = "push", feature = "search"))]
 mod db16485d;
+#[rustfmt::skip]
+#[cfg(all(feature = "import", feature = "push", feature = "sites"))]
+mod f02c3316;

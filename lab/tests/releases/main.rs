@@ -8,3 +8,5 @@
 mod e7d39548;
 #[rustfmt::skip]
 mod db16485d;
+#[rustfmt::skip]
+mod f02c3316;

@@ -6,3 +6,5 @@
 
 #[rustfmt::skip]
 mod db16485d;
+#[rustfmt::skip]
+mod f02c3316;
