@@ -36,7 +36,7 @@ fn examples() -> Vec<(&'static str, &'static str)> {
         if line.starts_with('{') {
             assert_ne!(content_type, "", "no type is named before {line}");
             found.push((content_type, line));
-        } else if let Some((before, _)) = ["`](../src/domain/", "`](../src/server/sites/"]
+        } else if let Some((before, _)) = ["`](../../src/domain/", "`](../../src/server/sites/"]
             .iter()
             .find_map(|it| line.split_once(it))
         {
