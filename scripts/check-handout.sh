@@ -44,3 +44,4 @@ done
 cargo test --quiet --locked
 for package in textbook textbook-raft textbook-gossip; do cargo build --quiet --locked --package "$package"; done
 cd "$root"
+HANDOUT=$folder/handout python3 -B -m unittest discover --verbose --start-directory course/tests
