@@ -6,6 +6,7 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::net::{TcpListener, TcpStream};
+use std::time::{Duration, Instant};
 
 use super::history::{Point, end_of};
 use super::message::{AppendEntries, Body, Entry, Message, Post};
@@ -15,6 +16,8 @@ use crate::harness::{Outcome, require};
 
 /// A server may open a connection for each message. Then only the latest are kept.
 const ACCEPTED_MAX: usize = 32;
+/// Shorter than an election timeout, so that a lost answer comes again in the same term.
+const REPEAT_INTERVAL: Duration = Duration::from_millis(400);
 
 pub(super) struct Puppets<'a> {
     run: &'a Run,
@@ -78,16 +81,23 @@ impl Puppets<'_> {
     /// Repeats a request until an answer arrives. If its term is new, the answer must have that term:
     /// a later one would only refuse a repeat, after n1 has ignored the request and timed out.
     fn ask<T>(&self, id: &str, request: Body, pick: impl Fn(Body) -> Option<T>) -> Outcome<T> {
-        let terms = self.run.trace.sent(|arrow, _| arrow.message.body.term());
-        let is_new = request.term() > terms.into_iter().max();
-        let fits =
-            |body: &Body| body.term() == request.term() || !is_new && body.term() > request.term();
-        let (earlier, mut polls) = (self.received(id).len(), 0);
-        self.run.eventually(|| {
-            if polls % 20 == 0 {
-                self.tell(id, request.clone())?;
+        let terms = self.run.trace.sent(|it, _| Some((it.from == "n1", it.message.body.term()?)));
+        let is_new = terms.iter().all(|(_, term)| Some(*term) < request.term());
+        let reached = terms.iter().filter_map(|(is_own, term)| is_own.then_some(*term)).max();
+        // An answer from before that term belongs to an earlier request.
+        let fits = |body: &Body| {
+            if is_new {
+                body.term() == request.term()
+            } else {
+                body.term() >= reached.max(request.term())
             }
-            polls += 1;
+        };
+        let (earlier, mut due) = (self.received(id).len(), Instant::now());
+        self.run.eventually(|| {
+            if Instant::now() >= due {
+                self.tell(id, request.clone())?;
+                due = Instant::now() + REPEAT_INTERVAL;
+            }
             let answers = self.received(id).into_iter().skip(earlier);
             let answer = answers.filter(fits).find_map(&pick);
             answer.ok_or(format!(
