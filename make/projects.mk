@@ -19,7 +19,7 @@ projects-check: projects-test ## check that each stage of the projects passes th
 	@$(COURSE) check-projects '$(or $(ROUNDS),1)'
 
 projects-test: project-grader ## test the simulator of the Raft project, and the replay page in Chromium
-	python3 -B -m unittest discover --start-directory course/projects/tests
+	$(UNITTEST) course/projects/tests
 
 projects-verdicts: project-grader ## grade a wrong solution for each rule, and the right ones, ROUNDS=1 times; ONLY= selects by name
 	@python3 -B course/projects/tests/verdicts.py --rounds '$(or $(ROUNDS),1)' "$$ONLY"

@@ -1,0 +1,61 @@
+"""The page of a failed run, opened from its file in a browser."""
+
+import tempfile
+import unittest
+from dataclasses import replace
+from pathlib import Path
+
+from verdicts import variants
+
+from tests.harness.browser import Browser
+
+LEFT, HOME = "\ue012", "\ue011"
+
+
+class Replay(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
+        cls.page = Browser(Path(cls.folder))
+        cls.addClassCleanup(cls.page.close)
+        cls.page.start()
+
+    def open(self, variant, rule, *arguments):
+        failure = variant.grade(self.folder, *(arguments or [variant.stages()[0], "--only", variant.only]))
+        self.page.go(Path(failure["replay"]).as_uri())
+        self.page.wait_for("#rule", rule)
+        self.assertEqual(self.page.js("return performance.getEntriesByType('resource').length"), 0)
+        self.page.screenshot(f"replay-{variant.name}")
+
+    def test_a_simulation_opens_at_the_commit_and_steps_back_and_forth(self):
+        self.open(variants("raft")["commits-with-one-follower"], "Rule 2.7", "simulation")
+        self.page.wait_for("#step", "APPENDED")
+        committed = self.page.texts("[data-role=leader] .committed")
+        self.assertTrue(committed)
+        self.page.type("body", LEFT)
+        self.assertEqual(self.page.texts(".committed"), [])
+        self.page.click("#next")
+        self.assertEqual(self.page.texts(".committed"), committed)
+        self.page.type("body", HOME)
+        self.assertEqual((set(self.page.texts(".role")), self.page.texts(".log li")), ({"follower"}, []))
+        self.page.click("#cause")
+        self.assertEqual(self.page.texts(".committed"), committed)
+
+    def test_a_run_of_processes_shows_role_term_and_log(self):
+        self.open(variants("raft")["counts-old-answers"], "Rule 2.7")
+        self.page.wait_for("[data-name=n1][data-role=leader]", "term 1")
+        self.assertRegex(" ".join(self.page.texts(".log li")), r"^1@\d+other 2@\d+no-op$")
+
+    def test_a_node_shows_its_clock_and_hold_back_queue(self):
+        self.open(variants("node")["keeps-only-each-authors-order"], "Rule 6.3")
+        self.page.wait_for("#step", "n2 → dave: CHAT 'Yes'")
+        self.page.wait_for("[data-name=n2]", "bob: 1")
+        self.page.wait_for("[data-name=n2]", "held back 'Good' {alice: 2, bob: 1}")
+
+    def test_a_students_text_stays_text(self):
+        text = "</script><img src=x>"
+        changes = [("self.append(None)", f"self.append(dict(client='x', seq=1, text={text!r})); self.send({text!r}, 'VOTE', granted=False)")]
+        self.open(replace(variants("raft")["right"], name="markup", changes=changes), "Rule 5.1", "simulation")
+        for place in ("#complaint", ".log li", ".facts"):
+            self.page.wait_for(place, text)
+        self.assertEqual(self.page.texts("img"), [])
