@@ -4,6 +4,7 @@ import re
 import subprocess
 import tempfile
 import unittest
+from dataclasses import replace
 from pathlib import Path
 
 from verdicts import GRADER, TASKS, judge_all, variants
@@ -50,3 +51,16 @@ class Grader(unittest.TestCase):
     def test_words_that_select_no_scenario_are_no_pass(self):
         result = subprocess.run([GRADER, "raft", "election", "--only", "nonsense", "--program", "true"], check=False, capture_output=True, text=True)
         self.assertEqual((result.returncode, result.stdout), (2, ""))
+
+    def test_a_program_that_does_not_start_is_told_why_and_breaks_no_rule_of_raft(self):
+        for program, words in [(["python3", "rafy.py"], "can't open file"), (["raft.py"], "with its interpreter")]:
+            failure = RAFT["right"].grade(self.folder, "election", "--only", "votes once", wrapper=program)
+            self.assertIn(words, failure["message"])
+            self.assertEqual((failure["property"], failure["rule"]), ("the program starts, and listens on its port", "The command line."))
+        self.assertIn("fails in its first step.", RAFT["right"].grade(self.folder, "simulation", wrapper=["false"])["message"])
+
+    def test_the_report_quotes_a_server_that_ends_during_a_run(self):
+        wrong = replace(RAFT["right"], name="ends", changes=[("self.append(None)", "os.write(2, b'no such entry'); os._exit(1)")])
+        failure = wrong.grade(self.folder, "replication", "--only", RAFT["counts-old-answers"].only)
+        self.assertIn("last printed:\nno such entry", failure["message"])
+        self.assertIn("Rule", failure["rule"])

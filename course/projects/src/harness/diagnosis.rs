@@ -22,6 +22,12 @@ pub(super) fn diagnose<M: Protocol>(run: &Run<M>) -> Option<String> {
              client: a failed read or write is the normal end of a connection."
         ));
     }
+    for (id, server) in servers.iter_mut() {
+        if server.has_ended() {
+            let output = server.last_output();
+            return (!output.is_empty()).then(|| format!("{id} last printed:\n{output}"));
+        }
+    }
     let answers = |id: &str| ping::<M>(run.ports.of(id)).is_ok();
     let id = servers.iter_mut().find_map(|(id, server)| {
         (!server.is_paused && server.check(id).is_ok() && !answers(id)).then_some(id)

@@ -90,7 +90,11 @@ impl<M: Protocol> Stage<M> {
             return fs::remove_dir_all(folder).map(|()| None);
         };
         let step = run.waited_from.get().unwrap_or(run.trace.len()).saturating_sub(1);
-        let rule = format!("Rule{} {rules}.", if rules.contains(' ') { "s" } else { "" });
+        let (property, rule) = if run.has_started.get() {
+            (property, format!("Rule{} {rules}.", if rules.contains(' ') { "s" } else { "" }))
+        } else {
+            ("the program starts, and listens on its port", "The command line.".into())
+        };
         let mut replay = run.trace.replay(Broken { step, rule, text: complaint });
         replay.broken.text.extend(diagnosis::diagnose(&run).map(|finding| format!("\n{finding}")));
         drop(run);

@@ -10,6 +10,8 @@ use super::{Outcome, require};
 
 /// A `println!` in an endless loop must not fill the disk.
 const OUTPUT_BYTES_MAX: u64 = 64 << 20;
+/// A report quotes this much of the end of the output.
+const QUOTE_BYTES_MAX: usize = 600;
 
 /// Dropping it kills it, with all that it has started.
 ///
@@ -42,7 +44,12 @@ impl Process {
     fn spawn(command: &mut Command, output: PathBuf) -> io::Result<Process> {
         let file = File::options().create(true).append(true).open(&output)?;
         let _starting = STARTING.lock();
-        let child = command.stderr(file).spawn()?;
+        let child = command.stderr(file).spawn().map_err(|error| {
+            io::Error::other(format!(
+                "{error}\nName a program with its path, as in ./server, and a script with its \
+                 interpreter, as in python3 server.py."
+            ))
+        })?;
         Ok(Process { child, output, is_paused: false, may_have_children: cfg!(unix) })
     }
 
@@ -80,6 +87,17 @@ impl Process {
         }
         let printed = self.output.metadata().map_or(0, |metadata| metadata.len());
         require(printed <= OUTPUT_BYTES_MAX, format!("{id} has printed more than 64 MiB."))
+    }
+
+    pub(super) fn has_ended(&mut self) -> bool {
+        matches!(self.child.try_wait(), Ok(Some(_)))
+    }
+
+    /// The end of its output. In most languages that says why a program has died.
+    pub(crate) fn last_output(&self) -> String {
+        let output = fs::read(&self.output).unwrap_or_default();
+        let end = String::from_utf8_lossy(&output[output.len().saturating_sub(QUOTE_BYTES_MAX)..]);
+        end.trim().replace(|it: char| it.is_control() && it != '\n', " ")
     }
 
     /// The place and the text of the first panic, if the program is written in Rust.

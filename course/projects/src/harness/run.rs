@@ -31,6 +31,8 @@ pub(crate) struct Run<M: Protocol> {
     pub(super) actors: RefCell<Vec<Arc<Actor<M>>>>,
     /// If the latest wait was in vain: the length of the trace after its first attempt.
     pub(super) waited_from: Cell<Option<usize>>,
+    /// Whether any server has come up. Until then, a failure says nothing about the scenario.
+    pub(super) has_started: Cell<bool>,
 }
 
 impl<M: Protocol> Run<M> {
@@ -46,6 +48,7 @@ impl<M: Protocol> Run<M> {
             servers: RefCell::default(),
             actors: RefCell::default(),
             waited_from: Cell::default(),
+            has_started: Cell::default(),
         })
     }
 
@@ -68,6 +71,7 @@ impl<M: Protocol> Run<M> {
             TcpStream::connect(address).is_ok()
         })?;
         self.servers.borrow_mut().entry(id.into()).and_modify(Process::look_for_children);
+        self.has_started.set(true);
         Ok(())
     }
 

@@ -82,7 +82,7 @@ impl Replay {
     ) -> io::Result<Failure> {
         let all: Vec<_> = self.steps.iter().collect();
         let mut data = serde_json::to_value(&self)?;
-        data["title"] = format!("{stage}: {property}").into();
+        data["title"] = format!("Broken in {stage}: {property}").into();
         data["processes"] = text::processes(&all).into();
         let page = folder.join("replay.html");
         fs::write(&page, page::html(&data.to_string(), "", "new Replay().load(pageData());"))?;

@@ -24,7 +24,6 @@ pub(super) struct Cores {
 /// A thread works the pipes, because they have no timeouts.
 struct Core {
     process: Process,
-    log: PathBuf,
     has_ended: bool,
     questions: Sender<Vec<u8>>,
     answers: Receiver<Vec<u8>>,
@@ -56,11 +55,11 @@ impl Cores {
         fs::write(&log, "")?;
         let mut command = Command::new(&self.program[0]);
         command.args(&self.program[1..]).arg("simulate");
-        let (process, input, output) = Process::piped(&mut command, log.clone())
+        let (process, input, output) = Process::piped(&mut command, log)
             .map_err(|error| io::Error::other(format!("{command:?}: {error}")))?;
         let ((questions, asked), (answered, answers)) = (mpsc::channel(), mpsc::channel());
         thread::spawn(move || exchange(input, output, asked, answered));
-        Ok(Core { process, log, questions, answers, has_ended: false })
+        Ok(Core { process, questions, answers, has_ended: false })
     }
 
     pub(super) fn ask(&mut self, server: usize, input: &Input) -> Outcome<Output> {
@@ -91,9 +90,7 @@ impl Cores {
 
 impl Core {
     fn last_words(&self) -> String {
-        let log = fs::read(&self.log).unwrap_or_default();
-        let end = String::from_utf8_lossy(&log[log.len().saturating_sub(600)..]);
-        let end = end.trim().replace(|it: char| it.is_control() && it != '\n', " ");
+        let end = self.process.last_output();
         match self.process.panic() {
             Some(panic) if panic.contains("not yet implemented") => {
                 format!("has reached a todo!(): {panic}")

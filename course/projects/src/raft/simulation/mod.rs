@@ -56,7 +56,7 @@ pub(crate) fn grade(
             }));
         }
         if let Err(breach) = verdict {
-            let whole = report(seed, &steps, &breach, "");
+            let whole = report(seed, &steps, &breach, steps.len());
             let replay = shortest(seed, &mut cores, actions, &breach).unwrap_or(whole);
             return replay.publish(NAME, PROPERTY, &folder).map(Some);
         }
@@ -78,7 +78,7 @@ fn shortest(
     mut actions: Vec<Action>,
     breach: &Breach<Message>,
 ) -> Option<Replay> {
-    let note = format!(", shrunk from {}", actions.len() + 1);
+    let steps_before = actions.len() + 1;
     // Only a whole calm shows that there is no progress, so it is played anew each time.
     let needs_calm = breach.rule == Some(schedule::PROGRESS);
     if needs_calm {
@@ -108,14 +108,18 @@ fn shortest(
     cores.restart().ok()?;
     let mut world = World::new(seed, cores);
     let breach = play(&mut world, &actions).err()?;
-    Some(report(seed, &world.steps, &breach, &note))
+    Some(report(seed, &world.steps, &breach, steps_before))
 }
 
-fn report(seed: u64, steps: &[Record], breach: &Breach<Message>, shrunk: &str) -> Replay {
+fn report(seed: u64, steps: &[Record], breach: &Breach<Message>, steps_before: usize) -> Replay {
+    let length = match steps.len() {
+        1 => "its first step".into(),
+        count if count < steps_before => format!("{count} steps, shrunk from {steps_before}"),
+        count => format!("{count} steps"),
+    };
     let text = format!(
-        "{}\nSeed {seed} fails in {} steps{shrunk}. Repeat it with --seed {seed}, or SEED={seed} for make.",
-        breach.text,
-        steps.len()
+        "{}\nSeed {seed} fails in {length}. Repeat it with --seed {seed}, or SEED={seed} for make.",
+        breach.text
     );
     let rule = breach.rule.unwrap_or(Rule(5, 1, "one line for each line")).title();
     Replay {
