@@ -31,8 +31,10 @@ Object.assign(globalThis, { replay });
 
 /** @type {Report} */
 let network;
-/** How many parts of the story this run has played. An action of the user leaves the story. */
+/** How many parts of the story this run has played. */
 let told = 0;
+/** Whether the user has acted since then, so that the story's next part may no longer fit. */
+let hasLeft = false;
 let player = 0;
 
 /** The module's memory moves when it grows, so a view is good only until the next call. @param {number} length */
@@ -63,7 +65,7 @@ function obey(command) {
 /** @param {string} command */
 function act(command) {
   obey(command);
-  if (!problem.textContent) told = 0;
+  if (!problem.textContent) hasLeft = true;
   refresh();
 }
 
@@ -72,19 +74,30 @@ function start() {
   const { name, title, sources } = programs[program.selectedIndex];
   if (!call(`start ${name} ${seed.value.trim() || 1}`)) return false;
   told = 0;
+  hasLeft = false;
   replay.load({ title, sources, processes: network.nodes, steps: network.steps });
   refresh();
   return true;
 }
 
+function followAddress() {
+  program.selectedIndex = Math.max(programs.findIndex(({ name }) => `#${name}` === location.hash), 0);
+  start();
+}
+
 /** Each part of a story is a comment, which is its caption, and then commands. */
 const parts = () => programs[program.selectedIndex].story.trim().split(/\n\s*\n/).map((part) => part.split("\n"));
 
+/** The part that the story's button leads to, from 1. */
+const nextPart = () => (hasLeft && told ? told : (told % parts().length) + 1);
+
+/** The same seed gives the same run, so the way back into a story is to play it again. */
 function tell() {
-  if (told % parts().length === 0 && !start()) return;
+  const goal = nextPart();
+  if ((hasLeft || goal === 1) && !start()) return;
   pause();
-  for (const command of parts()[told]) obey(command);
-  told += 1;
+  for (const command of parts().slice(told, goal).flat()) obey(command);
+  told = goal;
   refresh();
 }
 
@@ -124,8 +137,8 @@ function refresh() {
   kill.textContent = down.includes(node.value) ? "Restart" : "Kill";
   cutter.textContent = cut.includes(link.value) ? "Mend" : "Cut";
   time.textContent = `${(network.time / 1000).toFixed(2)} s`;
-  story.textContent = told % parts().length ? `Go on to part ${told + 1} of ${parts().length}` : "Start the story";
-  document.getElementById("note")?.replaceChildren(told ? parts()[told - 1][0].slice(2) : FREE_PLAY);
+  story.textContent = nextPart() > 1 ? `${hasLeft ? "Return" : "Go on"} to part ${nextPart()} of ${parts().length}` : "Start the story";
+  document.getElementById("note")?.replaceChildren(told && !hasLeft ? parts()[told - 1][0].slice(2) : FREE_PLAY);
 }
 
 /** @param {string} id @param {string} label @param {() => unknown} onclick */
@@ -165,5 +178,5 @@ for (const group of [
 
 text.addEventListener("keydown", (event) => event.key === "Enter" && !event.isComposing && send.click());
 fill(program, programs.map(({ name, title }) => [name, title]));
-program.selectedIndex = Math.max(programs.findIndex(({ name }) => `#${name}` === location.hash), 0);
-start();
+addEventListener("hashchange", followAddress);
+followAddress();

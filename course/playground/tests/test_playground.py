@@ -77,3 +77,17 @@ class Playground(Case):
         self.assertIn(text, card(page, "n2"))
         page.click("#first")
         self.assertNotIn(text, card(page, "n2"))
+
+    def test_a_new_address_opens_its_program_and_a_story_goes_on_after_a_detour(self):
+        page = self.open("causal")
+        page.js("location.hash = 'raft'")
+        page.wait_for("#title", "Raft")
+        for button in ("#story", "#story", "#advance", "#kill"):
+            page.click(button)
+        page.wait_for("#story", "Return to part 2")
+        parts = (STORIES / "raft.txt").read_text(encoding="utf-8").split("\n\n")
+        for told in (2, 3):
+            page.click("#story")
+            self.assertEqual(page.texts("#note"), [parts[told - 1].splitlines()[0][2:]])
+            steps = json.loads(page.js("return JSON.stringify(replay.run.steps)"))
+            self.assertEqual(steps, native("raft", "1", "\n".join(parts[:told])))
