@@ -13,6 +13,8 @@ PAGE = $(BUILT)/playground.html
 CODE = 1
 WASM_RUSTC ?= rustc
 WASM = wasm32-unknown-unknown
+HAS_WASM = test -d "$$('$(WASM_RUSTC)' --print target-libdir --target $(WASM))" || \
+  { echo 'The playground needs: rustup target add $(WASM)' >&2; false; }
 COURSE = cargo run --quiet --locked --package course --
 
 .PHONY: total-order1 total-order2 total-order3 total-order-client textbook-raft1 textbook-raft2 textbook-raft3
@@ -60,8 +62,7 @@ experiment: ## run the code of LAB on threads; OPTIONS= is the number that its t
 ##@ For teachers
 
 playground: ### write one page that runs the small programs in a browser
-	@test -d "$$('$(WASM_RUSTC)' --print target-libdir --target $(WASM))" || \
-	  { echo 'The playground needs: rustup target add $(WASM)' >&2; exit 1; }
+	@$(HAS_WASM)
 	@RUSTC='$(WASM_RUSTC)' cargo rustc --quiet --locked --package playground --lib --crate-type cdylib --target $(WASM) \
 	  --target-dir '$(BUILT)/wasm' --release --config 'profile.release.opt-level="s"' -- -C strip=symbols
 	@cargo run --quiet --locked --package playground -- page '$(BUILT)/wasm/$(WASM)/release/playground.wasm' '$(PAGE)' \
@@ -69,7 +70,7 @@ playground: ### write one page that runs the small programs in a browser
 
 handout: ## write a repository for students to TO=student/handout: labs and projects, without solutions
 	@$(COURSE) handout '$(TO)'
-	@$(MAKE) --no-print-directory playground CODE=0 PAGE='$(TO)/playground.html' || \
+	@$(HAS_WASM) && $(MAKE) --no-print-directory playground CODE=0 PAGE='$(TO)/playground.html' || \
 	  echo "The handout lacks only the playground. Add it with: make playground CODE=0 PAGE='$(TO)/playground.html'"
 
 ##@ Tests of the course

@@ -18,10 +18,16 @@ given = $(or $(if $(filter-out 0,$(MINE)),,$(wildcard $(BIN)/$1 $(BIN)/$1.exe)),
 member = n$1=127.0.0.1:$(word $1,$(RAFT_PORTS))
 CLUSTER = $(call member,1),$(call member,2),$(call member,3)
 
-.PHONY: labs grade experiment project gossip
+.PHONY: labs grade experiment project gossip help textbook
 
 labs:
 	@$(RUN) course list
+
+help:
+	@echo 'make labs                  lists the labs'
+	@echo 'make grade LAB=framing     grades a lab'
+	@echo 'make project PROJECT=node  grades a project, node or raft'
+	@echo 'README.md has the other commands, and those that start a chat.'
 
 grade:
 	@$(RUN) course grade '$(LAB)' $(AS_JSON) $(if $(REPLAY),'--replay=$(REPLAY)')
@@ -32,6 +38,9 @@ experiment:
 project:
 	@$(RUN) project-grader '$(PROJECT)' $(STAGE) $(AS_JSON) $(if $(SEED),--seed $(SEED)) $(if $(SEEDS),--seeds $(SEEDS)) \
 	  $(if $(ONLY),--only "$$ONLY") $(if $(PROGRAM),--program $(PROGRAM))
+
+textbook total-order textbook-raft node raft:
+	@echo 'Give each of these a terminal: make $@1, make $@2, make $@3 and make $@-client NAME=alice' >&2; exit 1
 
 # Your servers.
 

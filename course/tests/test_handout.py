@@ -72,6 +72,12 @@ class Handout(unittest.TestCase):
             person.sees("alice: Good")
             self.assertEqual(person.all(r"(?m)(?:^|\d )(?:alice|bob): (.*)"), ["Lunch?", "Yes!", "Good."])
 
+    def test_help_and_the_name_of_a_chat_lead_to_commands_that_exist(self):
+        for target in ("help", "textbook", "total-order", "textbook-raft", "node", "raft"):
+            terminal = Terminal(self, target)
+            terminal.sees("README|NAME=alice")
+            subprocess.run(["make", "--dry-run", *terminal.all(r"make ([\w-]+)")], cwd=HANDOUT, check=True, capture_output=True)
+
     def test_the_first_project(self):
         discovery = f"DISCOVERY={min(free_port(), 65000)}"
         servers = self.servers("node", solution("textbook"), discovery, "NODE_PORTS=" + " ".join(three_ports()))
