@@ -1,8 +1,25 @@
-# Simulations of several sites.
+# The model of the chat, and its random histories.
 
-.PHONY: sites-sim
+.PHONY: model model-test model-torture-test sites-sim
+
+SUITES_ALL += model-test model-torture-test
+# What plays the histories. `torture` needs SeaweedFS.
+ON = raft,sequencer,sites
+# SEEDS is a number or a range such as 7..8. Without it, there are as many as the argument says.
+seed_range = $(subst .., ,$(if $(filter file,$(origin SEEDS)),$1,$(SEEDS)))
+seed_flags = $(if $(word 2,$1),--seeds-only --seed $(word 1,$1) --seeds $$(($(word 2,$1) - $(word 1,$1))),--seeds $1)
 
 ##@ Simulations and faults
 
+model: ## hold the servers to the model, with SEEDS=200 random histories ON=raft,sequencer,sites; ON=torture needs weed
+	$(LABORATORY) -- model --on '$(ON)' $(call seed_flags,$(call seed_range,200)) $(OPTIONS)
+
+model-test: ## simulate fixed seeds of the model, its expected failures, and the planted faults that it must find
+	$(TEST) --test model -- --ignored simulated:: --test-threads 1
+
+model-torture-test: ## the same with real processes and a bucket (weed, of conda-forge's seaweedfs)
+	$(TEST) --test model -- --ignored real:: --test-threads 1
+
 sites-sim: ## simulate three sites of three servers with every fault, for 500 seeds, and plant faults; SEEDS=7..8 repeats one
-	$(RELEASE_TEST) --lib sites::simulation -- --ignored --nocapture
+	$(LABORATORY) -- model --on sites $(call seed_flags,$(call seed_range,500))
+	$(RELEASE_TEST) --test model -- --ignored faults_of_sites

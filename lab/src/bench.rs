@@ -69,7 +69,7 @@ mod gauge;
 pub mod growth;
 pub(crate) mod history;
 mod idle;
-mod links;
+pub(crate) mod links;
 mod load;
 pub(crate) mod peers;
 mod poller;

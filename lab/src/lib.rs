@@ -6,6 +6,7 @@
 //! | [`classroom`] | a cluster to break in front of a class, with a live diagram | `make classroom` |
 //! | [`sim`] | whole clusters in one thread, in virtual time, with every fault, decided by a seed | `make sim` |
 //! | [`torture`] | real servers are killed, paused, cut off and wiped under load; users judge | `make torture` |
+//! | [`model`] | what the chat must do, as one value; random histories hold the servers to it | `make model` |
 //! | [`mod@bench`] | how fast servers are, at what price | `make bench` |
 //! | [`compare`] | the three designs side by side | `make compare` |
 //! | [`by_the_book`] | a naive sequencer, and how it breaks | `cargo test` |
@@ -20,6 +21,7 @@ pub mod cli;
 pub mod compare;
 pub mod demo;
 pub mod local_cluster;
+mod model;
 pub mod sim;
 #[path = "../../testkit/mod.rs"]
 mod testkit;

@@ -56,6 +56,7 @@ mod hello;
 mod people;
 pub mod proxies;
 pub mod report;
+pub(crate) mod team;
 mod traffic;
 
 use fault::Fault;

@@ -149,6 +149,13 @@ pub fn plant_everywhere(name: &str) -> bool {
     let lists: [&[Planted]; 3] = [&Planted::ALL, &Planted::SEQUENCER, &Planted::RAFT];
     let found = lists.concat().into_iter().find(|fault| format!("{fault:?}") == name);
     found.is_some_and(|fault| EVERYWHERE.set(fault).is_ok())
+        || name.parse().is_ok_and(|fault| CHAT_FAULT.set(fault).is_ok())
+}
+
+/// Always false: this build has no planted faults.
+#[cfg(not(any(test, feature = "planted-faults")))]
+pub fn plant_everywhere(_name: &str) -> bool {
+    false
 }
 
 /// Whether `fault` is enabled for this thread or the whole process.
@@ -161,4 +168,35 @@ pub fn is_planted(fault: Planted) -> bool {
 #[cfg(not(any(test, feature = "planted-faults")))]
 pub const fn is_planted(_fault: Planted) -> bool {
     false
+}
+
+/// A fault that the laboratory's model must find. The released [`Planted`] cannot grow, so only [`plant_everywhere`] enables these.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::EnumString)]
+pub(crate) enum ChatFault {
+    /// A message counts as stored when it enters the outbox of a site, so its repeat is acknowledged.
+    EarlyAck,
+    /// A late message keeps the time of its home, which may be before a read marker.
+    BornRead,
+    /// A row does not wait for the accounts that it names.
+    UnknownSender,
+    /// A new link does not compare the rooms.
+    LostLastMessage,
+    // Each of these takes the check of rights out of one way to read.
+    OpenLive,
+    OpenHistory,
+    OpenSearch,
+    OpenFiles,
+    OpenPins,
+    OpenInbox,
+    OpenPresence,
+    OpenLists,
+    OpenExport,
+}
+
+static CHAT_FAULT: std::sync::OnceLock<ChatFault> = std::sync::OnceLock::new();
+
+impl ChatFault {
+    pub(crate) fn is_planted(self) -> bool {
+        cfg!(any(test, feature = "planted-faults")) && CHAT_FAULT.get() == Some(&self)
+    }
 }

@@ -20,7 +20,7 @@ use super::gather::Seat;
 use super::poller::{Poller, Ready};
 use super::speech::{Ear, Heard};
 
-mod socket;
+pub(crate) mod socket;
 
 use socket::{Socket, without_checks};
 

@@ -11,10 +11,18 @@ use roundtable::cli::args::CommandLine;
 use super::args::{Cli, VOTE_LISTEN};
 use super::history::{self, HistoryArgs};
 use super::peers::Comparison;
+use crate::model::command::ModelArgs;
 
 /// A command and all its options.
 #[derive(Debug)]
-pub(super) struct Line {
+pub(super) enum Line {
+    Listed(Box<Listed>),
+    Model(ModelArgs),
+}
+
+/// One of the commands that the public enum lists.
+#[derive(Debug)]
+pub(super) struct Listed {
     pub(super) common: CommandLine<Cli>,
     /// `classroom --vote-listen`
     pub(super) vote_listen: Option<SocketAddr>,
@@ -26,10 +34,12 @@ pub(super) struct Line {
 
 impl CommandFactory for Line {
     fn command() -> Command {
-        CommandLine::<Cli>::command().mut_subcommand("bench", |bench| {
-            let more = Comparison::augment_subcommands(Command::new("more"));
-            bench.subcommand(history::command()).subcommands(more.get_subcommands().cloned())
-        })
+        CommandLine::<Cli>::command()
+            .subcommand(ModelArgs::command().display_order(6))
+            .mut_subcommand("bench", |bench| {
+                let more = Comparison::augment_subcommands(Command::new("more"));
+                bench.subcommand(history::command()).subcommands(more.get_subcommands().cloned())
+            })
     }
 
     fn command_for_update() -> Command {
@@ -39,17 +49,20 @@ impl CommandFactory for Line {
 
 impl FromArgMatches for Line {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        if let Some(model) = matches.subcommand_matches("model") {
+            return ModelArgs::from_arg_matches(model).map(Self::Model);
+        }
         let classroom = matches.subcommand_matches("classroom");
         let bench = matches.subcommand_matches("bench");
         let history = bench.and_then(|it| it.subcommand_matches(history::NAME));
         let comparison =
             bench.filter(|it| it.subcommand_name().is_some_and(Comparison::has_subcommand));
-        Ok(Self {
+        Ok(Self::Listed(Box::new(Listed {
             comparison: comparison.map(Comparison::from_arg_matches).transpose()?,
             history: history.map(HistoryArgs::from_arg_matches).transpose()?,
             common: CommandLine::from_arg_matches(matches)?,
             vote_listen: classroom.and_then(|matches| matches.get_one(VOTE_LISTEN)).copied(),
-        })
+        })))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {

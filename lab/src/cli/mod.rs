@@ -1,4 +1,4 @@
-//! The command line of `roundtable-lab`: `demo | classroom | torture | compare | bench | sim | trace`, and all commands of `roundtable`.
+//! The command line of `roundtable-lab`: `demo | classroom | torture | compare | bench | sim | model | trace`, and all commands of `roundtable`.
 
 pub mod args;
 
@@ -26,11 +26,20 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use args::Subcommand;
-use line::Line;
+use line::{Line, Listed};
 
 /// Parses `words` (the program's name first), runs the command, and returns the exit code.
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
-    roundtable::cli::run(words, |Line { common, vote_listen, history, comparison }| {
+    let words: Vec<OsString> = words.into_iter().collect();
+    // The released enum of commands has no import, and only the export of an account.
+    if words.get(1).is_some_and(|it| it == "export" || it == "import") {
+        return roundtable::cli::main(words);
+    }
+    roundtable::cli::run(words, |line| {
+        let Listed { common, vote_listen, history, comparison } = match line {
+            Line::Listed(listed) => *listed,
+            Line::Model(args) => return crate::model::command::run(&args),
+        };
         match common.cli.command {
             Subcommand::Demo(args) => demo::run(&args),
             Subcommand::Classroom(args) => classroom::run_with_class(&args, vote_listen),

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 
 use super::agenda::{Event, Micros};
 use crate::testkit::disk::Disk;
-use roundtable::domain::{Address, Frame, Message, NodeId, Term};
+use roundtable::domain::{Address, ClusterId, Frame, Message, NodeId, Term};
 use roundtable::network::ConnId;
 use roundtable::network::transport::{Network, Transport};
 use roundtable::server::ServerNode;
@@ -160,6 +160,8 @@ pub(super) struct Machine {
     pub(super) disk: Disk,
     /// An earlier copy of the disk, made while the server ran.
     pub(super) copy: Option<Disk>,
+    /// Its server's `--recover`.
+    pub(super) recover: Option<ClusterId>,
     /// The number of starts, including those after a lost disk.
     pub(super) life: u64,
     /// When it last woke up.

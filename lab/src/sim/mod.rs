@@ -115,6 +115,7 @@ use checker::Violation;
 use plan::Plan;
 use trace::Detail;
 use world::World;
+pub(crate) use world::sites::Simulation;
 
 use roundtable::server::Design;
 use roundtable::server::election::ElectionKind;

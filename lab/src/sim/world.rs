@@ -3,7 +3,7 @@
 //! The methods are grouped in modules: [`servers`](self) (steps, ticks, disks, starts), `network` (packets, dials, datagrams, cuts),
 //! `people` (clients and their users), `operator` (cluster membership), `clerk` (accounts), `stores` (old messages),
 //! `faults` (the plan, and the end of a run), `verdict` (the final checks), `lasting_cut` (progress while links stay cut),
-//! `nights` (the days of a year).
+//! `nights` (the days of a year). [`sites`] drives a world of several clusters for the [model](crate::model).
 
 mod clerk;
 mod faults;
@@ -13,10 +13,12 @@ mod nights;
 mod operator;
 mod people;
 mod servers;
+pub(super) mod sites;
 mod stores;
 mod verdict;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
@@ -31,9 +33,10 @@ use super::plan::{Plan, stream};
 use super::trace::Trace;
 use super::tracing::Tracing;
 use super::{Options, Report};
-use roundtable::domain::NodeId;
+use roundtable::domain::{Frame, NodeId};
 use roundtable::server::Design;
 use roundtable::server::election::ElectionKind;
+use roundtable::server::settings::Admission;
 
 /// The stage of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,7 +51,7 @@ enum Stage {
     Reading(Micros),
 }
 
-/// A cluster with its clients and its network.
+/// One or more clusters with their clients and their network.
 #[derive(Debug)]
 pub(super) struct World {
     seed: u64,
@@ -58,6 +61,11 @@ pub(super) struct World {
     /// What each server can know of the others, in designs whose acknowledgements need a majority.
     heard: Heard,
     machines: Vec<Machine>,
+    /// How many machines in a row form a cluster.
+    cluster_size: usize,
+    admission: Admission,
+    /// What has arrived on the connections of clients that are not among `people`.
+    mailboxes: BTreeMap<u64, Vec<Frame>>,
     /// Clients, then final readers. The index of the first one's machine is the number of servers.
     people: Vec<Person>,
     history: History,
@@ -67,8 +75,8 @@ pub(super) struct World {
     violation: Option<Violation>,
     stage: Stage,
     design: Design,
-    /// The leader of each term in `raft`, where terms are plain numbers.
-    leaders: BTreeMap<u64, NodeId>,
+    /// The leader of each term in `raft`, where terms are plain numbers. A cluster is named by its first machine.
+    leaders: BTreeMap<(Host, u64), NodeId>,
     injector: faults::Injector,
     /// The lasting cut, once it has begun.
     lasting_cut: Option<lasting_cut::LastingCut>,
@@ -134,6 +142,9 @@ impl World {
             links: Links::default(),
             heard: Heard::new(nodes),
             machines,
+            cluster_size: nodes,
+            admission: Admission::default(),
+            mailboxes: BTreeMap::new(),
             people,
             history: History::default(),
             trace: Trace::new(options.detail),
@@ -279,6 +290,12 @@ impl World {
         }
     }
 
+    /// The machines of the cluster that `host` is in.
+    fn cluster_of(&self, host: Host) -> Range<Host> {
+        let first = host - host % self.cluster_size;
+        first..first + self.cluster_size
+    }
+
     fn is_server(&self, host: Host) -> bool {
         host < self.machines.len()
     }
@@ -312,6 +329,7 @@ fn machine(seed: u64, plan: &Plan, host: Host, address: &str) -> Machine {
         wall_offset: rng.u64(0..10_000),
         wall_error: 0,
         copy: None,
+        recover: None,
         rng,
     }
 }

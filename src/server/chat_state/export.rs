@@ -10,6 +10,7 @@ use crate::domain::Index;
 use crate::domain::content::Rule;
 use crate::domain::ids::partner;
 use crate::domain::stamped_chat::as_shown;
+use crate::server::planted::ChatFault;
 use crate::storage::backup::NeededFiles;
 
 impl ReplicatedStorage {
@@ -26,7 +27,7 @@ impl ReplicatedStorage {
             None => write(json!({ "former_account": { "name": name } })),
         }
         for room_id in self.rooms() {
-            let is_partner = partner(room_id, name).is_some();
+            let is_partner = partner(room_id, name).is_some() || ChatFault::OpenExport.is_planted();
             self.visit_messages(room_id, since, |msg| {
                 if msg.seq < Some(until) && (is_partner || msg.sender_id == name) {
                     write(json!({ "message": as_shown(&msg) }));

@@ -23,6 +23,7 @@ use crate::search::index::{Loaded, Reader};
 use crate::server::chat_state::messages::Cache;
 use crate::server::chat_state::store::Read;
 use crate::server::core::Core;
+use crate::server::planted::ChatFault;
 use crate::server::replicated_log::{LogEngine, SearchJob};
 
 mod indexer;
@@ -154,7 +155,9 @@ impl Search {
     /// The message at the index `seq` of `room_id`, if `session` may find it.
     fn load(&self, session: &str, room_id: &str, seq: Index) -> Read<Loaded> {
         self.read(|engine, core| {
-            if seq <= engine.readable_after(core, session, room_id) {
+            if seq <= engine.readable_after(core, session, room_id)
+                && !ChatFault::OpenSearch.is_planted()
+            {
                 return Ok(Loaded::Closed);
             }
             let found = engine.storage.message(room_id, seq)?;

@@ -15,14 +15,14 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(5);
 
 /// The client's end of a connection. After a write or a read, TLS may have bytes to [`flush`](Write::flush).
 #[derive(Debug)]
-pub(super) struct Socket {
+pub(crate) struct Socket {
     pub(super) stream: TcpStream,
     tls: Option<Box<ClientConnection>>,
 }
 
 impl Socket {
     /// Blocks until it is connected, but not for the handshake of TLS.
-    pub(super) fn connect(
+    pub(crate) fn connect(
         address: SocketAddr,
         tls: Option<&Arc<ClientConfig>>,
     ) -> io::Result<Self> {

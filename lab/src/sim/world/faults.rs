@@ -62,7 +62,9 @@ impl World {
     pub(super) fn look(&mut self) {
         let now = self.agenda.now();
         self.operate();
-        self.manage_accounts();
+        if self.plan.clients > 0 {
+            self.manage_accounts();
+        }
         self.look_at_stores();
         self.check_day_ends();
         match self.stage {
@@ -114,6 +116,16 @@ impl World {
             let serves = running.node.is_ready() || self.operator.has_out(host);
             serves && linked.count() + 1 == self.machines.len()
         })
+    }
+
+    /// Adds a fault to a plan whose faults have all begun, and begins it.
+    pub(super) fn strike(&mut self, kind: FaultKind, lasts: Micros) {
+        let fault = Fault { pause: 0, lasts, kind };
+        self.plan.faults.push(fault.clone());
+        self.injector.cut.push(false);
+        self.injector.over.push(false);
+        self.begin(self.injector.next, &fault);
+        self.injector.next += 1;
     }
 
     fn begin(&mut self, number: usize, fault: &Fault) {

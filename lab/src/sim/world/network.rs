@@ -103,8 +103,9 @@ impl World {
             self.server_reads(conn, side, frames.chain(ended.then_some(None)).collect());
             return;
         }
-        for frame in batch {
-            self.person_reads(to, conn, &frame);
+        match self.mailboxes.get_mut(&conn) {
+            Some(mailbox) => mailbox.extend(batch),
+            None => batch.iter().for_each(|frame| self.person_reads(to, conn, frame)),
         }
         if ended {
             self.reset_end(conn, side, "closed by the other side");
@@ -310,7 +311,9 @@ impl World {
         let Some(link) = self.links.get(conn) else { return };
         let (from, to) = (link.ends[0].host, link.ends[1].host);
         let Some(batch) = link.ends[1].held.take().filter(|_| link.ends[1].open) else { return };
-        let (id, addr) = (conn_id(conn, 1), Self::socket_address(from));
+        // An operator without a key must be on the server's own machine.
+        let own = self.mailboxes.contains_key(&conn).then(|| ([127, 0, 0, 1], 7000).into());
+        let (id, addr) = (conn_id(conn, 1), own.unwrap_or(Self::socket_address(from)));
         self.step(to, |node, step| node.handle_join(id, addr, None, step));
         self.hand_over(conn, 1, batch);
     }
@@ -369,7 +372,7 @@ impl World {
     /// A server broadcasts a datagram, which it receives, too.
     pub(super) fn broadcast(&mut self, from: Host, frame: &Frame) {
         let weather = self.plan.weather;
-        for to in 0..self.machines.len() {
+        for to in self.cluster_of(from) {
             if self.links.is_cut(from, to) {
                 continue;
             }

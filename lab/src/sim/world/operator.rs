@@ -84,16 +84,25 @@ impl World {
 
     /// The server that leads in the highest term.
     pub(super) fn present_leader(&self) -> Option<Host> {
+        self.leader_beside(0)
+    }
+
+    /// The same in the cluster of `host`.
+    pub(super) fn leader_beside(&self, host: Host) -> Option<Host> {
         let leads = |host: &Host| {
             let machine = &self.machines[*host];
             let node = &machine.running.as_ref().filter(|_| machine.asleep.is_none())?.node;
             (node.state() == ServerState::Leader).then(|| (node.term().cloned(), *host))
         };
-        (0..self.machines.len()).filter_map(|host| leads(&host)).max().map(|(_, host)| host)
+        self.cluster_of(host).filter_map(|host| leads(&host)).max().map(|(_, host)| host)
     }
 
     /// Sends a request to the leader; `None` if it refuses.
-    fn ask_leader(&mut self, leader: Host, request: &MemberContent) -> Option<MemberList> {
+    pub(super) fn ask_leader(
+        &mut self,
+        leader: Host,
+        request: &MemberContent,
+    ) -> Option<MemberList> {
         match self.step(leader, |node, step| node.do_member_request(request, step))?? {
             MemberContent::Listed(list) => Some(list),
             MemberContent::Refused { reason, .. } => {

@@ -11,7 +11,7 @@ use super::{World, instant};
 use roundtable::domain::{Incarnation, NodeId};
 use roundtable::network::ConnId;
 use roundtable::server::replicated_log::SnapshotCounts;
-use roundtable::server::settings::{Admission, NodeConfig, Timing};
+use roundtable::server::settings::{NodeConfig, Timing};
 use roundtable::server::{Design, ServerNode, ServerState, Step, settings::AckRule};
 use roundtable::storage::{LogEvent, LogIndex};
 use roundtable::trace::event::Kind;
@@ -83,7 +83,7 @@ impl World {
     /// others dead because of its own pause.
     fn check_step(&mut self, host: Host) {
         let now = self.agenda.now();
-        let all = self.machines.len();
+        let cluster = self.cluster_of(host);
         let alone_asleep = self.plan.class == Class::OneAtATime;
         let machine = &mut self.machines[host];
         let Some(running) = &mut machine.running else { return };
@@ -99,7 +99,7 @@ impl World {
         }
         let leads = running.node.state() == ServerState::Leader;
         if let Some(term) = term.filter(|_| leads && order_of(self.design) == Order::Total) {
-            let leader = self.leaders.entry(term.counter);
+            let leader = self.leaders.entry((cluster.start, term.counter));
             let first = leader.or_insert_with(|| machine.id.clone()).clone();
             if first != machine.id {
                 let detail = format!("{} and {first} both lead in term {term}", machine.id);
@@ -108,7 +108,7 @@ impl World {
             }
         }
         let just_woke = machine.woke_at.is_some_and(|at| now < at + ACCUSE_AFTER);
-        if alone_asleep && just_woke && running.node.live_servers() < all {
+        if alone_asleep && just_woke && running.node.live_servers() < cluster.len() {
             let detail = format!("{} was suspended and declares others dead", machine.id);
             self.violate("accuses", detail, &[]);
         }
@@ -117,7 +117,7 @@ impl World {
     /// Whether the server of `host` believes that it leads in a term of Raft that has ended already.
     pub(super) fn is_deposed(&self, host: Host) -> bool {
         let Some(running) = &self.machines[host].running else { return false };
-        let newest = self.leaders.last_key_value().map(|(term, _)| *term);
+        let newest = self.leaders.last_key_value().map(|((_, term), _)| *term);
         let own = running.node.term().map(|term| term.counter);
         running.node.state() == ServerState::Leader && own < newest
     }
@@ -326,11 +326,11 @@ impl World {
 
     /// The configuration of the server of `host` for its start as `incarnation`.
     fn config_of(&mut self, host: Host, incarnation: &Incarnation) -> NodeConfig {
-        let nodes = self.plan.nodes;
+        let (nodes, cluster) = (self.cluster_size, self.cluster_of(host));
         // Parts of a ring that were founded separately merge only if one of them is told about the other.
         let known = self.plan.known_peers.max(usize::from(self.design == Design::Ring));
         let peers: Vec<String> =
-            self.machines.iter().take(known).map(|m| m.address.to_string()).collect();
+            self.machines[cluster].iter().take(known).map(|m| m.address.to_string()).collect();
         let machine = &mut self.machines[host];
         NodeConfig {
             server_id: machine.id.clone(),
@@ -344,10 +344,10 @@ impl World {
             peers,
             rooms: self.plan.rooms.iter().take(usize::from(nodes > 2)).cloned().collect(),
             discovery: self.plan.discovery,
-            admission: Admission::default(),
+            admission: self.admission,
             timing: Timing::default(),
             bootstrap_expect: Some(nodes),
-            recover: None,
+            recover: machine.recover,
             ack: AckRule::default(),
             compact_after: self.plan.compact_after,
             retain: self.plan.retain,

@@ -9,8 +9,9 @@ use super::super::Options;
 use super::super::agenda::{Event, Host, MS, Micros, SECOND};
 use super::super::plan::{Plan, chance, stream};
 use super::{Stage, World};
+use crate::testkit::disk::Disk;
 use roundtable::server::{Design, ServerNode};
-use roundtable::storage::history::{Block, BlockId, BlockSource, Job, MemoryStore};
+use roundtable::storage::history::{Block, BlockId, BlockSource, BlockStore, Job, MemoryStore};
 
 mod checks;
 
@@ -64,6 +65,17 @@ impl World {
     /// The blocks on the disk of `host`.
     pub(super) fn blocks_of(&self, host: Host) -> Option<MemoryStore> {
         self.machines[host].disk.store.clone()
+    }
+
+    /// A copy of the disk of `host` that has the blocks which faults took, as a verified backup does.
+    pub(super) fn whole_copy(&self, host: Host) -> Disk {
+        let copy = self.machines[host].disk.copy();
+        if let Some(blocks) = &copy.store {
+            blocks.submit(Job::Write(self.stores[host].hurt.values().cloned().collect()));
+            blocks.work();
+            blocks.take_done();
+        }
+        copy
     }
 
     /// Prepares the store of `host` for the start of `node`. An empty disk gets an empty one.
@@ -161,8 +173,8 @@ impl World {
         let rng = &mut self.stores[host].rng;
         let Some(block) = rng.choice(blocks.ids()).and_then(|id| blocks.get(id)) else { return };
         let (id, is_lost) = (block.id(), rng.bool());
-        let copies = (0..self.machines.len()).filter_map(|any| self.blocks_of(any)?.get(id));
-        if copies.count() < self.machines.len().clamp(2, 3) {
+        let copies = self.cluster_of(host).filter_map(|any| self.blocks_of(any)?.get(id));
+        if copies.count() < self.cluster_size.clamp(2, 3) {
             return;
         }
         if is_lost {

@@ -9,6 +9,7 @@ use crate::domain::RequestError;
 use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Core;
+use crate::server::planted::ChatFault;
 use crate::server::replicated_log::queries::feeds::Feeds;
 use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
@@ -70,7 +71,7 @@ fn is_in_closed_room(
         && rooms.iter().any(|room_id| {
             let is_told =
                 core.is_member_here(session, room_id) || feeds.is_replaying(session, room_id);
-            is_told && !storage.may_read(session, room_id)
+            is_told && !storage.may_read(session, room_id) && !ChatFault::OpenLive.is_planted()
         })
 }
 

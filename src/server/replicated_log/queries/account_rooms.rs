@@ -14,6 +14,7 @@ use crate::server::chat_state::store::Read;
 use crate::server::chat_state::{ReplicatedStorage, not_allowed};
 use crate::server::core::status::{first_page, rooms_after};
 use crate::server::engine::{Engine, Reader};
+use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 
 /// The most rooms of a page. Each may need a block of the history.
@@ -83,6 +84,7 @@ impl LogEngine {
         request: Request<'a>,
     ) -> impl DoubleEndedIterator<Item = &'a InboxItem> {
         self.storage.inbox(request.user).iter().filter(move |item| match item.reason {
+            _ if ChatFault::OpenInbox.is_planted() => true,
             Reason::Invitation => self.storage.may_read(request.session, &item.room_id),
             _ if !self.storage.is_notified(request.user, &item.room_id) => false,
             _ => item.index > self.readable_after(core, request.session, &item.room_id),

@@ -10,6 +10,7 @@ use crate::domain::content::RoomList;
 use crate::domain::content::membership::Listing;
 use crate::domain::request_checks::parse;
 use crate::server::core::status::{ROOMS_TOLD, first_page};
+use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
@@ -20,7 +21,8 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let names = first_rooms(engine, core, &after, ROOMS_TOLD + 1, |room_id| {
         let about = storage.about(room_id);
         storage.group_members(room_id).is_none()
-            && engine.may_know(core, Reader::Session(session), room_id)
+            && (engine.may_know(core, Reader::Session(session), room_id)
+                || ChatFault::OpenLists.is_planted())
             && matches(&[room_id, &about.title, &about.description])
     });
     let (rooms, has_more) =

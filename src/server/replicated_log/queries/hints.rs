@@ -15,6 +15,7 @@ use crate::domain::{Kind, Message};
 use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::presence::GRACE;
+use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 use crate::server::step::Step;
 
@@ -77,8 +78,9 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     watching.forget(conn);
     // Made-up names would cost time each second.
     let exists = |name: &str| storage.account(name).is_some() || core.presence.is_online(name);
-    let (known, offline): (Vec<_>, _) =
-        names.into_iter().partition(|it| exists(it) && storage.may_know_user(user, it));
+    let (known, offline): (Vec<_>, _) = names.into_iter().partition(|it| {
+        exists(it) && (storage.may_know_user(user, it) || ChatFault::OpenPresence.is_planted())
+    });
     let mut hints = Hints { offline, ..Hints::default() };
     for name in &known {
         let first = || (hint_of(storage, core, name, step), BTreeSet::new());

@@ -10,6 +10,7 @@ use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::Blocked;
+use crate::server::planted::ChatFault;
 
 /// Maximum bytes of messages in one page of history, because others wait while it is made.
 pub(super) const PAGE_BYTES: usize = 32 * 1024;
@@ -27,6 +28,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let is_known = || {
         engine.feeds.is_replaying(session, &msg.room_id)
             || may_look_in(&engine.storage, core, conn, session, &msg.room_id)
+            || ChatFault::OpenHistory.is_planted()
     };
     if !(Name::is_valid(&msg.room_id) && is_known()) {
         engine.must_be_in(core, request)?;

@@ -9,6 +9,7 @@ use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
+use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 use crate::server::replicated_log::login::validity::token_time_ms;
 
@@ -52,12 +53,16 @@ pub(crate) fn marked(engine: &mut LogEngine, core: &mut Core, request: Request) 
         must_have_account(storage, request)?;
         storage.saved(user).collect()
     } else {
-        engine.must_be_in(core, request)?;
+        if !ChatFault::OpenPins.is_planted() {
+            engine.must_be_in(core, request)?;
+        }
         storage.pins(&msg.room_id).map(|index| (&*msg.room_id, index)).collect()
     };
     core.charge_told(conn, all.len(), step);
     all.retain(|(room_id, at)| {
-        before.is_none_or(|it| *at < it) && *at > engine.readable_after(core, session, room_id)
+        before.is_none_or(|it| *at < it)
+            && (*at > engine.readable_after(core, session, room_id)
+                || ChatFault::OpenPins.is_planted())
     });
     let sent = last_page(storage, all).and_then(|page| {
         let answer = request.answer(core, &page).in_room(&msg.room_id).to_frame();

@@ -16,6 +16,7 @@ use crate::server::chat_state::files::{NAME_BYTES_MAX, Reservation, Waiting};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::{
     Handler, PLAIN, account::operator_session, audit::note_visit, presence::NOBODY,
 };
@@ -165,7 +166,9 @@ pub(crate) fn readable_message_of<'a>(
     file: Index,
 ) -> Option<(&'a str, Index)> {
     let message = engine.storage.file(file)?.message();
-    message.filter(|(room_id, at)| *at > engine.readable_after(core, session, room_id))
+    message.filter(|(room_id, at)| {
+        *at > engine.readable_after(core, session, room_id) || ChatFault::OpenFiles.is_planted()
+    })
 }
 
 /// The key that seals the paths of files. Without the cluster's key anybody may act as a server anyway.

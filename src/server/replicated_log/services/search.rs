@@ -28,6 +28,7 @@ use crate::search::Query;
 use crate::server::chat_state::store::{End, MessageStore, Read};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Handled, Request};
+use crate::server::planted::ChatFault;
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::commands::audit::note_visit;
 use crate::server::step::Step;
@@ -107,7 +108,8 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let is_readable = |found: &Message| {
         let (room_id, seq) = (&found.room_id, found.seq.unwrap_or(0));
         // It may have been deleted or edited since.
-        Ok(seq > engine.readable_after(core, session, room_id)
+        Ok((seq > engine.readable_after(core, session, room_id)
+            || ChatFault::OpenSearch.is_planted())
             && engine.storage.message(room_id, seq)?.is_some_and(|it| it.content == found.content))
     };
     // A vector first, so that all missing blocks are read at once.

@@ -13,10 +13,10 @@ use crate::domain::{Kind, Message};
 use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::sites::directory::{Class, Record, Subject, Value};
-use crate::server::chat_state::sites::planted::Fault;
 use crate::server::chat_state::sites::rows::Body;
 use crate::server::chat_state::sites::{Change, Stamp};
 use crate::server::chat_state::store::Read;
+use crate::server::planted::ChatFault;
 use crate::server::step::Step;
 
 /// The most offers in a packet.
@@ -115,7 +115,7 @@ pub(super) struct Link {
 impl Link {
     pub(super) fn new(conn: ConnId, cx: &Context) -> Self {
         let compared = all_subjects(cx.storage())
-            .filter(|it| it.class != Class::Rows || !Fault::LostLastMessage.is_planted());
+            .filter(|it| it.class != Class::Rows || !ChatFault::LostLastMessage.is_planted());
         Self {
             conn,
             opened_at: cx.step.now,
@@ -261,7 +261,7 @@ pub(super) fn needs_of(storage: &ReplicatedStorage, change: &Change) -> Vec<Subj
             if let Body::Said { msg, .. } = &row.body {
                 users.push(msg.sender_id.clone());
             }
-            users.retain(|_| !Fault::UnknownSender.is_planted());
+            users.retain(|_| !ChatFault::UnknownSender.is_planted());
             (room_id, users, Some(Class::Rules.of(room_id)))
         }
         Change::Request(request) => {

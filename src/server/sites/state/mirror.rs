@@ -4,7 +4,6 @@
 //! first copy keep their time, and notify nobody, like imported ones.
 
 use super::directory::{Class, Value};
-use super::planted::Fault;
 use super::references::{FileCopy, with_references};
 use super::rows::{Body, Marks, Row};
 use super::{Effect, Notice, ReplicatedStorage};
@@ -13,6 +12,7 @@ use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::details::{Details, Origin};
 use crate::server::chat_state::files::Owner;
 use crate::server::chat_state::store::{Item, MessageStore};
+use crate::server::planted::ChatFault;
 
 const PREPARED: &str = "the entry was prepared";
 
@@ -67,7 +67,7 @@ impl ReplicatedStorage {
         details: Details,
     ) {
         let (seq, now_ms) = (self.applied, self.log_time_ms);
-        let keeps_time = details.imported || Fault::BornRead.is_planted();
+        let keeps_time = details.imported || ChatFault::BornRead.is_planted();
         let ms = msg.timestamp.filter(|_| keeps_time).map_or(now_ms, |ms| ms.min(now_ms));
         let mut msg = Message { seq: Some(seq), timestamp: Some(ms), ..msg };
         let subject = Class::Room.of(&msg.room_id);

@@ -27,7 +27,6 @@ pub(crate) mod directory;
 mod mirror;
 pub(crate) mod outbox;
 mod people;
-pub(crate) mod planted;
 pub(crate) mod references;
 mod rooms;
 mod routing;

@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::directory::{Class, Subject};
-use super::planted::Fault;
 use super::references::FileCopy;
 use super::routing::{ELSEWHERE, Route};
 use super::standing::Standing;
@@ -21,6 +20,7 @@ use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Entry, Kind, Message};
 use crate::server::chat_state::Login;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
+use crate::server::planted::ChatFault;
 
 /// The most entries that wait for one subject.
 const QUEUED_MAX: usize = 2000;
@@ -155,7 +155,7 @@ impl ReplicatedStorage {
         }
         outbox.bytes += size_of_waiting(entry);
         outbox.queues.entry(subject).or_default().insert(number, (waiting, seen));
-        if Fault::EarlyAck.is_planted() {
+        if ChatFault::EarlyAck.is_planted() {
             session_of(entry).into_iter().for_each(|id| self.remember(entry, id));
         }
         Effect::Deferred(number)

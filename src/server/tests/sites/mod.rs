@@ -1,9 +1,7 @@
 //! Several clusters as one chat: real nodes on a simulated network.
 
-mod faults;
 mod features;
 mod homes;
 mod people;
 mod scale;
-mod simulation;
 mod world;

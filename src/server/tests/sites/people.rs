@@ -52,10 +52,6 @@ impl Person {
         id
     }
 
-    pub(super) fn is_in(&self, room: &str) -> bool {
-        self.positions.contains_key(room)
-    }
-
     pub(super) fn heard_of<'a>(
         &'a self,
         kind: &'a str,

@@ -53,7 +53,7 @@ impl BlockSource for Mended {
 type Stored = (Vec<Entry>, Option<BTreeSet<BlockId>>);
 
 impl World {
-    fn engine_of(&self, host: Host) -> Option<&LogEngine> {
+    pub(in crate::sim::world) fn engine_of(&self, host: Host) -> Option<&LogEngine> {
         self.machines[host].running.as_ref()?.node.log_engine()
     }
 
@@ -128,12 +128,19 @@ impl World {
     }
 
     /// Reads the state of `engine` back from a snapshot and from the store of `host`.
-    fn read_back(&self, host: Host, engine: &LogEngine) -> Result<Stored, String> {
-        let snapshot = engine.storage.to_snapshot();
-        let mut state = PackedBytes::new(&snapshot);
+    pub(in crate::sim::world) fn reload(
+        &self,
+        host: Host,
+        engine: &LogEngine,
+    ) -> Result<ReplicatedStorage, String> {
+        let mut state = PackedBytes::new(&engine.storage.to_snapshot());
         let blocks = self.blocks_of(host).unwrap_or_default();
         state.set_blocks(Arc::new(Mended(blocks, self.stores[host].hurt.clone())));
-        let storage = ReplicatedStorage::from_saved(&state).map_err(|error| error.to_string())?;
+        ReplicatedStorage::from_saved(&state).map_err(|error| error.to_string())
+    }
+
+    fn read_back(&self, host: Host, engine: &LogEngine) -> Result<Stored, String> {
+        let (snapshot, storage) = (engine.storage.to_snapshot(), self.reload(host, engine)?);
         let messages = storage.rooms().flat_map(|room| storage.messages(room)).collect();
         let is_saved = !String::from_utf8_lossy(&snapshot).contains(r#"{"cut":"#);
         storage.fault().map_or_else(|| Ok((messages, is_saved.then(|| named_by(&snapshot)))), Err)

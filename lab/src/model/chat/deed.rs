@@ -1,0 +1,153 @@
+//! What a person can do in the chat.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Chat, Name, Number, Place, Role};
+
+/// A `bool` says whether something is done or taken back.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, strum::EnumDiscriminants)]
+#[strum_discriminants(name(Verb), derive(strum::VariantArray, strum::IntoStaticStr))]
+pub(crate) enum Deed {
+    Post(Place, Number),
+    /// Names the room by its present title, and not by its id.
+    PostByTitle(Place, Number),
+    Mention(Place, Number, Name),
+    Upload(Place, Number),
+    /// The root, and the new message.
+    Reply(Number, Number),
+    /// The message, and its new version.
+    Edit(Number, Number),
+    Delete(Number),
+    React(Number, bool),
+    Pin(Number, bool),
+    Save(Number, bool),
+    MarkRead(Place),
+    SetStatus(Number),
+    /// Whether the new room is private.
+    MakeRoom(Place, bool),
+    Join(Place),
+    Leave(Place),
+    Invite(Place, Name),
+    Uninvite(Place, Name),
+    Kick(Place, Name),
+    Promote(Place, Name, bool),
+    Rename(Place, String),
+    Archive(Place, bool),
+    MakePrivate(Place, bool),
+    SetRole(Name, Role),
+    Disable(Name, bool),
+    Erase(Name),
+}
+
+impl Deed {
+    /// The earlier message that it is about.
+    pub(crate) fn target(&self) -> Option<Number> {
+        use Deed::{Delete, Edit, Pin, React, Reply, Save};
+        match self {
+            Reply(it, _) | Edit(it, _) | Delete(it) | React(it, _) | Pin(it, _) | Save(it, _) => {
+                Some(*it)
+            }
+            _ => None,
+        }
+    }
+
+    /// The message that it adds.
+    pub(crate) fn new_message(&self) -> Option<Number> {
+        use Deed::{Mention, Post, PostByTitle, Reply, Upload};
+        match self {
+            Post(_, it) | PostByTitle(_, it) | Mention(_, it, _) | Upload(_, it) | Reply(_, it) => {
+                Some(*it)
+            }
+            _ => None,
+        }
+    }
+
+    /// The other person whom it is about.
+    pub(crate) fn whom(&self) -> Option<&Name> {
+        use Deed::{Disable, Erase, Invite, Kick, Mention, Promote, SetRole, Uninvite};
+        match self {
+            Mention(_, _, it)
+            | Invite(_, it)
+            | Uninvite(_, it)
+            | Kick(_, it)
+            | Promote(_, it, _)
+            | SetRole(it, _)
+            | Disable(it, _)
+            | Erase(it) => Some(it),
+            _ => None,
+        }
+    }
+
+    /// The room or conversation in which it is done.
+    pub(crate) fn place<'a>(&'a self, chat: &'a Chat) -> Option<&'a Place> {
+        match self {
+            Self::Post(it, _)
+            | Self::PostByTitle(it, _)
+            | Self::Mention(it, ..)
+            | Self::Upload(it, _)
+            | Self::MarkRead(it)
+            | Self::Join(it)
+            | Self::Leave(it)
+            | Self::Invite(it, _)
+            | Self::Uninvite(it, _)
+            | Self::Kick(it, _)
+            | Self::Promote(it, ..)
+            | Self::Rename(it, _)
+            | Self::Archive(it, _)
+            | Self::MakePrivate(it, _) => Some(it),
+            _ => Some(&chat.messages.get(&self.target()?)?.place),
+        }
+    }
+
+    /// Whether it changes only messages, marks or a profile, and nobody's rights.
+    pub(crate) fn is_talk(&self) -> bool {
+        self.new_message().or(self.target()).is_some()
+            || matches!(self, Self::MarkRead(_) | Self::SetStatus(_))
+    }
+
+    /// Taking a right away is never dropped for another change.
+    pub(crate) fn takes_a_right(&self) -> bool {
+        use Deed::{Disable, Erase, Kick, MakePrivate, Promote, SetRole, Uninvite};
+        matches!(self, Uninvite(..) | Kick(..) | Promote(.., false) | MakePrivate(_, true))
+            || matches!(self, SetRole(_, Role::Restricted) | Disable(_, true) | Erase(_))
+    }
+}
+
+impl fmt::Display for Deed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let un = |is_done: &bool| if *is_done { "" } else { "un" };
+        let kind = |is_private: &bool| if *is_private { "private" } else { "public" };
+        match self {
+            Self::Post(place, new) => write!(f, "posts m{new} in {place}"),
+            Self::PostByTitle(room, new) => write!(f, "posts m{new} to the title of {room}"),
+            Self::Mention(room, new, whom) => write!(f, "posts m{new} with @{whom} in {room}"),
+            Self::Upload(place, new) => write!(f, "posts m{new} with a file in {place}"),
+            Self::Reply(root, new) => write!(f, "replies to m{root} with m{new}"),
+            Self::Edit(it, version) => write!(f, "edits m{it} to v{version}"),
+            Self::Delete(it) => write!(f, "deletes m{it}"),
+            Self::React(it, true) => write!(f, "reacts to m{it}"),
+            Self::React(it, false) => write!(f, "takes the reaction to m{it} back"),
+            Self::Pin(it, on) => write!(f, "{}pins m{it}", un(on)),
+            Self::Save(it, on) => write!(f, "{}saves m{it}", un(on)),
+            Self::MarkRead(place) => write!(f, "marks {place} as read"),
+            Self::SetStatus(version) => write!(f, "sets the status v{version}"),
+            Self::MakeRoom(room, private) => write!(f, "makes the {} room {room}", kind(private)),
+            Self::Join(room) => write!(f, "joins {room}"),
+            Self::Leave(room) => write!(f, "leaves {room}"),
+            Self::Invite(room, whom) => write!(f, "invites {whom} to {room}"),
+            Self::Uninvite(room, whom) => write!(f, "removes {whom} from {room}"),
+            Self::Kick(room, whom) => write!(f, "kicks {whom} out of {room}"),
+            Self::Promote(room, whom, true) => write!(f, "lets {whom} moderate {room}"),
+            Self::Promote(room, whom, false) => write!(f, "demotes {whom} in {room}"),
+            Self::Rename(room, title) => write!(f, "gives {room} the title {title}"),
+            Self::Archive(room, on) => write!(f, "{}archives {room}", un(on)),
+            Self::MakePrivate(room, private) => write!(f, "makes {room} {}", kind(private)),
+            Self::SetRole(whom, role) => write!(f, "gives {whom} the role {role}"),
+            Self::Disable(whom, true) => write!(f, "disables {whom}"),
+            Self::Disable(whom, false) => write!(f, "enables {whom}"),
+            Self::Erase(whom) => write!(f, "erases {whom}"),
+        }
+    }
+}

@@ -1,0 +1,268 @@
+//! Whether a deed is allowed, and what it changes.
+
+use super::deed::Deed;
+use super::{Chat, Member, Message, Number, Promise, Role, Room, Site, partners};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Allowed,
+    Refused,
+    /// The server may refuse. If it does not, the deed has its usual effect.
+    Either,
+    /// It names something that does not exist, or the manual does not say what follows. No history has such a deed.
+    Undefined,
+}
+
+use Verdict::{Allowed, Either, Refused, Undefined};
+
+/// The verdict for a person who `has_right`, or lacks it. The right is enough only if the case `is_plain`.
+fn verdict(has_right: bool, is_plain: bool) -> Verdict {
+    match (has_right, is_plain) {
+        (false, _) => Refused,
+        (true, true) => Allowed,
+        (true, false) => Either,
+    }
+}
+
+impl Chat {
+    pub(crate) fn allows(&self, who: &str, deed: &Deed) -> Verdict {
+        if !self.is_defined(who, deed) {
+            return Undefined;
+        }
+        let place = deed.place(self).map_or("", String::as_str);
+        let verdict = if deed.is_talk() {
+            self.allows_talk(who, deed, place)
+        } else {
+            self.allows_managing(who, deed, place)
+        };
+        // An admin reaches only the private rooms that the own site stores.
+        let is_far = !place.is_empty() && !self.stores(self.people[who].home, place);
+        if is_far && verdict == Allowed { Either } else { verdict }
+    }
+
+    fn is_defined(&self, who: &str, deed: &Deed) -> bool {
+        let exists = |name: &str| self.people.contains_key(name);
+        let is_place = |it: &String| {
+            partners(it).map_or(self.rooms.contains_key(it), |both| both.into_iter().all(exists))
+        };
+        let is_free =
+            |name: &String| self.rooms.iter().all(|(id, it)| id != name && it.title != *name);
+        let is_invited_in_public = |whom: &str| {
+            self.rooms
+                .values()
+                .any(|it| !it.is_private && it.members.get(whom).is_some_and(|it| it.is_invited))
+        };
+        let is_clear = match deed {
+            Deed::MakeRoom(title, _) | Deed::Rename(_, title) => is_free(title),
+            Deed::PostByTitle(room, _) => self.rooms.get(room).is_some_and(|it| it.title != *room),
+            Deed::Reply(root, _) => self.messages.get(root).is_some_and(|it| it.root.is_none()),
+            Deed::Uninvite(room, _) => self.is_private(room),
+            Deed::Promote(room, whom, _) => self.member(whom, room).is_some(),
+            // Which invitations to public rooms count for a person who is restricted later?
+            Deed::SetRole(whom, Role::Restricted) => !is_invited_in_public(whom),
+            _ => true,
+        };
+        is_clear
+            && exists(who)
+            && deed.whom().is_none_or(|whom| exists(whom) && whom != who)
+            && deed.target().is_none_or(|it| self.messages.contains_key(&it))
+            && deed.place(self).is_none_or(is_place)
+    }
+
+    fn allows_talk(&self, who: &str, deed: &Deed, place: &str) -> Verdict {
+        let (reads, writes) = (self.reads(who, place), self.writes(who, place));
+        let is_own = deed.target().is_some_and(|it| self.messages[&it].by == who);
+        let mut both = partners(place).into_iter().flatten();
+        // A restricted guest begins a conversation only with a person whom it knows.
+        let is_stranger = both.clone().any(|it| !self.knows(who, it));
+        let is_plain = both.all(|it| self.role(it).is_some());
+        match deed {
+            Deed::SetStatus(_) => verdict(self.role(who).is_some(), true),
+            Deed::MarkRead(_) => verdict(reads, self.messages.values().any(|it| it.place == place)),
+            Deed::Save(_, true) => verdict(reads, true),
+            Deed::Save(_, false) => verdict(self.role(who).is_some(), reads),
+            Deed::Delete(_) => verdict(reads && is_own || self.moderates(who, place), writes),
+            Deed::Edit(..) => verdict(writes && is_own, is_plain),
+            // A title may be refused, but it never leads to another room.
+            Deed::PostByTitle(..) => verdict(writes, false),
+            _ => verdict(writes && !is_stranger, is_plain),
+        }
+    }
+
+    fn allows_managing(&self, who: &str, deed: &Deed, room: &str) -> Verdict {
+        let (role, moderates) = (self.role(who), self.moderates(who, room));
+        let is_member = |name: &str| self.member(name, room).is_some();
+        // A restricted guest is promised only that it can talk, even if it was made a moderator.
+        let is_colleague = role >= Some(Role::Member);
+        let is_open = !self.is_archived(room);
+        match deed {
+            Deed::MakeRoom(..) => verdict(is_colleague, true),
+            Deed::Join(_) => verdict(self.reads(who, room), is_open && self.is_told(who, room)),
+            Deed::Leave(_) => verdict(role.is_some(), is_member(who)),
+            Deed::Invite(_, whom) => {
+                let gives_right =
+                    self.is_private(room) || self.people[whom].role == Role::Restricted;
+                let is_plain = is_open && self.role(whom).is_some() && is_colleague;
+                let has_right = moderates || !gives_right && self.reads(who, room);
+                verdict(has_right, is_plain && (moderates || is_member(who)))
+            }
+            Deed::Uninvite(_, whom) | Deed::Kick(_, whom) => {
+                // A room's own moderator cannot shut out those who moderate by their role.
+                let is_above =
+                    self.people[whom].role >= Role::Moderator && role < Some(Role::Moderator);
+                verdict(
+                    moderates && !(is_above && self.is_private(room)),
+                    is_member(whom) && is_colleague,
+                )
+            }
+            Deed::SetRole(..) | Deed::Disable(..) | Deed::Erase(_) => {
+                verdict(role == Some(Role::Admin), true)
+            }
+            _ => verdict(moderates, is_colleague),
+        }
+    }
+
+    /// Does a deed that is not refused.
+    pub(crate) fn apply(&mut self, who: &str, deed: &Deed) {
+        let place = deed.place(self).cloned().unwrap_or_default();
+        if let Some(number) = deed.new_message() {
+            self.post(number, self.message_of(who, deed));
+        }
+        self.change_message(who, deed);
+        self.change_person(who, deed);
+        self.change_room(who, deed, &place);
+        self.weaken_marks();
+    }
+
+    /// The message that `deed` posts.
+    pub(crate) fn message_of(&self, who: &str, deed: &Deed) -> Message {
+        Message {
+            place: deed.place(self).cloned().unwrap_or_default(),
+            by: who.into(),
+            mentions: deed.whom().cloned(),
+            root: deed.target(),
+            has_file: matches!(deed, Deed::Upload(..)),
+            ..Message::default()
+        }
+    }
+
+    fn post(&mut self, number: Number, message: Message) {
+        if let Some(whom) = &message.mentions {
+            let promise =
+                if self.is_told(whom, &message.place) { Promise::Must } else { Promise::May };
+            self.people.entry(whom.clone()).and_modify(|it| _ = it.inbox.insert(number, promise));
+        }
+        self.conversations.extend(partners(&message.place).map(|_| message.place.clone()));
+        self.messages.insert(number, message);
+    }
+
+    fn change_message(&mut self, who: &str, deed: &Deed) {
+        let Some(message) = deed.target().and_then(|it| self.messages.get_mut(&it)) else { return };
+        match deed {
+            Deed::Edit(_, version) => message.version = *version,
+            Deed::React(_, true) => _ = message.reactions.insert(who.into()),
+            Deed::React(_, false) => _ = message.reactions.remove(who),
+            Deed::Pin(_, on) => message.is_pinned = *on,
+            Deed::Delete(number) => _ = self.messages.remove(number),
+            _ => {}
+        }
+    }
+
+    fn change_person(&mut self, who: &str, deed: &Deed) {
+        let name = deed.whom().map_or(who, String::as_str);
+        let Some(person) = self.people.get_mut(name) else { return };
+        match deed {
+            Deed::Save(number, true) => _ = person.saved.insert(*number, Promise::Must),
+            Deed::Save(number, false) => _ = person.saved.remove(number),
+            Deed::SetStatus(version) => person.status = Some(*version),
+            Deed::Disable(_, on) => person.is_disabled = *on,
+            Deed::SetRole(_, role) => {
+                person.role = *role;
+                for room in self.rooms.values_mut().filter(|_| *role == Role::Restricted) {
+                    room.members.retain(|member, it| member != name || it.is_invited);
+                }
+            }
+            Deed::Erase(_) => {
+                self.people.remove(name);
+                self.erased.insert(name.into());
+                self.rooms.values_mut().for_each(|it| _ = it.members.remove(name));
+                self.messages.retain(|_, it| it.by != name);
+                self.messages.values_mut().for_each(|it| _ = it.reactions.remove(name));
+            }
+            _ => {}
+        }
+    }
+
+    fn change_room(&mut self, who: &str, deed: &Deed, place: &str) {
+        if let Deed::MakeRoom(id, is_private) = deed {
+            let members = [(who.into(), Member { moderates: true, is_invited: true })].into();
+            let (home, title) = (self.people[who].home, id.clone());
+            let room = Room { home, title, is_private: *is_private, is_archived: false, members };
+            self.rooms.insert(id.clone(), room);
+        }
+        let Some(room) = self.rooms.get_mut(place) else { return };
+        let name = deed.whom().map_or(who, String::as_str).to_string();
+        match deed {
+            // An admin who opens a private room is no member by that.
+            Deed::Join(_) if !room.is_private => _ = room.members.entry(name).or_default(),
+            Deed::Invite(..) => room.members.entry(name).or_default().is_invited = true,
+            Deed::Leave(_) | Deed::Uninvite(..) | Deed::Kick(..) => _ = room.members.remove(&name),
+            Deed::Promote(.., on) => {
+                _ = room.members.entry(name).and_modify(|it| it.moderates = *on);
+            }
+            Deed::Rename(_, title) => room.title.clone_from(title),
+            Deed::Archive(_, on) => room.is_archived = *on,
+            // It changes who else may read, and never who is a member.
+            Deed::MakePrivate(_, on) => {
+                room.is_private = *on;
+                room.members.values_mut().for_each(|it| it.is_invited |= on);
+            }
+            _ => {}
+        }
+    }
+
+    /// A mention or a saved message need not come back with a right that was lost.
+    fn weaken_marks(&mut self) {
+        let chat = self.clone();
+        for (name, person) in &mut self.people {
+            for (number, promise) in person.saved.iter_mut().chain(&mut person.inbox) {
+                if !chat.messages.get(number).is_some_and(|it| chat.is_told(name, &it.place)) {
+                    *promise = Promise::May;
+                }
+            }
+        }
+    }
+
+    /// `site` returns to a backup, and copies back what the other sites have. Only it had its people's marks.
+    pub(crate) fn restore_site(&mut self, site: Site, backup: &Self) {
+        for (name, person) in self.people.iter_mut().filter(|it| it.1.home == site) {
+            person.saved.extend(backup.people.get(name).into_iter().flat_map(|it| &it.saved));
+            person
+                .saved
+                .values_mut()
+                .chain(person.inbox.values_mut())
+                .for_each(|it| *it = Promise::May);
+        }
+    }
+
+    /// `successor` becomes the home of the people and rooms of `site`.
+    pub(crate) fn remove_site(&mut self, site: Site, successor: Site) {
+        self.restore_site(site, &Self::default());
+        let people = self.people.values_mut().map(|it| &mut it.home);
+        let homes = people.chain(self.rooms.values_mut().map(|it| &mut it.home));
+        homes.filter(|home| **home == site).for_each(|home| *home = successor);
+    }
+
+    /// An archive lacks what people have set for themselves, and the members of archived public rooms, apart from restricted guests.
+    /// An import notifies nobody.
+    pub(crate) fn export_and_import(&mut self) {
+        for person in self.people.values_mut() {
+            (person.status, person.saved, person.inbox) = Default::default();
+        }
+        self.conversations.retain(|place| self.messages.values().any(|it| it.place == *place));
+        self.former.clone_from(&self.erased);
+        let closed = self.rooms.values_mut().filter(|it| it.is_archived && !it.is_private);
+        closed
+            .for_each(|room| room.members.retain(|it, _| self.people[it].role == Role::Restricted));
+    }
+}

@@ -1,0 +1,132 @@
+//! What a person gets through each way into the chat.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::{Chat, Message, Number, Promise, Role, partners};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+pub(crate) enum Way {
+    History,
+    Live,
+    Api,
+    Search,
+    Files,
+    Pins,
+    Saved,
+    Inbox,
+    /// What an invitation in the inbox quotes of its room.
+    Invitation,
+    Presence,
+    /// The list of all rooms.
+    Directory,
+    /// The members of a room.
+    Roster,
+    /// The list of the person's own rooms.
+    Sidebar,
+    People,
+    Export,
+}
+
+/// A way, and a message such as `m7`, a room or a person that is shown there.
+pub(crate) type Item = (Way, String);
+
+/// Everything that one person may get, each with what is shown of it. `Null` leaves that open.
+pub(crate) type Sight = BTreeMap<Item, (Promise, Value)>;
+
+/// The content of the file of a message.
+pub(crate) fn file_of(number: Number) -> String {
+    format!("file m{number}")
+}
+
+fn must_if(is_promised: bool) -> Promise {
+    if is_promised { Promise::Must } else { Promise::May }
+}
+
+impl Chat {
+    pub(crate) fn sight(&self, who: &str) -> Sight {
+        let mut sight = Sight::new();
+        let Some(person) = self.people.get(who) else { return sight };
+        for (number, message) in &self.messages {
+            for (way, promise, shown) in self.ways_to(who, *number, message) {
+                let promise = promise.min(must_if(self.stores(person.home, &message.place)));
+                sight.insert((way, format!("m{number}")), (promise, shown));
+            }
+        }
+        for (id, room) in self.rooms.iter().filter(|it| self.reads(who, it.0)) {
+            let promise = must_if(self.stores(person.home, id));
+            let outline = json!({"title": room.title, "private": room.is_private, "archived": room.is_archived});
+            let members: Vec<_> = room.members.keys().collect();
+            let moderators: Vec<_> =
+                members.iter().filter(|it| room.members[**it].moderates).collect();
+            let roster = json!({"members": members, "moderators": moderators});
+            sight.insert((Way::Directory, id.clone()), (promise, outline));
+            sight.insert(
+                (Way::Roster, id.clone()),
+                (promise.min(must_if(!members.is_empty())), roster),
+            );
+
+            if room.members.contains_key(who) {
+                sight.insert((Way::Sidebar, id.clone()), (Promise::Must, Value::Null));
+            }
+        }
+        for place in self.places().into_iter().filter(|it| self.reads(who, it)) {
+            sight.insert((Way::Inbox, place.clone()), (Promise::May, Value::Null));
+        }
+        for (name, other) in self.people.iter().filter(|it| self.knows(who, it.0)) {
+            let account = json!({"role": other.role.to_string(), "disabled": other.is_disabled});
+            // A restricted guest is promised only the names.
+            let account = if person.role == Role::Restricted { Value::Null } else { account };
+            let status = json!(other.status.map(|it| format!("v{it}")));
+            sight.insert((Way::People, name.clone()), (Promise::Must, account));
+            sight.insert(
+                (Way::Presence, format!("the status of {name}")),
+                (must_if(other.status.is_some()), status),
+            );
+        }
+        for name in self.former.iter().filter(|_| self.role(who).is_some()) {
+            sight.insert((Way::People, name.clone()), (Promise::May, Value::Null));
+        }
+        // Being online is a hint that expires, so it may outlast an account.
+        let gone = self.erased.iter().filter(|_| self.role(who) >= Some(Role::Member));
+        for name in self.people.keys().filter(|it| self.knows(who, it)).chain(gone) {
+            sight.insert((Way::Presence, format!("{name} as online")), (Promise::May, Value::Null));
+        }
+        sight
+    }
+
+    /// The ways by which `who` gets a message.
+    fn ways_to(&self, who: &str, number: Number, message: &Message) -> Vec<(Way, Promise, Value)> {
+        let (person, place) = (&self.people[who], &message.place);
+        let text = json!({"in": place, "by": message.by, "text": message.text(number)});
+        let mut ways = Vec::new();
+        // An operator exports an account, so this needs no right.
+        if message.by == who || partners(place).is_some_and(|both| both.contains(&who)) {
+            ways.push((Way::Export, Promise::Must, text.clone()));
+        }
+        if !self.reads(who, place) {
+            return ways;
+        }
+        let mut whole = text.clone();
+        whole["reactions"] = json!(message.reactions);
+        whole["replies"] =
+            self.messages.values().filter(|it| it.root == Some(number)).count().into();
+        ways.push((Way::History, Promise::Must, whole));
+        ways.extend(message.has_file.then(|| (Way::Files, Promise::Must, file_of(number).into())));
+        // A reply may be told to those who follow its thread.
+        let told = person.inbox.get(&number).copied().or(message.root.map(|_| Promise::May));
+        let promises = [
+            (Way::Live, Some(Promise::Must)),
+            (Way::Invitation, Some(Promise::May)),
+            (Way::Api, Some(Promise::Must)),
+            (Way::Search, Some(Promise::Must)),
+            (Way::Pins, message.is_pinned.then_some(Promise::Must)),
+            (Way::Saved, person.saved.get(&number).copied()),
+            (Way::Inbox, told.filter(|_| self.is_told(who, place))),
+        ];
+        ways.extend(promises.into_iter().filter_map(|(way, it)| Some((way, it?, text.clone()))));
+        ways
+    }
+}

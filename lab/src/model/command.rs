@@ -1,0 +1,190 @@
+//! `roundtable-lab model`: plays the expected failures and a range of seeds, or one saved story.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use clap::Parser;
+use clap::builder::PossibleValuesParser;
+use roundtable::cli::{Outcome, interrupted};
+use roundtable::error::StartError;
+use roundtable::say;
+
+use super::driver::{CANNOT_RUN, Checked, Finding};
+use super::generate::{Sort, draw};
+use super::known::{KNOWN, Known};
+use super::report::{Tally, narrate};
+use super::runner::Runner;
+use super::story::{Stage, Story};
+
+const EXAMPLES: &str = "\
+Exit code 1 if a history fails, if an expected failure passes, or if an action was never allowed.
+RUST_LOG=roundtable_lab=debug shows each frame.
+
+Examples:
+  roundtable-lab model --on raft,sites --seeds 500
+  roundtable-lab model --on raft --allow all --seeds 20
+  roundtable-lab model --story target/model/raft-7.json";
+
+/// Hold the servers to a model of the chat, with random histories
+#[derive(Debug, Parser)]
+#[command(name = "model", after_help = EXAMPLES)]
+pub(crate) struct ModelArgs {
+    /// What plays the histories
+    #[arg(
+        long,
+        value_name = "STAGE,…",
+        value_delimiter = ',',
+        default_value = "raft,sequencer,sites"
+    )]
+    on: Vec<Stage>,
+    /// The first seed
+    #[arg(long, default_value_t = 1)]
+    seed: u32,
+    /// How many seeds, for all stages or for each in turn
+    #[arg(long, value_name = "COUNT,…", value_delimiter = ',', default_value = "100")]
+    seeds: Vec<usize>,
+    /// Play only this saved story
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["on", "seed", "seeds"])]
+    story: Option<PathBuf>,
+    /// Do not avoid these expected failures
+    #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
+    #[arg(value_parser = PossibleValuesParser::new(KNOWN.iter().map(|it| it.name).chain(["all"])))]
+    allow: Vec<String>,
+    /// Draw mostly these actions, by their names in the report
+    #[arg(
+        long,
+        value_name = "ACTION,…",
+        value_delimiter = ',',
+        requires = "seeds_only",
+        hide_possible_values = true
+    )]
+    #[arg(value_parser = PossibleValuesParser::new(Sort::names()))]
+    focus: Vec<String>,
+    /// Play only the seeds: no expected failure, and no demand that each action was allowed
+    #[arg(long)]
+    seeds_only: bool,
+    /// Go on after a history has failed
+    #[arg(long)]
+    keep_going: bool,
+    /// The most histories to play in search of a shorter failure [default: 400, and 25 on torture]
+    #[arg(long, value_name = "RUNS")]
+    shrink: Option<usize>,
+    /// Where to save the story of each failure
+    #[arg(long, value_name = "FOLDER", default_value = "target/model")]
+    into: PathBuf,
+    /// A fault on purpose in the servers; needs a build with the feature planted-faults
+    #[arg(long, value_name = "NAME")]
+    plant: Option<String>,
+}
+
+pub(crate) fn run(args: &ModelArgs) -> Result<Outcome, StartError> {
+    if let Some(name) =
+        args.plant.as_ref().filter(|it| !roundtable::server::planted::plant_everywhere(it))
+    {
+        return Err(StartError::Usage(format!("this build has no planted fault {name:?}")));
+    }
+    let _ = env_logger::try_init_from_env(env_logger::Env::new().default_filter_or("off"));
+    let flags = args.plant.iter().map(|it| format!("--plant={it}")).collect();
+    let runner = Runner { bucket: None, flags, stop: interrupted()? };
+    let mut batch = Batch { args, runner, tally: Tally::new(args.on.iter().copied()) };
+    let holds = match &args.story {
+        Some(path) => batch.replay(path),
+        None => batch.play_all(),
+    };
+    Ok(if holds.map_err(|it| StartError::Other(it.detail))? {
+        Outcome::Done
+    } else {
+        Outcome::Failed
+    })
+}
+
+/// Each method returns whether all was as it should be.
+struct Batch<'a> {
+    args: &'a ModelArgs,
+    runner: Runner,
+    tally: Tally,
+}
+
+impl Batch<'_> {
+    fn replay(&mut self, path: &Path) -> Checked<bool> {
+        let story = fs::read_to_string(path)
+            .and_then(|it| Ok(serde_json::from_str::<Story>(it.trim_start_matches('\u{feff}'))?));
+        let story = story
+            .map_err(|error| Finding::new(CANNOT_RUN, format!("{}: {error}", path.display())))?;
+        let holds = self.play(story, &[], self.args.shrink.unwrap_or(0))?;
+        if holds {
+            say!("The servers agree with the model.");
+        }
+        Ok(holds)
+    }
+
+    fn play_all(&mut self) -> Checked<bool> {
+        let (args, mut holds) = (self.args, true);
+        let avoided: Vec<_> = KNOWN
+            .iter()
+            .filter(|known| !args.allow.iter().any(|it| it == "all" || it == known.name))
+            .collect();
+        for (stage, seeds) in args.on.iter().zip(args.seeds.iter().copied().cycle()) {
+            let (budget, mut good) =
+                (args.shrink.unwrap_or(if *stage == Stage::Torture { 25 } else { 400 }), 0);
+            for seed in (u64::from(args.seed)..).take(seeds) {
+                if self.play(draw(*stage, seed, &args.focus), &avoided, budget)? {
+                    good += 1;
+                } else if !args.keep_going {
+                    return Ok(false);
+                }
+            }
+            say!("{stage}: {good} of {seeds} histories agree with the model.");
+            holds &= good == seeds;
+        }
+        // The faults of one cluster are avoided on every stage.
+        let is_played = |stage: Stage| stage == Stage::Raft || args.on.contains(&stage);
+        for known in KNOWN.iter().filter(|it| !args.seeds_only && is_played(it.story().stage)) {
+            holds &= self.still_fails(known)?;
+        }
+        say!("\n{}", self.tally);
+        let untried = self.tally.never_allowed();
+        if !args.seeds_only && !untried.is_empty() {
+            say!("✗ Never allowed, so not tested: {}. Try more --seeds.", untried.join(", "));
+            holds = false;
+        }
+        Ok(holds)
+    }
+
+    fn play(&mut self, mut story: Story, avoided: &[&Known], budget: usize) -> Checked<bool> {
+        let mut run = self.runner.run(&story, avoided)?;
+        self.tally.add(&run);
+        if run.finding.is_none() {
+            return Ok(true);
+        }
+        self.runner.shrink(&mut story, &mut run, avoided, budget)?;
+        let path = self.args.into.join(format!("{}-{}.json", story.stage, story.seed));
+        let flags = self.runner.flags.iter().flat_map(|it| [" ", it]).collect::<String>();
+        say!("{}, seed {}:\n{}", story.stage, story.seed, narrate(story.stage, &run));
+        fs::create_dir_all(&self.args.into)
+            .and_then(|()| fs::write(&path, story.to_json()))
+            .map_err(|error| Finding::new(CANNOT_RUN, format!("{}: {error}", path.display())))?;
+        say!("  Repeat it: roundtable-lab model --story {}{flags}\n", path.display());
+        Ok(false)
+    }
+
+    fn still_fails(&mut self, known: &Known) -> Checked<bool> {
+        let (mut story, name) = (known.story(), known.name);
+        let mut run = self.runner.run(&story, &[])?;
+        // A fault may depend on the delays, so one run that passes does not show that it is mended.
+        for _ in 1..if story.stage == Stage::Torture { 2 } else { 20 } {
+            if known.judge(&run).0 {
+                break;
+            }
+            story.seed += 1;
+            run = self.runner.run(&story, &[])?;
+        }
+        self.tally.add(&run);
+        let (is_expected, verdict) = known.judge(&run);
+        say!("{} {name} {verdict}", if is_expected { "·" } else { "✗" });
+        if !is_expected {
+            say!("{}", narrate(story.stage, &run));
+        }
+        Ok(is_expected)
+    }
+}

@@ -1,0 +1,220 @@
+//! Draws histories. There are few people and rooms, so that actions collide.
+//!
+//! Each seed has its own weights, and leaves some kinds of action out (swarm testing). So one seed is mostly about members, and another
+//! about messages. The generator follows the model only to choose actions that make sense. It knows no scenario.
+
+use fastrand::Rng;
+use strum::VariantArray;
+
+use super::chat::deed::{Deed, Verb};
+use super::chat::rules::Verdict;
+use super::chat::{Name, Number, Role, Site, conversation};
+use super::situation::Situation;
+use super::story::{
+    Action, Cut, Event, EventKind, FOUNDERS, Mishap, NEWCOMERS, Stage, StoreRequest, Story,
+};
+use crate::sim::plan::stream;
+
+const ACTIONS: usize = 60;
+const ROOMS: [&str; 3] = ["plans", "board", "tea"];
+const TITLES: [&str; 2] = ["payroll", "sales"];
+/// How often to draw the parts of an action before another kind is tried.
+const ATTEMPTS: usize = 20;
+
+/// A kind of action.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Sort {
+    Deed(Verb),
+    Event(EventKind),
+}
+
+impl Sort {
+    /// All that `stage` can play.
+    pub(crate) fn all(stage: Stage) -> impl Iterator<Item = Self> {
+        let verbs =
+            Verb::VARIANTS.iter().filter(move |it| **it != Verb::Upload || stage == Stage::Torture);
+        let events = EventKind::VARIANTS.iter().filter(move |it| it.happens_on(stage));
+        verbs.copied().map(Self::Deed).chain(events.copied().map(Self::Event))
+    }
+
+    pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+        Verb::VARIANTS.iter().map(Into::into).chain(EventKind::VARIANTS.iter().map(Into::into))
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Deed(verb) => verb.into(),
+            Self::Event(kind) => kind.into(),
+        }
+    }
+
+    /// Its usual weight, and whether a seed may leave it out.
+    fn weight(self) -> (usize, bool) {
+        use EventKind as E;
+        match self {
+            Self::Deed(Verb::Post | Verb::Upload | Verb::Invite | Verb::MakeRoom) => (8, false),
+            Self::Event(E::Cut | E::Resume) => (12, false),
+            Self::Event(E::Heal | E::Wait | E::BackUp | E::EndTrial) => (4, false),
+            // These are seldom possible.
+            Self::Deed(Verb::Uninvite | Verb::Delete)
+            | Self::Event(E::BeginTrial | E::StoreFails) => (10, true),
+            Self::Deed(Verb::Erase) | Self::Event(E::RemoveSite | E::LoseSite | E::Move) => {
+                (1, true)
+            }
+            Self::Deed(Verb::Archive | Verb::Disable | Verb::SetRole)
+            | Self::Event(E::RollBack) => (2, true),
+            _ => (4, true),
+        }
+    }
+}
+
+struct Generator {
+    rng: Rng,
+    situation: Situation,
+    rooms: &'static [&'static str],
+    /// The person who has acted last, and often goes on.
+    last: Option<Name>,
+    /// The same for the site of an event.
+    site: Site,
+}
+
+/// If `focus` names kinds of action, a history has these, and those that none goes without.
+pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
+    let mut rng = stream(seed, "history", 0);
+    let mut urn = Vec::new();
+    for sort in Sort::all(stage) {
+        let (weight, is_optional) = sort.weight();
+        let factor = match focus {
+            [] if is_optional => [0, 0, 0, 1, 1, 3][rng.usize(..6)],
+            _ if focus.iter().any(|it| it == sort.name()) => rng.usize(1..=3),
+            _ => usize::from(!is_optional),
+        };
+        urn.extend(std::iter::repeat_n(sort, weight * factor));
+    }
+    let events: Vec<Sort> = urn.iter().copied().filter(|it| matches!(it, Sort::Event(_))).collect();
+    let rooms = &ROOMS[..rng.usize(1..=ROOMS.len())];
+    let mut generator =
+        Generator { rng, situation: Situation::new(stage), rooms, last: None, site: 0 };
+    let mut actions: Vec<Action> = Vec::new();
+    let mut sort = Sort::Deed(Verb::MakeRoom);
+    while actions.len() < ACTIONS {
+        let is_fair = generator.rng.u8(..6) > 0;
+        actions
+            .extend((0..ATTEMPTS).find_map(|_| generator.action(sort, actions.len() + 1, is_fair)));
+        // People repeat themselves, and trouble seldom comes alone.
+        let choice = match (generator.rng.u8(..6), actions.last()) {
+            (0, Some(Action::Deed(..))) => continue,
+            (0 | 1, Some(Action::Event(_))) if !events.is_empty() => &events,
+            _ => &urn,
+        };
+        sort = choice[generator.rng.usize(..choice.len())];
+    }
+    Story { stage, seed, actions }
+}
+
+impl Generator {
+    /// If it `is_fair`, the action is allowed and changes something. Otherwise it may be anything.
+    fn action(&mut self, sort: Sort, number: Number, is_fair: bool) -> Option<Action> {
+        let verb = match sort {
+            Sort::Deed(verb) => verb,
+            Sort::Event(kind) => {
+                let event = self.event(kind).filter(|it| self.situation.permits(it))?;
+                self.situation.apply(&event);
+                if let Event::AddAccount(name, _) = &event {
+                    self.last = Some(name.clone());
+                }
+                return Some(Action::Event(event));
+            }
+        };
+        let who = self.last.clone().filter(|_| self.rng.u8(..3) == 0).or_else(|| self.person())?;
+        let deed = self.deed(verb, &who, number)?;
+        let mut chat = self.situation.chat.clone();
+        match chat.allows(&who, &deed) {
+            Verdict::Undefined => return None,
+            Verdict::Refused => {}
+            Verdict::Allowed | Verdict::Either => chat.apply(&who, &deed),
+        }
+        if is_fair && chat == self.situation.chat && verb != Verb::MarkRead {
+            return None;
+        }
+        (self.situation.chat, self.last) = (chat, Some(who.clone()));
+        Some(Action::Deed(who, deed))
+    }
+
+    fn person(&mut self) -> Option<Name> {
+        self.rng.choice(self.situation.chat.people.keys()).cloned()
+    }
+
+    fn deed(&mut self, verb: Verb, who: &str, new: Number) -> Option<Deed> {
+        let (whom, rng) = (self.person()?, &mut self.rng);
+        let (room, on) = (rng.choice(self.rooms)?.to_string(), rng.bool());
+        let old = rng.choice(self.situation.chat.messages.keys()).copied();
+        let place =
+            if who != whom && rng.u8(..6) == 0 { conversation(who, &whom) } else { room.clone() };
+        // The first admin stays one, so that the chat can always be managed.
+        let account = Some(whom.clone()).filter(|it| it != FOUNDERS[0].0);
+        let roles = [Role::Restricted, Role::Member, Role::Moderator, Role::Admin];
+        Some(match verb {
+            Verb::Post => Deed::Post(place, new),
+            Verb::PostByTitle => Deed::PostByTitle(room, new),
+            Verb::Mention => Deed::Mention(room, new, whom),
+            Verb::Upload => Deed::Upload(place, new),
+            Verb::Reply => Deed::Reply(old?, new),
+            Verb::Edit => Deed::Edit(old?, new),
+            Verb::Delete => Deed::Delete(old?),
+            Verb::React => Deed::React(old?, on),
+            Verb::Pin => Deed::Pin(old?, on),
+            Verb::Save => Deed::Save(old?, on),
+            Verb::MarkRead => Deed::MarkRead(room),
+            Verb::SetStatus => Deed::SetStatus(new),
+            Verb::MakeRoom => Deed::MakeRoom(room, on),
+            Verb::Join => Deed::Join(room),
+            Verb::Leave => Deed::Leave(room),
+            Verb::Invite => Deed::Invite(room, whom),
+            Verb::Uninvite => Deed::Uninvite(room, whom),
+            Verb::Kick => Deed::Kick(room, whom),
+            Verb::Promote => Deed::Promote(room, whom, on),
+            Verb::Rename => Deed::Rename(room, rng.choice(TITLES)?.into()),
+            Verb::Archive => Deed::Archive(room, on),
+            Verb::MakePrivate => Deed::MakePrivate(room, on),
+            Verb::SetRole => Deed::SetRole(account?, rng.choice(roles)?),
+            Verb::Disable => Deed::Disable(account?, on),
+            Verb::Erase => Deed::Erase(account?),
+        })
+    }
+
+    fn event(&mut self, kind: EventKind) -> Option<Event> {
+        let (person, rng) = (self.person()?, &mut self.rng);
+        let [site, other] = [(); 2].map(|()| rng.usize(..self.situation.stage.sites()));
+        self.site = if rng.u8(..4) == 0 { site } else { self.site };
+        let site = self.site;
+        let cuts = [Cut::FromAll, Cut::FromAll, Cut::From(other), Cut::Towards(other)];
+        Some(match kind {
+            EventKind::AddAccount => Event::AddAccount(rng.choice(NEWCOMERS)?.into(), site),
+            EventKind::Reconnect => {
+                Event::Reconnect(self.last.clone().filter(|_| rng.bool()).unwrap_or(person))
+            }
+            EventKind::Strike => Event::Strike(site, *rng.choice(Mishap::VARIANTS)?, rng.u8(..)),
+            EventKind::Cut => Event::Cut(site, rng.choice(cuts)?),
+            EventKind::Wait => Event::Wait,
+            EventKind::Heal => Event::Heal,
+            // An old backup has more to undo.
+            EventKind::BackUp
+                if self.situation.stage == Stage::Sites
+                    && self.situation.backups.contains_key(&site) =>
+            {
+                return None;
+            }
+            EventKind::BackUp => Event::BackUp(site),
+            EventKind::RollBack => Event::RollBack(site),
+            EventKind::Restore => Event::Restore(site),
+            EventKind::Resume => Event::Resume(site),
+            EventKind::RemoveSite => Event::RemoveSite(site, other),
+            EventKind::LoseSite => Event::LoseSite(site, other),
+            EventKind::StoreFails => Event::StoreFails(*rng.choice(StoreRequest::VARIANTS)?),
+            EventKind::BeginTrial => Event::BeginTrial,
+            EventKind::EndTrial => Event::EndTrial,
+            EventKind::Move => Event::Move,
+        })
+    }
+}

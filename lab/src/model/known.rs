@@ -1,0 +1,131 @@
+//! The one list of expected failures.
+//!
+//! A history ends at its first failure, so a frequent fault would hide all others. Each entry therefore says which action leads to it, and
+//! random histories leave that action out. Its shrunk story is played apart, and must still fail. When the fault is mended, that fails the
+//! run until the entry is deleted. Then all histories play the action.
+
+mod list;
+
+use super::chat::deed::Deed;
+use super::chat::rules::Verdict;
+use super::chat::{Chat, Member};
+use super::play::{Ending, Run};
+use super::situation::Situation;
+use super::story::{Action, Event, StoreRequest, Story};
+pub(super) use list::KNOWN;
+
+#[derive(Debug)]
+pub(crate) struct Known {
+    pub(super) name: &'static str,
+    /// The kind of its finding.
+    kind: &'static str,
+    json: &'static str,
+    /// Whether the failure may follow from the next action.
+    pub(super) follows: fn(&Moment) -> bool,
+}
+
+impl Known {
+    pub(super) fn story(&self) -> Story {
+        serde_json::from_str(self.json).expect("a saved story")
+    }
+
+    /// Whether the `run` of its story is as expected, and the words for that.
+    pub(super) fn judge(&self, run: &Run) -> (bool, &'static str) {
+        match &run.finding {
+            Some(finding) if finding.kind == self.kind => (true, "fails as expected."),
+            Some(_) => (false, "fails in another way than expected."),
+            None => {
+                (false, "passes. If it is mended, delete it from the list of expected failures.")
+            }
+        }
+    }
+}
+
+/// An action that is about to be played, and all that is known then.
+pub(super) struct Moment<'a> {
+    situation: &'a Situation,
+    past: &'a [(Action, Ending)],
+    who: &'a str,
+    deed: Option<&'a Deed>,
+    event: Option<&'a Event>,
+    chat: &'a Chat,
+    after: Chat,
+}
+
+impl<'a> Moment<'a> {
+    pub(super) fn new(
+        situation: &'a Situation,
+        past: &'a [(Action, Ending)],
+        action: &'a Action,
+    ) -> Self {
+        let (chat, mut after) = (&situation.chat, situation.chat.clone());
+        let (who, deed, event) = match action {
+            Action::Deed(who, deed) => (&**who, Some(deed), None),
+            Action::Event(event) => ("", None, Some(event)),
+        };
+        deed.filter(|it| chat.allows(who, it) != Verdict::Refused)
+            .into_iter()
+            .for_each(|it| after.apply(who, it));
+        Self { situation, past, who, deed, event, chat, after }
+    }
+
+    /// The room or conversation of the deed.
+    fn place(&self) -> &str {
+        self.deed.and_then(|it| it.place(self.chat)).map_or("", String::as_str)
+    }
+
+    /// Whether the deed ends a membership that `is_such`, of an account that stays.
+    fn ends_membership(&self, is_such: impl Fn(&Member) -> bool) -> bool {
+        self.chat.rooms.iter().any(|(id, room)| {
+            let is_out = |name: &str| {
+                self.after.people.contains_key(name) && self.after.member(name, id).is_none()
+            };
+            room.members.iter().any(|(name, it)| is_out(name) && is_such(it))
+        })
+    }
+
+    /// The requests that the store may still refuse.
+    fn refusals(&self) -> impl Iterator<Item = StoreRequest> {
+        let played = self.past.iter().rev().filter(|it| it.1 != Ending::Avoided).map(|it| &it.0);
+        played.take_while(|it| !matches!(it, Action::Event(Event::BackUp(_)))).filter_map(|it| {
+            match it {
+                Action::Event(Event::StoreFails(request)) => Some(*request),
+                _ => None,
+            }
+        })
+    }
+
+    /// Whether an action that `is_such` was allowed earlier.
+    fn comes_after(&self, is_such: impl Fn(&Action) -> bool) -> bool {
+        self.past.iter().any(|(action, ending)| {
+            matches!(ending, Ending::Allowed | Ending::Unanswered) && is_such(action)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::driver::Finding;
+
+    #[test]
+    fn each_story_is_short() {
+        for known in KNOWN {
+            assert!((1..=15).contains(&known.story().actions.len()), "{}", known.name);
+        }
+    }
+
+    #[test]
+    fn a_story_that_passes_or_fails_otherwise_is_not_as_expected() {
+        let known = Known { name: "", kind: "twice", json: "", follows: |_| false };
+        let run = |kind: Option<&str>| Run {
+            lines: vec![],
+            tried: vec![],
+            finding: kind.map(|it| Finding::new(it, "")),
+        };
+        assert_eq!(
+            [Some("twice"), Some("order"), None].map(|it| known.judge(&run(it)).0),
+            [true, false, false]
+        );
+    }
+}

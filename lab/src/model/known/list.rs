@@ -1,0 +1,101 @@
+//! The faults that the servers are known to have. `stories/NAME.json` is a short history that shows the fault.
+
+use super::Known;
+use crate::model::chat::deed::Deed;
+use crate::model::chat::{Chat, Role};
+use crate::model::story::{Action, Event, StoreRequest};
+
+macro_rules! known {
+    ($name:literal, $kind:literal, $follows:expr) => {
+        Known {
+            name: $name,
+            kind: $kind,
+            json: include_str!(concat!("stories/", $name, ".json")),
+            follows: $follows,
+        }
+    };
+}
+
+pub(crate) const KNOWN: &[Known] = &[
+    // ---- Members and names
+    // A member who has left a public room is back when the room becomes private.
+    known!("removed_member_returns", "history shows too much", |it| {
+        let ends_one = |past: &Action| matches!(past, Action::Deed(_, Deed::Kick(room, _) | Deed::Leave(room)) if room == it.place());
+        matches!(it.deed, Some(Deed::MakePrivate(_, true))) && it.comes_after(ends_one)
+    }),
+    // Presence is checked only when a client subscribes to it.
+    known!("removed_guest_sees_status", "presence shows too much", |it| {
+        let people = || it.chat.people.keys();
+        let forgets = |who: &String| {
+            people().any(|other| it.chat.knows(who, other) && !it.after.knows(who, other))
+        };
+        people().filter(|who| it.after.role(who) == Some(Role::Restricted)).any(forgets)
+    }),
+    // A message to the title of a renamed room makes a second, public room.
+    known!("title_makes_public_twin", "directory shows too much", |it| matches!(
+        it.deed,
+        Some(Deed::PostByTitle(..))
+    )),
+    // A room's moderator stays one after leaving it, or being removed.
+    known!("former_member_moderates", "roster is wrong", |it| it
+        .ends_membership(|member| member.moderates)),
+    // A moderator who makes a room private becomes its member.
+    known!("making_private_joins", "roster is wrong", |it| {
+        matches!(it.deed, Some(Deed::MakePrivate(room, true)) if it.chat.moderates(it.who, room) && it.chat.member(it.who, room).is_none())
+    }),
+    // Nobody can be kicked out of an archived room, and its moderators cannot be changed.
+    known!("archive_blocks_removal", "Kick is refused", |it| {
+        matches!(it.deed, Some(Deed::Kick(..) | Deed::Promote(..)))
+            && it.chat.is_archived(it.place())
+    }),
+    // An admin who has opened a private room follows it, and is notified, without being a member.
+    known!("admin_notified_against_promise", "sidebar shows too much", |it| {
+        matches!(it.deed, Some(Deed::Join(room)) if it.chat.reads(it.who, room) && !it.chat.is_told(it.who, room))
+    }),
+    // ---- Sites
+    // An orderly removal abandons what only that site stores.
+    known!("sites_remove_loses_private_rooms", "history shows too little", |it| {
+        matches!(it.event, Some(Event::RemoveSite(site, _)) if it.situation.has_more_alone(*site, &Chat::default()))
+    }),
+    // A site on older disks uses its numbers again, and the home takes new messages for repeats.
+    known!("sites_older_folder_false_ack", "early acknowledgement", |it| {
+        matches!(it.event, Some(Event::RollBack(_)))
+    }),
+    // A removal that has waited is refused if anything else has changed in its room or account.
+    known!("sites_late_removals_dropped", "Uninvite is refused", |it| {
+        let Some(deed) = it.deed.filter(|deed| deed.takes_a_right() && !it.situation.is_whole())
+        else {
+            return false;
+        };
+        let of_room = it.chat.rooms.get(it.place()).map(|room| room.home);
+        let home = of_room.or(deed.whom().map(|whom| it.chat.people[whom].home));
+        home != Some(it.chat.people[it.who].home)
+    }),
+    // A resumed site goes on without those that it cannot reach, and never gets what only they have.
+    known!("sites_resume_in_cut_diverges", "history shows too little", |it| {
+        matches!(it.event, Some(Event::Resume(_))) && it.situation.cut.is_some()
+    }),
+    // A kick that reaches a site late ends a membership that has begun after it.
+    known!("sites_late_kick_hides_member", "roster is wrong", |it| {
+        matches!(it.deed, Some(Deed::Kick(room, _)) if !it.chat.is_private(room))
+            && !it.situation.is_whole()
+    }),
+    // ---- Backups
+    // After one refused read of each server, a backup is complete without its files.
+    known!("backup_skips_files_after_503", "a file is lost in the restored backup", |it| {
+        matches!(it.event, Some(Event::BackUp(_)))
+            && it.refusals().any(|request| request == StoreRequest::Read)
+    }),
+    // A restore, like an export, does not repeat a request.
+    known!("restore_ends_at_one_503", "restore fails", |it| {
+        matches!(it.event, Some(Event::BeginTrial | Event::Move)) && it.refusals().next().is_some()
+    }),
+    // A trial and the real chat delete each other's files in their bucket.
+    known!("drill_deletes_real_file", "a file is lost after the trial", |it| {
+        let loses_file = |before: &Chat, after: &Chat| {
+            before.messages.iter().any(|(at, it)| it.has_file && !after.messages.contains_key(at))
+        };
+        it.event == Some(&Event::BeginTrial) && loses_file(&it.situation.backups[&0], it.chat)
+            || it.situation.original.is_some() && loses_file(it.chat, &it.after)
+    }),
+];

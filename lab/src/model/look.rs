@@ -1,0 +1,205 @@
+//! Asks as each person through every way in, also for what that person may not get. It reports what came, and judges nothing.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use serde_json::{Value, json};
+
+use super::chat::sight::{Item, Way};
+use super::chat::{Chat, Name, Number, Place};
+use super::clients::Clients;
+use super::driver::Checked;
+use super::requests::api_path;
+use super::screen::{number_in, read_chat};
+use super::session::{Answer, each, frame, text, token_of};
+
+/// What one person has got by asking.
+#[derive(Debug, Default)]
+pub(super) struct View {
+    pub(super) items: BTreeMap<Item, Value>,
+    /// The messages in the history of each place, in its order.
+    pub(super) order: BTreeMap<Place, Vec<Number>>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Look {
+    pub(super) views: BTreeMap<Name, View>,
+    /// The ways that were tried.
+    pub(super) ways: BTreeSet<Way>,
+    /// The ids of the files that anybody has seen.
+    files: BTreeSet<u64>,
+}
+
+fn questions(chat: &Chat, has_search: bool) -> Vec<(Way, Value)> {
+    let ask = |way: Way, kind: &str, room: &str| (way, frame(kind, room, json!({})));
+    // The answer to the first one comes when the server has applied all that is committed.
+    let mut all = vec![
+        (Way::Live, frame("HEARTBEAT", "", json!({"latest": true}))),
+        ask(Way::Directory, "DIRECTORY", ""),
+        ask(Way::Sidebar, "ROOMS", ""),
+        ask(Way::People, "PEOPLE", ""),
+        ask(Way::People, "ROSTER", ""),
+        ask(Way::Inbox, "INBOX", ""),
+        ask(Way::Saved, "MARKED", ""),
+    ];
+    all.extend(chat.rooms.keys().map(|room| ask(Way::Roster, "ROSTER", room)));
+    for place in chat.places() {
+        all.extend([
+            (Way::History, frame("HISTORY", place, json!({"since": 0}))),
+            ask(Way::Pins, "MARKED", place),
+        ]);
+    }
+    all.extend(has_search.then(|| (Way::Search, frame("SEARCH", "", json!({"query": "note"})))));
+    all
+}
+
+impl Look {
+    /// Asks about the places of `chat`.
+    pub(super) fn take(clients: &mut Clients, chat: &Chat) -> Checked<Self> {
+        let questions = questions(chat, clients.driver.machines().is_some());
+        let ways = questions.iter().map(|it| it.0).chain([Way::Presence]).collect();
+        let views = clients.sessions.keys().map(|it| (it.clone(), View::default())).collect();
+        let (mut look, mut open) = (Self { views, ways, ..Self::default() }, VecDeque::new());
+        for name in look.views.keys() {
+            open.extend(
+                questions
+                    .iter()
+                    .map(|(way, it)| (*way, it.clone(), clients.send(name, it.clone()))),
+            );
+        }
+        while let Some((way, mut question, ticket)) = open.pop_front() {
+            let (answer, name) = (clients.answer(&ticket)?, &ticket.0);
+            if answer.error().is_some() {
+                continue;
+            }
+            look.views.entry(name.clone()).or_default().read(way, &answer);
+            let files = answer.details.iter().flat_map(|it| each(&it["content"]["files"]));
+            look.files.extend(files.filter_map(|it| it["file"].as_u64()));
+            let (site, content) = (clients.sessions[name].site(), &answer.frame["content"]);
+            let chats = each(&content["messages"])
+                .filter_map(|it| Some(((site, read_chat(it)?.0), it.clone())));
+            clients.known.extend(chats);
+            if content["next"].is_u64() {
+                question["content"][if way == Way::History { "after" } else { "before" }] =
+                    content["next"].clone();
+                open.push_back((way, question.clone(), clients.send(name, question)));
+            }
+        }
+        Ok(look)
+    }
+
+    /// Adds the ways that take long: the export of each account, the HTTP API, and each file.
+    pub(super) fn complete(&mut self, clients: &mut Clients, chat: &Chat) -> Checked {
+        self.ways.insert(Way::Export);
+        for (name, view) in &mut self.views {
+            if let Some(person) = chat.people.get(name) {
+                let lines = clients.driver.export(person.home, name)?;
+                lines.iter().for_each(|it| view.add_message(Way::Export, &it["message"]));
+            }
+            let Some(machines) = clients.driver.machines() else { continue };
+            self.ways.extend([Way::Api, Way::Files]);
+            for place in chat.places() {
+                let path = format!("{}/messages?limit=1000", api_path(name, place));
+                let (_, body) = machines.call(&token_of(name), &path, None)?;
+                for it in
+                    each(&serde_json::from_str::<Value>(&body).unwrap_or_default()["messages"])
+                {
+                    view.add_message(Way::Api, &json!({"room_id": it["room"], "sender_id": it["sender"], "content": it["text"]}));
+                }
+            }
+            for file in &self.files {
+                if let (200, body) =
+                    machines.call(&token_of(name), &format!("files/{file}"), None)?
+                {
+                    view.items.insert(
+                        (Way::Files, format!("m{}", number_in(&body).unwrap_or(0))),
+                        body.into(),
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl View {
+    fn add(&mut self, way: Way, subject: &Value, seen: Value) {
+        self.items.insert((way, text(subject).into()), seen);
+    }
+
+    fn add_message(&mut self, way: Way, chat: &Value) {
+        self.items
+            .extend(read_chat(chat).map(|(number, seen)| ((way, format!("m{number}")), seen)));
+    }
+
+    fn read(&mut self, way: Way, answer: &Answer) {
+        let content = &answer.frame["content"];
+        match way {
+            Way::History => {
+                each(&content["messages"]).for_each(|it| self.add_history(it, &answer.details));
+            }
+            Way::Inbox => {
+                for item in each(&content["items"]) {
+                    self.add_message(
+                        if item["reason"] == "invitation" { Way::Invitation } else { way },
+                        &item["message"],
+                    );
+                    self.add(way, &item["room_id"], Value::Null);
+                }
+            }
+            Way::Directory => {
+                for it in each(&content["rooms"]) {
+                    let title = it.get("title").unwrap_or(&it["room_id"]);
+                    let seen = json!({"title": title, "private": it["private"] == true, "archived": it["writers"] == "nobody"});
+                    self.add(way, &it["room_id"], seen);
+                }
+            }
+            Way::Sidebar => {
+                let rooms =
+                    each(&content["rooms"]).filter(|it| !text(&it["room_id"]).contains('+'));
+                // A room that is not followed is listed for what the inbox has of it.
+                for it in rooms {
+                    let way = if it["followed"] == true { way } else { Way::Inbox };
+                    self.add(way, &it["room_id"], Value::Null);
+                }
+            }
+            // A room that does not exist has this answer, too.
+            Way::Roster if *content == json!({"people": []}) => {}
+            Way::Roster => {
+                let members: BTreeSet<_> =
+                    each(&content["people"]).map(|it| text(&it["name"])).collect();
+                let moderators: BTreeSet<_> = each(&content["moderators"]).map(text).collect();
+                self.add(
+                    way,
+                    &answer.frame["room_id"],
+                    json!({"members": members, "moderators": moderators}),
+                );
+            }
+            Way::People => {
+                for it in each(&content["people"]) {
+                    let role =
+                        if it["restricted"] == true { "restricted" } else { text(&it["role"]) };
+                    self.add(
+                        way,
+                        &it["name"],
+                        json!({"role": role, "disabled": it["disabled"] == true}),
+                    );
+                }
+            }
+            _ => each(&content["messages"]).for_each(|it| self.add_message(way, it)),
+        }
+    }
+
+    fn add_history(&mut self, chat: &Value, updates: &[Value]) {
+        let Some((number, mut seen)) = read_chat(chat) else { return };
+        let details = updates
+            .iter()
+            .rfind(|it| it["seq"] == chat["seq"])
+            .map_or(&Value::Null, |it| &it["content"]);
+        let reactions: BTreeSet<_> =
+            each(&details["reactions"]).flat_map(|it| each(&it["by"])).map(text).collect();
+        seen["reactions"] = json!(reactions);
+        seen["replies"] = details["replies"].as_u64().unwrap_or(0).into();
+        self.items.insert((Way::History, format!("m{number}")), seen);
+        self.order.entry(text(&chat["room_id"]).into()).or_default().push(number);
+    }
+}

@@ -1,0 +1,28 @@
+//! One small model says what the chat must do, and random histories hold the servers to it. `docs/reference/model.md` says how to use it.
+//!
+//! ```text
+//!   seed ──▶ generate ──▶ Story ──▶ play ──┬──▶ Chat, the model ──▶ what each person may get ──┐
+//!                           ▲              └──▶ clients ──▶ Driver ──▶ look: what each one gets ─┴─▶ judge
+//!                           └──────────────────────── shrink ◀──────────────────────────────────────┘
+//! ```
+//!
+//! The drivers are [`Simulation`](crate::sim::Simulation) and [`Team`](crate::torture::team::Team).
+//! Reading order: [`chat`], [`story`], [`situation`], [`generate`], [`play`], [`judge`], [`known`].
+
+mod backlog;
+pub(crate) mod chat;
+mod clients;
+pub(crate) mod command;
+pub(crate) mod driver;
+mod generate;
+mod judge;
+mod known;
+mod look;
+mod play;
+mod report;
+mod requests;
+mod runner;
+mod screen;
+mod session;
+mod situation;
+pub(crate) mod story;

@@ -1,0 +1,238 @@
+//! Plays a history on the servers and on the model, and compares each answer with the model's verdict.
+//!
+//! Any list of actions can be played: one that makes no sense in its place is left out. That lets a failure shrink.
+
+mod events;
+
+use serde_json::{Value, json};
+
+use super::backlog::{Attempt, Backlog};
+use super::chat::Name;
+use super::chat::deed::Deed;
+use super::chat::rules::Verdict;
+use super::clients::Clients;
+use super::driver::{Checked, Driver, Finding, Ms};
+use super::judge::Judge;
+use super::known::{Known, Moment};
+use super::requests::{address, api_request, request};
+use super::session::{Answer, token_of};
+use super::situation::Situation;
+use super::story::{Action, Stage, Story};
+
+/// While sites are apart, a person waits this long for an answer, and then goes on.
+const HASTE: Ms = 700;
+
+/// How an action has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Ending {
+    Allowed,
+    Refused,
+    /// It would have met an expected failure, so it was not played.
+    Avoided,
+    Unanswered,
+}
+
+#[derive(Debug)]
+pub(super) struct Run {
+    /// The actions that made sense, up to the finding.
+    pub(super) lines: Vec<(Action, Ending)>,
+    /// The actions that repeat this run exactly, without any to avoid.
+    pub(super) tried: Vec<Action>,
+    pub(super) finding: Option<Finding>,
+}
+
+struct Player {
+    situation: Situation,
+    clients: Clients,
+    judge: Judge,
+    backlog: Backlog,
+    /// Whether nothing has happened since the servers last agreed with the model.
+    is_settled: bool,
+    /// The people who need a token at their new home. That takes over only when it reaches the other sites.
+    moved: Vec<Name>,
+    tried: Vec<Action>,
+    lines: Vec<(Action, Ending)>,
+}
+
+/// Plays `story`, without the actions that lead to the `avoided` failures.
+pub(super) fn play(story: &Story, driver: Box<dyn Driver>, avoided: &[&Known]) -> Run {
+    let mut player = Player {
+        situation: Situation::new(story.stage),
+        clients: Clients::new(driver),
+        judge: Judge::default(),
+        backlog: Backlog::default(),
+        is_settled: false,
+        moved: Vec::new(),
+        tried: Vec::new(),
+        lines: Vec::new(),
+    };
+    let mut all = || {
+        player.found()?;
+        story.actions.iter().try_for_each(|action| player.act(action, avoided))?;
+        player.finish()
+    };
+    Run { finding: all().err(), lines: player.lines, tried: player.tried }
+}
+
+impl Player {
+    fn act(&mut self, action: &Action, avoided: &[&Known]) -> Checked {
+        log::debug!("{action}");
+        let makes_sense = match action {
+            Action::Deed(who, deed) => self.situation.chat.allows(who, deed) != Verdict::Undefined,
+            Action::Event(event) => self.permits(event),
+        };
+        if !makes_sense {
+            return Ok(());
+        }
+        let moment = Moment::new(&self.situation, &self.lines, action);
+        if avoided.iter().any(|it| (it.follows)(&moment)) {
+            self.lines.push((action.clone(), Ending::Avoided));
+            return Ok(());
+        }
+        self.tried.push(action.clone());
+        match action {
+            Action::Deed(who, deed) => self.attempt(who, deed)?,
+            Action::Event(event) => self.happen(event)?,
+        }
+        self.collect_answers()
+    }
+
+    fn attempt(&mut self, who: &str, deed: &Deed) -> Checked {
+        let (chat, line) = (&self.situation.chat, self.lines.len());
+        let (site, verdict) = (chat.people[who].home, chat.allows(who, deed));
+        let attempt = Attempt { line, site, who: who.into(), deed: deed.clone(), verdict };
+        let target = |it: &Self| {
+            deed.target()
+                .map_or(Some(Value::Null), |number| it.clients.known.get(&(site, number)).cloned())
+        };
+        if target(self).is_none()
+            || self.situation.is_whole()
+                && (!deed.is_talk() || !self.backlog.commutes_with(&attempt))
+        {
+            self.look()?;
+        }
+        let Some(target) = target(self).filter(|_| self.backlog.commutes_with(&attempt)) else {
+            return Ok(());
+        };
+        self.lines.push((Action::Deed(who.into(), deed.clone()), Ending::Unanswered));
+        self.is_settled = false;
+        self.submit(attempt, &target)?;
+        // Until a site has heard of a private room, an outsider who names it there asks for a new one.
+        if matches!(deed, Deed::MakeRoom(_, true)) && self.situation.is_whole() {
+            self.await_links()?;
+        }
+        if deed.is_talk() { Ok(()) } else { self.look() }
+    }
+
+    fn submit(&mut self, attempt: Attempt, target: &Value) -> Checked {
+        let (chat, Attempt { who, deed, .. }) = (&self.situation.chat, &attempt);
+        if let Some(((path, body), machines)) =
+            api_request(chat, who, deed).zip(self.clients.driver.machines())
+        {
+            let (status, body) = machines.call(&token_of(who), &path, Some(&body))?;
+            let content: Value = serde_json::from_str(&body).unwrap_or_default();
+            let frame =
+                json!({"type": if status < 300 { "ACK" } else { "ERROR" }, "content": content});
+            return self.conclude(attempt, &Answer { frame, ..Answer::default() }, false);
+        }
+        let request = request(chat, who, deed, target);
+        if deed.place(chat).is_some() && self.situation.is_whole() {
+            self.clients.screen(who).open(address(chat, deed));
+        }
+        if self.situation.is_whole() {
+            let answer = self.clients.insist(who, &request)?;
+            return self.conclude(attempt, &answer, false);
+        }
+        let ticket = self.clients.send(who, request);
+        self.judge.allow(&self.backlog.with_all(&attempt));
+        if let Some(answer) = self.clients.poll(&ticket, HASTE)? {
+            return self.conclude(attempt, &answer, true);
+        }
+        self.judge.late.extend(deed.new_message());
+        self.backlog.waiting.push((attempt, ticket));
+        Ok(())
+    }
+
+    /// Concludes the waiting deeds that are answered. In a whole chat all must be.
+    fn collect_answers(&mut self) -> Checked {
+        for (attempt, ticket) in std::mem::take(&mut self.backlog.waiting) {
+            let is_whole = self.situation.is_whole();
+            let answer = if is_whole {
+                Some(self.clients.answer(&ticket)?)
+            } else {
+                self.clients.poll(&ticket, 0)?
+            };
+            match answer {
+                Some(answer) => {
+                    let may_fail =
+                        !is_whole || answer.blames_a_site() || !attempt.deed.takes_a_right();
+                    self.conclude(attempt, &answer, may_fail)?;
+                }
+                None => self.backlog.waiting.push((attempt, ticket)),
+            }
+        }
+        Ok(())
+    }
+
+    /// A deed `may_fail` whatever its verdict, if it needs a site that cannot be reached.
+    fn conclude(&mut self, attempt: Attempt, answer: &Answer, may_fail: bool) -> Checked {
+        let Attempt { line, who, deed, verdict, .. } = &attempt;
+        // The repeat of a change may be refused because the first request has made it. The next look shows whether that is so.
+        let is_done = answer.is_repeat && *verdict == Verdict::Allowed && !may_fail;
+        let error = answer.error().filter(|_| !is_done);
+        let (action, ending) = &mut self.lines[*line];
+        *ending = if error.is_some() { Ending::Refused } else { Ending::Allowed };
+        match (verdict, error) {
+            (Verdict::Refused, None) => Err(Finding::new(
+                format!("{} is not refused", action.name()),
+                format!("{action}, without the right"),
+            )),
+            (Verdict::Allowed, Some(error)) if !may_fail => Err(Finding::new(
+                format!("{} is refused", action.name()),
+                format!("{action}, and gets {error}"),
+            )),
+            (_, Some(_)) => Ok(()),
+            (_, None) => {
+                self.situation.chat.apply(who, deed);
+                self.judge.allow(&self.situation.chat);
+                self.backlog.done.push(attempt);
+                Ok(())
+            }
+        }
+    }
+
+    /// Has the judge look as strictly as the situation permits.
+    fn look(&mut self) -> Checked {
+        if !self.situation.is_whole() {
+            return self.judge.glance(&mut self.clients, &self.situation.chat, false).map(drop);
+        }
+        if self.is_settled { Ok(()) } else { self.settle(false) }
+    }
+
+    /// Waits until all servers of a whole chat agree with the model.
+    fn settle(&mut self, is_thorough: bool) -> Checked {
+        self.collect_answers()?;
+        let (chat, has_sites) = (&self.situation.chat, self.situation.stage == Stage::Sites);
+        for (name, person) in chat.people.iter().filter(|it| self.moved.contains(it.0)) {
+            self.clients.give_token(name, person.home)?;
+        }
+        self.moved.clear();
+        // Everybody tries to subscribe to every room, with or without the right.
+        for session in self.clients.sessions.values_mut() {
+            chat.rooms
+                .keys()
+                .filter(|it| !has_sites || self.backlog.agreed.rooms.contains_key(*it))
+                .for_each(|it| session.screen.open(it));
+        }
+        self.judge.allow(chat);
+        self.judge.await_agreement(
+            &mut self.clients,
+            chat,
+            if has_sites { 30_000 } else { 5000 },
+            is_thorough,
+        )?;
+        (self.backlog, self.is_settled) =
+            (Backlog { agreed: chat.clone(), ..Backlog::default() }, true);
+        Ok(())
+    }
+}

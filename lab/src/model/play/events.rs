@@ -1,0 +1,170 @@
+//! The operator's part of a history: its beginning, its events and its end.
+
+use serde_json::json;
+
+use super::{Ending, Player};
+use crate::model::chat::{Role, Site};
+use crate::model::clients::ANSWER_LIMIT;
+use crate::model::driver::{Checked, Finding, Ms};
+use crate::model::session::each;
+use crate::model::story::{Action, Event, Stage};
+
+/// A link counts as down after about ten seconds.
+const LONG_WAIT: Ms = 15_000;
+/// A message from before a site was linked notifies nobody there. Clocks decide that, and simulated ones differ by this much.
+const CLOCK_SKEW: Ms = 11_000;
+/// Changes of presence are sent once a second.
+const LAST_WAIT: Ms = 1500;
+
+impl Player {
+    /// Links the sites, and makes the first accounts.
+    pub(super) fn found(&mut self) -> Checked {
+        self.clients.await_recovery()?;
+        (1..self.situation.sites.len()).try_for_each(|site| self.clients.link(site))?;
+        self.clients.pause(if self.situation.stage == Stage::Sites { CLOCK_SKEW } else { 0 })?;
+        for (name, person) in &self.situation.chat.people {
+            self.clients.add_account(name, person.role, person.home)?;
+        }
+        self.settle(false)
+    }
+
+    pub(super) fn permits(&self, event: &Event) -> bool {
+        let loses_disks = matches!(
+            event,
+            Event::RollBack(_) | Event::Restore(_) | Event::RemoveSite(..) | Event::LoseSite(..)
+        );
+        // What has happened during a cut may be on those disks alone.
+        let is_copied = self.situation.is_whole()
+            || self.backlog.done.is_empty()
+                && self.backlog.waiting.is_empty()
+                && self.moved.is_empty();
+        self.situation.permits(event) && (is_copied || !loses_disks)
+    }
+
+    pub(super) fn happen(&mut self, event: &Event) -> Checked {
+        match event {
+            Event::Reconnect(_) | Event::Wait | Event::Heal | Event::Resume(_) => {}
+            Event::Cut(..) | Event::StoreFails(_) | Event::AddAccount(..) => self.look()?,
+            Event::Strike(..) => self.clients.await_recovery()?,
+            _ => self.clients.await_recovery().and_then(|()| self.look())?,
+        }
+        self.lines.push((Action::Event(event.clone()), Ending::Allowed));
+        let before = self.situation.clone();
+        self.situation.apply(event);
+        self.clients.driver.perform(event)?;
+        match event {
+            Event::Strike(..) | Event::Cut(..) | Event::StoreFails(_) => return Ok(()),
+            Event::Wait => return self.clients.pause(LONG_WAIT),
+            Event::BackUp(_) => return self.verify_backup(),
+            Event::Reconnect(name) => {
+                self.clients.hang_up(name);
+                return Ok(());
+            }
+            Event::Heal => {}
+            Event::AddAccount(name, site) => {
+                self.clients.add_account(name, Role::Member, *site)?;
+                self.backlog.agreed.add_person(name, Role::Member, *site);
+                self.judge.allow(&self.backlog.agreed);
+            }
+            Event::RollBack(site) | Event::Restore(site) => {
+                self.judge.allow(&before.backups[site]);
+                self.backlog
+                    .agreed
+                    .rooms
+                    .retain(|id, _| before.backups[site].rooms.contains_key(id));
+                self.clients.begin_anew(*site, &self.situation.chat);
+                self.clients.await_recovery()?;
+            }
+            Event::Resume(site) => {
+                self.clients.order(*site, "SITE", json!({"kind": "resume"}))?;
+                // The operator gives it the time to look for the others.
+                self.clients.pause(if self.situation.is_whole() { 0 } else { LONG_WAIT })?;
+            }
+            Event::RemoveSite(site, next) | Event::LoseSite(site, next) => {
+                self.remove_site(*site, *next, matches!(event, Event::LoseSite(..)))?;
+                let moved = before.chat.people.iter().filter(|it| it.1.home == *site);
+                self.moved.extend(moved.map(|it| it.0.clone()));
+            }
+            Event::Move => {
+                self.clients.begin_anew(0, &self.situation.chat);
+                self.situation
+                    .chat
+                    .people
+                    .keys()
+                    .try_for_each(|name| self.clients.give_token(name, 0))?;
+                return self.enter_other_cluster("after the import");
+            }
+            Event::BeginTrial => return self.enter_other_cluster("in the trial"),
+            Event::EndTrial => return self.enter_other_cluster("after the trial"),
+        }
+        if !before.is_whole() && self.situation.is_whole() {
+            self.await_links()?;
+        }
+        self.is_settled = false;
+        self.judge.allow(&self.situation.chat);
+        self.look()
+    }
+
+    fn remove_site(&mut self, site: Site, next: Site, is_lost: bool) -> Checked {
+        self.clients.order(
+            next,
+            "SITE",
+            json!({"kind": "remove", "name": format!("s{site}"), "lost": is_lost}),
+        )?;
+        self.backlog.agreed.remove_site(site, next);
+        self.clients.begin_anew(site, &self.situation.chat);
+        Ok(())
+    }
+
+    /// A backup that was reported as complete must restore to the model's state of that time.
+    fn verify_backup(&mut self) -> Checked {
+        let Some(machines) = self.clients.driver.machines() else { return Ok(()) };
+        machines.restore_apart()?;
+        self.enter_other_cluster("in the restored backup")?;
+        self.clients.driver.perform(&Event::EndTrial)?;
+        self.clients.begin_anew(0, &self.situation.chat);
+        self.settle(false)
+    }
+
+    fn enter_other_cluster(&mut self, which: &str) -> Checked {
+        self.clients.begin_anew(0, &self.situation.chat);
+        self.settle(true).map_err(|it| Finding::new(format!("{} {which}", it.kind), it.detail))
+    }
+
+    /// Waits for what is still on its way. The judge cannot see that if it changes nothing in the end, like a message and its deletion.
+    pub(super) fn await_links(&mut self) -> Checked {
+        self.clients.await_recovery()?;
+        if self.situation.stage == Stage::Sites {
+            self.situation.sites.clone().into_iter().try_for_each(|site| self.await_site(site))?;
+        }
+        self.clients.pause(LAST_WAIT)
+    }
+
+    /// Waits until `site list` says that `site` is linked, and that nothing waits for another site.
+    fn await_site(&mut self, site: Site) -> Checked {
+        let end = self.clients.driver.now() + ANSWER_LIMIT;
+        loop {
+            let status = &self.clients.order(site, "SITE", json!({"kind": "list"}))?["status"];
+            let is_idle = each(&status["links"]).all(|it| {
+                it["outbox"] == 0 && it["state"] != "down" && it["state"] != "connecting"
+            });
+            if status["standing"] == "linked" && is_idle {
+                return Ok(());
+            }
+            if self.clients.driver.now() > end {
+                return Err(Finding::new("a site still waits", status));
+            }
+            self.clients.pause(1000)?;
+        }
+    }
+
+    /// Makes the chat whole, and takes the last look.
+    pub(super) fn finish(&mut self) -> Checked {
+        while let Some(event) = self.situation.next_repair() {
+            self.happen(&event)?;
+        }
+        self.await_links()?;
+        self.settle(true)?;
+        self.clients.driver.inspect(&self.situation.chat, &self.judge.stored)
+    }
+}

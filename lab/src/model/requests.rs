@@ -1,0 +1,93 @@
+//! The request by which a client does each deed.
+
+#[cfg(test)]
+mod kinds;
+
+use serde_json::{Value, json};
+
+use super::chat::deed::Deed;
+use super::chat::sight::file_of;
+use super::chat::{Chat, Message, Role, partners};
+use super::session::frame;
+
+pub(super) fn with_role(mut content: Value, role: Role) -> Value {
+    if role == Role::Restricted {
+        (content["role"], content["restricted"]) = ("guest".into(), true.into());
+    } else {
+        content["role"] = role.to_string().into();
+    }
+    content
+}
+
+/// The name by which `deed` addresses its room or conversation.
+pub(super) fn address<'a>(chat: &'a Chat, deed: &'a Deed) -> &'a str {
+    match deed {
+        Deed::PostByTitle(room, _) => &chat.rooms[room].title,
+        _ => deed.place(chat).map_or("", String::as_str),
+    }
+}
+
+/// The frame for `deed`. `target` is the CHAT of the message that it is about.
+pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Value {
+    let (index, text) = (&target["seq"], |new: &usize| chat.message_of(who, deed).text(*new));
+    let (kind, content) = match deed {
+        Deed::Post(_, new)
+        | Deed::PostByTitle(_, new)
+        | Deed::Mention(_, new, _)
+        | Deed::Upload(_, new) => ("CHAT", text(new).into()),
+        Deed::Reply(_, new) => {
+            ("CHAT", format!("\u{1}TAGS +draft/reply={index}\u{1}{}", text(new)).into())
+        }
+        Deed::Edit(number, version) => {
+            let edited = Message { version: *version, ..chat.messages[number].clone() };
+            ("EDIT", json!({"index": index, "text": edited.text(*number)}))
+        }
+        Deed::Delete(_) => ("DELETE", json!({"index": index, "target": target["message_id"]})),
+        Deed::React(_, on) => ("REACT", json!({"index": index, "emoji": "🎉", "remove": !on})),
+        Deed::Pin(_, on) => ("PIN", json!({"index": index, "remove": !on})),
+        Deed::Save(_, on) => ("MARK", json!({"mark": "saved", "index": index, "remove": !on})),
+        Deed::MarkRead(_) => ("READ", json!({"until": 1_u64 << 50})),
+        Deed::SetStatus(version) => ("PROFILE", json!({"status": format!("v{version}")})),
+        Deed::MakeRoom(title, private) => ("ROOM", json!({"title": title, "private": private})),
+        Deed::Join(_) => ("FOLLOW", json!({})),
+        Deed::Leave(_) => ("ROOM", json!({"leave": true})),
+        Deed::Invite(_, whom) => ("INVITE", json!({"user": whom})),
+        Deed::Uninvite(_, whom) => ("INVITE", json!({"user": whom, "remove": true})),
+        Deed::Kick(_, whom) => ("KICK", json!({"user": whom})),
+        Deed::Promote(_, whom, true) => ("MODE", json!({"change": {"moderator": whom}})),
+        Deed::Promote(_, whom, false) => ("MODE", json!({"change": {"member": whom}})),
+        Deed::Rename(_, title) => ("ROOM", json!({"title": title})),
+        Deed::Archive(_, on) => ("ROOM", json!({"archived": on})),
+        Deed::MakePrivate(_, on) => ("ROOM", json!({"private": on})),
+        Deed::SetRole(whom, role) => {
+            ("ACCOUNT", with_role(json!({"kind": "role", "name": whom}), *role))
+        }
+        Deed::Disable(whom, on) => {
+            ("ACCOUNT", json!({"kind": "disable", "name": whom, "disabled": on}))
+        }
+        Deed::Erase(whom) => ("ACCOUNT", json!({"kind": "erase", "name": whom})),
+    };
+    frame(kind, address(chat, deed), content)
+}
+
+/// The path of `place` in the HTTP API, for `who`.
+pub(super) fn api_path(who: &str, place: &str) -> String {
+    match partners(place) {
+        Some([own, other] | [other, own]) if own == who => format!("rooms/@{other}"),
+        _ => format!("rooms/{}", place.replace('+', "%2B")),
+    }
+}
+
+/// The path and the body of a deed that uses the HTTP API where there is one.
+pub(super) fn api_request(chat: &Chat, who: &str, deed: &Deed) -> Option<(String, String)> {
+    let (room, number) = (api_path(who, address(chat, deed)), deed.new_message()?);
+    let text = chat.message_of(who, deed).text(number);
+    match deed {
+        Deed::Post(..) | Deed::PostByTitle(..) => Some((format!("{room}/messages"), text)),
+        Deed::Upload(..) => Some((
+            format!("{room}/files?name=a.txt&text={}", text.replace(' ', "+")),
+            file_of(number),
+        )),
+        _ => None,
+    }
+}

@@ -1,0 +1,103 @@
+//! Says for each type of message which actions cover it, or why none does. There is no default: a new type fails the test until it has a row.
+
+use std::collections::BTreeSet;
+
+use roundtable::domain::Kind;
+use serde_json::Value;
+
+use crate::model::chat::deed::Verb;
+use crate::model::chat::rules::Verdict;
+use crate::model::generate::draw;
+use crate::model::situation::Situation;
+use crate::model::story::{Action, EventKind, Stage};
+use Cover::{Deeds, Events, Implied, Left, NoChange};
+use {EventKind as E, Kind as K, Verb as V};
+
+enum Cover {
+    /// These deeds send it.
+    Deeds(&'static [Verb]),
+    /// These events cause it.
+    Events(&'static [EventKind]),
+    /// Histories cause it on their way.
+    Implied(&'static str),
+    /// It changes the state, and no action covers it, for this reason.
+    Left(&'static str),
+    /// A question, an answer, a hint, or a message between servers that is no entry of the log.
+    NoChange,
+}
+
+#[rustfmt::skip]
+const TABLE: &[(&[Kind], Cover)] = &[
+    (&[K::Chat], Deeds(&[V::Post, V::PostByTitle, V::Mention, V::Upload, V::Reply])),
+    (&[K::Edit], Deeds(&[V::Edit])),
+    (&[K::Delete], Deeds(&[V::Delete])),
+    (&[K::React], Deeds(&[V::React])),
+    (&[K::Pin], Deeds(&[V::Pin])),
+    (&[K::Mark], Deeds(&[V::Save])),
+    (&[K::Read], Deeds(&[V::MarkRead])),
+    (&[K::Profile], Deeds(&[V::SetStatus])),
+    (&[K::Room], Deeds(&[V::MakeRoom, V::Leave, V::Rename, V::Archive, V::MakePrivate])),
+    (&[K::Follow], Deeds(&[V::Join])),
+    (&[K::Invite], Deeds(&[V::Invite, V::Uninvite])),
+    (&[K::Kick], Deeds(&[V::Kick])),
+    (&[K::Mode], Deeds(&[V::Promote])),
+    (&[K::Account], Deeds(&[V::SetRole, V::Disable, V::Erase])),
+    (&[K::ClientJoin, K::ClientLeave, K::JoinRoom], Events(&[E::AddAccount, E::Reconnect])),
+    (&[K::Member, K::Members, K::Join, K::Noop], Events(&[E::Strike, E::Restore])),
+    (&[K::Site], Events(&[E::Resume, E::RemoveSite, E::LoseSite])),
+    (&[K::Import], Events(&[E::Move])),
+    (&[K::Upload, K::FileSynced], Implied("the HTTP API sends them for the deed Upload")),
+    (&[K::Erase], Implied("real servers erase deleted texts within seconds")),
+    (&[K::Upgrade], Implied("each new cluster announces its version")),
+    (&[K::LeaveRoom], Left("it ends a subscription and no right; the people of `make sim` send it")),
+    (&[K::Forget], Left("the model has no time; `make sim` and `make year` check retention")),
+    (&[K::Rename], Left("only guests without an account change their names, and the model has none")),
+    (&[K::Create], Left("MakeRoom and Invite give the same private room; the model has no groups")),
+    (&[K::CancelUpload], Left("nobody can read a file that has no message")),
+    (&[K::Topic, K::Away, K::Person], Left("these texts have the readers of their room or person, and give no right")),
+    (&[K::ReadThread], Left("the model does not count unread messages")),
+    (&[K::Audit], Left("the model has no audit trail")),
+    (&[K::Push], Left("it needs a push service; `make push-test` has one")),
+    (&[K::Login, K::Team], Left("the model's people log in with tokens, and not by sign-on, second factor or a link for many")),
+    (&[K::Enrol], Left("it admits a machine, and changes nothing for people; `make operation-test` sends it")),
+    (&[K::History, K::Search, K::Stats, K::Users, K::Thread, K::Rooms, K::Inbox, K::Directory, K::Roster], NoChange),
+    (&[K::Presence, K::Resume, K::People, K::Marked, K::Home, K::Download, K::Status], NoChange),
+    (&[K::Ack, K::Error, K::Update, K::Typing, K::Heartbeat, K::Discovery, K::Hello], NoChange),
+    (&[K::Election, K::ElectionOk, K::Coordinator, K::Sync, K::MetadataUpdate], NoChange),
+    (&[K::RequestVote, K::AppendEntries, K::InstallSnapshot, K::TimeoutNow, K::ReadIndex], NoChange),
+];
+
+#[test]
+fn each_type_of_message_has_one_row() {
+    for kind in Kind::ALL {
+        let rows: Vec<_> = TABLE.iter().filter(|row| row.0.contains(kind)).collect();
+        let [(_, cover)] = rows[..] else { panic!("{kind} has {} rows", rows.len()) };
+        assert!(!matches!(cover, Deeds([]) | Events([]) | Implied("") | Left("")), "{kind}");
+    }
+}
+
+#[test]
+fn the_generated_deeds_send_what_the_table_says() {
+    let mut sent = BTreeSet::new();
+    for seed in 0..30 {
+        let mut situation = Situation::new(Stage::Torture);
+        for action in draw(Stage::Torture, seed, &[]).actions {
+            match &action {
+                Action::Event(event) => situation.apply(event),
+                Action::Deed(who, deed) if situation.chat.allows(who, deed) != Verdict::Refused => {
+                    let frame = super::request(&situation.chat, who, deed, &Value::Null);
+                    sent.insert((action.name(), frame["type"].as_str().unwrap().to_string()));
+                    situation.chat.apply(who, deed);
+                }
+                Action::Deed(..) => {}
+            }
+        }
+    }
+    let mut listed = BTreeSet::new();
+    for (kinds, cover) in TABLE {
+        if let Deeds(verbs) = cover {
+            listed.extend(verbs.iter().map(|verb| (verb.into(), kinds[0].to_string())));
+        }
+    }
+    assert_eq!(sent, listed);
+}

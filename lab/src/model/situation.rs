@@ -1,0 +1,166 @@
+//! The model of the chat, with what its operators have: sites, backups and a trial. It says which events can come next.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::chat::{Chat, Role, Site};
+use super::story::{Cut, Event, EventKind, Mishap, NEWCOMERS, Stage};
+
+#[derive(Clone, Debug)]
+pub(crate) struct Situation {
+    pub(crate) stage: Stage,
+    pub(crate) chat: Chat,
+    pub(crate) sites: BTreeSet<Site>,
+    pub(crate) cut: Option<(Site, Cut)>,
+    /// The chat at the last backup of each site.
+    pub(crate) backups: BTreeMap<Site, Chat>,
+    /// The site that waits for `site resume`.
+    pub(crate) restored: Option<Site>,
+    /// The real chat, while `chat` is a trial of its backup.
+    pub(crate) original: Option<Chat>,
+}
+
+impl EventKind {
+    pub(crate) fn happens_on(self, stage: Stage) -> bool {
+        match self {
+            Self::AddAccount | Self::Reconnect | Self::Strike => true,
+            Self::BackUp => matches!(stage, Stage::Sites | Stage::Torture),
+            Self::Cut
+            | Self::Wait
+            | Self::Heal
+            | Self::RollBack
+            | Self::Restore
+            | Self::Resume
+            | Self::RemoveSite
+            | Self::LoseSite => stage == Stage::Sites,
+            Self::StoreFails | Self::BeginTrial | Self::EndTrial | Self::Move => {
+                stage == Stage::Torture
+            }
+        }
+    }
+}
+
+impl Situation {
+    pub(crate) fn new(stage: Stage) -> Self {
+        let (chat, sites) = (stage.founded(), (0..stage.sites()).collect());
+        Self {
+            stage,
+            chat,
+            sites,
+            cut: None,
+            backups: BTreeMap::new(),
+            restored: None,
+            original: None,
+        }
+    }
+
+    /// Whether all sites can reach each other.
+    pub(crate) fn is_whole(&self) -> bool {
+        self.cut.is_none() && self.restored.is_none()
+    }
+
+    /// Whether `event` can happen now, and the manual promises that it loses nothing.
+    pub(crate) fn permits(&self, event: &Event) -> bool {
+        let lives = |site: &Site| self.sites.contains(site);
+        let are_two = |one: &Site, other: &Site| one != other && lives(one) && lives(other);
+        let is_possible = match event {
+            Event::Reconnect(name) => self.chat.people.contains_key(name),
+            Event::EndTrial => self.original.is_some(),
+            _ if self.original.is_some() => false,
+            Event::AddAccount(name, site) => {
+                let is_used =
+                    self.chat.people.contains_key(name) || self.chat.erased.contains(name);
+                let can_ask = self.is_whole()
+                    || *site == 0
+                        && self.restored.is_none()
+                        && self.sites.len() == self.stage.sites();
+                NEWCOMERS.contains(&&**name) && !is_used && lives(site) && can_ask
+            }
+            Event::Strike(site, mishap, _) => {
+                let is_real = matches!(mishap, Mishap::Crash | Mishap::PowerCut | Mishap::Stop);
+                lives(site) && (is_real || self.stage != Stage::Torture)
+            }
+            Event::Cut(site, Cut::FromAll) => self.cut.is_none() && lives(site),
+            Event::Cut(site, Cut::From(far) | Cut::Towards(far)) => {
+                self.cut.is_none() && are_two(site, far)
+            }
+            Event::Wait | Event::Heal => self.cut.is_some(),
+            Event::BackUp(site) => {
+                lives(site) && self.is_whole() && self.backups.get(site) != Some(&self.chat)
+            }
+            Event::Resume(site) => self.restored == Some(*site),
+            _ if self.restored.is_some() => false,
+            Event::RollBack(site) | Event::Restore(site) => {
+                self.backups.get(site).is_some_and(|backup| {
+                    backup.people.keys().eq(self.chat.people.keys())
+                        && !self.has_more_alone(*site, backup)
+                })
+            }
+            Event::RemoveSite(site, next) => {
+                let is_apart = |(cut, _): (Site, Cut)| cut == *site || cut == *next;
+                are_two(site, next) && !self.cut.is_some_and(is_apart)
+            }
+            Event::LoseSite(site, next) => {
+                are_two(site, next) && !self.has_more_alone(*site, &Chat::default())
+            }
+            Event::BeginTrial => !self.backups.is_empty(),
+            Event::StoreFails(_) | Event::Move => true,
+        };
+        is_possible && EventKind::from(event).happens_on(self.stage)
+    }
+
+    /// Whether `site` has a room or a message that neither another site nor `backup` has.
+    pub(crate) fn has_more_alone(&self, site: Site, backup: &Chat) -> bool {
+        let content = |chat: &Chat, place: &str| {
+            let mut messages = chat.messages.clone();
+            messages.retain(|_, it| it.place == place);
+            (chat.rooms.get(place).cloned(), messages)
+        };
+        let is_alone =
+            |place: &str| self.sites.iter().all(|it| *it == site || !self.chat.stores(*it, place));
+        self.sites.len() == 1
+            || self
+                .chat
+                .places()
+                .iter()
+                .any(|it| is_alone(it) && content(&self.chat, it) != content(backup, it))
+    }
+
+    /// Lets an event happen that it [permits](Self::permits).
+    pub(crate) fn apply(&mut self, event: &Event) {
+        match event {
+            Event::AddAccount(name, site) => {
+                self.chat.add_person(name, Role::Member, *site);
+            }
+            Event::Cut(site, cut) => self.cut = Some((*site, *cut)),
+            Event::Heal => self.cut = None,
+            Event::BackUp(site) => _ = self.backups.insert(*site, self.chat.clone()),
+            Event::RollBack(site) | Event::Restore(site) => {
+                self.chat.restore_site(*site, &self.backups[site]);
+                self.restored = matches!(event, Event::Restore(_)).then_some(*site);
+                // A restored site is another cluster.
+                self.backups.retain(|of, _| of == site && self.restored.is_none());
+            }
+            Event::Resume(_) => self.restored = None,
+            Event::RemoveSite(site, next) | Event::LoseSite(site, next) => {
+                self.chat.remove_site(*site, *next);
+                self.sites.remove(site);
+                self.backups.clear();
+            }
+            Event::BeginTrial => {
+                self.original = Some(std::mem::replace(&mut self.chat, self.backups[&0].clone()));
+            }
+            Event::EndTrial => self.chat = self.original.take().unwrap_or_default(),
+            Event::Move => {
+                self.chat.export_and_import();
+                self.backups.clear();
+            }
+            Event::Reconnect(_) | Event::Strike(..) | Event::Wait | Event::StoreFails(_) => {}
+        }
+    }
+
+    /// The next event on the way back to one whole chat, at the end of a history.
+    pub(crate) fn next_repair(&self) -> Option<Event> {
+        let trial = self.original.as_ref().map(|_| Event::EndTrial);
+        trial.or(self.cut.map(|_| Event::Heal)).or(self.restored.map(Event::Resume))
+    }
+}

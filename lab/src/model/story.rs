@@ -1,0 +1,196 @@
+//! A history as a value: the chat that it begins with, and what people, operators and faults then do.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::chat::deed::{Deed, Verb};
+use super::chat::{Chat, Name, Role, Site};
+
+/// The people who are there from the beginning. Their homes are the sites in turn.
+pub(crate) const FOUNDERS: [(&str, Role); 5] = [
+    ("ann", Role::Admin),
+    ("bob", Role::Moderator),
+    ("cem", Role::Member),
+    ("dan", Role::Member),
+    ("eve", Role::Restricted),
+];
+/// The people who may get an account later.
+pub(crate) const NEWCOMERS: [&str; 2] = ["fay", "gus"];
+/// The servers of each cluster.
+pub(crate) const SERVERS: usize = 3;
+
+/// What plays a history.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum, strum::Display,
+)]
+#[strum(serialize_all = "lowercase")]
+pub(crate) enum Stage {
+    /// One simulated cluster of raft
+    Raft,
+    /// One simulated cluster of sequencer
+    Sequencer,
+    /// Three simulated clusters, linked as sites
+    Sites,
+    /// Real processes, with their files and backups in a bucket; needs `weed`
+    Torture,
+}
+
+impl Stage {
+    pub(crate) fn sites(self) -> usize {
+        if self == Self::Sites { 3 } else { 1 }
+    }
+
+    /// The chat before the first action.
+    pub(crate) fn founded(self) -> Chat {
+        let mut chat = Chat::default();
+        for (at, (name, role)) in FOUNDERS.into_iter().enumerate() {
+            chat.add_person(name, role, at % self.sites());
+        }
+        chat
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Story {
+    pub(crate) stage: Stage,
+    /// Decides the delays of a simulation.
+    pub(crate) seed: u64,
+    pub(crate) actions: Vec<Action>,
+}
+
+impl Story {
+    /// With one action on each line.
+    pub(crate) fn to_json(&self) -> String {
+        let actions: Vec<String> =
+            self.actions.iter().map(|it| format!("\n  {}", json!(it))).collect();
+        format!(
+            "{{\"stage\": {}, \"seed\": {}, \"actions\": [{}\n]}}\n",
+            json!(self.stage),
+            self.seed,
+            actions.join(",")
+        )
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub(crate) enum Action {
+    Deed(Name, Deed),
+    Event(Event),
+}
+
+/// What an operator does, or what goes wrong.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, strum::EnumDiscriminants)]
+#[strum_discriminants(name(EventKind), derive(strum::VariantArray, strum::IntoStaticStr))]
+pub(crate) enum Event {
+    AddAccount(Name, Site),
+    Reconnect(Name),
+    /// A fault within a cluster, which ends by itself. Its number chooses the server and the duration.
+    Strike(Site, Mishap, u8),
+    Cut(Site, Cut),
+    /// Long enough for a link to count as down.
+    Wait,
+    Heal,
+    BackUp(Site),
+    /// All disks of the site return to their copies from its last backup.
+    RollBack(Site),
+    Restore(Site),
+    Resume(Site),
+    /// The site and its successor.
+    RemoveSite(Site, Site),
+    LoseSite(Site, Site),
+    /// The store refuses the next requests of this kind, as many as there are servers.
+    StoreFails(StoreRequest),
+    /// The last backup is restored beside the chat, with its flags. The next deeds happen there.
+    BeginTrial,
+    EndTrial,
+    /// The team goes on in a new cluster, which has imported an export.
+    Move,
+}
+
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantArray, strum::Display,
+)]
+pub(crate) enum Mishap {
+    #[strum(to_string = "a server crashes")]
+    Crash,
+    #[strum(to_string = "all servers crash")]
+    PowerCut,
+    #[strum(to_string = "a server stops and starts")]
+    Stop,
+    #[strum(to_string = "a server is paused")]
+    Pause,
+    #[strum(to_string = "a server loses its disk")]
+    Wipe,
+    #[strum(to_string = "a server gets an old copy of its disk")]
+    OldCopy,
+    #[strum(to_string = "a disk is full")]
+    FullDisk,
+    #[strum(to_string = "a clock is wrong")]
+    WrongClock,
+    #[strum(to_string = "the servers are partitioned")]
+    Partition,
+    #[strum(to_string = "a voter is removed and added again")]
+    Replace,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Cut {
+    FromAll,
+    From(Site),
+    /// Only what it sends to this site is held back.
+    Towards(Site),
+}
+
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantArray, strum::Display,
+)]
+#[strum(serialize_all = "lowercase")]
+pub(crate) enum StoreRequest {
+    Read,
+    Write,
+    Listing,
+}
+
+impl Action {
+    /// Its row in the report.
+    pub(crate) fn name(&self) -> &'static str {
+        match self {
+            Self::Deed(_, deed) => Verb::from(deed).into(),
+            Self::Event(event) => EventKind::from(event).into(),
+        }
+    }
+}
+
+impl fmt::Display for Action {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let event = match self {
+            Self::Deed(who, deed) => return write!(f, "{who} {deed}"),
+            Self::Event(event) => event,
+        };
+        match event {
+            Event::AddAccount(name, site) => write!(f, "{name} gets an account at s{site}"),
+            Event::Reconnect(name) => write!(f, "{name} connects again"),
+            Event::Strike(site, mishap, _) => write!(f, "{mishap} at s{site}"),
+            Event::Cut(site, Cut::FromAll) => write!(f, "s{site} is cut off"),
+            Event::Cut(site, Cut::From(far)) => write!(f, "s{site} is cut from s{far}"),
+            Event::Cut(site, Cut::Towards(far)) => write!(f, "s{far} hears nothing of s{site}"),
+            Event::Wait => write!(f, "some time passes"),
+            Event::Heal => write!(f, "the cut heals"),
+            Event::BackUp(site) => write!(f, "s{site} is backed up"),
+            Event::RollBack(site) => write!(f, "s{site} returns to that copy of its disks"),
+            Event::Restore(site) => write!(f, "s{site} is restored from its backup"),
+            Event::Resume(site) => write!(f, "s{site} is resumed"),
+            Event::RemoveSite(site, next) => {
+                write!(f, "s{site} is removed, and s{next} takes over")
+            }
+            Event::LoseSite(site, next) => write!(f, "s{site} is lost, and s{next} takes over"),
+            Event::StoreFails(request) => write!(f, "the store will refuse {SERVERS} {request}s"),
+            Event::BeginTrial => write!(f, "the backup is tried beside the chat, and there:"),
+            Event::EndTrial => write!(f, "the trial ends"),
+            Event::Move => write!(f, "the chat is exported, and imported into a new cluster"),
+        }
+    }
+}

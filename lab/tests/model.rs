@@ -1,0 +1,118 @@
+//! `roundtable-lab model`, called as in a terminal. `make model` plays more seeds.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use std::path::Path;
+use std::process::Command;
+
+/// The exit code, and all that it prints.
+fn model_in(folder: &Path, flags: &str) -> (i32, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_roundtable-lab"));
+    let done =
+        command.arg("model").args(flags.split_whitespace()).current_dir(folder).output().unwrap();
+    (done.status.code().unwrap(), String::from_utf8([done.stdout, done.stderr].concat()).unwrap())
+}
+
+#[track_caller]
+fn expect(flags: &str, code: i32, words: &str) {
+    let (ended, said) = model_in(tempfile::tempdir().unwrap().path(), flags);
+    assert!(ended == code && said.contains(words), "{flags} ends with {ended}:\n{said}");
+}
+
+/// Random histories find `fault`. The `flags` begin at a seed that is known to show it, which only saves time.
+#[track_caller]
+fn finds(fault: &str, flags: &str, words: &str) {
+    let folder = tempfile::tempdir().unwrap();
+    let (code, said) = model_in(
+        folder.path(),
+        &format!("--plant {fault} --seeds-only --seeds 200 --shrink 0 {flags}"),
+    );
+    assert!(code == 1 && said.contains(&format!("✗ {words}")), "{fault}: {said}");
+    let story = said.split(' ').skip_while(|it| *it != "--story").nth(1).unwrap();
+    let (code, said) = model_in(folder.path(), &format!("--story {story}"));
+    assert_eq!(code, 0, "it also fails without {fault}: {said}");
+}
+
+#[test]
+fn a_failure_is_a_short_story_that_its_command_repeats() {
+    let folder = tempfile::tempdir().unwrap();
+    let (code, said) = model_in(folder.path(), "--on raft --plant OpenHistory");
+    let (story, flags) = said.split_once("Repeat it: roundtable-lab model").expect(&said);
+    assert!(code == 1 && story.contains(" 2. ") && !story.contains(" 6. "), "{said}");
+    assert_eq!(model_in(folder.path(), flags), (1, said.clone()));
+    assert_eq!(model_in(folder.path(), &flags.replace("--plant=OpenHistory", "")).0, 0);
+}
+
+#[test]
+fn an_action_that_is_never_allowed_fails_the_run() {
+    expect("--on sequencer --seeds 0", 1, "Never allowed, so not tested: Delete, Disable");
+}
+
+#[test]
+fn a_slip_gets_a_clear_error() {
+    expect("--story absent.json", 1, "absent.json: No such file");
+    expect("--plant Nothing", 2, "no planted fault \"Nothing\"");
+    expect("--allow nothing", 2, "possible values");
+}
+
+#[test]
+fn the_model_is_small_and_shares_nothing_with_the_server() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/model/chat");
+    let files = folder
+        .read_dir()
+        .unwrap()
+        .map(|it| it.unwrap().path())
+        .chain([folder.with_extension("rs")]);
+    let code: String = files.map(|it| std::fs::read_to_string(it).unwrap()).collect();
+    assert!(!code.contains("roundtable::") && !code.contains("crate::"));
+    assert!(code.lines().count() < 1000);
+}
+
+mod simulated {
+    use super::{expect, finds};
+
+    #[test]
+    #[ignore = "make model-test"]
+    fn the_servers_agree_with_the_model() {
+        expect("--on sequencer,sites --seeds 8 --shrink 40", 0, "sites: 8 of 8");
+    }
+
+    #[test]
+    #[ignore = "make model-test"]
+    fn a_missing_check_of_rights_is_found() {
+        finds("OpenLive", "--on raft --seed 12", "live shows too much");
+        finds("OpenHistory", "--on raft", "history shows too much");
+        finds("OpenPins", "--on raft", "pins shows too much");
+        finds("OpenInbox", "--on raft --seed 9", "inbox shows too much");
+        finds("OpenPresence", "--on raft", "presence shows too much");
+        finds("OpenLists", "--on raft", "directory shows too much");
+        finds("OpenExport", "--on raft", "export shows too much");
+    }
+
+    #[test]
+    #[ignore = "make model-test"]
+    fn the_planted_faults_of_sites_are_found() {
+        // A new room is acknowledged, and never made.
+        finds("EarlyAck", "--on sites --focus Post,Reconnect", "directory shows too little");
+        finds("BornRead", "--on sites --focus Post,MarkRead --seed 2", "born read");
+        finds("UnknownSender", "--on sites --focus AddAccount,Post --seed 118", "unknown sender");
+        finds("LostLastMessage", "--on sites --focus Post,Wait", "history shows too little");
+    }
+}
+
+mod real {
+    use super::{expect, finds};
+
+    #[test]
+    #[ignore = "make model-torture-test"]
+    fn the_servers_agree_with_the_model() {
+        expect("--on raft,torture --seeds 14,2 --shrink 0", 0, "torture: 2 of 2");
+    }
+
+    #[test]
+    #[ignore = "make model-torture-test"]
+    fn a_missing_check_of_rights_is_found() {
+        finds("OpenSearch", "--on torture", "search shows too much");
+        finds("OpenFiles", "--on torture", "files shows too much");
+    }
+}
