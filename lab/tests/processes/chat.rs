@@ -249,6 +249,8 @@ fn a_repeated_message_is_acknowledged_again_and_shown_once_through_another_serve
     for _ in 0..3 {
         writer.chat_acked("lobby", "m1", "once");
     }
+    // This client does not count its connections, so the next server must know of the first one to take precedence.
+    cluster.wait_members("lobby", &["reader", "writer"]);
     // The same session continues on another server, which knows the message only from the first one.
     let mut moved = RawClient::join(cluster.address(2), "writer");
     moved.join_room("lobby", 0);
