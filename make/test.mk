@@ -19,7 +19,7 @@ OPERATION = $(UNITTEST) tests/operation
 SITES_TEST = $(UNITTEST) tests/sites
 
 .PHONY: test test-all build-tests test-rust test-api test-browser regression-test team-test login-test push-test operation-test
-.PHONY: sites-test readme-test network-test lint-code lint docs
+.PHONY: minio-test sites-test readme-test network-test lint-code lint docs
 .PHONY: check test-units test-processes test-simulated lint-last build-simulated build-others
 
 ##@ Tests and lints
@@ -64,6 +64,9 @@ push-test: build ## Web Push to a mock service on loopback, also while the leade
 
 operation-test: build ## test init, join, backups, the audit trail, and files in a bucket (weed, of conda-forge's seaweedfs)
 	$(OPERATION)
+
+minio-test: build ## files in MinIO, with HTTPS, a region, a session token and a virtual host (minio, of conda-forge's minio-server)
+	MINIO=1 $(OPERATION) -k WithMinio
 
 sites-test: build ## link real sites with TLS, and try files, search, IRC, the API, a restore and the page across them (weed)
 	$(SITES_TEST)

@@ -22,6 +22,7 @@ mod file;
 pub(crate) mod given;
 pub mod key_file;
 pub(crate) mod old;
+pub(crate) mod outbound;
 pub(crate) mod settings;
 pub(crate) mod sign_on;
 pub(crate) mod stores;

@@ -15,7 +15,9 @@ use super::args::ConnectArgs;
 use super::connect::{Servers, failure, named_cluster, operator};
 use super::output::{note_down, say, show};
 use super::{Outcome, page_link, user};
+use crate::config::outbound::OutboundSettings;
 use crate::domain::ids::Name;
+use crate::domain::outbound::Outbound;
 use crate::error::StartError;
 use crate::import::records::{Export, ImportError};
 use crate::import::slack::Fetcher;
@@ -64,6 +66,8 @@ pub struct ImportArgs {
     source: String,
     #[command(flatten)]
     connect: ConnectArgs,
+    #[command(flatten)]
+    outbound: OutboundSettings,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -83,12 +87,15 @@ fn same(text: &str) -> Result<(String, Name), String> {
 }
 
 /// The export, and the name of its format.
-fn open(args: &ImportArgs) -> (Result<Box<dyn Export>, ImportError>, &'static str) {
+fn open(
+    args: &ImportArgs,
+    outbound: &Outbound,
+) -> (Result<Box<dyn Export>, ImportError>, &'static str) {
     let token = std::env::var("SLACK_TOKEN")
         .ok()
         .map(|it| it.trim().to_string())
         .filter(|it| !it.is_empty());
-    let fetcher = args.fetch_files.then(|| Fetcher::new(token, args.mock_port));
+    let fetcher = args.fetch_files.then(|| Fetcher::new(token, outbound, args.mock_port));
     match args.format {
         Source::Slack => (import::slack::open(&args.export, fetcher), "slack"),
         Source::Mattermost => (import::mattermost::open(&args.export), "mattermost"),
@@ -104,7 +111,7 @@ pub(super) fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
             path.display()
         )));
     }
-    let (export, format) = open(args);
+    let (export, format) = open(args, &args.outbound.read()?);
     let (mut export, servers) = (export.map_err(failed)?, Servers::find(&args.connect)?);
     let mut link =
         Link::new(servers.addresses.clone(), servers.tls.clone(), named_cluster(&args.connect));
@@ -152,8 +159,9 @@ pub(super) fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
         );
         say!("For one link: roundtable user passwd NAME --invite");
     }
-    let problem = "the import is incomplete: see \"Skipped messages\" in the report";
-    if report.is_complete() { Ok(Outcome::Done) } else { Err(StartError::Other(problem.into())) }
+    report.lack().map_or(Ok(Outcome::Done), |part| {
+        Err(StartError::Other(format!("the import is incomplete: see {part:?} in the report")))
+    })
 }
 
 /// `email` as a cell of the CSV file: empty if a spreadsheet could take it for a formula, or for several cells.

@@ -53,6 +53,7 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
     }
     let proxies = trusted_proxies(&config)?;
     let (stores, mut shared) = (config.stores.open()?, config.given.read()?);
+    let outbound = config.stores.bucket.outbound.read()?;
     // The package has another default.
     shared.insert("guests".into(), Setting::Value(config.guests.clone()));
     let provider = config.sign_on.provider(config.design)?;
@@ -62,6 +63,8 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
     let room = open_files::raise_for_server(config.tuning.connections_max)?;
     let signals = Threads::new("signals");
     let stop = stop_on_signals(&signals)?;
+    #[cfg(any(feature = "oidc", feature = "s3"))]
+    crate::network::http_client::stop_with(stop.clone());
     loop {
         let PreparedServer { mut node, outside, mut folder } =
             PreparedServer::new(&config, room, label.clone())?;
@@ -69,6 +72,7 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
         node.core.limits.provider.clone_from(&provider);
         node.core.limits.is_registration_open = config.registration_open;
         node.core.limits.push_contact.clone_from(&config.push_contact);
+        node.core.limits.outbound.clone_from(&outbound);
         node.core.limits.chat_url.clone_from(&config.chat_url);
         node.core.limits.operation.version = Some(env!("CARGO_PKG_VERSION").into());
         node.core.limits.shared.clone_from(&shared);

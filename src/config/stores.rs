@@ -1,11 +1,12 @@
 //! The settings for files in an object store, and for backups.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
 
+use super::outbound::OutboundSettings;
 use super::usage;
 use crate::error::StartError;
 use crate::input::address::web_url;
@@ -67,9 +68,14 @@ pub(crate) struct BucketSettings {
     /// Region of the object store [default: us-east-1]
     #[arg(long, value_name = "NAME", help_heading = HEADING)]
     s3_region: Option<String>,
-    /// File with the access key and the secret key for the object store, on a line each
+    /// Where a request names the bucket: in the path, or in the host [default: path]
+    #[arg(long, value_name = "STYLE", value_parser = ["path", "host"], help_heading = HEADING)]
+    s3_addressing: Option<String>,
+    /// File with the access key, the secret key and any session token for the object store, on a line each
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     s3_credentials: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) outbound: OutboundSettings,
 }
 
 #[derive(Args, Clone, Debug)]
@@ -133,31 +139,20 @@ impl BucketSettings {
                 let (Some(endpoint), Some(file)) = (&self.s3_endpoint, &self.s3_credentials) else {
                     return usage(format!("s3://{name} needs --s3-endpoint and --s3-credentials"));
                 };
-                let [access_key, secret] = credentials(file)?;
-                let store = (&**endpoint, self.s3_region.as_deref().map_or("us-east-1", trim));
-                let bucket = crate::objects::bucket::Bucket::new(
-                    store,
-                    (name, prefix),
-                    (&access_key, &secret),
-                );
+                let store = crate::objects::bucket::Store {
+                    endpoint,
+                    region: self.s3_region.as_deref().map_or("us-east-1", trim),
+                    has_virtual_hosts: self.s3_addressing.as_deref() == Some("host"),
+                    credentials: file,
+                    outbound: self.outbound.read()?,
+                };
+                let bucket = crate::objects::bucket::Bucket::new(&store, name, prefix);
                 Ok(Arc::new(bucket.map_err(StartError::Usage)?))
             }
             #[cfg(not(feature = "s3"))]
             _ => usage("this program was built without the feature s3".into()),
         }
     }
-}
-
-fn credentials(file: &Path) -> Result<[String; 2], StartError> {
-    let refuse = |problem: &str| {
-        StartError::Usage(format!("--s3-credentials {}: {problem}", file.display()))
-    };
-    let text =
-        crate::input::text::read_text(file, 4096).map_err(|error| refuse(&error.to_string()))?;
-    let words: Vec<String> = text.split_whitespace().map(String::from).collect();
-    words
-        .try_into()
-        .map_err(|_| refuse("it must have two lines, the access key and the secret key"))
 }
 
 #[cfg(test)]

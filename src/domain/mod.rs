@@ -26,6 +26,7 @@ pub mod message;
 
 pub mod content;
 mod entry;
+pub(crate) mod outbound;
 pub(crate) mod provider;
 pub mod raft_content;
 

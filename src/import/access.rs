@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::plan::{Plan, PlannedRoom};
+use super::posts::is_postponed;
 use super::records::{ImportError, PersonKind};
 use super::spool::Sorted;
 use super::spool_fault;
@@ -71,7 +72,8 @@ impl Access {
         for read in sorted.posts() {
             let (key, post) = read.map_err(spool_fault)?;
             let number = plan.numbers[&post.room];
-            if !plan.rooms[number].runs.contain(key) {
+            let runs = &plan.rooms[number].runs;
+            if !runs.contain(key) || post.attachments.iter().any(|it| is_postponed(it, key, runs)) {
                 has_news = true;
                 lines.extend(of_rooms[number].take());
             }

@@ -96,8 +96,16 @@ impl Link {
 
     /// Adds `item`, now or with later ones.
     pub(super) fn push(&mut self, item: ImportItem) -> Result<(), ImportError> {
-        self.batch.1 += serde_json::to_vec(&item).map_err(unexpected)?.len();
-        self.batch.0.push(item);
+        self.push_together(vec![item])
+    }
+
+    /// Adds a few `items` in one request, so that an interruption of the importer does not part them.
+    pub(super) fn push_together(&mut self, items: Vec<ImportItem>) -> Result<(), ImportError> {
+        if self.batch.0.len() + items.len() > Import::ITEMS_MAX {
+            self.flush()?;
+        }
+        self.batch.1 += serde_json::to_vec(&items).map_err(unexpected)?.len();
+        self.batch.0.extend(items);
         let is_full = self.batch.1 >= BATCH_BYTES || self.batch.0.len() >= Import::ITEMS_MAX;
         if is_full { self.flush() } else { Ok(()) }
     }

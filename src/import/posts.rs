@@ -2,6 +2,7 @@
 
 use std::io::{self, Read};
 
+pub(super) use self::postponed::is_postponed;
 use super::link::Link;
 use super::plan::{Plan, TIME_MAX_MS};
 use super::records::{self, Attachment, Export, ImportError, Post};
@@ -16,8 +17,20 @@ use crate::server::chat_state::files::{NAME_BYTES_MAX, OF_MESSAGE_MAX};
 use crate::server::chat_state::pins::PINS_MAX;
 use crate::server::chat_state::revisions::{EMOJI_MAX, REACTIONS_MAX};
 
+mod postponed;
+
 /// The longest text of one message, in bytes. Its sender can still edit it.
 const TEXT_BYTES_MAX: usize = 60 * 1024;
+
+/// What became of an attachment.
+enum Uploaded {
+    /// It is the file with this number.
+    As(Index),
+    /// For good, or in a dry run.
+    LeftOut,
+    /// Its download has failed: see [`postponed`].
+    Postponed,
+}
 
 /// Sends the posts of an export.
 pub(super) struct Sender<'a> {
@@ -37,7 +50,9 @@ impl Sender<'_> {
         for (read, done) in self.sorted.posts().zip(1..) {
             let (key, post) = read.map_err(spool_fault)?;
             let number = self.plan.numbers[&post.room];
+            self.send_postponed(&post, key, number)?;
             self.send(&post, key, (number, &mut last[number]))?;
+            last[number] = self.placeholders_of(key, number).max().or(last[number]);
             progress(Stage::Sending(self.plan.report.added.files), done, self.sorted.len() as u64);
         }
         self.flush()
@@ -47,8 +62,9 @@ impl Sender<'_> {
         self.link.as_mut().map_or(Ok(()), |link| link.flush())
     }
 
-    fn push(&mut self, item: ImportItem) -> Result<(), ImportError> {
-        self.link.as_mut().map_or(Ok(()), |link| link.push(item))
+    fn push(&mut self, posts: Vec<ImportedPost>) -> Result<(), ImportError> {
+        let items = posts.into_iter().map(ImportItem::Post).collect();
+        self.link.as_mut().map_or(Ok(()), |link| link.push_together(items))
     }
 
     /// Sends the parts of `post` that its room lacks. That has this `number`, and this `last` message.
@@ -71,10 +87,12 @@ impl Sender<'_> {
             let key = PostKey(first.0, first.1, part as u32);
             let attachments =
                 part.checked_sub(first_with_files).and_then(|at| groups.clone().nth(at));
-            let (attachments, report) = (attachments.unwrap_or_default(), &mut self.plan.report);
-            if self.plan.rooms[number].runs.contain(key) {
+            let attachments = attachments.unwrap_or_default();
+            let (report, runs) = (&mut self.plan.report, &self.plan.rooms[number].runs);
+            if runs.contain(key) {
+                let stored = attachments.iter().filter(|it| !is_postponed(it, key, runs));
                 report.known.messages += 1;
-                report.known.files += attachments.len() as u64;
+                report.known.files += stored.count() as u64;
                 *last = Some(key);
                 continue;
             }
@@ -91,13 +109,16 @@ impl Sender<'_> {
                     .add("messages that are split, for their length or their many files", &post.id);
             }
             let names = || attachments.iter().map(name_of).collect::<Vec<_>>().join(", ");
-            let (mut text, mut files) =
-                (texts.get(part).map_or_else(names, ToString::to_string), Vec::new());
+            let (mut text, mut files, mut postponed) =
+                (texts.get(part).map_or_else(names, ToString::to_string), Vec::new(), Vec::new());
             for attachment in attachments {
                 match self.upload(attachment, by)? {
-                    Some(file) => files.push(file),
-                    None if part < texts.len() => text.extend(["\n📎 ", &name_of(attachment)]),
-                    None => {}
+                    Uploaded::As(file) => files.push(file),
+                    Uploaded::LeftOut if part < texts.len() => {
+                        text.extend(["\n📎 ", &name_of(attachment)])
+                    }
+                    Uploaded::LeftOut => {}
+                    Uploaded::Postponed => postponed.push(attachment),
                 }
             }
             let message = ImportedPost {
@@ -114,7 +135,7 @@ impl Sender<'_> {
                 edited_ms: post.edited_ms.filter(|ms| *ms <= TIME_MAX_MS).unwrap_or(0),
                 reactions: if part == 0 { self.reactions_of(post) } else { Vec::new() },
             };
-            self.push(ImportItem::Post(message))?;
+            self.push_with_placeholders(message, &postponed, number)?;
         }
         Ok(())
     }
@@ -177,8 +198,8 @@ impl Sender<'_> {
         all
     }
 
-    /// Stores `attachment` as a file of the account `by`, and returns its number. `None` if it is left out, and in a dry run.
-    fn upload(&mut self, attachment: &Attachment, by: &Name) -> Result<Option<Index>, ImportError> {
+    /// Stores `attachment` as a file of the account `by`.
+    fn upload(&mut self, attachment: &Attachment, by: &Name) -> Result<Uploaded, ImportError> {
         let (report, name, mut size) =
             (&mut self.plan.report, name_of(attachment), attachment.size);
         // A copy, so that a damaged file is told from a failed server, and can be sent again.
@@ -187,26 +208,32 @@ impl Sender<'_> {
         if let Some(most) = most.filter(|_| self.link.is_some() || !attachment.is_remote) {
             let Some(bytes) = self.export.open(attachment)? else {
                 report.left_out.add("files that Slack has deleted or hidden", &name);
-                return Ok(None);
+                return Ok(Uploaded::LeftOut);
             };
-            // Its message is not added without it, because a repeat would not mend that.
-            size =
-                io::copy(&mut bytes.take(most.saturating_add(1)), &mut copy).map_err(|error| {
-                    match error.kind() {
-                        io::ErrorKind::StorageFull => spool_fault(error),
-                        _ => ImportError(format!(
-                            "the file {name:?} is damaged or incomplete: {error}"
-                        )),
-                    }
-                })?;
+            size = match io::copy(&mut bytes.take(most.saturating_add(1)), &mut copy) {
+                Ok(size) => size,
+                Err(error) if error.kind() == io::ErrorKind::StorageFull => {
+                    return Err(spool_fault(error));
+                }
+                Err(error) if attachment.is_remote => {
+                    report.postponed.add(format!("files for which {error}"), &name);
+                    return Ok(Uploaded::Postponed);
+                }
+                // The archive is damaged, and the operator needs another copy of it.
+                Err(error) => {
+                    let problem = format!("the file {name:?} is damaged or incomplete: {error}");
+                    return Err(ImportError(problem));
+                }
+            };
         }
         if most.is_none_or(|most| size > most) {
             report.left_out.add("files above the servers' limit (--file-bytes-max)", &name);
-            return Ok(None);
+            return Ok(Uploaded::LeftOut);
         }
         report.added.files += 1;
         let upload = Upload { name, size, ..Upload::default() };
-        self.link.as_mut().map(|link| link.upload(by, upload, &copy)).transpose()
+        let Some(link) = &mut self.link else { return Ok(Uploaded::LeftOut) };
+        link.upload(by, upload, &copy).map(Uploaded::As)
     }
 }
 

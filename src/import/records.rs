@@ -21,7 +21,7 @@ use crate::domain::content::{Role, Rule};
 #[error("{0}")]
 pub(crate) struct ImportError(pub(crate) String);
 
-/// The bytes of a file; `None` if they are gone for good.
+/// The bytes of a file; `None` if they are gone for good. If those of a remote file cannot be read, a later run may get them.
 pub(crate) type Opened<'a> = Result<Option<Box<dyn Read + 'a>>, ImportError>;
 
 /// An export that is open.

@@ -1,5 +1,6 @@
 //! What an import has added, renamed and left out.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -7,6 +8,9 @@ use std::fmt;
 const EXAMPLES_MAX: usize = 3;
 /// The most characters of an example.
 const EXAMPLE_CHARS_MAX: usize = 60;
+
+const SKIPPED: &str = "Skipped messages";
+const POSTPONED: &str = "Files for a later run";
 
 /// The result of an import. Its text is for the operator, and has words of the export.
 #[derive(Debug, Default)]
@@ -21,13 +25,17 @@ pub(crate) struct Report {
     pub(super) left_out: Remarks,
     /// Messages that people will miss.
     pub(super) skipped: Remarks,
+    /// Files that could not be downloaded.
+    pub(super) postponed: Remarks,
     /// Who has read more here than in the export.
     pub(super) rights: Vec<String>,
 }
 
 impl Report {
-    pub(crate) fn is_complete(&self) -> bool {
-        self.skipped.0.is_empty()
+    /// The title of a part that lists what the import lacks.
+    pub(crate) fn lack(&self) -> Option<&'static str> {
+        let parts = [(SKIPPED, &self.skipped), (POSTPONED, &self.postponed)];
+        parts.into_iter().find(|(_, it)| !it.0.is_empty()).map(|(title, _)| title)
     }
 }
 
@@ -42,12 +50,12 @@ pub(super) struct Counts {
 
 /// For each kind of thing: its number, and the first examples.
 #[derive(Debug, Default)]
-pub(super) struct Remarks(BTreeMap<&'static str, (u64, Vec<String>)>);
+pub(super) struct Remarks(BTreeMap<Cow<'static, str>, (u64, Vec<String>)>);
 
 impl Remarks {
     /// Counts one of `what`. `example` may be empty.
-    pub(super) fn add(&mut self, what: &'static str, example: &str) {
-        let (count, examples) = self.0.entry(what).or_default();
+    pub(super) fn add(&mut self, what: impl Into<Cow<'static, str>>, example: &str) {
+        let (count, examples) = self.0.entry(what.into()).or_default();
         *count += 1;
         if examples.len() < EXAMPLES_MAX && !example.is_empty() {
             let line = example.chars().map(|c| if c == '\n' { ' ' } else { c });
@@ -96,6 +104,7 @@ impl fmt::Display for Report {
         }
         self.changed.write(f, "Changed")?;
         self.left_out.write(f, "Left out")?;
-        self.skipped.write(f, "Skipped messages")
+        self.postponed.write(f, POSTPONED)?;
+        self.skipped.write(f, SKIPPED)
     }
 }

@@ -1,4 +1,4 @@
-//! A client of an identity provider: discovery, the code flow with PKCE, and its keys. Its calls block, each request for [`TIMEOUT`] at most.
+//! A client of an identity provider: discovery, the code flow with PKCE, and its keys. Its calls block, each attempt for [`TIMEOUT`] at most.
 //!
 //! The nonce and the PKCE verifier follow from a secret that stays in the browser's tab. So any server can finish a login, and a stolen code
 //! is of no use even at a provider that ignores PKCE.
@@ -18,13 +18,17 @@ use ureq::http::Response;
 use ureq::{Agent, Body};
 
 use self::claims::Purpose;
+use super::http_client::{self, Failure, Repeats};
 use crate::domain::Secret;
 use crate::domain::content::login::SignOn;
+use crate::domain::outbound::Outbound;
 use crate::domain::provider::{ProviderSettings, Verdict, is_safe_url};
 
 pub(crate) mod claims;
 
 const TIMEOUT: Duration = Duration::from_secs(8);
+/// How long after its first failure a request is repeated. A person waits for it.
+const PATIENCE: Duration = Duration::from_secs(2);
 const ANSWER_BYTES_MAX: u64 = 1 << 20;
 /// The keys are fetched this often, so that a withdrawn one stops counting.
 const RENEWED: Duration = Duration::from_secs(300);
@@ -59,15 +63,22 @@ struct State {
 pub(crate) struct Provider {
     settings: ProviderSettings,
     agent: Agent,
+    repeats: Repeats,
     /// A leaf lock.
     state: Mutex<State>,
 }
 
 impl Provider {
-    pub(crate) fn new(settings: ProviderSettings) -> Self {
+    pub(crate) fn new(settings: ProviderSettings, outbound: &Outbound) -> Self {
         // A kept connection may be dead, and a code can be sent only once.
-        let agent = super::http_client::config(TIMEOUT).max_idle_connections(0).build().into();
-        Self { settings, agent, state: Mutex::default() }
+        let config = http_client::config(outbound).max_idle_connections(0);
+        let agent = config.timeout_global(Some(TIMEOUT)).build().into();
+        Self {
+            settings,
+            agent,
+            repeats: Repeats::new(outbound.timeout, PATIENCE),
+            state: Mutex::default(),
+        }
     }
 
     /// Why logins fail, as far as that is known.
@@ -147,21 +158,33 @@ impl Provider {
             ("redirect_uri", redirect),
             ("code_verifier", &verifier),
         ];
-        let mut request = self.agent.post(&at.token_endpoint);
+        let mut authorization = None;
         if at.wants_form {
             form.extend([("client_id", id), ("client_secret", password)]);
         } else {
             let pair = format!("{}:{}", encoded(id), encoded(password));
-            request = request
-                .header("Authorization", format!("Basic {}", BASE64.encode(pair.as_bytes())));
+            authorization = Some(format!("Basic {}", BASE64.encode(pair.as_bytes())));
         }
-        let (status, answer) = read(&at.token_endpoint, request.send_form(form))?;
+        let post = || {
+            let mut request = self.agent.post(&at.token_endpoint);
+            if let Some(value) = &authorization {
+                request = request.header("Authorization", value);
+            }
+            read(&at.token_endpoint, request.send_form(form.clone())).map_err(|failure| {
+                // After any other failure, the provider may have used the code up.
+                let is_unused = matches!(failure.status, Some(408 | 429 | 503));
+                Failure { pause: failure.pause.filter(|_| is_unused), ..failure }
+            })
+        };
+        let answer = self.repeats.clone().run(post);
+        let status = answer.as_ref().map_or_else(|it| it.status, |it| Some(it.0));
         // Some providers blame the client for a wrong redirect address, too, but with another status.
-        self.state.lock().refuses_client = Some(status == 401);
-        match status {
-            401 => Err(WRONG_CLIENT.into()),
-            500.. => Err(format!("the provider answers with the status {status}")),
-            _ => Ok(answer),
+        if let Some(status) = status {
+            self.state.lock().refuses_client = Some(status == 401);
+        }
+        match answer.map_err(|it| it.reason)? {
+            (401, _) => Err(WRONG_CLIENT.into()),
+            (_, answer) => Ok(answer),
         }
     }
 
@@ -220,7 +243,8 @@ impl Provider {
     }
 
     fn get(&self, url: &str) -> Result<Value, String> {
-        match read(url, self.agent.get(url).call())? {
+        let answer = self.repeats.clone().run(|| read(url, self.agent.get(url).call()));
+        match answer.map_err(|it| it.reason)? {
             (200, json @ Value::Object(_)) => Ok(json),
             (200, _) => Err(format!("{url} does not answer with JSON")),
             (status, _) => Err(format!("{url} answers with the status {status}")),
@@ -228,10 +252,14 @@ impl Provider {
     }
 }
 
-/// The status of an `answer` from `url`, and its JSON or null.
-fn read(url: &str, answer: Result<Response<Body>, ureq::Error>) -> Result<(u16, Value), String> {
-    let failed = |error| format!("the provider does not answer at {url}: {error}");
+/// The status of an `answer` from `url`, and its JSON or null. A busy or broken provider is a failure.
+fn read(url: &str, answer: Result<Response<Body>, ureq::Error>) -> Result<(u16, Value), Failure> {
+    let at_url = |it: Failure| Failure { reason: format!("{} at {url}", it.reason), ..it };
+    let failed = |error: ureq::Error| at_url(Failure::unanswered("the provider", error));
     let mut answer = answer.map_err(failed)?;
+    if matches!(answer.status().as_u16(), 408 | 429 | 500..) {
+        return Err(at_url(Failure::refused("the provider", &answer)));
+    }
     let body = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec();
     Ok((
         answer.status().as_u16(),

@@ -12,7 +12,9 @@ use sha2::{Digest, Sha256};
 use ureq::Agent;
 use ureq::unversioned::transport::DefaultConnector;
 
+use super::http_client;
 use crate::domain::content::{Notification, Subscription};
+use crate::domain::outbound::Outbound;
 
 mod addresses;
 mod encryption;
@@ -60,6 +62,8 @@ fn public_part(key: &SigningKey) -> String {
 #[derive(Clone)]
 pub(crate) struct PushClient {
     agent: Agent,
+    /// With a proxy: its agent, and the domains that are reached through it.
+    proxied: Option<(Agent, &'static [&'static str])>,
     secret: [u8; 32],
     /// Where a service can reach the operator. Without it, the address of the page is given.
     contact: Option<String>,
@@ -67,13 +71,25 @@ pub(crate) struct PushClient {
 
 impl PushClient {
     /// One that signs with `secret`. It reaches only public addresses, or for tests only `loopback`.
-    pub(crate) fn new(secret: [u8; 32], contact: Option<String>, loopback: bool) -> Self {
-        let config = super::http_client::config(TIMEOUT).https_only(true);
+    pub(crate) fn new(
+        secret: [u8; 32],
+        contact: Option<String>,
+        outbound: &Outbound,
+        loopback: bool,
+    ) -> Self {
+        let config =
+            || http_client::config(outbound).timeout_global(Some(TIMEOUT)).https_only(true);
+        let domains = if loopback { &["localhost"] } else { addresses::OF_BROWSERS };
         let rule: fn(IpAddr) -> bool =
             if loopback { |ip| ip.is_loopback() } else { addresses::is_public };
         let resolver = addresses::Allowed(rule);
         Self {
-            agent: Agent::with_parts(config.build(), DefaultConnector::new(), resolver),
+            agent: Agent::with_parts(
+                config().proxy(None).build(),
+                DefaultConnector::new(),
+                resolver,
+            ),
+            proxied: outbound.proxy.as_ref().map(|_| (config().build().into(), domains)),
             secret,
             contact,
         }
@@ -93,7 +109,11 @@ impl PushClient {
         let left_ms = LASTS_MS.saturating_sub(now_ms.saturating_sub(notification.ms));
         // The service reads the topic, and must not learn the room from it.
         let topic = Sha256::new().chain_update(&to.auth).chain_update(&notification.room_id);
-        let request = (self.agent.post(&to.endpoint))
+        let agent = match &self.proxied {
+            Some((agent, domains)) if addresses::is_within(&to.endpoint, domains) => agent,
+            _ => &self.agent,
+        };
+        let request = (agent.post(&to.endpoint))
             .header("Authorization", authorization)
             .header("Content-Encoding", "aes128gcm")
             .header("Content-Type", "application/octet-stream")
@@ -104,8 +124,8 @@ impl PushClient {
             Ok(answer) if answer.status().is_success() => Outcome::Taken,
             Ok(mut answer) => {
                 let words = words_of(answer.body_mut().as_reader(), &to.endpoint);
-                let wait = answer.headers().get("Retry-After").and_then(|it| it.to_str().ok());
-                outcome_of(answer.status().as_u16(), &words, wait.unwrap_or_default(), now_ms)
+                let wait = http_client::header(&answer, "retry-after");
+                outcome_of(answer.status().as_u16(), &words, wait, now_ms)
             }
             Err(ureq::Error::Http(_)) => Outcome::Gone,
             Err(ureq::Error::BadUri(reason)) => Outcome::Refused(reason),
@@ -157,11 +177,8 @@ fn outcome_of(status: u16, words: &str, retry_after: &str, now_ms: u64) -> Outco
         413 => Outcome::TooLarge,
         // Microsoft's service throttles with 406.
         406 | 408 | 429 | 500.. => {
-            let date = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(retry_after).ok();
-            let until_ms = date.and_then(|date| u64::try_from(date.as_millisecond()).ok());
-            let seconds = retry_after.parse::<u64>().unwrap_or(0);
-            let ms = until_ms.map_or(seconds.saturating_mul(1000), |it| it.saturating_sub(now_ms));
-            Outcome::Later(reason, Duration::from_millis(ms.min(LASTS_MS)))
+            let pause = http_client::retry_after(retry_after, now_ms);
+            Outcome::Later(reason, pause.min(Duration::from_millis(LASTS_MS)))
         }
         _ => Outcome::Refused(reason),
     }

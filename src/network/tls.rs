@@ -244,8 +244,13 @@ fn accepting(
     deprecated,
     reason = "it warns that a future quantum computer could decrypt recordings; the other provider takes minutes to build"
 )]
-pub(super) fn provider() -> Arc<CryptoProvider> {
-    let mut provider = ring::default_provider();
+pub(super) fn usual_provider() -> CryptoProvider {
+    ring::default_provider()
+}
+
+/// The algorithms of the chat's own port.
+fn provider() -> Arc<CryptoProvider> {
+    let mut provider = usual_provider();
     // Anybody could make a server compute it, for over a millisecond. All programs with TLS 1.3 have another group.
     provider.kx_groups.retain(|group| group.name() != rustls::NamedGroup::secp384r1);
     provider.into()

@@ -1,121 +1,236 @@
 //! A bucket of a store that speaks S3. It uses only the address and the credentials that the operator has given.
+//!
+//! Every request is safe to repeat, and is repeated.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::io::{self, ErrorKind, Read};
-use std::time::Duration;
+use std::io::{self, Read};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 
-use rusty_s3::actions::ListObjectsV2;
-use rusty_s3::{Credentials, S3Action, UrlStyle};
-use ureq::http::Response;
-use ureq::{Agent, Body, SendBody};
+use rusty_s3::{Method, UrlStyle};
+use ureq::http::{self, Response};
+use ureq::{Agent, AsSendBody, Body};
 
+use self::answers::Page;
+use self::credentials::CredentialsFile;
 use super::Objects;
-use crate::network::http_client;
+use crate::domain::outbound::Outbound;
+use crate::network::http_client::{self, Download, Failure, Repeats, header, range_from, time_for};
 
-/// The time limit of a request, without its bytes.
-const ANSWER_TIME: Duration = Duration::from_secs(10);
-/// A slower transfer is given up.
-const BYTES_PER_SECOND_LEAST: u64 = 128 * 1024;
-/// How long a signature is valid.
-const SIGNED_FOR: Duration = Duration::from_secs(900);
-/// How much of an error's text is read, in bytes.
-const ERROR_BYTES_MAX: u64 = 4096;
+mod answers;
+mod credentials;
+#[cfg(test)]
+mod tests;
+mod upload;
 
-/// See the module.
-#[derive(Debug)]
+const WHO: &str = "the object store";
+/// How long after its first failure a request is repeated.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// The same for the question whether an object exists, for which a person may wait.
+const SHORT_PATIENCE: Duration = Duration::from_secs(8);
+/// How long a signature is valid, in seconds.
+const SIGNED_FOR_S: u64 = 900;
+/// The size of a usual page of a list, in bytes.
+const PAGE_BYTES: u64 = 512 * 1024;
+
+/// How a store is reached.
+pub(crate) struct Store<'a> {
+    pub(crate) endpoint: &'a str,
+    pub(crate) region: &'a str,
+    /// Whether the name of a bucket is a part of the host, and not of the path.
+    pub(crate) has_virtual_hosts: bool,
+    pub(crate) credentials: &'a Path,
+    pub(crate) outbound: Outbound,
+}
+
+/// See the module. Its clones share their connections.
+#[derive(Clone, Debug)]
 pub(crate) struct Bucket {
-    signer: rusty_s3::Bucket,
+    address: rusty_s3::Bucket,
     /// Empty, or with a slash at its end.
     prefix: String,
-    credentials: Credentials,
+    credentials: Arc<CredentialsFile>,
     agent: Agent,
+    timeout: Duration,
+    buffers: upload::Buffers,
+}
+
+/// A request without its method.
+#[derive(Clone, Copy, Default)]
+struct Request<'a> {
+    /// That of the object. `None` for the bucket itself.
+    name: Option<&'a str>,
+    query: &'a [(&'a str, &'a str)],
+    /// Its name is in lower case.
+    header: Option<(&'a str, &'a str)>,
+    body: &'a [u8],
+    /// About how long the answer is.
+    answer_bytes: u64,
+    /// In place of the usual one.
+    timeout: Option<Duration>,
+}
+
+impl<'a> Request<'a> {
+    fn of(name: &'a str) -> Self {
+        Self { name: Some(name), ..Self::default() }
+    }
 }
 
 impl Bucket {
     /// The objects below `prefix` in the bucket `name`. Sends nothing yet.
-    pub(crate) fn new(
-        (endpoint, region): (&str, &str),
-        (name, prefix): (&str, &str),
-        (access_key, secret): (&str, &str),
-    ) -> Result<Self, String> {
-        let wrong = |error: &dyn fmt::Display| format!("--s3-endpoint {endpoint:?}: {error}");
-        let url = endpoint.parse().map_err(|error| wrong(&error))?;
-        let signer =
-            rusty_s3::Bucket::new(url, UrlStyle::Path, name.to_string(), region.to_string());
+    pub(crate) fn new(store: &Store, name: &str, prefix: &str) -> Result<Self, String> {
+        let (style, hint) = if store.has_virtual_hosts {
+            (
+                UrlStyle::VirtualHost,
+                "; --s3-addressing host needs a domain, and a bucket in lower case",
+            )
+        } else {
+            (UrlStyle::Path, "")
+        };
+        let wrong = |it: &dyn fmt::Display| format!("--s3-endpoint {:?}: {it}", store.endpoint);
+        let url = store.endpoint.parse().map_err(|error| wrong(&error))?;
+        let address = rusty_s3::Bucket::new(url, style, name.to_string(), store.region.to_string());
         Ok(Self {
-            signer: signer.map_err(|error| wrong(&error))?,
+            address: address.map_err(|error| wrong(&error) + hint)?,
             prefix: prefix.into(),
-            credentials: Credentials::new(access_key, secret),
-            agent: http_client::config(ANSWER_TIME).build().into(),
+            credentials: CredentialsFile::open(store.credentials)?.into(),
+            agent: http_client::config(&store.outbound).build().into(),
+            timeout: store.outbound.timeout,
+            buffers: upload::Buffers::new(),
         })
     }
 
     fn key(&self, name: &str) -> String {
         format!("{}{name}", self.prefix)
     }
+
+    fn repeats(&self) -> Repeats {
+        Repeats::new(self.timeout, PATIENCE)
+    }
+
+    /// Makes one attempt. A refusal is a failure.
+    fn send(&self, method: Method, request: Request) -> Result<Response<Body>, Failure> {
+        let answer = match method {
+            Method::Put | Method::Post => self.send_signed(method, request, request.body),
+            _ => self.send_signed(method, request, ()),
+        };
+        match answer.map_err(|error| Failure::unanswered(WHO, error))? {
+            answer if answer.status().is_success() => Ok(answer),
+            answer => Err(answers::refusal(answer, self.address.region())),
+        }
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "the store compares the time with its own")]
+    fn send_signed(
+        &self,
+        method: Method,
+        request: Request,
+        body: impl AsSendBody,
+    ) -> Result<Response<Body>, ureq::Error> {
+        let (credentials, mut query) = (self.credentials.current(), request.query.to_vec());
+        query.sort_unstable();
+        let url = rusty_s3::signing::sign(
+            &SystemTime::now().try_into().unwrap_or_default(),
+            method,
+            self.address.object_url(&request.name.map(|it| self.key(it)).unwrap_or_default()),
+            credentials.key(),
+            credentials.secret(),
+            credentials.token(),
+            self.address.region(),
+            SIGNED_FOR_S,
+            query.into_iter(),
+            // A gateway in front of the store may drop the range.
+            request.header.into_iter().filter(|(name, _)| *name != "range"),
+        );
+        let mut head = http::Request::builder().method(method.to_str()).uri(url.as_str());
+        if let Some((name, value)) = request.header {
+            head = head.header(name, value);
+        }
+        let timeout = request.timeout.unwrap_or(self.timeout);
+        let limit = time_for(request.answer_bytes.max(request.body.len() as u64), timeout);
+        let whole = self.agent.configure_request(head.body(body)?);
+        self.agent.run(whole.timeout_per_read(Some(timeout)).timeout_global(Some(limit)).build())
+    }
+
+    /// A page of the keys that begin with `prefix`. `more` is added to the query.
+    fn page(&self, prefix: &str, more: Option<(&str, &str)>) -> Result<Page, Failure> {
+        let mut query = vec![("list-type", "2"), ("encoding-type", "url"), ("prefix", prefix)];
+        query.extend(more);
+        let request = Request { query: &query, answer_bytes: PAGE_BYTES, ..Request::default() };
+        answers::read(self.send(Method::Get, request)?, "ListBucketResult", Page::of)
+    }
+
+    /// As [`Self::send`], for an object that may be missing. That is always a failure with 404.
+    fn reach(&self, method: Method, request: Request) -> Result<Response<Body>, Failure> {
+        self.send(method, request).or_else(|failure| {
+            // Some stores answer 403 for a missing object. The list also gives the reason that an answer to HEAD lacks.
+            if matches!(failure.status, Some(400 | 403)) {
+                let key = self.key(request.name.unwrap_or_default());
+                let page = self.page(&key, Some(("max-keys", "1")))?;
+                let is_sure = page.next.is_none() || !page.sizes.is_empty();
+                if failure.status == Some(403) && is_sure && !page.sizes.contains_key(&key) {
+                    let reason = format!("{WHO} has no object {key}");
+                    return Err(Failure { reason, status: Some(404), pause: None });
+                }
+            }
+            Err(failure)
+        })
+    }
 }
 
 impl fmt::Display for Bucket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "s3://{}/{}", self.signer.name(), self.prefix)
+        write!(f, "s3://{}/{}", self.address.name(), self.prefix)
     }
 }
 
 impl Objects for Bucket {
     fn put(&self, name: &str, size: u64, source: &mut dyn Read) -> io::Result<()> {
-        let url = self.signer.put_object(Some(&self.credentials), &self.key(name)).sign(SIGNED_FOR);
-        let request = self.agent.put(url.as_str()).header("Content-Length", size);
-        let request = request.config().timeout_global(Some(time_for(size))).build();
-        checked(request.send(SendBody::from_reader(&mut source.take(size)))).map(drop)
+        self.upload(name, size, source)
     }
 
     fn size(&self, name: &str) -> io::Result<Option<u64>> {
-        let url =
-            self.signer.head_object(Some(&self.credentials), &self.key(name)).sign(SIGNED_FOR);
-        let answer = match checked(self.agent.head(url.as_str()).call()) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        let mut repeats = Repeats::new(self.timeout, SHORT_PATIENCE);
+        let answer = match repeats.run(|| self.reach(Method::Head, Request::of(name))) {
+            Err(Failure { status: Some(404), .. }) => return Ok(None),
             answer => answer?,
         };
-        let size =
-            answer.headers().get("Content-Length").and_then(|it| it.to_str().ok()?.parse().ok());
-        size.map(Some).ok_or_else(|| io::Error::other("the object store names no size"))
+        let size = header(&answer, "content-length").parse();
+        size.map(Some).map_err(|_| io::Error::other("the object store names no size"))
     }
 
     fn get(&self, name: &str, size: u64) -> io::Result<Box<dyn Read>> {
-        let url = self.signer.get_object(Some(&self.credentials), &self.key(name)).sign(SIGNED_FOR);
-        let request = self.agent.get(url.as_str()).config().timeout_global(Some(time_for(size)));
-        Ok(Box::new(checked(request.build().call())?.into_body().into_reader().take(size)))
+        let (bucket, name) = (self.clone(), name.to_string());
+        let ask = move |offset| {
+            let range = range_from(offset);
+            let header = range.as_deref().map(|it| ("range", it));
+            bucket.reach(Method::Get, Request { header, answer_bytes: size, ..Request::of(&name) })
+        };
+        Ok(Box::new(Download::begin(WHO, self.repeats(), ask)?.take(size)))
     }
 
     fn delete(&self, name: &str) -> io::Result<()> {
-        let url =
-            self.signer.delete_object(Some(&self.credentials), &self.key(name)).sign(SIGNED_FOR);
-        match checked(self.agent.delete(url.as_str()).call()) {
-            Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
-            _ => Ok(()),
+        match self.repeats().run(|| self.reach(Method::Delete, Request::of(name))) {
+            Ok(_) | Err(Failure { status: Some(404), .. }) => Ok(()),
+            Err(failure) => Err(failure.into()),
         }
     }
 
     fn list(&self, folder: &str) -> io::Result<BTreeMap<String, u64>> {
-        let (prefix, mut all, mut next) = (self.key(folder), BTreeMap::new(), None::<String>);
+        let (prefix, mut all) = (self.key(folder), BTreeMap::new());
+        let (mut next, mut seen) = (None::<(&str, String)>, BTreeSet::new());
         loop {
-            let mut action = self.signer.list_objects_v2(Some(&self.credentials));
-            action.with_prefix(&*prefix);
-            if let Some(token) = next.clone() {
-                action.with_continuation_token(token);
+            let more = next.as_ref().map(|(name, value)| (*name, &**value));
+            let page = self.repeats().run(|| self.page(&prefix, more))?;
+            for (key, size) in page.sizes {
+                all.extend(key.strip_prefix(&prefix).map(|rest| (rest.to_string(), size)));
             }
-            let mut answer = checked(self.agent.get(action.sign(SIGNED_FOR).as_str()).call())?;
-            let text = answer.body_mut().read_to_string().map_err(unanswered)?;
-            let invalid = || io::Error::other("the object store has sent an invalid list");
-            let page = ListObjectsV2::parse_response(&text).map_err(|_| invalid())?;
-            for object in page.contents {
-                all.extend(object.key.strip_prefix(&prefix).map(String::from).zip(object.size));
-            }
-            match page.next_continuation_token {
+            match page.next {
                 None => return Ok(all),
-                same if same == next => return Err(invalid()),
-                other => next = other,
+                Some(new) if seen.insert(new.clone()) => next = Some(new),
+                Some(_) => return Err(io::Error::other("the object store's list has no end")),
             }
         }
     }
@@ -123,32 +238,4 @@ impl Objects for Bucket {
     fn is_shared(&self) -> bool {
         true
     }
-}
-
-fn time_for(bytes: u64) -> Duration {
-    3 * ANSWER_TIME + Duration::from_secs(bytes / BYTES_PER_SECOND_LEAST)
-}
-
-/// Some errors of `ureq` quote the address, whose query has the signature.
-fn unanswered(error: ureq::Error) -> io::Error {
-    let text = error.to_string();
-    let reason = text.split('?').next().unwrap_or_default();
-    io::Error::other(format!("the object store does not answer ({reason})"))
-}
-
-/// Makes an error of a refusal. Of its text only the code is kept, since the rest may quote the request.
-fn checked(answer: Result<Response<Body>, ureq::Error>) -> io::Result<Response<Body>> {
-    let answer = answer.map_err(unanswered)?;
-    let status = answer.status();
-    if status.is_success() {
-        return Ok(answer);
-    }
-    let text = io::read_to_string(answer.into_body().into_reader().take(ERROR_BYTES_MAX))
-        .unwrap_or_default();
-    let code = text
-        .split_once("<Code>")
-        .and_then(|(_, rest)| rest.split(|c: char| !c.is_ascii_alphanumeric()).next());
-    let code = code.map(|code| format!(" ({code})")).unwrap_or_default();
-    let kind = if status == 404 { ErrorKind::NotFound } else { ErrorKind::Other };
-    Err(io::Error::new(kind, format!("the object store answers {status}{code}")))
 }

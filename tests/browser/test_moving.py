@@ -13,6 +13,7 @@ from tests.harness import servers
 from tests.harness.browser import PASSWORD, Case
 from tests.harness.exports import THEN, packed
 from tests.harness.servers import Client
+from tests.harness.stores import Relay
 
 EVIL = '</title><img src=x onerror="document.title=1"> ../../=1+1'
 
@@ -195,7 +196,7 @@ class Moving(Case):
 
         def slack(name, times, token):
             always = {"gone": (404, {}, b""), "moved": (302, {"Location": "/here"}, b""), "away": (302, {"Location": f"http://127.0.0.1:{other}/"}, b"")}
-            once = {"busy": (429, {"Retry-After": 1}, b""), "cut": (200, {"Content-Length": 9}, b"c")} if times == 1 else {}
+            once = {"busy": (429, {"Retry-After": 1}, b""), "cut": (200, {"Content-Length": 3}, b"c")} if times == 1 else {}
             return (always | once).get(name, (200, {}, name.encode())) if token == "Bearer right" else (200, {"Content-Type": "text/html"}, b"Sign in")
 
         port, asked = self.mock(slack)
@@ -204,8 +205,8 @@ class Moving(Case):
         day = [{"ts": f"{THEN + at}.0", "user": "U1", "text": "see", "files": [it]} for at, it in enumerate(files)]
         cluster = self.imported()
 
-        def run(token, *flags, served=()):
-            asked[:] = served
+        def run(token, *flags):
+            asked.clear()
             with mock.patch.dict(servers.ENV, SLACK_TOKEN=token):
                 done = self.take(cluster, {"channels.json": [{"id": "C1", "name": "a"}], "a/1.json": day}, "--fetch-files", "--mock-port", str(port), *flags)
             self.assertNotIn("secret", done.stdout + done.stderr)
@@ -213,9 +214,39 @@ class Moving(Case):
 
         self.assertEqual([run("right", "--dry-run").returncode, asked], [0, []])
         self.assertIn("Slack asks for a login", run("wrong").stderr)
-        self.assertIn('"cut" is damaged or incomplete', run("right").stderr)
-        self.assertEqual(asked.count("busy"), 2)
-        self.assertEqual(run("right", served=["busy", "cut"]).returncode, 0)
-        self.assertEqual(["plain" in asked, asked_other], [False, []])
+        self.assertIn("Slack redirects to an unknown host, such as away", run("right").stdout)
+        self.assertEqual([asked.count("busy"), asked.count("cut")], [2, 2])
+        self.assertEqual(asked_other, [])
         found = [it["files"][0]["path"] if "files" in it else it["text"] for it in contents(self.export(cluster))["messages"]]
-        self.assertEqual(found, [b"plain", "see\n📎 gone", b"here", "see\n📎 away", "see\n📎 foreign", b"busy", b"cut"])
+        self.assertEqual(found, [b"plain", "see\n📎 gone", b"here", "see", "📎 away", "see\n📎 foreign", b"busy", b"cut"])
+
+    def test_a_bad_file_stops_nothing_and_a_later_run_adds_it_once(self):
+        bad = dict.fromkeys("abcdef", (503, {}, b""))
+        port, asked = self.mock(lambda name, *_: bad.get(name, (200, {}, name.encode())))
+        cluster, posts, relay = self.imported(), ["a", "bcd", "e", "f"], self.closing(Relay(self.folder(), port))
+
+        def run():
+            asked.clear()
+            files = [[{"name": it, "size": 1, "url_private": f"http://127.0.0.1:{port}/{it}?t={len(bad)}"} for it in names] for names in posts]
+            day = [{"ts": f"{THEN + at}.0", "user": "U1", "text": f"post {at}", "files": some} for at, some in enumerate(files)]
+            day[2]["thread_ts"] = day[1]["ts"]
+            flags = ["--fetch-files", f"--mock-port={port}", "--http-timeout-ms=1000", *relay.flags]
+            return self.take(cluster, {"channels.json": [{"id": "C1", "name": "a"}], "a/1.json": day}, *flags)
+
+        def messages():
+            return [(it["text"], it["thread"], *(file["path"] for file in it.get("files", []))) for it in contents(self.export(cluster))["messages"]]
+
+        self.assertIn("or another file: Slack answers 503", run().stderr)
+        bad = {"b": (500, {}, b""), "d": (403, {}, b""), "e": (200, {"Content-Length": 9}, b"e"), "f": (400, {}, b"")}
+        self.assertIn("Files for a later run", run().stderr)
+        first = [("post 0", None, b"a"), ("post 1", None, b"c"), ("📎 b", None), ("📎 d", None), ("post 2", 1), ("📎 e", 1), ("post 3", None), ("📎 f", None)]
+        self.assertEqual(messages(), first)
+        # A newer export, while two files still fail.
+        del bad["b"], bad["e"]
+        posts.append("g")
+        self.assertEqual(run().returncode, 1)
+        bad.clear()
+        self.assertEqual([run().returncode, set(asked)], [0, {"d", "f"}])
+        self.assertEqual([run().returncode, asked], [0, []])
+        self.assertEqual(messages(), [*first, ("b", 2, b"b"), ("e", 1, b"e"), ("post 4", None, b"g"), ("d", 3, b"d"), ("f", 7, b"f")])
+        self.assertTrue(relay.asked)

@@ -54,13 +54,19 @@ class Key:
 
 
 class Mock(http.server.ThreadingHTTPServer):
-    """A browser that comes to it is `person`. `on_redeem` runs after a code is used up, and before the answer."""
+    """A browser that comes to it is `person`. `on_redeem` runs after a code is used up, and before the answer.
+
+    `refusals` has statuses for the next requests of a path, or with a code.
+    """
 
     request_queue_size = 64
 
-    def __init__(self, folder):
+    def __init__(self, folder, tls=None):
         super().__init__(("127.0.0.1", 0), MockHandler)
-        self.issuer, self.key, self.codes = f"http://127.0.0.1:{self.server_port}", Key(folder), {}
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.refusals = {}
+        self.issuer, self.key, self.codes = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}", Key(folder), {}
         self.flags = [*flags_for(self.issuer, folder), "--oidc-audience", AUDIENCE]
         self.person, self.on_redeem = "ann", lambda: None
         threading.Thread(target=self.serve_forever, args=[0.05], daemon=True).start()
@@ -94,7 +100,9 @@ class MockHandler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         mock, (path, _, query) = self.server, self.path.partition("?")
-        if path == "/authorization_endpoint":
+        if mock.refusals.get(path):
+            self.answer(mock.refusals[path].pop(), {})
+        elif path == "/authorization_endpoint":
             self.answer(302, "", f"{fields(query)['redirect_uri']}?{urllib.parse.urlencode(mock.authorize(self.path, mock.person))}")
         elif path == "/jwks_uri":
             self.answer(200, {"keys": [{"kty": "unknown"}, mock.key.public]})
@@ -106,6 +114,8 @@ class MockHandler(http.server.BaseHTTPRequestHandler):
         challenge = base64url(hashlib.sha256(form["code_verifier"].encode()).digest())
         if base64.b64decode(self.headers["Authorization"].split()[1]).decode() != f"{CLIENT}:{SECRET}":
             self.answer(401, {"error": "invalid_client"})
+        elif statuses := self.server.refusals.get(form["code"]):
+            self.answer(statuses.pop(), {})
         elif token := self.server.codes.pop((form["code"], challenge, form["redirect_uri"]), None):
             self.server.on_redeem()
             self.answer(200, {"id_token": token})

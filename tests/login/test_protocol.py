@@ -4,15 +4,18 @@ import hashlib
 import os
 import re
 import shutil
+import ssl
 import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from unittest.mock import patch
 
 from tests.harness.browser import PASSWORD, Case
 from tests.harness.doors import THREE, App, ask, come_back, irc, join, post, sign_on
 from tests.harness.providers import AUDIENCE, CLIENT, Key, Mock, flags_for
 from tests.harness.servers import DEADLINE, ENV, PROGRAM, Client, until
+from tests.harness.stores import Relay, write_certificate
 
 
 def make_token(server, name, password, request=("LOGIN", "token")):
@@ -49,6 +52,21 @@ class WithMock(Case):
 
 
 class SignOn(WithMock):
+    def test_a_busy_provider_with_only_p384_is_reached_through_a_proxy(self):
+        tls, files = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), write_certificate(self.folder())
+        tls.load_cert_chain(*files)
+        tls.set_ecdh_curve("secp384r1")
+        self.enterContext(patch.dict(ENV, SSL_CERT_FILE=str(files[0])))
+        mock = self.closing(Mock(self.folder(), tls))
+        mock.refusals["/jwks_uri"], relay = [502], self.closing(Relay(self.folder(), mock.server_port))
+        (server,) = self.cluster(THREE[:1], *mock.flags, *relay.flags, has_key=True).servers
+        busy, broken = come_back(server, mock, "ann"), come_back(server, mock, "ann")
+        mock.refusals |= {busy["code"]: [503], broken["code"]: [500]}
+        self.assertEqual(ask(server, "LOGIN", busy)["name"], "ann")
+        # This code may be used up, so it is not sent again.
+        self.refused(ask(server, "LOGIN", broken), "500")
+        self.assertTrue(relay.asked)
+
     def test_what_is_wrong_is_refused_in_each_door(self):
         server, mock = self.start(), self.mock
         self.chat.add_user("bob", PASSWORD)

@@ -15,6 +15,7 @@ from pathlib import Path
 from unittest import mock
 
 from tests.harness.servers import ENV, Client, Cluster, until
+from tests.harness.stores import Relay
 from tests.push.service import Service, write_certificate
 
 PASSWORD = "a long enough phrase"
@@ -101,6 +102,17 @@ class Push(unittest.TestCase):
             bob.ask("PROFILE", content={"quiet_hours": {**hours, "zone": "UTC"}})
             alice.say("good morning", "alice+bob")
         self.assertEqual(until("it has arrived", phone.texts), ["good morning"])
+
+    def test_only_a_known_service_is_reached_through_the_proxy(self):
+        relay = self.enterContext(contextlib.closing(Relay(Path(self.enterContext(tempfile.TemporaryDirectory())), None)))
+        self.start(1, *relay.flags)
+        known, other = self.service(), self.service()
+        relay.port, known.url = known.server_port, f"https://localhost:{known.server_port}"
+        with self.client("bob") as bob, self.client("alice") as alice:
+            devices = [service.device().subscribe(bob) for service in (known, other)]
+            alice.say("@bob hello")
+        until("both have it", lambda: all(device.texts() for device in devices))
+        self.assertEqual(set(relay.asked), {"localhost"})
 
     def test_a_service_gets_the_contact_and_its_refusals_are_understood(self):
         self.start(1, "--push-contact", "ops@example.org")

@@ -177,6 +177,12 @@ impl Runs {
         self.0.iter().any(|(first, last)| (*first..=*last).contains(&key))
     }
 
+    /// The first key of each run.
+    #[cfg(feature = "import")]
+    pub(crate) fn starts(&self) -> impl Iterator<Item = PostKey> {
+        self.0.iter().map(|(first, _)| *first)
+    }
+
     /// Adds the new `key`, which follows `after`. Returns false if that is missing.
     pub(crate) fn add(&mut self, key: PostKey, after: Option<PostKey>) -> bool {
         let Some(after) = after else {

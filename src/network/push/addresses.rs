@@ -1,7 +1,8 @@
 //! Which addresses a server pushes to.
 //!
 //! Any member chooses an endpoint, and must not reach the server's own network with it. The rule is applied to the resolved addresses
-//! that are then connected to, so a name cannot pass the check and lead elsewhere.
+//! that are then connected to, so a name cannot pass the check and lead elsewhere. A proxy resolves names by itself, so it is used only for
+//! [`OF_BROWSERS`], whose addresses no member controls.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::LazyLock;
@@ -19,6 +20,17 @@ static SPECIAL: LazyLock<Vec<IpNet>> = LazyLock::new(|| {
                ::/3 4000::/2 8000::/1 2001::/23 2001:db8::/32 2002::/16 3fff::/20";
     all.split(' ').map(|network| network.parse().expect("these are networks")).collect()
 });
+
+/// The domains of the push services of Chrome, Firefox, Safari and Edge.
+pub(super) const OF_BROWSERS: &[&str] =
+    &["fcm.googleapis.com", "push.services.mozilla.com", "push.apple.com", "notify.windows.com"];
+
+/// Whether the host of `endpoint` is one of `domains`, or below one.
+pub(super) fn is_within(endpoint: &str, domains: &[&str]) -> bool {
+    let uri = endpoint.parse::<Uri>().unwrap_or_default();
+    let mut fronts = domains.iter().filter_map(|domain| uri.host()?.strip_suffix(domain));
+    fronts.any(|front| front.is_empty() || front.ends_with('.'))
+}
 
 /// Whether `address` is on the public internet.
 pub(super) fn is_public(address: IpAddr) -> bool {
@@ -55,6 +67,21 @@ impl Resolver for Allowed {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_that_only_resembles_a_service_gets_no_proxy() {
+        let is_known = |rest| is_within(&format!("https://{rest}"), &["push.example"]);
+        assert!(is_known("push.example/a") && is_known("web.push.example:443/a"));
+        for other in [
+            "mypush.example",
+            "push.example.test",
+            "push.example@a.test",
+            "a.test/.push.example",
+            " ",
+        ] {
+            assert!(!is_known(other), "{other}");
+        }
+    }
 
     #[test]
     fn only_addresses_of_the_internet_are_public() {

@@ -51,6 +51,8 @@ pub(crate) struct Limits {
     /// Whether passwords log in (`--passwords`).
     pub(crate) passwords: crate::domain::content::login::Passwords,
     pub(crate) provider: Option<crate::domain::provider::ProviderSettings>,
+    /// How the provider and push services are reached.
+    pub(crate) outbound: crate::domain::outbound::Outbound,
     /// Where push services can reach the operator (`--push-contact`).
     pub(crate) push_contact: Option<String>,
     /// The chat's one address (`--chat-url`).

@@ -95,7 +95,9 @@ impl Shell {
             let Some((term, inherited, secret)) = led else { continue };
             let is_for_tests = std::env::var_os(LOOPBACK_VARIABLE).is_some_and(|it| it == "1");
             let contact = self.with_engine(|_, core| core.limits.push_contact.clone());
-            let (client, ended) = (PushClient::new(secret, contact, is_for_tests), unbounded());
+            let outbound = self.with_engine(|_, core| core.limits.outbound.clone());
+            let (client, ended) =
+                (PushClient::new(secret, contact, &outbound, is_for_tests), unbounded());
             let schedule = Schedule::default();
             let cache = self.with_engine(|engine, _| engine.storage.blocks().cache().clone());
             Leader { shell: self, term, inherited, cache, client, schedule, ended }.run(&mut ages);

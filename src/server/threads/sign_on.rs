@@ -19,7 +19,9 @@ const TICK: Duration = Duration::from_secs(5);
 /// Starts the threads, if the server has a provider.
 pub(super) fn start(shell: &Arc<Shell>) -> std::io::Result<()> {
     let settings = shell.node.lock().core.limits.provider.clone();
-    let Some(provider) = settings.map(Provider::new).map(Arc::new) else { return Ok(()) };
+    let Some(settings) = settings else { return Ok(()) };
+    let outbound = shell.node.lock().core.limits.outbound.clone();
+    let provider = Arc::new(Provider::new(settings, &outbound));
     let (sender, jobs) = crossbeam_channel::unbounded();
     shell.with_sign_ons(|sign_ons, _, _| sign_ons.jobs = Some(sender));
     let (own, watched) = (shell.clone(), provider.clone());
