@@ -190,7 +190,7 @@ pub fn sites(data: &[u8]) {
     for (seq, entry) in (1..).zip(data.split(|it| *it == b'\n').flat_map(Message::decode)) {
         state.apply_entry(&Message { seq: Some(seq), ..entry }.into());
     }
-    assert!(state.rooms().all(|room_id| state.rows_after(room_id, 0, 0).is_ok()));
+    assert!(state.rooms().all(|room_id| state.stamps().rows_after(room_id, 0, 0).is_ok()));
     ReplicatedStorage::from_snapshot(&state.to_snapshot()[..]).expect("it was just written");
 }
 

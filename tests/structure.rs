@@ -14,8 +14,17 @@ const RING_LINES_MAX: usize = 3_000;
 const REPLICATED_LOG_LINES_MAX: usize = 5_000;
 /// The most fields of a struct in the server.
 const FIELDS_MAX: usize = 20;
-/// The most methods of `LogEngine`, with those of its traits.
-const ENGINE_METHODS_MAX: usize = 110;
+/// The most methods of a type, with those of its traits.
+const METHODS_MAX: usize = 100;
+/// The types that have more. These numbers may only fall.
+const LARGE_TYPES: &[(&str, usize)] = &[
+    ("gateway::Session", 117),
+    ("server::Core", 180),
+    ("server::LogEngine", 109),
+    ("server::RaftNode", 161),
+];
+/// The most methods of `ReplicatedStorage` besides the released ones, with the functions that take all of it mutably.
+const STATE_METHODS_MAX: usize = 60;
 /// The public items that no release has, sorted. Add one only if a user of the library needs it: the next release freezes it.
 const NEW_PUBLIC_ITEMS: &[&str] = &[];
 /// Public items that the guards cannot name: they need a feature, come from a macro, or have no public path under this name.
@@ -107,12 +116,7 @@ fn server_code() -> Vec<(Vec<String>, String)> {
     let src = root().join("src");
     let modules = files(&src.join("server")).into_iter().filter_map(|path| {
         let name = path.strip_prefix(&src).unwrap().with_extension("");
-        // The two halves of the folder `sites` are children of other modules.
-        let name = name.to_str().unwrap().replace("sites/no_", "sites/");
-        let name = name
-            .replace("sites/state", "chat_state/sites")
-            .replace("sites/links", "replicated_log/sites");
-        let parts = name.split('/').map(String::from);
+        let parts = name.to_str().unwrap().split('/').map(String::from);
         let module: Vec<String> = parts.filter(|part| part != "mod").collect();
         let text = fs::read_to_string(&path).unwrap();
         let lines = text.lines().take_while(|line| *line != "mod tests {");
@@ -363,22 +367,49 @@ fn the_public_items_grow_only_on_purpose() {
 }
 
 #[test]
-fn the_log_engine_leaves_the_work_to_its_parts() {
-    let mut methods = 0;
+fn the_pipeline_names_no_feature() {
     for (module, code) in server_code() {
-        for block in code
-            .split("\nimpl ")
-            .skip(1)
-            .filter(|it| it.lines().next().unwrap().ends_with("LogEngine {"))
-        {
-            let body = block.lines().take_while(|line| *line != "}");
-            methods += body.filter(|line| line.contains(" fn ")).count();
-        }
         if module.iter().any(|part| part == "pipeline") {
             let feature =
                 words(&code).find(|it| ["Kind", "services", "search", "files"].contains(it));
             assert_eq!(feature, None, "{module:?}");
         }
     }
-    assert!((20..=ENGINE_METHODS_MAX).contains(&methods), "LogEngine has {methods} methods");
+}
+
+/// The first lines of the methods of each type, by its name and its module of the crate.
+fn methods() -> BTreeMap<String, Vec<String>> {
+    let mut methods: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    // A program has either the sites, or what stands for them.
+    for (path, code) in program_code().iter().filter(|it| !it.0.ends_with("no_sites.rs")) {
+        let module = words(path).next().unwrap();
+        for block in code.split("\nimpl").skip(1) {
+            let head = block.lines().next().unwrap();
+            let owner = head.trim_end_matches(" {").rsplit(' ').next().unwrap();
+            let Some(owner) = words(owner.split('<').next().unwrap()).last() else { continue };
+            let module = if owner == "ReplicatedStorage" { "server" } else { module };
+            let body = block.lines().take_while(|line| *line != "}");
+            let heads = body.filter(|line| line.contains(" fn ")).map(String::from);
+            methods.entry(format!("{module}::{owner}")).or_default().extend(heads);
+        }
+    }
+    methods
+}
+
+#[test]
+fn no_type_grows_too_large() {
+    let mut methods = methods();
+    methods.remove("server::ReplicatedStorage");
+    let counts = methods.iter().map(|(owner, all)| (owner.as_str(), all.len()));
+    let large: Vec<_> = counts.filter(|(_, count)| *count > METHODS_MAX).collect();
+    assert_eq!(large, LARGE_TYPES, "split a type that grows, and note here when one shrinks");
+}
+
+#[test]
+fn the_state_leaves_the_work_to_its_parts() {
+    let methods = &methods()["server::ReplicatedStorage"];
+    let own = methods.iter().filter(|it| !it.contains("pub fn ")).count();
+    let code = program_code();
+    let others: usize = code.iter().map(|it| it.1.matches("mut ReplicatedStorage").count()).sum();
+    assert!((20..=STATE_METHODS_MAX).contains(&(own + others)), "{own} methods, {others} others");
 }

@@ -49,7 +49,7 @@ pub(super) fn run(
             let name = typed.trim().trim_start_matches('#').to_lowercase();
             let found = rooms
                 .get(&name)
-                .or_else(|| state.room_with_title(&name))
+                .or_else(|| state.rooms.room_with_title(&name))
                 .filter(|_| !name.is_empty());
             found.cloned().ok_or_else(|| StartError::Other(format!("there is no room {typed:?}")))
         };
@@ -135,9 +135,9 @@ impl Contents<'_> {
     fn copy_files(&mut self, zip: &mut Zip, open: Open) -> io::Result<()> {
         let state = self.archivist.0;
         let with_files: BTreeSet<String> =
-            state.needed_files().into_values().flatten().map(|it| it.0).collect();
+            state.files.needed_files().into_values().flatten().map(|it| it.0).collect();
         let mut copy = |file: &ArchivedFile| {
-            let id = state.file(file.number).and_then(|it| Some((file.number, it.hash?)));
+            let id = state.files.file(file.number).and_then(|it| Some((file.number, it.hash?)));
             let Some(mut bytes) = id.map_or(Ok(None), open)? else {
                 self.lost.insert(file.number);
                 return Ok(());

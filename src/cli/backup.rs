@@ -61,7 +61,7 @@ fn check_state(args: &VerifyArgs, key: Option<&crate::domain::Key>) -> Result<()
     let failed = |problem| StartError::Data { path: args.folder.clone(), problem, source: None };
     let check = |stored| {
         let (head, state) = offline::checked_state(&stored, args.head).map_err(failed)?;
-        Ok((head, state.needed_files()))
+        Ok((head, state.files.needed_files()))
     };
     let (head, mut needed) = crate::storage::backup::with_stored(&args.folder, key, check)?;
     if let Some(head) = head {

@@ -17,6 +17,7 @@ use crate::input::options::number;
 use crate::input::{name, trim};
 use crate::objects::{FILES, Objects, name_of};
 use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::export::Exporter;
 use crate::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
 use crate::storage::uploads::{FileId, Uploads, id_of};
 use crate::storage::{Stored, verify};
@@ -144,7 +145,7 @@ fn restore_files(
     };
     // Another entry may crash this.
     let log = args.skip.is_empty().then(|| read(&args.to, key, &Wanted::default())).transpose()?;
-    let needed = log.map(|(_, log)| log.into_state().needed_files());
+    let needed = log.map(|(_, log)| log.into_state().files.needed_files());
     let mut sound = match fetched {
         Some(fetched) => {
             let wanted =
@@ -182,13 +183,13 @@ pub(super) fn run_export(args: &ExportOptions) -> Result<Outcome, StartError> {
     if !is_known {
         return Err(StartError::Other(format!("there is no account {name}")));
     }
-    if !state.knows_account(name) {
+    if !state.people.knows_account(name) {
         warn(
             "no account with this name is known, so this export has the messages of all who have used the name",
         );
     }
     if let Some(to) = &args.files_to {
-        let (source, own) = (Uploads::in_folder(&args.folder), state.files_of(name));
+        let (source, own) = (Uploads::in_folder(&args.folder), Exporter(&state).files_of(name));
         // A relative path may have no parent to sync.
         let to = Uploads::at(std::path::absolute(to).unwrap_or_else(|_| to.clone()));
         let sound = source.copy_to(&to, |id| own.contains_key(id))?;

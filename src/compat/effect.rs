@@ -126,6 +126,6 @@ impl ReplicatedStorage {
         key: Option<&str>,
         members: usize,
     ) -> Option<Refusal> {
-        self.denial_of_join(who, room_id, key, members).map(released)
+        self.rights().denial_of_join(who, room_id, key, members).map(released)
     }
 }

@@ -14,8 +14,8 @@ use crate::domain::content::{Reaction, Upload, emoji_of};
 use crate::domain::formatting::{is_code, without_ansi};
 use crate::domain::ids::Name;
 use crate::server::chat_state::files::{NAME_BYTES_MAX, OF_MESSAGE_MAX};
-use crate::server::chat_state::pins::PINS_MAX;
-use crate::server::chat_state::revisions::{EMOJI_MAX, REACTIONS_MAX};
+use crate::server::chat_state::messages::pins::PINS_MAX;
+use crate::server::chat_state::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};
 
 mod postponed;
 

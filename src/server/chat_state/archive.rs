@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::ReplicatedStorage;
-use super::access::Writers;
+use super::rooms::access::Writers;
 use super::store::{MessageStore, Read};
 use crate::domain::content::archive::{
     ArchivedFile, ArchivedMessage, ArchivedPerson, ArchivedRoom,
@@ -28,26 +28,26 @@ impl Archivist<'_> {
         let state = self.0;
         state
             .rooms()
-            .chain(state.access.keys())
-            .chain(state.account_rooms.followers.keys())
+            .chain(state.rooms.access().keys())
+            .chain(state.marks.followers().keys())
             // A group without members and messages may only stand for the private room of another site.
             .filter(|id| {
-                state.group_members(id).is_none_or(|it| !it.is_empty())
-                    || state.history().summary(id).is_some_and(|it| it.messages > 0)
+                state.rooms.group_members(id).is_none_or(|it| !it.is_empty())
+                    || state.messages.summary(id).is_some_and(|it| it.messages > 0)
             })
             .cloned()
             .collect()
     }
 
     pub(crate) fn accounts(self) -> BTreeSet<String> {
-        self.0.accounts.keys().cloned().collect()
+        self.0.people.accounts().keys().cloned().collect()
     }
 
     /// A person without an account is a disabled one.
     pub(crate) fn person(self, id: &str) -> ArchivedPerson {
         let stranger =
             ArchivedPerson { id: id.into(), disabled: true, ..ArchivedPerson::default() };
-        self.0.accounts.get(id).map_or(stranger, |it| ArchivedPerson {
+        self.0.people.account(id).map_or(stranger, |it| ArchivedPerson {
             id: id.into(),
             display_name: it.display_name.clone(),
             role: it.role,
@@ -58,7 +58,7 @@ impl Archivist<'_> {
 
     pub(crate) fn room(self, id: &str) -> ArchivedRoom {
         let (access, rules) =
-            (self.0.access.get(id).cloned().unwrap_or_default(), self.0.rules(id));
+            (self.0.rooms.access().get(id).cloned().unwrap_or_default(), self.0.rules(id));
         let (archived, default) =
             (access.writers == Writers::Nobody, access.about.is_default && access.is_open());
         let (readers, members) = match id.split_once('+') {
@@ -66,7 +66,7 @@ impl Archivist<'_> {
             None if access.is_group => (Readers::Group, &access.invited),
             None if access.is_private => (Readers::Private, &access.invited),
             None if archived => (Readers::Public, &BTreeSet::new()),
-            None => (Readers::Public, self.0.members(id)),
+            None => (Readers::Public, self.0.rights().members(id)),
         };
         // A key is a password. Without it the room must not be open.
         let kept = rules.iter().flat_map(|it| &it.rules).filter(|(rule, _)| rule.user().is_none());
@@ -90,7 +90,7 @@ impl Archivist<'_> {
             moderators: self
                 .0
                 .moderators(id)
-                .filter(|it| self.0.accounts.contains_key(*it))
+                .filter(|it| self.0.people.has_account(*it))
                 .cloned()
                 .collect(),
             rules: Vec::from_iter(kept.collect::<BTreeSet<_>>()),
@@ -105,7 +105,7 @@ impl Archivist<'_> {
     ) -> Result<(), E> {
         let (cache, mut after, mut outcome) = (self.0.messages.cache(), 0, Ok(()));
         let _ = cache.patiently(|| {
-            self.0.history().page(room_id, after, |seq, msg| {
+            self.0.messages.page(room_id, after, |seq, msg| {
                 let line = cache.patiently(|| self.message(room_id, seq, msg.as_ref()));
                 (after, outcome) = (seq, line.unwrap_or_default().map_or(Ok(()), &mut take));
                 outcome.is_ok()
@@ -121,13 +121,13 @@ impl Archivist<'_> {
         seq: Index,
         msg: Option<&Message>,
     ) -> Read<Option<ArchivedMessage>> {
-        let details = self.0.history().details(room_id, seq)?;
+        let details = self.0.messages.details(room_id, seq)?;
         let is_lost_root = msg.is_none() && !details.replies.is_empty();
-        let tombstone = if is_lost_root { self.0.message(room_id, seq)? } else { None };
+        let tombstone = if is_lost_root { self.0.messages.message(room_id, seq)? } else { None };
         let said = ChatText::parse(msg.map_or(DELETED, |it| it.content.text()));
         let is_shown = !said.text.trim().is_empty() || !details.files.is_empty();
         let owner = |name: &str| {
-            let is_former = self.0.accounts.get(name).is_some_and(|it| it.since > seq);
+            let is_former = self.0.people.account(name).is_some_and(|it| it.since > seq);
             if is_former { format!("{name}~former") } else { name.into() }
         };
         let file = |it: SharedFile| ArchivedFile {

@@ -50,7 +50,7 @@ impl super::ReplicatedStorage {
     /// The head of the hash chain: equal on servers that applied the same entries in the same order. `None` after a snapshot
     /// of version 0.1, until the chain starts again.
     pub fn head(&self) -> Option<ChainHead> {
-        self.chain.head(self.applied)
+        self.chain.head(self.now.index)
     }
 
     /// The index at which the hash chain has started; 0 if it covers the whole log.

@@ -1,12 +1,12 @@
 //! What applying an entry has done, or why it was refused.
 
-use super::account_rooms::FOLLOWED_MAX;
-use super::marks::SAVED_MAX;
-use super::organisation::INVITATIONS_MAX;
-use super::people::PHOTO_BYTES_MAX;
-use super::pins::PINS_MAX;
+use super::marks::FOLLOWED_MAX;
+use super::marks::chosen::SAVED_MAX;
+use super::messages::pins::PINS_MAX;
+use super::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};
+use super::people::cards::PHOTO_BYTES_MAX;
+use super::people::organisation::INVITATIONS_MAX;
 use super::push::SUBSCRIPTIONS_MAX;
-use super::revisions::{EMOJI_MAX, REACTIONS_MAX};
 use crate::domain::content::Deletion;
 use crate::domain::keyed_id::KEY_IN_USE;
 use crate::domain::{Index, Message, RequestError};
@@ -186,4 +186,16 @@ impl Denial {
 pub(crate) fn not_allowed(message_id: String) -> RequestError {
     let reason = "your role, the access list or the rules of the room do not allow this".into();
     RequestError::NotAllowed { message_id, reason }
+}
+
+/// Whether a note has changed something, or why it is refused.
+pub(crate) type Noted = Result<bool, Denial>;
+
+/// The effect of a note.
+pub(crate) fn noted(noted: Noted) -> Effect {
+    match noted {
+        Ok(true) => Effect::Noted,
+        Ok(false) => Effect::Duplicate,
+        Err(refusal) => Effect::Refused(refusal),
+    }
 }

@@ -13,22 +13,28 @@ use crate::domain::stamped_chat::as_shown;
 use crate::server::planted::ChatFault;
 use crate::storage::backup::NeededFiles;
 
-impl ReplicatedStorage {
+/// Reads the state for an export.
+#[derive(Clone, Copy)]
+pub(crate) struct Exporter<'a>(pub(crate) &'a ReplicatedStorage);
+
+impl Exporter<'_> {
     /// Passes `write` one JSON object for the account `name`, for its notes, for each of its sessions, for each room in which it has
     /// rights or restrictions, for each message that it has sent, or received in private, for each of its reactions and for each of its
     /// files. Leaves out the hash of the password, and what other owners of the name have written.
     ///
     /// If the account was removed, only its messages, reactions and files are left. If no account with this name is known, it passes all
     /// under the name, and returns false if that has no message either.
-    pub fn export(&self, name: &str, mut write: impl FnMut(Value)) -> bool {
-        let Some((since, until)) = self.tenure_of(name) else { return false };
-        match self.account(name) {
+    pub(crate) fn export(self, name: &str, mut write: impl FnMut(Value)) -> bool {
+        let Some((since, until)) = self.0.people.tenure_of(&self.0.messages, name) else {
+            return false;
+        };
+        match self.0.account(name) {
             Some(account) => self.export_account(name, account, &mut write),
             None => write(json!({ "former_account": { "name": name } })),
         }
-        for room_id in self.rooms() {
+        for room_id in self.0.rooms() {
             let is_partner = partner(room_id, name).is_some() || ChatFault::OpenExport.is_planted();
-            self.visit_messages(room_id, since, |msg| {
+            self.0.messages.visit_messages(room_id, since, |msg| {
                 if msg.seq < Some(until) && (is_partner || msg.sender_id == name) {
                     write(json!({ "message": as_shown(&msg) }));
                 }
@@ -36,16 +42,21 @@ impl ReplicatedStorage {
             self.export_reactions(name, room_id, (since, until), &mut write);
         }
         self.export_files(name, &mut write);
-        let records = self.records(until, usize::MAX, |it| {
+        let records = self.0.trail.records(until, usize::MAX, |it| {
             it.index >= since && (it.by == name || it.user == name)
         });
         records.iter().rev().for_each(|it| write(json!({ "audit": it })));
         true
     }
 
-    fn export_account(&self, name: &str, account: &Account, write: &mut impl FnMut(Value)) {
+    pub(crate) fn export_account(
+        self,
+        name: &str,
+        account: &Account,
+        write: &mut impl FnMut(Value),
+    ) {
         write(json!({ "account": account.status(name) }));
-        self.user_notes(name).into_iter().for_each(|notes| write(json!({ "notes": notes })));
+        self.0.user_notes(name).into_iter().for_each(|notes| write(json!({ "notes": notes })));
         if let Some(linked) = &account.linked {
             write(json!({ "subject": linked.subject }));
         }
@@ -59,20 +70,18 @@ impl ReplicatedStorage {
         if !account.display_name.is_empty() {
             write(json!({ "display_name": account.display_name }));
         }
-        self.account_rooms
-            .by_user
-            .get(name)
-            .into_iter()
-            .for_each(|it| write(json!({ "rooms": it })));
-        self.pushes.of(name).for_each(|it| write(json!({ "push_service": it.to.service() })));
-        let sessions = self.sessions.iter().filter(|session| session.user == name);
+        self.0.marks.by_user().get(name).into_iter().for_each(|it| write(json!({ "rooms": it })));
+        self.0.pushes.of(name).for_each(|it| write(json!({ "push_service": it.to.service() })));
+        let sessions = self.0.people.sessions().iter().filter(|session| session.user == name);
         for session in sessions.filter(|session| session.login.is_some()) {
             write(json!({ "session": { "id": session.id(), "used_ms": session.used_ms } }));
         }
-        for (room_id, _) in self.access.iter().filter(|(_, access)| access.invited.contains(name)) {
+        for (room_id, _) in
+            self.0.rooms.access().iter().filter(|(_, access)| access.invited.contains(name))
+        {
             write(json!({ "invited_to": room_id }));
         }
-        for (room_id, rules) in &self.notes.rooms {
+        for (room_id, rules) in self.0.rooms.all_rules() {
             let names_it = |rule: &&Rule| match rule {
                 Rule::Ban(mask) | Rule::BanException(mask) | Rule::InviteException(mask) => {
                     mask == name
@@ -81,8 +90,8 @@ impl ReplicatedStorage {
             };
             let own: Vec<&Rule> =
                 rules.rules.iter().map(|(rule, _)| rule).filter(names_it).collect();
-            let moderates = self.moderators(room_id).any(|user| user == name);
-            let removed_by = self.removal(name, room_id, 0).map(|removal| &removal.by);
+            let moderates = self.0.moderators(room_id).any(|user| user == name);
+            let removed_by = self.0.removal(name, room_id, 0).map(|removal| &removal.by);
             if moderates || removed_by.is_some() || !own.is_empty() {
                 write(
                     json!({ "room": { "room_id": room_id, "moderates": moderates, "removed_by": removed_by, "rules": own } }),
@@ -92,23 +101,23 @@ impl ReplicatedStorage {
     }
 
     /// The reactions that `name` has made in `room_id` between two indexes, and has not taken back.
-    fn export_reactions(
-        &self,
+    pub(crate) fn export_reactions(
+        self,
         name: &str,
         room_id: &str,
         (mut after, until): (Index, Index),
         write: &mut impl FnMut(Value),
     ) {
-        let (cache, mut messages) = (self.messages.cache(), BTreeSet::new());
+        let (cache, mut messages) = (self.0.messages.cache(), BTreeSet::new());
         while let Ok(Some((own, last))) =
-            cache.patiently(|| self.messages.next_reactions(room_id, name, after))
+            cache.patiently(|| self.0.messages.next_reactions(room_id, name, after))
         {
             messages.extend(own.iter().filter(|it| it.seq() < until).map(|it| it.about()));
             after = last;
         }
         for seq in messages {
             let details =
-                cache.patiently(|| self.messages.details(room_id, seq)).unwrap_or_default();
+                cache.patiently(|| self.0.messages.details(room_id, seq)).unwrap_or_default();
             for own in details.reactions.iter().filter(|it| it.by.iter().any(|by| by == name)) {
                 write(
                     json!({ "reaction": { "room_id": room_id, "seq": seq, "emoji": own.emoji } }),
@@ -117,18 +126,20 @@ impl ReplicatedStorage {
         }
     }
 
-    fn export_files(&self, name: &str, write: &mut impl FnMut(Value)) {
+    pub(crate) fn export_files(self, name: &str, write: &mut impl FnMut(Value)) {
         for ((number, hash), message) in self.files_of(name) {
             let shared = match &message {
                 Some((room_id, index)) => {
-                    let read = || self.history().details(room_id, *index);
-                    let details = self.messages.cache().patiently(read).unwrap_or_default();
+                    let read = || self.0.messages.details(room_id, *index);
+                    let details = self.0.messages.cache().patiently(read).unwrap_or_default();
                     details.files.into_iter().find(|it| it.file == number)
                 }
-                None => self.upload_of(name, number).map(|it| it.shared.clone()),
+                None => {
+                    self.0.files.upload_of(&self.0.people, name, number).map(|it| it.shared.clone())
+                }
             };
             // A preview has no details of its own.
-            let size = self.file(number).map(|it| it.size);
+            let size = self.0.files.file(number).map(|it| it.size);
             let mut file = shared.map_or(json!({ "file": number, "size": size }), |it| json!(it));
             file["stored_as"] = format!("{number}-{hash}").into();
             if let Some((room_id, index)) = message {
@@ -139,16 +150,16 @@ impl ReplicatedStorage {
     }
 
     /// The files that the account `name` has uploaded, or received in private.
-    pub(crate) fn files_of(&self, name: &str) -> NeededFiles {
-        let (since, until) = self.tenure_of(name).unwrap_or_default();
-        let mut files = self.needed_files();
+    pub(crate) fn files_of(self, name: &str) -> NeededFiles {
+        let (since, until) = self.0.people.tenure_of(&self.0.messages, name).unwrap_or_default();
+        let mut files = self.0.files.needed_files();
         files.retain(|(number, _), message| match message {
             Some((room_id, index)) if partner(room_id, name).is_some() => {
                 (since..until).contains(index)
             }
             _ => {
                 (since..until).contains(number)
-                    && self.file(*number).is_some_and(|file| file.payer == name)
+                    && self.0.files.file(*number).is_some_and(|file| file.payer == name)
             }
         });
         files

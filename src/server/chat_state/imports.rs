@@ -10,17 +10,18 @@
 //!
 //! An imported message reaches no inbox, and is never unread.
 
-mod later;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::details::Details;
-use super::rooms::Noted;
+use super::messages::details::Details;
+use super::rooms::RoomRules;
 use super::store::{MessageStore, Needs, Read};
-use super::{Access, Account, Denial, Effect, ReplicatedStorage};
+use super::{
+    Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Overview, People,
+    PeopleEditor, ReplicatedStorage, RoomEditor,
+};
 use crate::domain::content::import::{
     Fact, Import, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, Limit, Outline, PostKey,
     Readers, Runs,
@@ -29,12 +30,14 @@ use crate::domain::content::{Role, Topic};
 use crate::domain::ids::{Name, partners};
 use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
 
+mod later;
+
 /// One of [`Imports::earliest`] covers this many indexes.
 const SPAN: Index = 4096;
 
 /// What was imported.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Imports {
+pub(crate) struct Imports {
     /// By source: the name of the account, and its [`since`](Account::since).
     people: BTreeMap<String, (String, Index)>,
     /// By source.
@@ -63,7 +66,7 @@ impl Imports {
     }
 
     /// No imported message after this index has a time before `ms`.
-    fn last_before(&self, ms: u64) -> Index {
+    pub(crate) fn last_before(&self, ms: u64) -> Index {
         self.earliest.iter().rfind(|(_, earliest)| *earliest < ms).map_or(0, |(last, _)| *last)
     }
 
@@ -89,198 +92,249 @@ fn id_of(source: &str, PostKey(ms, rank, part): PostKey) -> String {
     format!("{source}-{ms}.{rank}.{part}")
 }
 
-impl ReplicatedStorage {
+impl Imports {
     /// Makes sure that the root is in memory, if `entry` imports a reply.
-    pub(super) fn prepare_import(&self, entry: &Message) -> Read<()> {
+    pub(crate) fn prepare_import(&self, messages: &MessageStorage, entry: &Message) -> Read<()> {
         let Some(ImportItem::Post(post)) = item_of(entry) else { return Ok(()) };
-        let Some((room_id, root)) = self.root_of(&post)? else { return Ok(()) };
-        self.messages.prepare(Some(room_id), Needs::Entry(root))
+        let Some((room_id, root)) = self.root_of(messages, &post)? else { return Ok(()) };
+        messages.prepare(Some(room_id), Needs::Entry(root))
     }
 
     /// The room and the index of the message to which `post` replies.
-    fn root_of(&self, post: &ImportedPost) -> Read<Option<(&str, Index)>> {
-        let Some((key, room)) = post.root.zip(self.imports.rooms.get(&post.room)) else {
+    pub(crate) fn root_of(
+        &self,
+        messages: &MessageStorage,
+        post: &ImportedPost,
+    ) -> Read<Option<(&str, Index)>> {
+        let Some((key, room)) = post.root.zip(self.rooms.get(&post.room)) else {
             return Ok(None);
         };
-        let found = self.messages.find_at_time(&room.name, key.0, &id_of(&post.room, key))?;
+        let found = messages.find_at_time(&room.name, key.0, &id_of(&post.room, key))?;
         Ok(found.map(|index| (&*room.name, index)))
     }
 
-    /// Applies an operator's IMPORT at `seq`.
-    pub(super) fn import(&mut self, entry: &Message, seq: Index) -> Effect {
-        let (noted, news) = match item_of(entry) {
-            None => return Effect::Nothing,
-            Some(ImportItem::Outline(..) | ImportItem::Limit(..)) if !self.is_upgraded => {
-                return Effect::Nothing;
-            }
-            Some(ImportItem::Outline(room, it)) => {
-                (self.follow_outline(&room, it), Effect::Managed)
-            }
-            Some(ImportItem::Limit(person, it)) => (Ok(self.limit(person, it)), Effect::Managed),
-            Some(ImportItem::Person(it)) => (self.import_person(it, seq), Effect::Managed),
-            Some(ImportItem::Room(it)) => (self.import_room(it, seq), Effect::Managed),
-            Some(ImportItem::File(user, upload)) => {
-                self.reserve_imported(entry, seq, (&user, upload));
-                return Effect::Noted;
-            }
-            Some(ImportItem::Post(it)) => (self.import_post(it, seq), Effect::Stored),
-        };
-        noted.map_or_else(Effect::Refused, |is_news| if is_news { news } else { Effect::Duplicate })
-    }
-
-    fn import_person(&mut self, person: ImportedPerson, seq: Index) -> Noted {
+    pub(crate) fn import_person(
+        &mut self,
+        editor: &mut PeopleEditor,
+        person: ImportedPerson,
+        seq: Index,
+    ) -> Noted {
         let ImportedPerson { source, name, exists, display_name, role, disabled, unrestricted } =
             person;
-        if let Some((known, _)) = self.imports.people.get(&source) {
+        if let Some((known, _)) = self.people.get(&source) {
             return if **known == *name { Ok(false) } else { Err(Denial::NameInUse) };
         }
-        let since = match self.accounts.get(&*name) {
+        let since = match editor.people.account(&*name) {
             Some(account) if exists => account.since,
-            None if !exists && !self.is_erasing(&name) => {
+            None if !exists && !editor.people.is_erasing(&name) => {
                 let mut account = Account::new(seq, role);
                 (account.is_disabled, account.display_name) = (disabled, display_name);
-                account.is_restricted = role == Role::Guest && !unrestricted && self.is_upgraded;
-                self.add_account(&name, account);
+                account.is_restricted =
+                    role == Role::Guest && !unrestricted && editor.now.is_upgraded;
+                editor.add_account(&name, account);
                 seq
             }
             _ => return Err(Denial::NameInUse),
         };
-        self.imports.people.insert(source, (name.into(), since));
+        self.people.insert(source, (name.into(), since));
         Ok(true)
     }
 
     /// The name of the account of the person `source`, unless that was removed.
-    pub(super) fn imported_name(&self, source: &str) -> Option<&String> {
-        let (name, since) = self.imports.people.get(source)?;
-        self.accounts.get(name).filter(|account| account.since == *since).map(|_| name)
+    pub(crate) fn imported_name(&self, people: &People, source: &str) -> Option<&String> {
+        let (name, since) = self.people.get(source)?;
+        people.account(name).filter(|account| account.since == *since).map(|_| name)
     }
 
-    fn import_room(&mut self, room: ImportedRoom, seq: Index) -> Noted {
+    pub(crate) fn import_room(
+        &mut self,
+        editor: &mut RoomEditor,
+        room: ImportedRoom,
+        seq: Index,
+    ) -> Noted {
         let ImportedRoom { source, name, readers, members, topic, archived, default } = room;
-        if let Some(known) = self.imports.rooms.get(&source) {
+        if let Some(known) = self.rooms.get(&source) {
             return if known.name == name { Ok(false) } else { Err(Denial::NameInUse) };
         }
-        let members: BTreeSet<String> =
-            members.iter().filter_map(|it| self.imported_name(it)).cloned().collect();
+        let members: BTreeSet<String> = members
+            .iter()
+            .filter_map(|it| self.imported_name(editor.people, it))
+            .cloned()
+            .collect();
         if readers == Readers::Partners {
             let users = partners(&name).map(<[&str; 2]>::from).ok_or(Denial::NotAllowed)?;
             if !users.iter().all(|user| members.contains(*user)) {
                 return Err(Denial::NoAccount);
             }
         } else {
-            if !Name::is_valid(&name) || !self.is_unused(&name) {
+            if !Name::is_valid(&name) || !editor.rights().is_unused(&name) {
                 return Err(Denial::NameInUse);
             }
-            self.notes.rooms.remove(&name);
+            editor.rooms.change_rules(&name, |rules| *rules = RoomRules::default());
             let mut access = Access::imported(readers, &members, archived);
-            access.about.is_default = default && self.is_upgraded;
-            access.invited.extend(members.iter().filter(|it| self.is_restricted(it)).cloned());
-            self.access.extend((access != Access::default()).then(|| (name.clone(), access)));
-            let topic = Topic { text: topic, by: "import".into(), at_ms: self.log_time_ms };
-            self.change_rules(&name, |rules| {
+            access.about.is_default = default && editor.now.is_upgraded;
+            access
+                .invited
+                .extend(members.iter().filter(|it| editor.people.is_restricted(it)).cloned());
+            editor.rooms.set_access(&name, Some(access).filter(|it| *it != Access::default()));
+            let topic = Topic { text: topic, by: "import".into(), at_ms: editor.now.ms };
+            editor.rooms.change_rules(&name, |rules| {
                 rules.topic = Some(topic).filter(|topic| !topic.text.is_empty());
             });
             members
                 .iter()
                 .filter(|_| !archived)
-                .for_each(|it| _ = self.add_to_list(it, &name, seq));
+                .for_each(|it| _ = editor.edit_marks().add_to_list(it, &name, seq));
         }
-        self.imports
-            .rooms
+        self.rooms
             .insert(source, KnownRoom { name, since: seq, runs: Runs::default(), outline: None });
         Ok(true)
     }
 
-    fn import_post(&mut self, post: ImportedPost, seq: Index) -> Noted {
-        let room = self.imports.rooms.get(&post.room).ok_or(Denial::NotFound)?;
+    pub(crate) fn import_post(
+        &mut self,
+        editor: &mut MessageEditor,
+        post: ImportedPost,
+        seq: Index,
+    ) -> Noted {
+        let room = self.rooms.get(&post.room).ok_or(Denial::NotFound)?;
         if room.runs.contain(post.key) {
             return Ok(false);
         }
-        let is_same = |user| self.is_still_owned(user, room.since);
+        let is_same = |user| editor.people.is_still_owned(user, room.since);
         if partners(&room.name).is_some_and(|(one, other)| !is_same(one) || !is_same(other))
-            || !self.accounts.contains_key(&post.by)
+            || !editor.people.has_account(&post.by)
         {
             return Err(Denial::NoAccount);
         }
-        let (mut runs, ms) = (room.runs.clone(), post.key.0.min(self.log_time_ms));
+        let (mut runs, ms) = (room.runs.clone(), post.key.0.min(editor.now.ms));
         if !runs.add(post.key, post.after) {
             return Err(Denial::NotFound);
         }
         // Only the block of the root is pinned.
-        let root = self.messages.cache().patiently(|| self.root_of(&post)).unwrap_or_default();
+        let root = editor
+            .messages
+            .cache()
+            .patiently(|| self.root_of(editor.messages, &post))
+            .unwrap_or_default();
         let said = Message {
             content: Content::Text(content_of(
                 &post,
                 root.map(|(_, index)| index),
-                self.is_upgraded,
+                editor.now.is_upgraded,
             )),
             session: Some(post.room.clone()),
             seq: Some(seq),
             ..Message::of(Kind::Chat, &*post.by)
         };
         let said = said.with_id(id_of(&post.room, post.key)).in_room(&room.name);
-        let (files, thread) = (self.attach(&said, seq)?, self.join_thread(&said, seq, ms));
+        let (files, thread) =
+            (editor.files.attach(editor.people, &said, seq)?, editor.join_thread(&said, seq, ms));
         let details = Details {
             files,
             thread: thread.as_ref().map(|it| it.root),
             in_room: thread.is_some_and(|it| it.in_room),
-            pinned: post.pinned && self.is_upgraded && self.list_pin(&said.room_id, seq).is_ok(),
+            pinned: post.pinned
+                && editor.now.is_upgraded
+                && editor.messages.list_pin(editor.people, &said.room_id, seq).is_ok(),
             edited_ms: Some(post.edited_ms).filter(|ms| *ms > 0),
             reactions: post.reactions,
             imported: true,
             ..Details::default()
         };
-        self.messages.store_imported(seq, &said, (ms, self.log_time_ms), &details);
-        if let Some(room) = self.imports.rooms.get_mut(&post.room) {
+        editor.messages.store_imported(seq, &said, (ms, editor.now.ms), &details);
+        if let Some(room) = self.rooms.get_mut(&post.room) {
             room.runs = runs;
         }
-        self.imports.note_time(seq, ms);
+        self.note_time(seq, ms);
         Ok(true)
     }
+}
 
-    /// No imported message after this index has a time before `ms`, in milliseconds since 1970.
-    pub(crate) fn last_imported_before(&self, ms: u64) -> Index {
-        self.imports.last_before(ms)
-    }
-
+impl Overview<'_> {
     /// Who would read the messages that another import adds.
-    pub(crate) fn access_facts(&self) -> impl Iterator<Item = Fact> {
-        let rooms = self.imports.rooms.values().map(|room| &room.name);
-        let private = rooms.filter(|room| self.access_of(room).private).flat_map(move |room| {
-            let reads_anyway = move |user: &String| {
-                self.group_members(room).is_none()
-                    && self.accounts.get(user).is_some_and(|it| it.role == Role::Admin)
-            };
-            let invited = self.invited(room).into_iter().filter(move |it| !reads_anyway(it));
-            invited
-                .map(|user| Fact::Invited(room.clone(), user))
-                .chain([Fact::Private(room.clone())])
-        });
-        let disabled = self.accounts.iter().filter(|(_, account)| account.is_disabled);
-        let restricted = self.accounts.keys().filter(|name| self.is_restricted(name)).cloned();
+    pub(crate) fn access_facts(self) -> impl Iterator<Item = Fact> {
+        let rooms = self.0.imports.rooms.values().map(|room| &room.name);
+        let private =
+            rooms.filter(|room| self.0.rooms.access_of(room).private).flat_map(move |room| {
+                let reads_anyway = move |user: &String| {
+                    self.0.rooms.group_members(room).is_none()
+                        && self.0.people.account(user).is_some_and(|it| it.role == Role::Admin)
+                };
+                let invited =
+                    self.0.rooms.invited(room).into_iter().filter(move |it| !reads_anyway(it));
+                invited
+                    .map(|user| Fact::Invited(room.clone(), user))
+                    .chain([Fact::Private(room.clone())])
+            });
+        let disabled = self.0.people.accounts().iter().filter(|(_, account)| account.is_disabled);
+        let restricted = self
+            .0
+            .people
+            .accounts()
+            .keys()
+            .filter(|name| self.0.people.is_restricted(name))
+            .cloned();
         private
             .chain(restricted.map(Fact::Restricted))
             .chain(disabled.map(|(name, _)| Fact::Disabled(name.clone())))
     }
 
     /// The names that are taken, and what was imported.
-    pub(crate) fn import_facts(&self) -> impl Iterator<Item = Fact> {
-        let accounts = self.accounts.iter().map(|(name, account)| {
+    pub(crate) fn import_facts(self) -> impl Iterator<Item = Fact> {
+        let accounts = self.0.people.accounts().iter().map(|(name, account)| {
             Fact::Account(name.clone(), !account.is_disabled && !account.has_owner())
         });
-        let erased = self.removed.erasures.iter().map(|it| Fact::Account(it.user.clone(), false));
-        let rooms = self.rooms().chain(self.access.keys()).filter(|it| partners(it).is_none());
-        let people = self.imports.people.keys();
-        let imported = self.imports.rooms.iter();
+        let erased =
+            self.0.people.removed().erasures.iter().map(|it| Fact::Account(it.user.clone(), false));
+        let rooms =
+            self.0.rooms().chain(self.0.rooms.access().keys()).filter(|it| partners(it).is_none());
+        let people = self.0.imports.people.keys();
+        let imported = self.0.imports.rooms.iter();
         accounts
             .chain(erased)
             .chain(rooms.map(|name| Fact::Room(name.clone(), false)))
-            .chain(
-                people.map(|it| Fact::ImportedPerson(it.clone(), self.imported_name(it).cloned())),
-            )
+            .chain(people.map(|it| {
+                Fact::ImportedPerson(
+                    it.clone(),
+                    self.0.imports.imported_name(&self.0.people, it).cloned(),
+                )
+            }))
             .chain(imported.map(|(source, room)| {
                 Fact::ImportedRoom(source.clone(), room.name.clone(), room.runs.clone())
             }))
+    }
+}
+
+impl ReplicatedStorage {
+    /// Applies an operator's IMPORT at `seq`.
+    pub(super) fn import(&mut self, entry: &Message, seq: Index) -> Effect {
+        use ImportItem as I;
+        let item = item_of(entry)
+            .filter(|it| self.now.is_upgraded || !matches!(it, I::Outline(..) | I::Limit(..)));
+        let Some(item) = item else { return Effect::Nothing };
+        let mut imports = std::mem::take(&mut self.imports);
+        let (noted, news) = match item {
+            I::Outline(room, it) => {
+                (imports.follow_outline(&mut self.edit_rooms(), &room, it), Effect::Managed)
+            }
+            I::Limit(person, it) => {
+                (Ok(imports.limit(&mut self.edit_people(), person, it)), Effect::Managed)
+            }
+            I::Person(it) => {
+                (imports.import_person(&mut self.edit_people(), it, seq), Effect::Managed)
+            }
+            I::Room(it) => (imports.import_room(&mut self.edit_rooms(), it, seq), Effect::Managed),
+            I::File(user, upload) => {
+                self.files.reserve_imported(self.now, entry, seq, (&user, upload));
+                (Ok(true), Effect::Noted)
+            }
+            I::Post(it) => {
+                (imports.import_post(&mut self.edit_messages(), it, seq), Effect::Stored)
+            }
+        };
+        self.imports = imports;
+        noted.map_or_else(Effect::Refused, |is_news| if is_news { news } else { Effect::Duplicate })
     }
 }
 

@@ -30,9 +30,10 @@ use std::sync::Arc;
 use block::{Amount, Block, entry_of};
 use times::Times;
 
-use super::details::Details;
+use self::details::Details;
 use super::store::{
-    Count, End, Following, Item, Key, MessageStore, Needs, Oldest, Read, RoomSummary, Rooms, Seek,
+    Count, End, Following, Item, Key, MessageStore, Needs, Oldest, Read, RoomSummary, Seek,
+    WhichRooms,
 };
 use crate::domain::content::Cause;
 use crate::domain::ids::{partner, partners};
@@ -42,7 +43,14 @@ use crate::storage::history::{self, BlockId};
 
 mod block;
 mod cache;
+mod deletion;
+pub(super) mod details;
+pub(crate) mod dropped;
 mod old_methods;
+pub(crate) mod pins;
+mod posting;
+mod questions;
+pub(crate) mod revisions;
 mod room;
 mod times;
 mod whole;
@@ -114,6 +122,9 @@ pub struct MessageStorage {
     /// The rooms with blocks that wait for the store.
     unsaved: BTreeSet<String>,
     cache: Arc<Cache>,
+    pins: pins::Pins,
+    /// The time of the last message that was dropped, in milliseconds since 1970.
+    forgotten_ms: u64,
 }
 
 impl MessageStore for MessageStorage {
@@ -219,19 +230,19 @@ impl MessageStore for MessageStorage {
         }
     }
 
-    fn rooms(&self, rooms: Rooms) -> Box<dyn Iterator<Item = &String> + '_> {
+    fn rooms(&self, rooms: WhichRooms) -> Box<dyn Iterator<Item = &String> + '_> {
         match rooms {
-            Rooms::All => Box::new(self.rooms.keys()),
-            Rooms::Public(names) => Box::new(self.public.range::<str, _>(names)),
-            Rooms::Conversations { user, after } => {
+            WhichRooms::All => Box::new(self.rooms.keys()),
+            WhichRooms::Public(names) => Box::new(self.public.range::<str, _>(names)),
+            WhichRooms::Conversations { user, after } => {
                 let of_user = self.conversations.get(user).into_iter();
                 let later = of_user.flat_map(move |rooms| rooms.range(after.saturating_add(1)..));
                 Box::new(later.map(|(_, room_id)| room_id))
             }
-            Rooms::Changed { after } => {
+            WhichRooms::Changed { after } => {
                 Box::new(self.latest.range(after.saturating_add(1)..).map(|(_, room_id)| room_id))
             }
-            Rooms::FirstOf { user, from } => {
+            WhichRooms::FirstOf { user, from } => {
                 let mut rooms = self.rooms.range::<str, _>((Included(from), Unbounded));
                 Box::new(rooms.find(|(_, room)| room.has_sender(user)).map(|it| it.0).into_iter())
             }
@@ -390,9 +401,7 @@ impl MessageStorage {
         let rooms: Vec<String> = self.rooms.keys().cloned().collect();
         rooms.iter().map(|id| self.change(id, |room| room.abandon(|id| lost.contains(&id)))).sum()
     }
-}
 
-impl MessageStorage {
     /// The answer of the room `room_id` to `question`; the default if there is no such room.
     fn ask<T: Default>(&self, room_id: &str, question: impl FnOnce(&Room) -> Read<T>) -> Read<T> {
         self.rooms.get(room_id).map_or_else(|| Ok(T::default()), question)

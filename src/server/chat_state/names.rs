@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Account, Effect, ReplicatedStorage};
+use super::{Effect, Overview, ReplicatedStorage};
 use crate::domain::Message;
 use crate::domain::content::TermStart;
 use crate::domain::ids::{Name, Named, partners};
@@ -28,7 +28,7 @@ pub(in crate::server) const KEEPS_APART: &str = "apart";
 
 /// What the state knows about names from before the grammar.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct OldNames {
+pub(crate) struct OldNames {
     /// Whether the names are not converted yet. `None` before the first term.
     are_in_use: Option<bool>,
     /// The names that got a checksum to stay apart from others, by their old spelling.
@@ -48,7 +48,7 @@ impl OldNames {
     }
 
     /// Whether any text is a name. Then there are no conversations, and `design+dev` is a room.
-    pub(super) fn are_in_use(&self) -> bool {
+    pub(crate) fn are_in_use(&self) -> bool {
         self.are_in_use == Some(true)
     }
 }
@@ -67,11 +67,11 @@ fn to_keep_apart<'a>(
 
 /// The names that were converted, to log them.
 #[derive(Debug)]
-struct Renamed(BTreeMap<String, Name>);
+pub(crate) struct Renamed(BTreeMap<String, Name>);
 
 impl Renamed {
     /// The valid name for `old`.
-    fn name(&mut self, old: &str) -> Name {
+    pub(super) fn name(&mut self, old: &str) -> Name {
         if let Some(name) = self.0.get(old) {
             return name.clone();
         }
@@ -89,9 +89,39 @@ impl Renamed {
     }
 }
 
+impl OldNames {
+    /// The name that the user or room `old` got to stay apart from another one.
+    pub(crate) fn kept_apart(&self, named: Named, old: &str) -> Option<&Name> {
+        let OldNames { users, rooms, .. } = self;
+        if named == Named::User { users.get(old) } else { rooms.get(old) }
+    }
+}
+
+impl<'a> Overview<'a> {
+    /// Whether a user or a room has a name that is no longer valid.
+    pub(crate) fn has_old_names(self) -> bool {
+        let has_conversations = !self.0.old_names.are_in_use();
+        let is_valid =
+            |name: &str| Name::is_valid(name) || has_conversations && partners(name).is_some();
+        !self.users().chain(self.0.rooms().map(String::as_str)).all(is_valid)
+    }
+
+    /// The names of all users; a name may appear several times.
+    pub(crate) fn users(self) -> impl Iterator<Item = &'a str> {
+        let sessions = self.0.people.sessions().iter().map(|session| session.user.as_str());
+        self.0
+            .people
+            .accounts()
+            .keys()
+            .map(String::as_str)
+            .chain(sessions)
+            .chain(self.0.messages.senders())
+    }
+}
+
 impl ReplicatedStorage {
     /// A leader's term begins. Converts old names, if there are any.
-    pub(super) fn begin_term(&mut self, entry: &Message) -> Effect {
+    pub(crate) fn begin_term(&mut self, entry: &Message) -> Effect {
         if entry.content.is_empty() {
             // Only the first release began its terms without a content.
             self.old_names.are_in_use.get_or_insert(true);
@@ -100,20 +130,9 @@ impl ReplicatedStorage {
         if converts { self.convert_names(entry.message_id == KEEPS_APART) } else { Effect::Nothing }
     }
 
-    /// Whether the names are not converted yet.
-    pub(crate) fn uses_old_names(&self) -> bool {
-        self.old_names.are_in_use()
-    }
-
-    /// The name that the user or room `old` got to stay apart from another one.
-    pub(crate) fn kept_apart(&self, named: Named, old: &str) -> Option<&Name> {
-        let OldNames { users, rooms, .. } = &self.old_names;
-        if named == Named::User { users.get(old) } else { rooms.get(old) }
-    }
-
     /// Converts old names, if there are any.
-    pub(in crate::server) fn convert_names(&mut self, keeps_apart: bool) -> Effect {
-        let has_old_names = self.has_old_names();
+    pub(crate) fn convert_names(&mut self, keeps_apart: bool) -> Effect {
+        let has_old_names = Overview(self).has_old_names();
         self.old_names.are_in_use = Some(false);
         if !has_old_names {
             return Effect::Nothing;
@@ -121,65 +140,16 @@ impl ReplicatedStorage {
         if keeps_apart {
             let rooms = self.rooms().map(String::as_str);
             self.old_names.rooms = to_keep_apart(rooms, |_| false);
-            self.old_names.users = to_keep_apart(self.users(), |it| self.accounts.contains_key(it));
+            self.old_names.users =
+                to_keep_apart(Overview(self).users(), |it| self.people.has_account(it));
         }
         let mut users = Renamed(self.old_names.users.clone());
         let mut rooms = Renamed(self.old_names.rooms.clone());
-        let owners = self.convert_accounts(&mut users);
-        for session in self.sessions.iter_mut() {
-            let name = users.name(&session.user);
-            if owners.get(&name).is_some_and(|owner| *owner != session.user) {
-                // It proved the password of another account, or of none.
-                session.login = None;
-            }
-            if owners.contains_key(&name) {
-                session.since = 0;
-            }
-            session.user = name.into();
-        }
-        self.sessions.find_guests();
-        self.messages = self.messages.renamed(|old| users.name(old), |old| rooms.name(old));
+        self.people.rename_all(&mut users);
+        let renamed = self.messages.renamed(|old| users.name(old), |old| rooms.name(old));
+        self.messages = renamed.with_notes(self.messages.all_pins().clone(), self.forgotten_ms());
         users.tell("user");
         rooms.tell("room");
         Effect::Renamed
-    }
-
-    /// Whether a user or a room has a name that is no longer valid.
-    pub(super) fn has_old_names(&self) -> bool {
-        let has_conversations = !self.old_names.are_in_use();
-        let is_valid =
-            |name: &str| Name::is_valid(name) || has_conversations && partners(name).is_some();
-        !self.users().chain(self.rooms().map(String::as_str)).all(is_valid)
-    }
-
-    /// The names of all users; a name may appear several times.
-    fn users(&self) -> impl Iterator<Item = &str> {
-        let sessions = self.sessions.iter().map(|session| session.user.as_str());
-        self.accounts.keys().map(String::as_str).chain(sessions).chain(self.messages.senders())
-    }
-
-    /// If accounts get the same name, the one that was registered first keeps it, with its password. Returns the old
-    /// name of each account's owner.
-    fn convert_accounts(&mut self, users: &mut Renamed) -> BTreeMap<Name, String> {
-        let mut old: Vec<(String, Account)> =
-            std::mem::take(&mut self.accounts).into_iter().collect();
-        old.sort_by_key(|(_, account)| account.since);
-        let mut owners: BTreeMap<Name, String> = BTreeMap::new();
-        for (user, account) in old {
-            let name = users.name(&user);
-            let Some(owner) = owners.get(&name) else {
-                self.accounts.insert(name.to_string(), account);
-                owners.insert(name, user);
-                continue;
-            };
-            log::warn!(
-                "the accounts {owner:?} and {user:?} are one now, {name}: the password of {owner:?} holds, which was registered first"
-            );
-            if let Some(kept) = self.accounts.get_mut(&*name) {
-                // Earlier messages may be those of the other account.
-                kept.since = self.applied;
-            }
-        }
-        owners
     }
 }

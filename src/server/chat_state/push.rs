@@ -9,8 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::rooms::Noted;
-use super::{Denial, Login, ReplicatedStorage};
+use super::{Denial, Login, Noted, Now, People};
 use crate::domain::content::Subscription;
 use crate::domain::{Index, Message, TokenId};
 
@@ -115,26 +114,28 @@ impl Pushes {
             SavedPush::Subscribed(it) => _ = self.subscribed.insert(it.id, it),
         }
     }
-}
 
-impl ReplicatedStorage {
     /// Applies a PUSH of the session `id`, or of the leader.
-    pub(super) fn apply_push(&mut self, entry: &Message, id: Option<&str>) -> Noted {
+    pub(crate) fn apply_push(
+        &mut self,
+        people: &People,
+        now: Now,
+        entry: &Message,
+        id: Option<&str>,
+    ) -> Noted {
         let Ok(change) = entry.content.parse() else { return Ok(false) };
-        let (user, login) = (&entry.sender_id, id.and_then(|id| self.sessions.get(id)?.login));
-        self.end_subscriptions();
+        let (user, login) = (&entry.sender_id, id.and_then(|id| people.session(id)?.login));
+        self.end_subscriptions(people);
         match (change, login) {
-            (PushEntry::Key(key), Some(_)) => _ = self.pushes.key.get_or_insert(key),
-            _ if self.pushes.key.is_none() => return Err(Denial::NotAllowed),
-            (PushEntry::Subscribe(to), Some(login)) => self.subscribe(user, login, to)?,
+            (PushEntry::Key(key), Some(_)) => _ = self.key.get_or_insert(key),
+            _ if self.key.is_none() => return Err(Denial::NotAllowed),
+            (PushEntry::Subscribe(to), Some(login)) => self.subscribe(now, user, login, to)?,
             (PushEntry::Unsubscribe { endpoint }, Some(_)) => {
-                self.pushes
-                    .subscribed
-                    .retain(|_, it| it.user != *user || it.to.endpoint != endpoint);
+                self.subscribed.retain(|_, it| it.user != *user || it.to.endpoint != endpoint);
             }
             (PushEntry::Sent { progress, gone }, _) if id.is_none() => {
-                self.pushes.progress = progress;
-                gone.iter().for_each(|id| _ = self.pushes.subscribed.remove(id));
+                self.progress = progress;
+                gone.iter().for_each(|id| _ = self.subscribed.remove(id));
             }
             _ => return Err(Denial::NotAllowed),
         }
@@ -142,45 +143,43 @@ impl ReplicatedStorage {
     }
 
     /// Adds a subscription in place of the former one of its device.
-    fn subscribe(&mut self, user: &str, login: Login, to: Subscription) -> Result<(), Denial> {
+    pub(crate) fn subscribe(
+        &mut self,
+        now: Now,
+        user: &str,
+        login: Login,
+        to: Subscription,
+    ) -> Result<(), Denial> {
         let Login { checked, token } = login;
         let device = token.filter(|token| token.is_lasting());
-        let (former, others): (Vec<_>, Vec<_>) = self.pushes.of(user).cloned().partition(|it| {
+        let (former, others): (Vec<_>, Vec<_>) = self.of(user).cloned().partition(|it| {
             it.to.endpoint == to.endpoint || device.is_some() && it.token == device
         });
         if others.len() >= SUBSCRIPTIONS_MAX {
             return Err(Denial::TooManyDevices);
         }
         // With another login the same subscription keeps its position.
-        let id = former.iter().find(|it| it.to == to).map_or(self.applied, |it| it.id);
-        former.iter().for_each(|it| _ = self.pushes.subscribed.remove(&it.id));
+        let id = former.iter().find(|it| it.to == to).map_or(now.index, |it| it.id);
+        former.iter().for_each(|it| _ = self.subscribed.remove(&it.id));
         let subscribed = Subscribed { id, user: user.into(), checked, token, to };
-        self.pushes.subscribed.insert(id, subscribed.into());
+        self.subscribed.insert(id, subscribed.into());
         Ok(())
     }
 
     /// Drops the subscriptions whose login is over.
-    pub(super) fn end_subscriptions(&mut self) {
-        let mut all = std::mem::take(&mut self.pushes.subscribed);
-        all.retain(|_, it| self.is_in_force(it));
-        self.pushes.subscribed = all;
+    pub(crate) fn end_subscriptions(&mut self, people: &People) {
+        self.subscribed.retain(|_, it| Self::is_in_force(people, it));
     }
 
-    fn is_in_force(&self, subscribed: &Subscribed) -> bool {
-        self.accepts_login(&subscribed.user, subscribed.checked, subscribed.token)
+    pub(crate) fn is_in_force(people: &People, subscribed: &Subscribed) -> bool {
+        people.accepts_login(&subscribed.user, subscribed.checked, subscribed.token)
     }
 
     /// Whether the login of `session` has the subscription `to` already.
-    pub(crate) fn is_subscribed(&self, session: &str, to: &Subscription) -> bool {
-        let Some(known) = self.sessions.get(session) else { return false };
+    pub(crate) fn is_subscribed(&self, people: &People, session: &str, to: &Subscription) -> bool {
+        let Some(known) = people.session(session) else { return false };
         let token = known.login.and_then(Login::token);
-        self.pushes
-            .of(&known.user)
-            .any(|it| it.to == *to && it.token == token && self.is_in_force(it))
-    }
-
-    /// The state of Web Push.
-    pub(crate) fn pushes(&self) -> &Pushes {
-        &self.pushes
+        self.of(&known.user)
+            .any(|it| it.to == *to && it.token == token && Self::is_in_force(people, it))
     }
 }

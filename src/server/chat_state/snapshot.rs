@@ -24,19 +24,23 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::account_rooms::AccountRooms;
+use super::audit::Trail;
 use super::chain::{Chain, Link};
+use super::enrolment::JoinTokens;
 use super::files::KnownFile;
-use super::former::{FormerAccounts, RemovedAccounts};
 use super::imports::Imports;
+use super::marks::AccountRooms;
+use super::marks::notes::UserNotes;
+use super::messages::pins::Pins;
 use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory};
-use super::organisation::Team;
-use super::oversight::Oversight;
+use super::names::OldNames;
+use super::people::former::{FormerAccounts, RemovedAccounts};
+use super::people::organisation::Team;
+use super::people::sessions::SavedSession;
 use super::push::SavedPush;
-use super::rooms::{Notes, RoomRules, UserNotes};
-use super::sessions::{SavedSession, Session};
+use super::rooms::{RoomRules, Rooms};
 use super::sites::Sites;
-use super::{Access, Account, Erasure, OldNames, ReplicatedStorage};
+use super::{Access, Account, Erasure, Now, People, ReplicatedStorage, Session};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
 use crate::domain::{Incarnation, Index};
@@ -87,8 +91,8 @@ struct Head {
     former: FormerAccounts,
     #[serde(default, skip_serializing_if = "Oversight::is_empty")]
     oversight: Oversight,
-    #[serde(default, skip_serializing_if = "Team::is_empty")]
-    team: Team,
+    #[serde(default, skip_serializing_if = "SavedTeam::is_empty")]
+    team: SavedTeam,
     /// Absent if there never were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     old_names: Option<OldNames>,
@@ -101,6 +105,35 @@ struct Head {
     sites: Sites,
     /// The number of lines that follow, to detect a snapshot that was truncated between two lines.
     lines: usize,
+}
+
+/// What the first line has for operators.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Oversight {
+    trail: Trail,
+    #[serde(default, skip_serializing_if = "JoinTokens::is_empty")]
+    tokens: JoinTokens,
+}
+
+impl Oversight {
+    fn is_empty(&self) -> bool {
+        self.trail.is_empty() && self.tokens.is_empty()
+    }
+}
+
+/// What the first line has of the whole team.
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+struct SavedTeam {
+    #[serde(flatten)]
+    team: Team,
+    #[serde(default)]
+    pins: Pins,
+}
+
+impl SavedTeam {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// A line after the first.
@@ -140,7 +173,8 @@ pub struct FrozenStorage {
     head: Head,
     /// In no order.
     sessions: Vec<Arc<Session>>,
-    notes: Notes,
+    notes: BTreeMap<String, Arc<UserNotes>>,
+    rules: BTreeMap<String, Arc<RoomRules>>,
     files: BTreeMap<Index, Arc<KnownFile>>,
     account_rooms: BTreeMap<String, Arc<AccountRooms>>,
     pushes: Vec<SavedPush>,
@@ -171,7 +205,7 @@ impl FrozenStorage {
         for session in sessions {
             lines.write(&Line::Session(session.id().into(), session.to_saved()));
         }
-        for (user, notes) in &self.notes.users {
+        for (user, notes) in &self.notes {
             lines.write(&Line::User(user.clone(), notes.clone()));
         }
         for (user, rooms) in &self.account_rooms {
@@ -179,7 +213,7 @@ impl FrozenStorage {
         }
         self.files.iter().for_each(|(number, it)| lines.write(&Line::File(*number, it.clone())));
         self.pushes.iter().for_each(|saved| lines.write(&Line::Push(saved.clone())));
-        for (room_id, rules) in &self.notes.rooms {
+        for (room_id, rules) in &self.rules {
             lines.write(&Line::Rules(room_id.clone(), rules.clone()));
         }
         for (session, online) in &self.online {
@@ -197,44 +231,49 @@ impl ReplicatedStorage {
     pub fn freeze(&self) -> FrozenStorage {
         let mut rooms = self.messages.freeze();
         let of_rooms = rooms.forgotten().count() + self.messages.count_lines() as usize;
-        let notes =
-            self.notes.users.len() + self.notes.rooms.len() + self.account_rooms.by_user.len();
+        let notes = self.marks.all_notes().len()
+            + self.rooms.all_rules().len()
+            + self.marks.by_user().len();
         let history = rooms.history.take();
         let pushes = self.pushes.to_saved();
         let head = Head {
             version: match history {
                 None => VERSION_WITHOUT_BLOCKS,
                 Some(_) if !self.sites.is_empty() => VERSION,
-                Some(_) if self.is_upgraded => VERSION_WITHOUT_SITES,
+                Some(_) if self.now.is_upgraded => VERSION_WITHOUT_SITES,
                 Some(_) => VERSION_BEFORE_UPGRADE,
             },
-            applied: self.applied,
-            log_time_ms: self.log_time_ms,
+            applied: self.now.index,
+            log_time_ms: self.now.ms,
             digest: self.chain.digest,
             chain: self.chain.link,
-            accounts: self.accounts.clone(),
-            access: self.access.clone(),
-            forgotten_ms: self.forgotten_ms,
-            erasures: self.removed.erasures.clone(),
-            former: self.removed.former.clone(),
-            oversight: self.oversight.clone(),
-            team: self.team.clone(),
+            accounts: self.people.accounts().clone(),
+            access: self.rooms.access().clone(),
+            forgotten_ms: self.messages.forgotten_ms(),
+            erasures: self.people.removed().erasures.clone(),
+            former: self.people.removed().former.clone(),
+            oversight: Oversight { trail: self.trail.clone(), tokens: self.join_tokens.clone() },
+            team: SavedTeam {
+                team: self.people.team().clone(),
+                pins: self.messages.all_pins().clone(),
+            },
             old_names: self.old_names.to_saved(),
             history,
             imports: self.imports.clone(),
             sites: self.sites.clone(),
-            lines: self.sessions.len()
+            lines: self.people.sessions().len()
                 + notes
-                + self.files.by_number.len()
+                + self.files.by_number().len()
                 + pushes.len()
                 + of_rooms,
         };
         FrozenStorage {
             head,
-            sessions: self.sessions.iter().cloned().collect(),
-            notes: self.notes.clone(),
-            files: self.files.by_number.clone(),
-            account_rooms: self.account_rooms.by_user.clone(),
+            sessions: self.people.sessions().iter().cloned().collect(),
+            notes: self.marks.all_notes().clone(),
+            rules: self.rooms.all_rules().clone(),
+            files: self.files.by_number().clone(),
+            account_rooms: self.marks.by_user().clone(),
             pushes,
             online: BTreeMap::new(),
             rooms,
@@ -251,7 +290,8 @@ impl ReplicatedStorage {
     /// Whether `other` has the same messages, accounts and access lists, and the same head if both have one.
     pub fn has_same_chat(&self, other: &Self) -> bool {
         self.head().zip(other.head()).is_none_or(|(own, other)| own == other)
-            && (&self.accounts, &self.access) == (&other.accounts, &other.access)
+            && self.people.accounts() == other.people.accounts()
+            && self.rooms.access() == other.rooms.access()
             && self.messages.has_same_messages(&other.messages)
     }
 
@@ -296,18 +336,21 @@ impl ReplicatedStorage {
             let reason = format!("version {}; this program reads up to {VERSION}", head.version);
             return Err(lines.fault(reason));
         }
-        let mut storage = Self {
-            applied: head.applied,
-            log_time_ms: head.log_time_ms,
-            forgotten_ms: head.forgotten_ms,
-            removed: RemovedAccounts { former: head.former, erasures: head.erasures },
-            oversight: head.oversight,
-            team: head.team,
+        let now = Now {
+            index: head.applied,
+            ms: head.log_time_ms,
             is_upgraded: head.version > VERSION_BEFORE_UPGRADE,
+        };
+        let removed = RemovedAccounts { former: head.former, erasures: head.erasures };
+        let mut storage = Self {
+            now,
+            people: People::restored(head.accounts, removed, head.team.team, now),
+            rooms: Rooms::restored(head.access),
+            trail: head.oversight.trail,
+            join_tokens: head.oversight.tokens,
             old_names: head.old_names.unwrap_or_else(|| OldNames::of_version(head.version)),
             chain: Chain::new(head.chain, head.digest),
-            accounts: head.accounts,
-            access: head.access,
+
             imports: head.imports,
             sites: head.sites,
             ..Self::default()
@@ -316,12 +359,12 @@ impl ReplicatedStorage {
         while let Some(line) = lines.read()? {
             let mut seq = 0;
             match line {
-                Line::Session(id, session) => storage.sessions.restore(id, session),
-                Line::User(user, notes) => _ = storage.notes.users.insert(user, notes),
-                Line::AccountRooms(user, it) => storage.account_rooms.replace(&user, Some(it)),
+                Line::Session(id, session) => storage.people.restore_session(id, session),
+                Line::User(user, notes) => storage.marks.restore_notes(user, notes),
+                Line::AccountRooms(user, it) => storage.marks.replace(&user, Some(it)),
                 Line::File(number, file) => storage.files.insert(number, file),
                 Line::Push(saved) => storage.pushes.restore(saved),
-                Line::Rules(room_id, it) => _ = storage.notes.rooms.insert(room_id, it),
+                Line::Rules(room_id, it) => storage.rooms.restore_rules(room_id, it),
                 Line::Online(session, online) => _ = storage.online.insert(session, online),
                 Line::Forgotten(room_id, up_to) => {
                     rooms.forgotten(&room_id, up_to);
@@ -341,7 +384,8 @@ impl ReplicatedStorage {
             let reason = format!("{count} lines follow, {} should", head.lines);
             return Err(SnapshotError { line: 1, reason });
         }
-        storage.messages = rooms.finish().map_err(|reason| SnapshotError { line: 1, reason })?;
+        let messages = rooms.finish().map_err(|reason| SnapshotError { line: 1, reason })?;
+        storage.messages = messages.with_notes(head.team.pins, head.forgotten_ms);
         Ok(storage)
     }
 }

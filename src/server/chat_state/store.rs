@@ -16,7 +16,7 @@
 
 use std::ops::Bound;
 
-use super::details::Details;
+use super::messages::details::Details;
 use crate::domain::content::{Cause, RoomStatistics};
 use crate::domain::{Index, Message};
 use crate::storage::history::BlockId;
@@ -96,7 +96,7 @@ pub(crate) trait MessageStore {
     fn count(&self, count: Count) -> u64;
 
     /// The names of rooms that have or had messages.
-    fn rooms(&self, rooms: Rooms) -> Box<dyn Iterator<Item = &String> + '_>;
+    fn rooms(&self, rooms: WhichRooms) -> Box<dyn Iterator<Item = &String> + '_>;
 
     /// The numbers of a room; `None` if it never had a message.
     fn summary(&self, room_id: &str) -> Option<RoomSummary>;
@@ -234,7 +234,7 @@ pub(crate) enum Count {
 
 /// Which [rooms](MessageStore::rooms) to list.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Rooms<'a> {
+pub(crate) enum WhichRooms<'a> {
     /// All rooms and conversations, by name.
     All,
     /// The rooms in a range of names, by name, without conversations.

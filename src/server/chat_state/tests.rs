@@ -1,10 +1,10 @@
 //! Tests the effect of each entry on the state, and that a snapshot contains the whole state.
 
 use super::*;
-use crate::domain::content::Deletion;
 use crate::domain::content::TermStart;
+use crate::domain::content::{Deletion, Registration};
 use crate::domain::ids::{Name, Named};
-use crate::domain::{Content, Message};
+use crate::domain::{Content, Entry, Kind, Message};
 
 mod files;
 mod guests;
@@ -304,12 +304,16 @@ fn old_names_stay_apart_also_across_snapshots() {
     let term = Message { seq: Some(9), ..first_of_term(5) };
     assert_eq!(storage.apply_entry(&term.into()), Effect::Renamed);
     let storage = reloaded(&storage).unwrap();
-    let owner = storage.kept_apart(Named::User, "Bob").unwrap();
+    let owner = storage.old_names.kept_apart(Named::User, "Bob").unwrap();
     let passwords = [&**owner, "bob"].map(|name| storage.account(name).unwrap().password());
     assert_eq!(passwords, [Some("first"), Some("second")]);
     assert!(storage.is_logged_in("owner", owner) && storage.is_logged_in("other", "bob"));
-    let rooms = ["lobby", storage.kept_apart(Named::Room, "Lobby").unwrap(), &Name::of_old("a+b")]
-        .map(|room| storage.messages(room).len());
+    let rooms = [
+        "lobby",
+        storage.old_names.kept_apart(Named::Room, "Lobby").unwrap(),
+        &Name::of_old("a+b"),
+    ]
+    .map(|room| storage.messages(room).len());
     assert_eq!(rooms, [1, 2, 1]);
 }
 

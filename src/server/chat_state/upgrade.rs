@@ -7,10 +7,11 @@
 //!
 //! Version 0.3 knows neither this type nor the snapshots after it. It refuses them, and so cannot diverge.
 
-use super::ReplicatedStorage;
-use super::accounts::AccountEntry;
+use super::effect::noted;
 use super::imports::item_of;
-use super::revisions::goes_to_room;
+use super::messages::revisions::goes_to_room;
+use super::people::accounts::AccountEntry;
+use super::{Effect, Overview, ReplicatedStorage};
 use crate::domain::content::import::ImportItem;
 use crate::domain::content::{AccountContent, FileSynced, Release, Role};
 use crate::domain::keyed_id::KeyedId;
@@ -19,25 +20,16 @@ use crate::domain::{Kind, Message};
 /// The first release that knows UPGRADE.
 pub(crate) const UPGRADE_SINCE: Release = Release(0, 4);
 
-impl ReplicatedStorage {
-    /// Whether the state has details of messages, and the rooms of accounts. Version 0.2 lacks both, and derives neither from a CHAT. So they
-    /// begin at one entry on every server: the first [conversion](super::messages), which precedes the first entry that needs them.
-    pub(crate) fn has_teams(&self) -> bool {
-        self.messages.has_shared_blocks()
-    }
-
-    /// Whether an UPGRADE was applied.
-    pub(crate) fn is_upgraded(&self) -> bool {
-        self.is_upgraded
-    }
-
+impl Overview<'_> {
     /// Whether an UPGRADE should precede `entry`.
-    pub(crate) fn needs_upgrade(&self, entry: &Message) -> bool {
+    pub(crate) fn needs_upgrade(self, entry: &Message) -> bool {
         use AccountContent::{Erase, Remove};
         match entry.kind() {
-            _ if self.is_upgraded => false,
-            Kind::Chat => self.has_new_mentions(entry) || goes_to_room(entry),
-            Kind::Edit if self.has_new_mentions(entry) => true,
+            _ if self.0.now.is_upgraded => false,
+            Kind::Chat => {
+                self.0.marks.has_new_mentions(&self.0.people, entry) || goes_to_room(entry)
+            }
+            Kind::Edit if self.0.marks.has_new_mentions(&self.0.people, entry) => true,
             Kind::FileSynced => entry.content.parse().is_ok_and(|it: FileSynced| it.in_bucket),
             Kind::Audit
             | Kind::Enrol
@@ -59,5 +51,14 @@ impl ReplicatedStorage {
             },
             _ => KeyedId::parse(&entry.message_id).is_some(),
         }
+    }
+}
+
+impl ReplicatedStorage {
+    /// Applies an UPGRADE.
+    pub(super) fn upgrade(&mut self) -> Effect {
+        let is_news = !std::mem::replace(&mut self.now.is_upgraded, true);
+        self.people.advance(self.now);
+        noted(Ok(is_news))
     }
 }

@@ -26,8 +26,9 @@ use crate::domain::keyed_id::KeyedId;
 use crate::domain::webhook::OfWebhook;
 use crate::domain::{Index, Kind, Message, NodeId, RequestError};
 use crate::network::ConnId;
+use crate::server::chat_state::Overview;
+use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
-use crate::server::chat_state::revisions::target_of;
 use crate::server::chat_state::store::{Count, MessageStore};
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
 use crate::server::core::connections::WAIT_MAX;
@@ -177,14 +178,14 @@ impl LogEngine {
     /// See [`ServerNode::tune_history`](crate::server::ServerNode::tune_history).
     pub(in crate::server) fn tune_history(&mut self, block_bytes: usize, cache_bytes: usize) {
         self.blocks.block_bytes = Some(block_bytes);
-        self.storage.blocks().cache().set_bytes_max(cache_bytes);
+        self.storage.messages.cache().set_bytes_max(cache_bytes);
     }
 }
 
 impl Keeper<'_> {
     /// Lets those that may wait read the store themselves.
     pub(super) fn attach_store(&self, step: &Step) {
-        self.storage.blocks().cache().set_source(self.blocks.store(step).source());
+        self.storage.messages.cache().set_source(self.blocks.store(step).source());
     }
 
     /// Handles the answers of the store.
@@ -199,7 +200,7 @@ impl Keeper<'_> {
                     self.blocks.is_writing = false;
                     self.blocks.note_change(written.as_ref().err().cloned(), step.now);
                     if let Ok(blocks) = written {
-                        self.storage.blocks_mut().note_saved(&blocks);
+                        self.storage.messages.note_saved(&blocks);
                         if self.blocks.fetching.note_saved(&blocks) {
                             self.note_whole();
                         }
@@ -245,7 +246,7 @@ impl Keeper<'_> {
     fn take_wanted(&mut self, blocks: impl Iterator<Item = Block>, step: &Step) {
         for block in blocks {
             self.blocks.wanted.remove(&block.id());
-            self.storage.blocks().cache().put(&block);
+            self.storage.messages.cache().put(&block);
             std::mem::take(&mut self.blocks.waiting).into_iter().for_each(|it| step.cm.resume(it));
         }
     }
@@ -253,7 +254,7 @@ impl Keeper<'_> {
     /// Gives the store its next jobs.
     pub(super) fn ask_store(&mut self, core: &Core, step: &Step) {
         let blocks = &mut *self.blocks;
-        for id in self.storage.blocks().cache().take_wanted() {
+        for id in self.storage.messages.cache().take_wanted() {
             if !blocks.fetching.hurry(id) {
                 blocks.wanted.insert(id);
             }
@@ -272,7 +273,7 @@ impl Keeper<'_> {
     /// Writes the blocks that were fetched, or else the next unsaved ones if they are due.
     fn write_blocks(&mut self, step: &Step) {
         let (blocks, unsaved) =
-            (&mut *self.blocks, self.storage.history().count(Count::UnsavedBytes));
+            (&mut *self.blocks, self.storage.messages.history().count(Count::UnsavedBytes));
         if blocks.is_writing {
             return;
         }
@@ -280,7 +281,7 @@ impl Keeper<'_> {
             && step.log.history().is_some()
             && (step.now >= *blocks.write_at.get_or_insert(step.now + WRITE_AFTER)
                 || unsaved >= WRITTEN_BYTES);
-        let own = is_due.then(|| self.storage.blocks().unsaved()).into_iter().flatten();
+        let own = is_due.then(|| self.storage.messages.unsaved()).into_iter().flatten();
         let mut bytes = 0;
         let fits = |block: &&Block| {
             let next = bytes + block.packed().len() as u64;
@@ -301,9 +302,9 @@ impl Keeper<'_> {
         let is_under_way =
             (self.storage.applied() + 1..=self.log.last()).contains(&self.blocks.converted);
         if is_under_way
-            || self.storage.uses_old_names()
+            || self.storage.old_names.are_in_use()
             || self.log.member_before(STORE_SINCE).is_some()
-            || !self.storage.blocks().needs_conversion(block_bytes)
+            || !self.storage.messages.needs_conversion(block_bytes)
         {
             return;
         }
@@ -312,7 +313,9 @@ impl Keeper<'_> {
 
     /// Leader: appends the entries that switch on what `entry`, which follows, needs.
     pub(super) fn upgrade_for(&mut self, entry: &Message, step: &Step) {
-        if self.storage.needs_upgrade(entry) && self.log.member_before(UPGRADE_SINCE).is_none() {
+        if Overview(&self.storage).needs_upgrade(entry)
+            && self.log.member_before(UPGRADE_SINCE).is_none()
+        {
             let upgrade = Message::of(Kind::Upgrade, self.log.membership.node_id.as_str());
             self.begin_teams_for(&upgrade, step);
             if let Some(index) = self.log.propose(upgrade, step) {
@@ -329,14 +332,14 @@ impl Keeper<'_> {
             (target_of(entry).is_some()
                 || KeyedId::parse(&entry.message_id).is_some()
                 || self.storage.count_accounts() > 0
-                    && !self.storage.mentioned_accounts(entry).is_empty())
+                    && !self.storage.people.mentioned_accounts(entry).is_empty())
                 && self.log.why_not_all_run(STORE_SINCE).is_none()
         };
         let is_webhook = || {
             entry.kind() == Kind::Account
                 && matches!(entry.content.parse(), Ok(OfWebhook { webhook: Some(_) }))
         };
-        if !self.storage.has_teams()
+        if !self.storage.messages.has_teams()
             && (entry.rules().since.is_some() || is_new_chat() || is_webhook())
         {
             self.convert(step);
@@ -351,7 +354,7 @@ impl Keeper<'_> {
             return;
         };
         self.blocks.converted = index;
-        if !self.storage.blocks().has_shared_blocks() {
+        if !self.storage.messages.has_shared_blocks() {
             log::info!(
                 "from entry {index} on old messages move to the store, which version 0.2 cannot read"
             );

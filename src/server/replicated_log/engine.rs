@@ -20,6 +20,7 @@ use crate::domain::ids::{Name, Named, partners};
 use crate::domain::message::kind::Handling;
 use crate::domain::request_checks::parse;
 use crate::domain::{Kind, NodeId, RequestError};
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::lifecycle::Stop;
 use crate::server::core::presence::SessionInfo;
@@ -269,7 +270,7 @@ impl Engine for LogEngine {
     }
 
     fn kept_apart(&self, _: &Core, named: Named, old: &str) -> Option<Name> {
-        self.storage.kept_apart(named, old).cloned()
+        self.storage.old_names.kept_apart(named, old).cloned()
     }
 
     fn verifier(&self, user: &str) -> Option<&str> {
@@ -311,7 +312,7 @@ impl Engine for LogEngine {
     }
 
     fn describe(&self, core: &Core, status: &mut ClusterStatus) {
-        status.storage = Some(self.storage.storage_status());
+        status.storage = Some(Overview(&self.storage).storage_status());
         status.order = Some(OrderStatus { waits_for: self.waits_for(), ..self.log.status() });
         status.logins = Some(self.logins.status());
         status.sign_on = self.services.sign_on.status(core);
@@ -324,7 +325,7 @@ impl Engine for LogEngine {
         for room in &mut status.rooms {
             room.replicas = core.ring();
             room.messages =
-                self.storage.history().summary(&room.room_id).map_or(0, |it| it.messages);
+                self.storage.messages.summary(&room.room_id).map_or(0, |it| it.messages);
             describe_room(&self.storage, core, room, is_alone);
         }
         for msg in self.forwards.messages().take(OWED_COUNTED) {

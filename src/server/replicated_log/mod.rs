@@ -17,7 +17,7 @@
 //! | `commands` | one file for each command |
 //! | `queries` | history, statistics, and what else only reads |
 //! | `services` | search, files and push |
-//! | `sites` | the links to other clusters of the same chat; in `server/sites/` |
+//! | `sites` | the links to other clusters of the same chat |
 //! | `notices` | what a client gets only if it has asked for it |
 //! | [`login`] | who may use a name |
 //! | `blocks` | old messages on their way to the store, back, and between servers |
@@ -42,19 +42,22 @@ mod commands;
 mod engine;
 pub mod forwarding;
 pub mod login;
+#[cfg(not(feature = "sites"))]
+pub(crate) mod no_sites;
 mod notices;
 pub mod offline;
 mod pipeline;
 mod queries;
 pub(super) mod services;
-#[cfg_attr(feature = "sites", path = "../sites/links/mod.rs")]
-#[cfg_attr(not(feature = "sites"), path = "../sites/no_links.rs")]
+#[cfg(feature = "sites")]
 pub(crate) mod sites;
 pub(super) mod state_machine;
 mod upkeep;
 
 #[doc(hidden)]
 pub use crate::compat::paths::replicated_log::*;
+#[cfg(not(feature = "sites"))]
+pub(crate) use no_sites as sites;
 #[cfg(feature = "search")]
 pub(super) use services::search::SearchJob;
 pub use upkeep::compaction::SnapshotCounts;
@@ -128,7 +131,7 @@ impl LogEngine {
 
 /// Creates the rooms that have messages, or last without them.
 fn create_rooms(storage: &ReplicatedStorage, core: &mut Core) {
-    let lasting = storage.lasting_rooms((Unbounded, Unbounded), usize::MAX, |_| true);
+    let lasting = storage.rights().lasting_rooms((Unbounded, Unbounded), usize::MAX, |_| true);
     for room_id in storage.rooms().chain(lasting).filter(|room_id| partners(room_id).is_none()) {
         core.create_room(room_id);
     }
@@ -146,8 +149,8 @@ fn keep_while_used(storage: &ReplicatedStorage, core: &mut Core, room_id: &str) 
 /// Whether a room has messages or members, or is in the configuration. A conversation exists if it has messages.
 fn is_used(storage: &ReplicatedStorage, core: &Core, room_id: &str) -> bool {
     core.presence.count_in(room_id) > 0
-        || storage.has_room(room_id)
-        || storage.is_lasting(room_id)
+        || storage.messages.has_room(room_id)
+        || storage.rights().is_lasting(room_id)
         || core.config.rooms.iter().any(|name| name == room_id)
 }
 

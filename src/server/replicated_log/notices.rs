@@ -98,12 +98,12 @@ impl Listeners {
         core: &mut Core,
         step: &Step,
     ) {
-        let users = storage.take_changed_accounts();
+        let users = storage.marks.take_changed_accounts();
         let mut conns: BTreeSet<_> =
             users.iter().flat_map(|it| core.conns_of(core.presence.sessions_of(it))).collect();
-        for room_id in storage.take_changed_rooms() {
+        for room_id in storage.marks.take_changed_rooms() {
             keep_while_used(storage, core, &room_id);
-            if storage.members(&room_id).len() <= PAGE_MEMBERS {
+            if storage.rights().members(&room_id).len() <= PAGE_MEMBERS {
                 conns.extend(
                     core.conns_in(&room_id).iter().filter(|it| self.accepts(**it, Kind::Presence)),
                 );
@@ -124,8 +124,10 @@ impl Listeners {
     ) -> Read<()> {
         let Request { conn, step, .. } = request;
         let wanted = self.accepts(conn, Kind::Update).then_some(messages);
-        let updates =
-            wanted.into_iter().flatten().map(|(room_id, at)| storage.update_of(room_id, at));
+        let updates = wanted
+            .into_iter()
+            .flatten()
+            .map(|(room_id, at)| storage.messages.update_of(room_id, at));
         for update in updates.collect::<Read<Vec<_>>>()?.into_iter().flatten() {
             step.cm.send_to_conn(conn, &update.to_frame());
         }

@@ -95,7 +95,7 @@ impl Reader for Restorable {
     fn finish(&mut self) -> Result<(), String> {
         self.replay.finish()?;
         if let Some(stored) = &self.stored {
-            self.files = checked_state(stored, None)?.1.needed_files();
+            self.files = checked_state(stored, None)?.1.files.needed_files();
         }
         Ok(())
     }

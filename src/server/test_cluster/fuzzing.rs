@@ -130,7 +130,7 @@ impl Play {
     /// Takes the same block from both servers, and lets the first one notice. Returns its id.
     fn lose_block(cluster: &mut TestCluster) -> String {
         let engine = cluster.node("n1").log_engine().expect("it has a log");
-        let id = engine.storage.blocks().block_ids(false)[0];
+        let id = engine.storage.messages.block_ids(false)[0];
         cluster.stores.values().for_each(|store| store.lose(id));
         cluster.restart("n1");
         cluster.advance(3000);

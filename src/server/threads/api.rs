@@ -83,7 +83,7 @@ impl Server for ApiLink<'_> {
         self.shell.step_in_turn(self.conn, |node, _| {
             let engine = node.log_engine()?;
             let up_to =
-                |ms: u64| engine.storage.history().oldest(End::BeforeMs(ms.saturating_add(1)));
+                |ms: u64| engine.storage.messages.oldest(End::BeforeMs(ms.saturating_add(1)));
             let (then, now) = (up_to(left_ms), up_to(engine.storage.log_time_ms()));
             Some(LogSince {
                 cluster: engine.log.cluster_id()?,

@@ -23,6 +23,7 @@ use crate::domain::ticket::{IMPORTER, Ticket};
 use crate::domain::{Index, Key};
 use crate::gateway::web::transfer::{Download, Files, Refused};
 use crate::network::transfer;
+use crate::server::chat_state::Overview;
 use crate::server::core::Core;
 use crate::server::replicated_log::services::files;
 use crate::server::replicated_log::{LogEngine, sites};
@@ -123,9 +124,11 @@ impl Files for FileService<'_> {
     fn upload(&self, path: &str, size: u64, body: &mut dyn Read) -> Result<(), Refused> {
         let (Ticket { file, holder: session, .. }, _) = self.ticket(path)?;
         let known = self.look(|engine, _| {
-            let (storage, known) = (&engine.storage, engine.storage.file(file)?);
-            let is_own =
-                |user| storage.upload_of(user, file).is_some() && storage.may_stay(session, user);
+            let (storage, known) = (&engine.storage, engine.storage.files.file(file)?);
+            let is_own = |user| {
+                storage.files.upload_of(&storage.people, user, file).is_some()
+                    && storage.may_stay(session, user)
+            };
             let may_upload = match session {
                 IMPORTER => known.is_imported && known.waiting().is_some(),
                 _ => is_own(&storage.session(session)?.user),
@@ -161,7 +164,7 @@ impl Files for FileService<'_> {
             unstored(error)
         })?;
         self.report((file, hash));
-        let stored = self.wait_for(MAJORITY_WAIT, |engine| match engine.storage.file(file) {
+        let stored = self.wait_for(MAJORITY_WAIT, |engine| match engine.storage.files.file(file) {
             None => Some(Err(gone())),
             Some(known) if known.hash.is_some_and(|first| first != hash) => Some(Err(differs())),
             Some(known) => {
@@ -186,13 +189,13 @@ impl Files for FileService<'_> {
             (hash, !self.checks.has_failed((file, hash)))
         } else {
             // This server may not have applied the message yet.
-            let known = self.wait_for(APPLY_WAIT, |engine| match engine.storage.file(file) {
+            let known = self.wait_for(APPLY_WAIT, |engine| match engine.storage.files.file(file) {
                 Some(known) if known.waiting().is_some() => None,
                 known => Some(known.and_then(|it| it.hash)),
             });
             let may_read = self.look(|engine, core| {
                 files::readable_message_of(engine, core, holder, file).is_some()
-                    || engine.storage.may_see_photo(holder, file)
+                    || Overview(&engine.storage).may_see_photo(holder, file)
             });
             let hash = known.flatten().filter(|_| may_read).ok_or_else(gone)?;
             (hash, self.mend((file, hash)))
@@ -257,6 +260,7 @@ impl FileService<'_> {
         self.look(|engine, _| {
             engine
                 .storage
+                .files
                 .files_after(0)
                 .find(|(_, it)| it.hash == Some(hash))
                 .map_or(BY_HASH, |(number, _)| number)
@@ -331,7 +335,7 @@ fn sources_of(
     core: &Core,
     (number, hash): FileId,
 ) -> (Option<u64>, Vec<(String, String)>) {
-    let known = engine.storage.file(number);
+    let known = engine.storage.files.file(number);
     let mut live: Vec<_> = core.servers.iter().filter(|(_, info)| info.is_live()).collect();
     live.sort_by_key(|(id, _)| {
         known.and_then(|it| it.waiting()).is_some_and(|it| !it.holders.contains(*id))

@@ -25,6 +25,7 @@ use crate::domain::content::Notification;
 use crate::domain::{Index, Kind, Message, Term};
 use crate::network::push::{LASTS_MS, Outcome, PushClient, draw_key};
 use crate::server::ServerState;
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::messages::Cache;
 use crate::server::chat_state::push::{PushKey, Subscribed};
 use crate::server::core::Core;
@@ -89,7 +90,7 @@ impl Shell {
             let led = self.with_engine(|engine, _| {
                 ages.note(engine.storage.applied());
                 engine.services.push.report(0, 0);
-                let key = engine.storage.pushes().key.as_ref()?;
+                let key = engine.storage.pushes.key.as_ref()?;
                 Some((term_led_by(engine)?.clone(), engine.log.last(), key.secret))
             });
             let Some((term, inherited, secret)) = led else { continue };
@@ -99,7 +100,7 @@ impl Shell {
             let (client, ended) =
                 (PushClient::new(secret, contact, &outbound, is_for_tests), unbounded());
             let schedule = Schedule::default();
-            let cache = self.with_engine(|engine, _| engine.storage.blocks().cache().clone());
+            let cache = self.with_engine(|engine, _| engine.storage.messages.cache().clone());
             Leader { shell: self, term, inherited, cache, client, schedule, ended }.run(&mut ages);
         }
     }
@@ -144,7 +145,7 @@ impl Leader<'_> {
             let leads = self.shell.with_engine(|engine, _| {
                 let applied = engine.storage.applied();
                 if is_tick && applied >= self.inherited {
-                    self.schedule.follow(engine.storage.pushes(), ages.note(applied));
+                    self.schedule.follow(&engine.storage.pushes, ages.note(applied));
                 }
                 engine.services.push.report(self.schedule.count_failing(), failures);
                 term_led_by(engine) == Some(&self.term)
@@ -184,9 +185,10 @@ impl Leader<'_> {
         let owed = |engine: &mut LogEngine, core: &Core| {
             let next = |(it, indexes): &(Arc<Subscribed>, Range<Index>)| {
                 let is_in = |room_id: &str| core.presence.has_other_session(&it.user, room_id, "");
-                let next = engine.storage.next_push(it, (indexes.clone(), oldest_ms), is_in)?;
+                let next =
+                    Overview(&engine.storage).next_push(it, (indexes.clone(), oldest_ms), is_in)?;
                 // What arrives in a quiet time is not pushed afterwards.
-                Ok(next.filter(|_| !engine.storage.is_quiet(&it.user, now_ms)))
+                Ok(next.filter(|_| !engine.storage.people.is_quiet(&it.user, now_ms)))
             };
             devices.iter().map(next).collect()
         };

@@ -57,7 +57,7 @@ pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> std::io::Result<()> {
     let wake = bounded(1);
     let serve = |(engine, _): (&mut LogEngine, _)| {
         engine.services.search.serve(wake.0.clone());
-        engine.storage.blocks().cache().clone()
+        engine.storage.messages.cache().clone()
     };
     let Some(cache) = shell.node.lock().parts().map(serve) else { return Ok(()) };
     let (complete, is_damaged) = Default::default();
@@ -160,10 +160,10 @@ impl Search {
             {
                 return Ok(Loaded::Closed);
             }
-            let found = engine.storage.message(room_id, seq)?;
+            let found = engine.storage.messages.message(room_id, seq)?;
             let chat = found.filter(|msg| msg.kind() == Kind::Chat);
             let Some(chat) = chat else { return Ok(Loaded::Gone) };
-            let files = parts::file_names(engine.storage.history(), &chat, seq)?;
+            let files = parts::file_names(engine.storage.messages.history(), &chat, seq)?;
             Ok(Loaded::Message(as_shown(&chat).into(), files))
         })
     }

@@ -1,23 +1,24 @@
 //! The words for each entry that the trail records.
 
-use super::{Record, ReplicatedStorage};
+use crate::domain::content::audit::Record;
 use crate::domain::content::home::TeamChange;
 use crate::domain::content::import::ImportItem;
 use crate::domain::content::membership::RoomChange;
 use crate::domain::content::{
-    AccessChange, AccountContent, Invite, Kick, Mode, ModeChange, Naming, Rule,
+    AccessChange, AccountContent, Invite, Kick, Mode, ModeChange, Naming, Role, Rule,
 };
 use crate::domain::{Kind, Message, TokenId};
-use crate::server::chat_state::accounts::AccountEntry;
-use crate::server::chat_state::accounts::logins::LoginEntry;
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::imports::item_of;
+use crate::server::chat_state::people::accounts::AccountEntry;
+use crate::server::chat_state::people::accounts::logins::LoginEntry;
 
-pub(super) const ERASURE: &str = "removed the account {user} with its messages";
+pub(crate) const ERASURE: &str = "removed the account {user} with its messages";
 const INVITATION: &str = "invited {user} to {room}";
 const REMOVAL: &str = "removed {user} from {room}";
 
 /// The record of `entry`, which has changed `state`.
-pub(super) fn of(state: &ReplicatedStorage, entry: &Message) -> Option<Record> {
+pub(crate) fn of(state: &ReplicatedStorage, entry: &Message) -> Option<Record> {
     let (content, room) = (&entry.content, &entry.room_id);
     match entry.kind() {
         Kind::Account => of_account(content.parse().ok()?, entry.sender_id.is_empty()),
@@ -27,7 +28,7 @@ pub(super) fn of(state: &ReplicatedStorage, entry: &Message) -> Option<Record> {
         Kind::Room => of_room(&content.parse().ok()?, room),
         Kind::Invite => {
             let Invite { user, remove } = content.parse().ok()?;
-            let is_right = !state.may_read("", room) || state.is_restricted(&user);
+            let is_right = !state.may_read("", room) || state.people.is_restricted(&user);
             is_right.then(|| Record::new(if remove { REMOVAL } else { INVITATION }, &user, room))
         }
         Kind::Person => {
@@ -45,9 +46,11 @@ pub(super) fn of(state: &ReplicatedStorage, entry: &Message) -> Option<Record> {
         }
         Kind::Import => match item_of(entry)? {
             // A record for each account would push out all others.
-            ImportItem::Person(it) if !it.exists && it.role > super::Role::Member => Some(
-                Record::new(format!("imported the account {{user}} as {}", it.role), &it.name, ""),
-            ),
+            ImportItem::Person(it) if !it.exists && it.role > Role::Member => Some(Record::new(
+                format!("imported the account {{user}} as {}", it.role),
+                &it.name,
+                "",
+            )),
             _ => None,
         },
         _ => None,

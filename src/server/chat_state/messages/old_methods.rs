@@ -4,7 +4,9 @@
 
 use std::ops::Bound;
 
-use super::{Count, Item, Key, MessageStorage, MessageStore, Room, Rooms, Seek, as_page, entry_of};
+use super::{
+    Count, Item, Key, MessageStorage, MessageStore, Room, Seek, WhichRooms, as_page, entry_of,
+};
 use crate::domain::content::RoomStatistics;
 use crate::domain::{Index, Message};
 use crate::server::chat_state::ReplicatedStorage;
@@ -49,7 +51,7 @@ impl ReplicatedStorage {
         session: &str,
         after: Index,
     ) -> (Index, impl Iterator<Item = (&String, &Room)>) {
-        let (after, names) = self.readable_conversations(session, after);
+        let (after, names) = self.rights().readable_conversations(session, after);
         (after, names.filter_map(|name| self.messages.rooms.get_key_value(name)))
     }
 }
@@ -120,11 +122,12 @@ impl MessageStorage {
     }
 
     pub fn first_room_of(&self, user: &str, from: &str) -> Option<(&String, &Room)> {
-        self.rooms.get_key_value(MessageStore::rooms(self, Rooms::FirstOf { user, from }).next()?)
+        self.rooms
+            .get_key_value(MessageStore::rooms(self, WhichRooms::FirstOf { user, from }).next()?)
     }
 
     pub fn rooms_in(&self, names: (Bound<&str>, Bound<&str>)) -> impl Iterator<Item = &String> {
-        MessageStore::rooms(self, Rooms::Public(names))
+        MessageStore::rooms(self, WhichRooms::Public(names))
     }
 
     pub fn conversations_of(
@@ -132,7 +135,7 @@ impl MessageStorage {
         user: &str,
         after: Index,
     ) -> impl Iterator<Item = (&String, &Room)> {
-        let names = MessageStore::rooms(self, Rooms::Conversations { user, after });
+        let names = MessageStore::rooms(self, WhichRooms::Conversations { user, after });
         names.filter_map(|name| self.rooms.get_key_value(name))
     }
 }

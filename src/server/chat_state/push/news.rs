@@ -6,28 +6,35 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::super::store::{MessageStore, Read, Rooms, Seek};
-use super::{ReplicatedStorage, Subscribed};
+use super::{Pushes, Subscribed};
 use crate::domain::content::{Notification, Notify, Reason};
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Message};
+use crate::server::chat_state::Overview;
+use crate::server::chat_state::store::{MessageStore, Read, Seek, WhichRooms};
 
 /// The most bytes of a text. JSON can make six of each, and a push takes 3,993.
 const TEXT_BYTES_MAX: usize = 400;
 /// The most replies that are skipped to find the last message of a room, because the node is locked meanwhile.
 const SKIPPED_MAX: usize = 100;
 
-impl ReplicatedStorage {
+impl<'a> Overview<'a> {
     /// The first notification that `subscribed` is owed for the messages at `indexes` since the time `oldest_ms`. `is_in` tells whether
     /// its user is in a room now.
     pub(crate) fn next_push(
-        &self,
+        self,
         subscribed: &Subscribed,
         (indexes, oldest_ms): (Range<Index>, u64),
         is_in: impl Fn(&str) -> bool,
     ) -> Read<Option<Notification>> {
-        if !self.pushes.subscribed.get(&subscribed.id).is_some_and(|it| self.is_in_force(it)) {
+        if !self
+            .0
+            .pushes
+            .subscribed
+            .get(&subscribed.id)
+            .is_some_and(|it| Pushes::is_in_force(&self.0.people, it))
+        {
             return Ok(None);
         }
         let user = subscribed.user.as_str();
@@ -42,9 +49,9 @@ impl ReplicatedStorage {
         let mut last: Vec<(Index, &str)> = last.into_iter().map(|(room, at)| (at, room)).collect();
         last.sort_unstable();
         for (index, room_id) in last {
-            if self.is_notified(user, room_id)
-                && (is_in(room_id) || self.is_open_to(user, room_id))
-                && let Some(msg) = self.message(room_id, index)?
+            if self.0.rights().is_notified(user, room_id)
+                && (is_in(room_id) || self.0.rights().is_open_to(user, room_id))
+                && let Some(msg) = self.0.messages.message(room_id, index)?
                 && msg.timestamp >= Some(oldest_ms)
             {
                 return Ok(Some(self.notification(&msg, index, personal.contains_key(room_id))));
@@ -54,11 +61,15 @@ impl ReplicatedStorage {
     }
 
     /// The last unread mention or reply of each room that `user` has not muted.
-    fn last_in_inbox(&self, user: &str, indexes: &Range<Index>) -> BTreeMap<&str, Index> {
-        let inbox = self.inbox(user);
+    pub(crate) fn last_in_inbox(
+        self,
+        user: &str,
+        indexes: &Range<Index>,
+    ) -> BTreeMap<&'a str, Index> {
+        let inbox = self.0.marks.inbox(user);
         let new = &inbox[inbox.partition_point(|item| item.index < indexes.start)..];
         let unread = new.iter().filter(|item| {
-            let followed = self.account_rooms.followed(user, &item.room_id);
+            let followed = self.0.marks.followed(user, &item.room_id);
             let is_seen =
                 item.thread.is_none() && followed.is_some_and(|it| it.since >= item.index);
             item.index < indexes.end
@@ -72,40 +83,41 @@ impl ReplicatedStorage {
     }
 
     /// The rooms and conversations with an entry after an index, of which `user` wants each message.
-    fn rooms_told_in_full<'a>(&'a self, user: &'a str, after: Index) -> Vec<&'a str> {
-        let followed = self.account_rooms.by_user.get(user).into_iter().flat_map(|it| &it.followed);
+    pub(crate) fn rooms_told_in_full(self, user: &'a str, after: Index) -> Vec<&'a str> {
+        let followed = self.0.marks.by_user().get(user).into_iter().flat_map(|it| &it.followed);
         let followed = followed.filter(|(_, it)| it.notify == Notify::All).map(|it| it.0);
         let followed =
-            followed.filter(|it| self.history().summary(it).is_some_and(|room| room.last > after));
-        let conversations = self.history().rooms(Rooms::Conversations { user, after });
+            followed.filter(|it| self.0.messages.summary(it).is_some_and(|room| room.last > after));
+        let conversations =
+            self.0.messages.history().rooms(WhichRooms::Conversations { user, after });
         followed
-            .chain(conversations.filter(|it| !self.follows(user, it)))
+            .chain(conversations.filter(|it| !self.0.marks.follows(user, it)))
             .map(String::as_str)
             .collect()
     }
 
     /// The last message of `room_id` at `indexes` that is no reply, unless `user` has seen it.
-    fn last_unread(
-        &self,
+    pub(crate) fn last_unread(
+        self,
         user: &str,
         room_id: &str,
         indexes: &Range<Index>,
     ) -> Read<Option<Index>> {
-        let seen = self.account_rooms.followed(user, room_id).map_or(0, |it| it.since);
+        let seen = self.0.marks.followed(user, room_id).map_or(0, |it| it.since);
         let mut left = indexes.start.max(seen.saturating_add(1))..indexes.end;
         for _ in 0..SKIPPED_MAX {
-            let found = self.history().seek(room_id, Seek::Last { count: 1, before: left.end })?;
+            let found = self.0.messages.seek(room_id, Seek::Last { count: 1, before: left.end })?;
             let Some(found) = found.filter(|it| it.is_message() && left.contains(&it.seq())) else {
                 break;
             };
             left.end = found.seq();
-            let Some(msg) = self.message(room_id, left.end)? else { break };
-            if msg.timestamp <= self.read_until(user, room_id) {
+            let Some(msg) = self.0.messages.message(room_id, left.end)? else { break };
+            if msg.timestamp <= self.0.read_until(user, room_id) {
                 break;
             }
             let is_said =
                 msg.sender_id != user && !ChatText::parse(msg.content.text()).text.is_empty();
-            let details = self.history().details(room_id, left.end)?;
+            let details = self.0.messages.details(room_id, left.end)?;
             if is_said && details.only_in_thread().is_none() && !details.imported {
                 return Ok(Some(left.end));
             }
@@ -113,17 +125,22 @@ impl ReplicatedStorage {
         Ok(None)
     }
 
-    fn notification(&self, msg: &Message, index: Index, is_personal: bool) -> Notification {
+    pub(crate) fn notification(
+        self,
+        msg: &Message,
+        index: Index,
+        is_personal: bool,
+    ) -> Notification {
         let said = ChatText::parse(msg.content.text());
         let text = said.action().unwrap_or(said.text.into());
         let mut shown = unformatted(&text[..text.floor_char_boundary(TEXT_BYTES_MAX)]).into_owned();
         shown.extend((text.len() > TEXT_BYTES_MAX).then_some('…'));
-        let name = self.accounts.get(&msg.sender_id).map(|it| &it.display_name);
+        let name = self.0.people.account(&msg.sender_id).map(|it| &it.display_name);
         let is_private =
-            partners(&msg.room_id).is_some() || self.group_members(&msg.room_id).is_some();
+            partners(&msg.room_id).is_some() || self.0.rooms.group_members(&msg.room_id).is_some();
         Notification {
             room_id: msg.room_id.clone(),
-            title: self.about(&msg.room_id).title.clone(),
+            title: self.0.rooms.about(&msg.room_id).title.clone(),
             index,
             ms: msg.timestamp.unwrap_or_default(),
             by: name.filter(|name| !name.is_empty()).unwrap_or(&msg.sender_id).clone(),

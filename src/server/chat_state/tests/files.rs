@@ -41,10 +41,10 @@ fn a_file_stays_with_its_message_or_for_a_day_also_after_a_snapshot() {
     assert_eq!(append(&mut storage, chat, DAY_MS / 2), Effect::Stored);
 
     let loaded = ReplicatedStorage::from_snapshot(&storage.to_snapshot()[..]).unwrap();
-    assert_eq!(loaded.files.by_number, storage.files.by_number);
+    assert_eq!(loaded.files.by_number(), storage.files.by_number());
     for mut state in [storage, loaded] {
         let numbers = |state: &ReplicatedStorage| -> Vec<Index> {
-            state.needed_files().into_keys().map(|(number, _)| number).collect()
+            state.files.needed_files().into_keys().map(|(number, _)| number).collect()
         };
         append(&mut state, noop.clone(), 10 + DAY_MS);
         assert_eq!(numbers(&state), [sent, abandoned]);

@@ -91,7 +91,7 @@ proptest::proptest! {
             }
             let entry: Entry = msg.into();
             let applied = original.apply_entry(&entry);
-            proptest::prop_assert!(!has_grammar || !original.has_old_names());
+            proptest::prop_assert!(!has_grammar || !Overview(&original).has_old_names());
             if let Some(copy) = &mut copy {
                 proptest::prop_assert_eq!(copy.apply_entry(&entry), applied);
             }

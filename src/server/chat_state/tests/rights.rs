@@ -68,9 +68,9 @@ fn an_upgrade_gives_nobody_a_right_and_takes_none() {
         assert_eq!(head["version"], 5);
         let mut new = ReplicatedStorage::from_snapshot(snapshot.as_bytes()).unwrap();
         append(&mut new, (Kind::Upgrade, "", ""), json!({}));
-        assert!(new.is_upgraded());
-        for room in old.access.keys().map(String::as_str).chain(ROOMS) {
-            assert_eq!(old.members(room), new.members(room), "seed {seed}");
+        assert!(new.now.is_upgraded);
+        for room in old.rooms.access().keys().map(String::as_str).chain(ROOMS) {
+            assert_eq!(old.rights().members(room), new.rights().members(room), "seed {seed}");
             for user in USERS.into_iter().chain(["stranger"]) {
                 let could = could_read(&head, user, room);
                 assert_eq!(
@@ -78,7 +78,7 @@ fn an_upgrade_gives_nobody_a_right_and_takes_none() {
                     [could; 2],
                     "seed {seed}: {user} in {room}"
                 );
-                assert!(could || !new.is_notified(user, room), "seed {seed}");
+                assert!(could || !new.rights().is_notified(user, room), "seed {seed}");
                 verdicts[usize::from(could)] += 1;
             }
         }

@@ -57,14 +57,14 @@ fn a_removed_account_loses_its_uploads_and_can_be_erased_after_it() {
             json!({"name": "a", "size": 1, "quota": 1 << 20}),
         );
         manage(&mut state, "remove");
-        assert_eq!(state.waiting_files().count(), usize::from(!is_upgraded));
+        assert_eq!(state.files.waiting_files().count(), usize::from(!is_upgraded));
         if !is_upgraded {
             assert_eq!(manage(&mut state, "erase"), Effect::Refused(Denial::NoAccount));
             append(&mut state, ("UPGRADE", "", ""), json!({}));
         }
         assert_eq!(manage(&mut state, "erase"), Effect::Managed);
         assert_eq!(state.next_erasure().unwrap().since, if is_upgraded { 2 } else { 0 });
-        assert_eq!(state.waiting_files().count(), 0);
+        assert_eq!(state.files.waiting_files().count(), 0);
     }
 }
 

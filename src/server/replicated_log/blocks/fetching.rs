@@ -250,10 +250,8 @@ impl Keeper<'_> {
             && !self.blocks.store(step).has_failed()
             && self.log.members().0.iter().all(|it| it.id == core.server_id)
         {
-            let lost = self
-                .storage
-                .blocks_mut()
-                .abandon(&std::mem::take(&mut self.blocks.fetching.missing));
+            let lost =
+                self.storage.messages.abandon(&std::mem::take(&mut self.blocks.fetching.missing));
             self.blocks.fetching.keep_only(&[]);
             self.upkeep.must_compact();
             log::warn!(
@@ -303,7 +301,7 @@ impl Keeper<'_> {
     ) {
         let is_ahead =
             self.storage.applied() > asked.applied && found.iter().any(|it| it.1.is_none());
-        let current = is_ahead.then(|| self.storage.blocks().block_ids(true));
+        let current = is_ahead.then(|| self.storage.messages.block_ids(true));
         let (mut offset, mut left) = (asked.offset, ANSWER_BYTES);
         let pieces = found.into_iter().map_while(|(id, block)| {
             let offset = std::mem::take(&mut offset);

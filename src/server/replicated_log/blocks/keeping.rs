@@ -41,7 +41,7 @@ impl Keeper<'_> {
     fn kept_blocks(&self, with_unsaved: bool) -> Vec<BlockIds> {
         let Keeping { named, incoming, .. } = &self.blocks.keeping;
         let lists = named.values().flatten().chain(incoming.iter().map(|(_, ids)| ids)).cloned();
-        lists.chain([self.storage.blocks().block_ids(with_unsaved)]).collect()
+        lists.chain([self.storage.messages.block_ids(with_unsaved)]).collect()
     }
 
     /// Makes new snapshots while a missing block is named only by old ones. No other server may have it any more, and a follower could never
@@ -50,7 +50,7 @@ impl Keeper<'_> {
         if self.blocks.fetching.count_missing() > 0 {
             let incoming = self.blocks.keeping.incoming.iter().map(|(_, ids)| ids.clone());
             let needed: Vec<BlockIds> =
-                incoming.chain([self.storage.blocks().block_ids(true)]).collect();
+                incoming.chain([self.storage.messages.block_ids(true)]).collect();
             if self.blocks.fetching.lacks_others(&union(&needed)) {
                 self.upkeep.must_compact();
             }
@@ -68,14 +68,14 @@ impl Keeper<'_> {
     /// A snapshot of the present state is being made.
     pub(in super::super) fn name_blocks(&mut self) {
         let named = self.blocks.keeping.named.entry(self.storage.applied()).or_default();
-        named.push(self.storage.blocks().block_ids(false));
+        named.push(self.storage.messages.block_ids(false));
     }
 
     /// The state is that of the snapshot that a start has found.
     pub(in super::super) fn recover_blocks(&mut self, step: &Step) {
         self.name_blocks();
         self.blocks.keeping.latest = self.storage.applied();
-        self.check_blocks(self.storage.blocks().block_ids(false), step);
+        self.check_blocks(self.storage.messages.block_ids(false), step);
     }
 
     /// The snapshot of the entry `seq` is on the disk, and all but the one before it are removed.
@@ -92,7 +92,7 @@ impl Keeper<'_> {
         if std::mem::take(&mut self.blocks.keeping.must_remove) {
             self.blocks.submit(Job::KeepOnly(self.kept_blocks(true)), step);
             self.drop_unneeded();
-            self.check_blocks(self.storage.blocks().block_ids(false), step);
+            self.check_blocks(self.storage.messages.block_ids(false), step);
         }
     }
 
@@ -101,7 +101,7 @@ impl Keeper<'_> {
         let was_whole = self.blocks.fetching.count_missing() == 0;
         self.note_missing(ids);
         if was_whole && self.blocks.fetching.count_missing() > 0 {
-            self.check_blocks(self.storage.blocks().block_ids(false), step);
+            self.check_blocks(self.storage.messages.block_ids(false), step);
         }
     }
 

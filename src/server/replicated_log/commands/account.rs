@@ -83,7 +83,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
     // An older member would make an ordinary guest.
     let is_early = engine.log.member_before(UPGRADE_SINCE).is_some()
-        && !engine.storage.is_upgraded()
+        && !engine.storage.now.is_upgraded
         && entry.content.parse().is_ok_and(|it: AccountEntry| it.restricted);
     if is_early || engine.is_outdated(entry) {
         // It changes nothing then, and tells its server so.
@@ -256,8 +256,11 @@ fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Request,
             id,
         })
     });
-    let restricted =
-        accounts.iter().map(|it| it.name.clone()).filter(|it| storage.is_restricted(it)).collect();
+    let restricted = accounts
+        .iter()
+        .map(|it| it.name.clone())
+        .filter(|it| storage.people.is_restricted(it))
+        .collect();
     let listed = storage.accounts_after(after, accounts.len());
     let logins =
         listed.filter_map(|(name, it)| Some((name.clone(), it.way_in()?.into()))).collect();

@@ -30,7 +30,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let name = name.trim().trim_start_matches(['@', '#']).to_ascii_lowercase();
     let wanted = |it: &Record| name.is_empty() || [&it.by, &it.user, &it.room].contains(&&name);
     let mut records =
-        engine.storage.records(before.unwrap_or(Index::MAX), PAGE_RECORDS + 1, wanted);
+        engine.storage.trail.records(before.unwrap_or(Index::MAX), PAGE_RECORDS + 1, wanted);
     let next = (records.len() > PAGE_RECORDS).then(|| records[PAGE_RECORDS - 1].index);
     records.truncate(PAGE_RECORDS);
     core.charge_told(conn, PAGE_RECORDS, step);
@@ -45,8 +45,13 @@ pub(crate) fn note_visit(
     (user, room_id): (&str, &str),
     step: &Step,
 ) {
-    let Some(record) = engine.storage.visit(user, room_id, engine.clocks.corrected(step).wall_ms)
-    else {
+    let Some(record) = engine.storage.trail.visit(
+        &engine.storage.people,
+        &engine.storage.rooms,
+        user,
+        room_id,
+        engine.clocks.corrected(step).wall_ms,
+    ) else {
         return;
     };
     let (session, id) = (operator_session(core, NOBODY), format!("{user}.{room_id}"));
@@ -69,7 +74,7 @@ pub(super) fn note_members(engine: &mut LogEngine, change: &MemberContent, step:
         MemberContent::Remove { id } => format!("removed the server {id}"),
         _ => return,
     };
-    if engine.storage.is_upgraded()
+    if engine.storage.now.is_upgraded
         || engine.storage.count_accounts() > 0 && engine.log.member_before(UPGRADE_SINCE).is_none()
     {
         let mut entry = Message::of(Kind::Audit, "").with_content(&Record::new(act, "", ""));

@@ -15,7 +15,7 @@ use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::services::files;
 
 pub(super) const HANDLER: Handler = Handler {
-    append: |engine, msg| !engine.storage.has_stored(msg),
+    append: |engine, msg| !engine.storage.people.has_stored(msg),
     is_certain: true,
     tell,
     ..PLAIN
@@ -35,7 +35,7 @@ impl LogEngine {
         let conn = client.conn;
         let mut entry = Message::of(Kind::Chat, &*client.user).with_id(message_id).in_room(room_id);
         entry.session = Some(session.into());
-        if self.storage.has_stored(&entry)
+        if self.storage.people.has_stored(&entry)
             || has_stored_key(&self.storage, &self.log, &entry, step)?
         {
             self.send_ack(core, conn, &entry, step);
@@ -51,7 +51,7 @@ impl LogEngine {
         self.may_forward(session, message_id)?;
         files::must_have_files(self, &entry, chat.text)?;
         if let Some(index) = ChatText::parse(chat.text).reply_to() {
-            let found = self.storage.must_have_target(room_id, index);
+            let found = self.storage.messages.must_have_target(room_id, index);
             found.map_err(|_| self.blocks.wait_on(conn, message_id.into()))?;
             core.charge(conn, REWRITE_WORK, step);
         }
@@ -70,14 +70,14 @@ impl LogEngine {
             return Err(RequestError::NotAMember { message_id, room_id: room_id.clone() }.into());
         };
         if self.storage.account(other).is_none() && !core.presence.is_online(other)
-            || !self.storage.may_know_user(&msg.sender_id, other)
+            || !self.storage.rights().may_know_user(&msg.sender_id, other)
         {
             // The account may be new.
             self.must_be_current(session, msg)?;
             let reason = format!("there is no account and no connected user {other:?}");
             return Err(RequestError::UnknownUser { message_id, reason }.into());
         }
-        if !self.storage.has_room(room_id) {
+        if !self.storage.messages.has_room(room_id) {
             core.may_make(session, msg, usize::MAX)?;
         }
         Ok(())
@@ -96,7 +96,7 @@ fn has_stored_key(
     }
     must_all_run(STORE_SINCE, storage, log, msg)?;
     // In a quiet cluster the log time stands still.
-    let found = storage.find_keyed(msg, storage.log_time_ms().max(step.wall_ms));
+    let found = storage.people.find_keyed(msg, storage.log_time_ms().max(step.wall_ms));
     Ok(found.transpose().map_err(|it| it.to_error(&msg.message_id, msg))?.is_some())
 }
 
@@ -105,14 +105,15 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied != Effect::Stored {
         return;
     }
-    if engine.storage.has_teams() {
-        if engine.storage.mentioned_in(entry).iter().any(|name| name == HERE) {
+    if engine.storage.messages.has_teams() {
+        if engine.storage.people.mentioned_in(entry).iter().any(|name| name == HERE) {
             let users = core.presence.sessions_in(&entry.room_id).map(|(_, it)| it.user.clone());
-            engine.storage.mention_here(entry, users.collect());
+            engine.storage.edit_marks().mention_here(entry, users.collect());
         }
         if !ChatText::parse(entry.content.text()).tags.is_empty() {
             // The blocks of a reply and its root were just made, and are in memory.
-            let updates = engine.storage.updates_before(&entry.room_id, engine.storage.applied());
+            let updates =
+                engine.storage.messages.updates_before(&entry.room_id, engine.storage.applied());
             done.send_updates(engine, core, updates.unwrap_or_default());
         }
     }

@@ -25,7 +25,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         );
         return Err(invalid(msg, &reason).into());
     }
-    let is_known_group = is_group && engine.storage.group_of(&members).is_some();
+    let is_known_group = is_group && engine.storage.rooms.group_of(&members).is_some();
     let is_new = !is_known_group && !engine.storage.contains(session, &msg.message_id);
     let most = core.config.limits.rooms_max;
     if is_new && !engine.storage.has_space_for_access_list(&msg.room_id, most) {
@@ -47,7 +47,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
     let entry = &answer.entry;
     if answer.is_connected(core) && !answer.refuse(core, &entry.message_id, step) {
-        let group = entry.room_id.is_empty().then(|| engine.storage.group_of(&members_of(entry)));
+        let group =
+            entry.room_id.is_empty().then(|| engine.storage.rooms.group_of(&members_of(entry)));
         let ack = core.ack(entry).in_room(group.flatten().unwrap_or(&entry.room_id));
         step.cm.send_to_conn(answer.conn, &ack.to_frame());
     }

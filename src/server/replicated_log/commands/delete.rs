@@ -59,14 +59,20 @@ impl LogEngine {
     ) -> Handled<Option<Index>> {
         let Request { conn, session, user, msg, step } = request;
         if let Some(index) = deletion.index {
-            let found = self.storage.must_have_target(&msg.room_id, index);
+            let found = self.storage.messages.must_have_target(&msg.room_id, index);
             return found.map(|()| deletion.index).map_err(|_| self.blocks.wait(request));
         }
         let is_same =
             |known: &(String, Deletion, Index)| known.0 == msg.room_id && known.1 == *deletion;
         let mut before =
             self.lookups.remove(&conn).filter(is_same).map_or(Index::MAX, |known| known.2);
-        match self.storage.find_target(&msg.room_id, deletion, (session, user), &mut before) {
+        match self.storage.messages.find_target(
+            &self.storage.people,
+            &msg.room_id,
+            deletion,
+            (session, user),
+            &mut before,
+        ) {
             Err(_) => {
                 self.lookups.insert(conn, (msg.room_id.clone(), deletion.clone(), before));
                 core.charge(conn, REWRITE_WORK, step);
@@ -87,11 +93,11 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     done.send_updates(
         engine,
         core,
-        engine.storage.updates_before(&entry.room_id, index).unwrap_or_default(),
+        engine.storage.messages.updates_before(&entry.room_id, index).unwrap_or_default(),
     );
     if let Some(frames) = done.frames_for_room(engine, core)
         // Its block was just made, and is in memory.
-        && let Ok(Some(gone)) = engine.storage.message(&entry.room_id, index)
+        && let Ok(Some(gone)) = engine.storage.messages.message(&entry.room_id, index)
     {
         frames.push(|out| out.extend_from_slice(&deleted(&gone, entry.seq)));
     }

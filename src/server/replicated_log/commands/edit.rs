@@ -6,7 +6,7 @@ use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::Index;
 use crate::domain::content::Edit;
 use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::server::chat_state::revisions::target_of;
+use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::core::Request;
 use crate::server::core::limits::REWRITE_WORK;
 
@@ -32,6 +32,7 @@ impl LogEngine {
         check_id(request.msg)?;
         self.must_be_in(core, request)?;
         self.storage
+            .messages
             .must_have_target(&request.msg.room_id, index)
             .map_err(|_| self.blocks.wait(request))?;
         self.change_room(core, request, change)?;
@@ -46,7 +47,7 @@ pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed
     if done.applied == Effect::Noted
         && let Some((of, seq)) = target_of(entry).zip(entry.seq)
         // Its block was just made, and is in memory.
-        && let Ok(update) = engine.storage.update_by(&entry.room_id, of, seq)
+        && let Ok(update) = engine.storage.messages.update_by(&entry.room_id, of, seq)
     {
         done.send_updates(engine, core, update);
     }

@@ -12,7 +12,7 @@ use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Request, Step};
 use crate::domain::content::enrolment::Enrolment;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Kind, Message, RequestError, Token};
-use crate::server::chat_state::oversight::EnrolEntry;
+use crate::server::chat_state::enrolment::EnrolEntry;
 use crate::server::core::not_ready;
 
 pub(super) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
@@ -34,7 +34,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
                 Token::parse(&token).map(|it| hashed(it.id().to_string())).unwrap_or_default();
             let attempt = hashed(attempt);
             // A stranger must not be able to append entries.
-            if let Some(why) = engine.storage.why_no_enrolment(&token, &attempt) {
+            if let Some(why) =
+                engine.storage.join_tokens.why_no_enrolment(engine.storage.now, &token, &attempt)
+            {
                 return Err(refusal(msg, why).into());
             }
             EnrolEntry::Redeem { token, attempt, server }
@@ -56,7 +58,9 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
     let Answer { conn, entry, .. } = answer;
     let told = match (entry.content.parse(), &core.config.key) {
         (Ok(EnrolEntry::Redeem { token, attempt, .. }), Some(key)) => {
-            if let Some(why) = engine.storage.why_no_enrolment(&token, &attempt) {
+            if let Some(why) =
+                engine.storage.join_tokens.why_no_enrolment(engine.storage.now, &token, &attempt)
+            {
                 core.refuse(*conn, &refusal(entry, why), step);
                 return;
             }

@@ -15,7 +15,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let Request { conn, user, msg, step, .. } = request;
     must_name_own_room(&engine.storage, request)?;
     let follow: Follow = parse(msg)?;
-    let follows = engine.storage.follows(user, &msg.room_id);
+    let follows = engine.storage.marks.follows(user, &msg.room_id);
     if !follows && !follow.remove {
         // Joining has checked the key and the bans of the room.
         engine.must_be_in(core, request)?;

@@ -19,8 +19,9 @@ use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
 use crate::domain::{Kind, Message, RequestError};
 use crate::server::chat_state::Denial;
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::imports::item_of;
-use crate::server::chat_state::store::{MessageStore, Rooms};
+use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::services::files;
@@ -66,7 +67,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied == Effect::Stored {
         let after = engine.storage.applied() - 1;
-        let rooms = engine.storage.history().rooms(Rooms::Changed { after });
+        let rooms = engine.storage.messages.history().rooms(WhichRooms::Changed { after });
         rooms.filter(|it| partners(it).is_none()).for_each(|it| _ = core.create_room(it));
     }
     (account::HANDLER.tell)(engine, core, done);
@@ -87,7 +88,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
         core.refuse(*conn, &RequestError::ChangeRefused { message_id, reason, later: false }, step);
     } else if is_last {
         let reserved = matches!(item_of(entry), Some(ImportItem::File(..)))
-            .then(|| engine.storage.reserved_by(entry));
+            .then(|| engine.storage.files.reserved_by(entry));
         let path = reserved
             .flatten()
             .map(|it| files::file_path(engine, core, IMPORTER, it.shared.file, ""));
@@ -105,7 +106,7 @@ impl LogEngine {
         {
             return Err(invalid(msg, "there are too many items, or one of them is invalid").into());
         }
-        if !self.storage.is_upgraded()
+        if !self.storage.now.is_upgraded
             && items.iter().any(ImportItem::needs_upgrade)
             && self.log.member_before(UPGRADE_SINCE).is_some()
         {
@@ -124,7 +125,7 @@ impl LogEngine {
                 ImportItem::Room(room) => {
                     let has_list =
                         room.archived || matches!(room.readers, Readers::Private | Readers::Group);
-                    lists += usize::from(has_list && self.storage.is_unused(&room.name));
+                    lists += usize::from(has_list && self.storage.rights().is_unused(&room.name));
                 }
                 ImportItem::File(_, upload) => {
                     self.services.files.check_upload(core, msg, upload)?;
@@ -157,15 +158,16 @@ impl LogEngine {
 fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact>) -> Survey {
     let storage = &engine.storage;
     let entered = core.presence.rooms_in((Unbounded, Unbounded)).chain(&core.config.rooms);
-    let empty = entered.filter(|name| storage.is_unused(name));
-    let facts = storage.import_facts().chain(empty.map(|it| Fact::Room(it.clone(), true)));
-    let facts = facts.chain(access.then(|| storage.access_facts()).into_iter().flatten());
+    let empty = entered.filter(|name| storage.rights().is_unused(name));
+    let facts =
+        Overview(storage).import_facts().chain(empty.map(|it| Fact::Room(it.clone(), true)));
+    let facts = facts.chain(access.then(|| Overview(storage).access_facts()).into_iter().flatten());
     let later: BTreeSet<Fact> = facts.filter(|fact| Some(fact) > after.as_ref()).collect();
     Survey {
         facts: later.into_iter().take(PAGE_FACTS).collect(),
         file_bytes_max: engine.services.files.free_bytes.map(|_| core.limits.files.bytes_max),
         access,
-        upgraded: storage.is_upgraded() || engine.log.member_before(UPGRADE_SINCE).is_none(),
+        upgraded: storage.now.is_upgraded || engine.log.member_before(UPGRADE_SINCE).is_none(),
     }
 }
 

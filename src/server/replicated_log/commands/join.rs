@@ -70,7 +70,7 @@ impl LogEngine {
         }
         let limit = join.history.unwrap_or(HISTORY_DEFAULT) as usize;
         let (history, last) =
-            (self.storage.history(), Seek::Last { count: limit, before: Index::MAX });
+            (self.storage.messages.history(), Seek::Last { count: limit, before: Index::MAX });
         let first = history.seek(room_id, after.map_or(last, |after| Seek::Entry { after }));
         let before =
             first.map_err(|_| self.blocks.wait(request))?.map_or(applied, |first| first.seq() - 1);
@@ -81,7 +81,7 @@ impl LogEngine {
         core.create_room(room_id).remove_client(session);
         self.feeds.begin(session, room_id, replay);
         // Said if the request reaches further back than what is kept.
-        let starts = self.storage.history_start([room_id], after.unwrap_or(0));
+        let starts = self.storage.messages.history_start([room_id], after.unwrap_or(0));
         let joined = Joined {
             topic: self.storage.rules(room_id).and_then(|rules| rules.topic.clone()),
             read_until: self.storage.read_until(user, room_id),
@@ -136,7 +136,8 @@ impl LogEngine {
             }
             self.must_be_current(session, msg)?;
             let (key, members) = (join.key.as_deref(), core.presence.count_in(room_id));
-            let refusal = self.storage.denial_of_join((session, user), room_id, key, members);
+            let refusal =
+                self.storage.rights().denial_of_join((session, user), room_id, key, members);
             let may_read = self.storage.may_read(session, room_id);
             refusal.or((!may_read).then_some(Denial::NotAllowed))
         };

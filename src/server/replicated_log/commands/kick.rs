@@ -16,7 +16,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let kick = request.parse(|it: &Kick| &it.reason, REASON_BYTES_MAX)?;
     let (message_id, room_id) = (request.msg.message_id.clone(), &request.msg.room_id);
     if !core.presence.has_other_session(&kick.user, room_id, "")
-        && !engine.storage.members(room_id).contains(&*kick.user)
+        && !engine.storage.rights().members(room_id).contains(&*kick.user)
     {
         let reason = format!("{} is not in {room_id}", kick.user);
         return Err(RequestError::UnknownUser { message_id, reason }.into());

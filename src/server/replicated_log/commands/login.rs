@@ -66,7 +66,7 @@ pub(super) fn is_of_admin(entry: &Message) -> bool {
 }
 
 fn must_be_admin(storage: &ReplicatedStorage, core: &Core, request: Request) -> Handled {
-    let own = storage.own_login(&core.author_of(request)?);
+    let own = storage.people.own_login(&core.author_of(request)?);
     if request.session.is_empty() || own.is_some_and(|(_, it, _)| it.role == Role::Admin) {
         return Ok(());
     }

@@ -29,7 +29,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             return Err(missing().into());
         }
         let (Ok(said), Ok(details)) =
-            (storage.message(room_id, index), storage.history().details(room_id, index))
+            (storage.messages.message(room_id, index), storage.messages.details(room_id, index))
         else {
             return Err(engine.blocks.wait(request));
         };

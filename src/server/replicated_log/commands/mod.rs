@@ -230,7 +230,7 @@ pub(super) fn must_all_run(
     log: &LogReplica,
     msg: &Message,
 ) -> Result<(), RequestError> {
-    let is_in_use = since <= STORE_SINCE && storage.has_teams();
+    let is_in_use = since <= STORE_SINCE && storage.messages.has_teams();
     let Some(reason) = (!is_in_use).then(|| log.why_not_all_run(since)).flatten() else {
         return Ok(());
     };

@@ -62,14 +62,15 @@ pub(crate) fn open_invitation(
 ) -> Result<Option<TokenId>, RequestError> {
     let Request { user, msg, step, .. } = request;
     let id = join.password.as_deref().and_then(Token::parse).map(|token| token.id());
-    if id.is_none_or(|id| !storage.open_invitations(token_time_ms(storage, step)).contains_key(&id))
-    {
+    if id.is_none_or(|id| {
+        !storage.people.open_invitations(token_time_ms(storage, step)).contains_key(&id)
+    }) {
         return Ok(None);
     }
     check_name(msg, "user name", user)?;
     let reason = if core.limits.passwords == Passwords::No {
         NO_PASSWORDS
-    } else if !storage.is_for_newcomers(user) || core.presence.is_online(user) {
+    } else if !storage.people.is_for_newcomers(user) || core.presence.is_online(user) {
         "this name is taken; choose another one"
     } else if storage.count_accounts() >= core.config.limits.accounts_max {
         "the chat has no room for another account (--accounts-max)"

@@ -59,7 +59,7 @@ impl LogEngine {
         let Request { conn, session, msg, step, .. } = request;
         check_id(msg)?;
         let refused = || not_allowed(msg.message_id.clone());
-        let (name, account, used) = self.storage.own_login(session).ok_or_else(refused)?;
+        let (name, account, used) = self.storage.people.own_login(session).ok_or_else(refused)?;
         let device = match &asked {
             OwnLogin::Remember { device, .. } => device_name(device),
             _ => String::new(),

@@ -215,8 +215,12 @@ impl LogEngine {
         if !core.presence.is_member(session, room_id) {
             let key = entry.content.parse().ok().and_then(|it: Entrance| it.key);
             let members = core.presence.count_in(room_id);
-            let refusal =
-                self.storage.denial_of_join((session, user), room_id, key.as_deref(), members);
+            let refusal = self.storage.rights().denial_of_join(
+                (session, user),
+                room_id,
+                key.as_deref(),
+                members,
+            );
             if let Some(refusal) = refusal {
                 return Effect::Refused(refusal);
             }

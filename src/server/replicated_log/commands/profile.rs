@@ -7,7 +7,7 @@ use super::{
 use crate::domain::content::home::CardChange;
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Kind, Message};
-use crate::server::chat_state::people::zone_named;
+use crate::server::chat_state::people::cards::zone_named;
 use crate::server::core::{Request, not_ready};
 
 /// The longest status, in bytes.
@@ -31,7 +31,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             return Err(invalid(msg, reason).into());
         }
     }
-    let upload = change.photo.and_then(|number| engine.storage.upload_of(request.user, number));
+    let upload = change.photo.and_then(|number| {
+        engine.storage.files.upload_of(&engine.storage.people, request.user, number)
+    });
     if upload.is_some_and(|it| !files::is_durable(engine, it)) {
         return Err(not_ready(&msg.message_id, "a majority does not have the photo yet"));
     }

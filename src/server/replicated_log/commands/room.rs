@@ -24,15 +24,17 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     must_have_account(storage, request)?;
     let change = checked_change(msg)?;
     let title = change.title.as_deref().filter(|title| !title.is_empty());
-    let exists = |room_id: &str| is_used(storage, core, room_id) || !storage.is_unused(room_id);
+    let exists =
+        |room_id: &str| is_used(storage, core, room_id) || !storage.rights().is_unused(room_id);
     // A room without a title is shown by its name.
     let namesake = title.and_then(|title| {
-        let name = Some(title.to_lowercase())
-            .filter(|it| Name::is_valid(it) && exists(it) && storage.about(it).title.is_empty());
-        storage.room_with_title(title).cloned().or(name)
+        let name = Some(title.to_lowercase()).filter(|it| {
+            Name::is_valid(it) && exists(it) && storage.rooms.about(it).title.is_empty()
+        });
+        storage.rooms.room_with_title(title).cloned().or(name)
     });
     let is_repeat = storage.contains(request.session, &msg.message_id)
-        || storage.find_keyed(&request.entry(&change), 0).is_some();
+        || storage.people.find_keyed(&request.entry(&change), 0).is_some();
     let room_id = match (change.is_new, namesake, title) {
         (true, Some(made), _) if is_repeat => made,
         (_, Some(other), _) if other != msg.room_id => {

@@ -26,6 +26,7 @@ const PASSWORDS_OFF: [&str; 2] = [
 pub(super) fn has_logged_in(storage: &ReplicatedStorage, core: &Core, request: Request) -> bool {
     storage.is_logged_in(request.session, request.user)
         && storage
+            .people
             .own_login(request.session)
             .is_none_or(|(_, account, token)| account.is_honoured(token, core.limits.passwords))
 }

@@ -276,7 +276,7 @@ impl LogEngine {
                 return Err(RequestError::WrongPassword { message_id }.into());
             }
             let has_code = proof.as_ref().is_some_and(|it| it.factor.is_some());
-            if has_code || !is_known && self.storage.is_restricted(user) {
+            if has_code || !is_known && self.storage.people.is_restricted(user) {
                 // Only an entry decides about a code. Without one, a restricted guest would read what a stranger reads.
                 return Err(Blocked::Wait(waits));
             }

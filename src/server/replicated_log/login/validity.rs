@@ -67,7 +67,7 @@ fn is_in_closed_room(
 ) -> bool {
     let info = core.presence.get(session);
     let rooms = info.map_or(&[] as &[String], |info| info.rooms.as_slice());
-    (storage.has_access_lists() || storage.is_upgraded())
+    (storage.has_access_lists() || storage.now.is_upgraded)
         && rooms.iter().any(|room_id| {
             let is_told =
                 core.is_member_here(session, room_id) || feeds.is_replaying(session, room_id);

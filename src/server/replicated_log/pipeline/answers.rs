@@ -67,7 +67,7 @@ impl LogEngine {
         }
         if self.listeners.is_visitor(conn) {
             // It was not sent its message, which has the index.
-            let earlier = self.storage.find_keyed(entry, 0).and_then(Result::ok);
+            let earlier = self.storage.people.find_keyed(entry, 0).and_then(Result::ok);
             ack.seq = earlier.or(entry.seq);
         }
         step.cm.send_to_conn(conn, &ack.to_frame());

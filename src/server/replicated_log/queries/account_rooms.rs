@@ -10,6 +10,7 @@ use crate::domain::content::{InboxItem, InboxPage, InboxRequest, Reason, RoomLis
 use crate::domain::ids::{partner, partners};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::Read;
 use crate::server::chat_state::{ReplicatedStorage, not_allowed};
 use crate::server::core::status::{first_page, rooms_after};
@@ -30,7 +31,10 @@ pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -
     let (storage, after) = (&engine.storage, rooms_after(msg)?);
     let unread: Vec<&InboxItem> = engine.inbox(core, request).filter(|it| !it.is_read).collect();
     let names: BTreeSet<&String> = if msg.room_id.is_empty() {
-        storage.listed_rooms(session).chain(unread.iter().map(|item| &item.room_id)).collect()
+        Overview(storage)
+            .listed_rooms(session)
+            .chain(unread.iter().map(|item| &item.room_id))
+            .collect()
     } else if partner(&msg.room_id, user).is_some()
         || engine.may_know(core, Reader::Session(session), &msg.room_id)
     {
@@ -40,7 +44,8 @@ pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -
     };
     let (names, has_more) = first_page(names.into_iter().filter(|it| **it > after), PAGE_ROOMS);
     // A vector first, so that all missing blocks are read at once.
-    let rooms: Vec<_> = names.iter().map(|it| storage.listed_room(session, it, &unread)).collect();
+    let rooms: Vec<_> =
+        names.iter().map(|it| Overview(storage).listed_room(session, it, &unread)).collect();
     let next = names.last().filter(|_| has_more).map(|name| (*name).clone());
     let Ok(mut rooms) = rooms.into_iter().collect::<Read<Vec<_>>>() else {
         return Err(engine.blocks.wait(request));
@@ -49,7 +54,7 @@ pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -
         && !msg.room_id.is_empty()
         && partners(&msg.room_id).is_none()
     {
-        room.invited = storage.invited(&msg.room_id);
+        room.invited = storage.rooms.invited(&msg.room_id);
     }
     core.charge(conn, (1 + rooms.len() as u64) * COUNT_WORK, step);
     request.send(&request.answer(core, &RoomList { rooms, next }).in_room(&msg.room_id));
@@ -83,10 +88,10 @@ impl LogEngine {
         core: &'a Core,
         request: Request<'a>,
     ) -> impl DoubleEndedIterator<Item = &'a InboxItem> {
-        self.storage.inbox(request.user).iter().filter(move |item| match item.reason {
+        self.storage.marks.inbox(request.user).iter().filter(move |item| match item.reason {
             _ if ChatFault::OpenInbox.is_planted() => true,
             Reason::Invitation => self.storage.may_read(request.session, &item.room_id),
-            _ if !self.storage.is_notified(request.user, &item.room_id) => false,
+            _ if !self.storage.rights().is_notified(request.user, &item.room_id) => false,
             _ => item.index > self.readable_after(core, request.session, &item.room_id),
         })
     }
@@ -97,7 +102,7 @@ fn fill(storage: &ReplicatedStorage, items: &[&InboxItem], has_more: bool) -> Re
     let (mut page, mut bytes) = (InboxPage::default(), 0);
     for item in items {
         if bytes < PAGE_BYTES {
-            let found = storage.message(&item.room_id, item.index)?;
+            let found = storage.messages.message(&item.room_id, item.index)?;
             let message = found.map(|said| Box::new(as_shown(&said)));
             bytes += message.as_ref().map_or(0, |said| said.content.text().len());
             page.items.push(InboxItem { message, ..(*item).clone() });

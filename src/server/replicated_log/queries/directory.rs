@@ -9,6 +9,7 @@ use super::{Core, Engine, Handled, LogEngine, Reader, Request};
 use crate::domain::content::RoomList;
 use crate::domain::content::membership::Listing;
 use crate::domain::request_checks::parse;
+use crate::server::chat_state::Overview;
 use crate::server::core::status::{ROOMS_TOLD, first_page};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
@@ -19,14 +20,14 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let (storage, Listing { query, after }) = (&engine.storage, parse(msg)?);
     let matches = matcher(&query);
     let names = first_rooms(engine, core, &after, ROOMS_TOLD + 1, |room_id| {
-        let about = storage.about(room_id);
-        storage.group_members(room_id).is_none()
+        let about = storage.rooms.about(room_id);
+        storage.rooms.group_members(room_id).is_none()
             && (engine.may_know(core, Reader::Session(session), room_id)
                 || ChatFault::OpenLists.is_planted())
             && matches(&[room_id, &about.title, &about.description])
     });
     let (rooms, has_more) =
-        first_page(names.iter().map(|it| storage.outline(user, it)), ROOMS_TOLD);
+        first_page(names.iter().map(|it| Overview(storage).outline(user, it)), ROOMS_TOLD);
     let next = rooms.last().filter(|_| has_more).map(|room| room.room_id.clone());
     let looked_at = if query.is_empty() { rooms.len() } else { core.managed_rooms.len() };
     core.charge_told(conn, looked_at, step);
@@ -52,7 +53,7 @@ pub(crate) fn first_rooms(
     // The first names overall are among the first of each source.
     let entered = core.presence.rooms_in(names).filter(is_wanted).take(most);
     let stored = engine.storage.rooms_in(names).filter(is_wanted).take(most);
-    let lasting = engine.storage.lasting_rooms(names, most, is_wanted);
+    let lasting = engine.storage.rights().lasting_rooms(names, most, is_wanted);
     let named = core.config.rooms.iter().filter(|name| name.as_str() > after).filter(is_wanted);
     entered.chain(stored).chain(lasting).chain(named).cloned().collect()
 }

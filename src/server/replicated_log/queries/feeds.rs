@@ -159,7 +159,7 @@ impl Feeds {
     /// forwarded again: those that were refused among the replaced entries are refused again.
     fn ack_replaced(&mut self, storage: &ReplicatedStorage, forwards: &mut ForwardQueue) {
         let done: Vec<Message> =
-            forwards.messages().filter(|msg| storage.has_stored(msg)).cloned().collect();
+            forwards.messages().filter(|msg| storage.people.has_stored(msg)).cloned().collect();
         for msg in done {
             let Some((session, message_id)) = msg.duplicate_key() else { continue };
             let Some(outgoing) = forwards.done(session, message_id) else { continue };
@@ -209,9 +209,8 @@ impl LogEngine {
         let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
             let mut rooms = rooms_to_replay(&self.storage, session, room_id, replay.read);
             only.is_none_or(|only| only == room_id)
-                && rooms.any(|room_id| {
-                    self.storage.history().would_discard(room_id, replay.read, up_to)
-                })
+                && rooms
+                    .any(|room_id| self.storage.messages.would_discard(room_id, replay.read, up_to))
         };
         let behind = self.feeds.replays.iter().filter(loses);
         let behind = core.conns_of(behind.map(|((session, _), _)| session));
@@ -230,7 +229,7 @@ impl LogEngine {
             .filter(|it| self.listeners.accepts(*it, Kind::Presence));
         refuse_all(core, in_order.collect::<Vec<_>>(), "this server has skipped entries", step);
         for (room_id, room) in &mut core.managed_rooms {
-            if self.storage.history().summary(room_id).is_some_and(|it| it.has_entry_after(shown)) {
+            if self.storage.messages.summary(room_id).is_some_and(|it| it.has_entry_after(shown)) {
                 let replay = OrderedReplay::new(shown, shown, self.storage.applied());
                 for session in mem::take(&mut room.client_ids) {
                     self.feeds.begin(&session, room_id, replay.clone());
@@ -240,7 +239,7 @@ impl LogEngine {
         for session in core.clients.keys() {
             self.feeds.replay_private(&self.storage, session, shown);
         }
-        if self.storage.history_start(self.storage.rooms(), shown).is_some() {
+        if self.storage.messages.history_start(self.storage.rooms(), shown).is_some() {
             refuse_all(core, core.conns_of(core.clients.keys()), DROPPED, step);
         }
         self.feeds.ack_replaced(&self.storage, &mut self.forwards);

@@ -79,7 +79,8 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     // Made-up names would cost time each second.
     let exists = |name: &str| storage.account(name).is_some() || core.presence.is_online(name);
     let (known, offline): (Vec<_>, _) = names.into_iter().partition(|it| {
-        exists(it) && (storage.may_know_user(user, it) || ChatFault::OpenPresence.is_planted())
+        exists(it)
+            && (storage.rights().may_know_user(user, it) || ChatFault::OpenPresence.is_planted())
     });
     let mut hints = Hints { offline, ..Hints::default() };
     for name in &known {
@@ -101,7 +102,7 @@ fn hint_of(storage: &ReplicatedStorage, core: &Core, user: &str, step: &Step) ->
         || core.presence.is_connected(user);
     let away = is_online
         .then(|| storage.user_notes(user).map(|notes| notes.away.clone()).unwrap_or_default());
-    (away, storage.card(user).cloned())
+    (away, storage.people.card(user).cloned())
 }
 
 fn add(hints: &mut Hints, name: &str, (away, card): Hint) {

@@ -44,9 +44,10 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     };
     let after = engine
         .storage
+        .messages
         .history_after(&msg.room_id, &asked)
         .map_err(|_| engine.wait_as_current(request))?;
-    let paged = engine.storage.history().page(&msg.room_id, after.max(since), |seq, said| {
+    let paged = engine.storage.messages.page(&msg.room_id, after.max(since), |seq, said| {
         read += said.as_ref().map_or(0, |said| said.content.text().len());
         if seq >= before {
             return false;
@@ -63,7 +64,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         true
     });
     paged.map_err(|_| engine.wait_as_current(request))?;
-    let start = engine.storage.history_start([&msg.room_id], since);
+    let start = engine.storage.messages.history_start([&msg.room_id], since);
     page.starts = start.filter(|start| asked.after.is_none() && start.until >= asked.since);
     let answer = request.answer(core, &page).in_room(&msg.room_id).to_frame();
     let all = indexes.iter().map(|seq| (&*msg.room_id, *seq));
@@ -108,7 +109,7 @@ pub(crate) fn could_join(
 ) -> bool {
     core.clients.get(session).is_some_and(|client| {
         let members = core.presence.count_in(room_id);
-        storage.denial_of_join((session, &client.user), room_id, None, members).is_none()
+        storage.rights().denial_of_join((session, &client.user), room_id, None, members).is_none()
             && storage.may_read(session, room_id)
     })
 }

@@ -7,6 +7,7 @@ use crate::domain::content::home::{Card, Home, HomeRequest};
 use crate::domain::content::{HistoryPage, InboxRequest, Role};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
 use crate::server::planted::ChatFault;
@@ -20,17 +21,17 @@ const PAGE_MESSAGES: usize = 20;
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, user, msg, step } = request;
     let (HomeRequest { thread, link }, storage) = (parse(msg)?, &engine.storage);
-    let mut home = Home { team: storage.team_name().into(), ..Home::default() };
+    let mut home = Home { team: storage.people.team_name().into(), ..Home::default() };
     if let Some(account) = storage.account(user).filter(|_| storage.is_logged_in(session, user)) {
         home.card = account.card.as_deref().map_or_else(Card::default, Card::clone);
-        home.saved = storage.saved(user).map(|(_, index)| index).collect();
+        home.saved = storage.marks.saved(user).map(|(_, index)| index).collect();
         if account.role == Role::Admin {
-            home.invitations = storage.open_invitations(token_time_ms(storage, step));
+            home.invitations = storage.people.open_invitations(token_time_ms(storage, step));
         }
         if let Some(root) =
             thread.filter(|it| *it > engine.readable_after(core, session, &msg.room_id))
         {
-            home.follows = storage
+            home.follows = Overview(storage)
                 .follows_thread(user, &msg.room_id, root)
                 .map_err(|_| engine.blocks.wait(request))?;
             core.charge(conn, UNPACK_WORK, step);
@@ -38,6 +39,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     }
     let after = link.map_or(Index::MAX, |_| engine.readable_after(core, session, &msg.room_id));
     home.link = storage
+        .stamps()
         .complete_link(&msg.room_id, link.unwrap_or_default(), after)
         .map_err(|_| engine.blocks.wait(request))?;
     core.charge(conn, link.map_or(0, |_| 8 * UNPACK_WORK), step);
@@ -51,12 +53,12 @@ pub(crate) fn marked(engine: &mut LogEngine, core: &mut Core, request: Request) 
     let (InboxRequest { before }, storage) = (parse(msg)?, &engine.storage);
     let mut all: Vec<(&str, Index)> = if msg.room_id.is_empty() {
         must_have_account(storage, request)?;
-        storage.saved(user).collect()
+        storage.marks.saved(user).collect()
     } else {
         if !ChatFault::OpenPins.is_planted() {
             engine.must_be_in(core, request)?;
         }
-        storage.pins(&msg.room_id).map(|index| (&*msg.room_id, index)).collect()
+        storage.messages.pins(&msg.room_id).map(|index| (&*msg.room_id, index)).collect()
     };
     core.charge_told(conn, all.len(), step);
     all.retain(|(room_id, at)| {
@@ -83,7 +85,7 @@ fn last_page(storage: &ReplicatedStorage, mut all: Vec<(&str, Index)>) -> Read<H
         && bytes < PAGE_BYTES
         && let Some((room_id, index)) = all.pop()
     {
-        let said = storage.message(room_id, index)?;
+        let said = storage.messages.message(room_id, index)?;
         bytes += said.as_ref().map_or(0, |it| it.content.text().len());
         page.messages.extend(said.as_ref().map(as_shown));
         page.next = (!all.is_empty()).then_some(index);

@@ -70,7 +70,11 @@ pub(super) fn users(engine: &mut LogEngine, core: &mut Core, request: Request) -
         let away = engine.storage.user_notes(&user.name).map(|notes| notes.away.clone());
         user.away = away.filter(|text| !text.is_empty());
     };
-    core.answer_users(request, |other| engine.storage.may_know_user(request.user, other), complete)
+    core.answer_users(
+        request,
+        |other| engine.storage.rights().may_know_user(request.user, other),
+        complete,
+    )
 }
 
 impl LogEngine {

@@ -50,12 +50,12 @@ pub(crate) fn roster(engine: &mut LogEngine, core: &mut Core, request: Request) 
         matches(&[name, &account.display_name])
     };
     let page = if room_id.is_empty()
-        && (is_colleague(storage, request) || storage.is_restricted(user))
+        && (is_colleague(storage, request) || storage.people.is_restricted(user))
     {
         let all = storage.accounts_after(&after, usize::MAX);
         page_of(storage, core, request, all.filter(is_wanted), PAGE_MEMBERS)
     } else if !room_id.is_empty() && engine.may_know(core, Reader::Session(session), room_id) {
-        let members = storage.members(room_id);
+        let members = storage.rights().members(room_id);
         let later = with_accounts(storage, members.range::<str, _>((Excluded(&*after), Unbounded)));
         let mut page = page_of(storage, core, request, later.filter(is_wanted), PAGE_MEMBERS);
         if after.is_empty() {
@@ -97,7 +97,8 @@ fn page_of<'a>(
     most: usize,
 ) -> People {
     let is_told = is_colleague(storage, request);
-    let known = accounts.filter(|(name, _)| is_told || storage.may_know_user(request.user, name));
+    let known =
+        accounts.filter(|(name, _)| is_told || storage.rights().may_know_user(request.user, name));
     let people = known.map(|(name, account)| Person {
         name: name.clone(),
         display_name: account.display_name.clone(),

@@ -60,7 +60,7 @@ impl LogEngine {
     /// The index after which `session` may read messages of `room_id`, and their files; [`Index::MAX`] if it may read none. The session need
     /// not be connected here.
     pub(crate) fn readable_after(&self, core: &Core, session: &str, room_id: &str) -> Index {
-        let (storage, summary) = (&self.storage, self.storage.history().summary(room_id));
+        let (storage, summary) = (&self.storage, self.storage.messages.summary(room_id));
         let here = core.clients.get(session).map(|client| &*client.user);
         let user = here.or_else(|| Some(&storage.session(session)?.user));
         let Some((user, room)) = user.filter(|it| storage.may_stay(session, it)).zip(summary)
@@ -78,7 +78,10 @@ impl LogEngine {
         } else {
             let members = core.presence.count_in(room_id);
             let could_join = self.may_know(core, Reader::Session(session), room_id)
-                && storage.denial_of_join((session, user), room_id, None, members).is_none();
+                && storage
+                    .rights()
+                    .denial_of_join((session, user), room_id, None, members)
+                    .is_none();
             could_join.then_some(0)
         };
         after.map_or(Index::MAX, |after| after.max(room.forgotten))
@@ -107,10 +110,10 @@ impl Feeds {
         session: &str,
         after: Index,
     ) -> Option<HistoryStart> {
-        let (read, rooms) = storage.readable_conversations(session, after);
+        let (read, rooms) = storage.rights().readable_conversations(session, after);
         let rooms: Vec<&String> = rooms.collect();
         let is_due = !rooms.is_empty();
-        let starts = storage.history_start(rooms, read);
+        let starts = storage.messages.history_start(rooms, read);
         if is_due {
             let replay = OrderedReplay::new(read, after, storage.applied());
             self.begin(session, PRIVATE, replay);
@@ -126,6 +129,7 @@ pub(crate) fn rooms_to_replay<'a>(
     room_id: &'a String,
     read: Index,
 ) -> impl Iterator<Item = &'a String> + use<'a> {
-    let private = (room_id == PRIVATE).then(|| storage.readable_conversations(session, read).1);
+    let private =
+        (room_id == PRIVATE).then(|| storage.rights().readable_conversations(session, read).1);
     iter::once(room_id).chain(private.into_iter().flatten())
 }

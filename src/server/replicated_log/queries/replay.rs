@@ -71,7 +71,7 @@ impl<'a> Entries<'a> {
 
     /// Adds `room_id`, if it has an entry that `replay` has not read.
     fn push(&mut self, room_id: &'a str, replay: &OrderedReplay) {
-        let Some(room) = self.storage.history().summary(room_id) else { return };
+        let Some(room) = self.storage.messages.summary(room_id) else { return };
         let has_none_to_tell = room.messages == 0 && replay.skips_deletions(room.last_deletion);
         if room.has_entry_after(replay.read) && !has_none_to_tell {
             let known = replay.ahead.get(room_id).copied().unwrap_or(0);
@@ -87,7 +87,7 @@ impl<'a> Entries<'a> {
     }
 
     fn try_read(&mut self, replay: &mut OrderedReplay) -> Read<Option<Vec<Frame>>> {
-        let store = self.storage.history();
+        let store = self.storage.messages.history();
         while let Some(&(least, room_id)) = self.next.first() {
             // Skipped deletions cost nothing, however many there are.
             let skips =
@@ -123,10 +123,11 @@ impl<'a> Entries<'a> {
         if !replay.tells(entry)
             && self.has_updates
             && let Item::Deletion { of, .. } = entry
-            && storage.history().details(room_id, of)?.thread.is_some_and(|it| it <= replay.after)
+            && storage.messages.details(room_id, of)?.thread.is_some_and(|it| it <= replay.after)
         {
             // The client never got this reply, but the details that came with its root may have counted it.
             return Ok(storage
+                .messages
                 .updates_before(room_id, of)?
                 .iter()
                 .map(Message::to_frame)
@@ -141,14 +142,18 @@ impl<'a> Entries<'a> {
         }
         if let Item::Change { seq, of } = entry {
             return Ok(storage
+                .messages
                 .update_by(room_id, of, seq)?
                 .iter()
                 .map(Message::to_frame)
                 .collect());
         }
-        let updates =
-            if self.has_updates { storage.updates_before(room_id, about)? } else { Vec::new() };
-        let own = storage.message(room_id, about)?.map(|it| {
+        let updates = if self.has_updates {
+            storage.messages.updates_before(room_id, about)?
+        } else {
+            Vec::new()
+        };
+        let own = storage.messages.message(room_id, about)?.map(|it| {
             if entry.is_message() {
                 shown_entry(&it, it.timestamp)
             } else {

@@ -33,7 +33,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     core.charge_told(conn, rooms.len(), step);
     core.agenda.note_rejoining(session, step.now);
     for room_id in &rooms {
-        let stored = engine.storage.history().summary(room_id).unwrap_or_default();
+        let stored = engine.storage.messages.summary(room_id).unwrap_or_default();
         let is_served =
             core.is_member_here(session, room_id) || engine.feeds.is_replaying(session, room_id);
         // JOIN_ROOM tells a client what is wrong with such a room.

@@ -13,11 +13,12 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let Request { conn, session, user, msg, step, .. } = request;
     let after = rooms_after(msg)?;
     let entered = core.presence.get(session).map_or(&[] as &[String], |info| info.rooms.as_slice());
-    let history = engine.storage.history();
+    let history = engine.storage.messages.history();
     let has_missed = Cell::new(false);
     let in_numbers = |room_id: &String| {
         let read_until = engine.storage.read_until(user, room_id);
-        let unread = read_until.map_or(Ok(0), |until| engine.storage.count_later(room_id, until));
+        let unread =
+            read_until.map_or(Ok(0), |until| engine.storage.messages.count_later(room_id, until));
         // Goes on, so that all missing blocks are read at once.
         has_missed.set(has_missed.get() || unread.is_err());
         RoomStatistics {
@@ -28,7 +29,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         }
     };
     let entered = entered.iter().filter(|room_id| engine.storage.may_read(session, room_id));
-    let (since, conversations) = engine.storage.readable_conversations(session, 0);
+    let (since, conversations) = engine.storage.rights().readable_conversations(session, 0);
     let is_kept =
         |room_id: &&String| history.summary(room_id).is_some_and(|it| it.has_entry_after(since));
     let names: BTreeSet<&String> = entered.chain(conversations.filter(is_kept)).collect();

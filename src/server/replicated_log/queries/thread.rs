@@ -49,14 +49,14 @@ fn read_thread(
     room_id: &str,
     asked: ThreadRequest,
 ) -> Read<Option<(Index, HistoryPage)>> {
-    let history = storage.history();
+    let history = storage.messages.history();
     let root = history.details(room_id, asked.index)?.thread.unwrap_or(asked.index);
     let all = iter::once(root).chain(history.details(room_id, root)?.replies);
     let rest: Vec<Index> = all.filter(|seq| Some(*seq) > asked.after).collect();
     let (mut page, mut bytes) = (HistoryPage::default(), 0);
     // One block after the other, because the cache cannot hold many long messages.
     for seq in rest.iter().take(PAGE_MESSAGES) {
-        let found = storage.message(room_id, *seq)?;
+        let found = storage.messages.message(room_id, *seq)?;
         if let Some(said) = found.filter(|it| it.kind() == Kind::Chat) {
             bytes += said.content.text().len();
             page.messages.push(as_shown(&said));
@@ -66,5 +66,5 @@ fn read_thread(
             break;
         }
     }
-    Ok(storage.message(room_id, root)?.map(|_| (root, page)))
+    Ok(storage.messages.message(room_id, root)?.map(|_| (root, page)))
 }

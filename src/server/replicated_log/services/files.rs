@@ -12,6 +12,7 @@ use crate::domain::ticket::Ticket;
 use crate::domain::{Index, Key, Kind, Message, RequestError};
 use crate::input::quantity::size_text;
 use crate::server::chat_state::Denial;
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::files::{NAME_BYTES_MAX, Reservation, Waiting};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
@@ -63,7 +64,7 @@ impl LocalFiles {
     /// For STATUS: how many files this server lacks. A file that is newer than the last sweep counts until it has arrived, so a
     /// server that has just caught up never looks complete.
     pub(super) fn count_missing(&self, storage: &ReplicatedStorage) -> u64 {
-        let newer = storage.files_after(self.swept_to);
+        let newer = storage.files.files_after(self.swept_to);
         let awaited = newer.filter(|(at, it)| it.hash.is_some() && !self.arrived.contains(at));
         self.missing + awaited.count() as u64
     }
@@ -117,7 +118,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
     if !answer.is_connected(core) || answer.refuse(core, &entry.message_id, step) {
         return;
     }
-    let Some(Waiting { shared, .. }) = engine.storage.reserved_by(entry) else {
+    let Some(Waiting { shared, .. }) = engine.storage.files.reserved_by(entry) else {
         core.refuse(answer.conn, &Denial::NoFile.to_error(&entry.message_id, entry), step);
         return;
     };
@@ -134,14 +135,14 @@ fn cancel(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled 
 fn download(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
     let FileNumber { file } = parse(msg)?;
-    if engine.storage.may_see_photo(session, file) {
+    if Overview(&engine.storage).may_see_photo(session, file) {
         request.reply(core, &file_path(engine, core, session, file, "photo"));
         core.charge(conn, 2 * REQUEST_WORK, step);
         return Ok(());
     }
     let readable = readable_message_of(engine, core, session, file);
     let (room_id, index) = readable.ok_or_else(|| Denial::NoFile.to_error(&msg.message_id, msg))?;
-    let Ok(details) = engine.storage.history().details(room_id, index) else {
+    let Ok(details) = engine.storage.messages.details(room_id, index) else {
         return Err(engine.blocks.wait(request));
     };
     let name =
@@ -165,7 +166,7 @@ pub(crate) fn readable_message_of<'a>(
     session: &str,
     file: Index,
 ) -> Option<(&'a str, Index)> {
-    let message = engine.storage.file(file)?.message();
+    let message = engine.storage.files.file(file)?.message();
     message.filter(|(room_id, at)| {
         *at > engine.readable_after(core, session, room_id) || ChatFault::OpenFiles.is_planted()
     })
@@ -209,7 +210,7 @@ pub(crate) fn is_durable(engine: &LogEngine, upload: &Waiting) -> bool {
 
 /// Makes the CHAT `entry` with this `text` wait until its files are durable.
 pub(crate) fn must_have_files(engine: &LogEngine, entry: &Message, text: &str) -> Handled {
-    let found = engine.storage.uploads_named(&entry.sender_id, text);
+    let found = engine.storage.files.uploads_named(&engine.storage.people, &entry.sender_id, text);
     let (named, previews) = found.map_err(|it| it.to_error(&entry.message_id, entry))?;
     if named.iter().chain(&previews).all(|upload| is_durable(engine, upload)) {
         return Ok(());

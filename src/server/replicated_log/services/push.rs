@@ -37,7 +37,7 @@ impl PushNotes {
     }
 
     pub(super) fn status(&self, storage: &ReplicatedStorage) -> PushStatus {
-        let devices = storage.pushes().subscribed.len() as u64;
+        let devices = storage.pushes.subscribed.len() as u64;
         PushStatus { devices, failing: self.failing.min(devices), failures: self.failures }
     }
 }
@@ -64,7 +64,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             if let Some(fault) = to.fault() {
                 return Err(invalid(msg, &fault).into());
             }
-            if engine.storage.is_subscribed(session, &to)
+            if engine.storage.pushes.is_subscribed(&engine.storage.people, session, &to)
                 && engine.forwards.waiting_of(session).0 == 0
             {
                 // The page sends it with each connection.
@@ -77,7 +77,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         Push::Unsubscribe { endpoint } => PushEntry::Unsubscribe { endpoint },
     };
     // Each server then checks all subscriptions.
-    let checked = engine.storage.pushes().subscribed.len() / 8;
+    let checked = engine.storage.pushes.subscribed.len() / 8;
     engine.submit_note(core, request, request.entry(&entry), checked)
 }
 
@@ -93,7 +93,7 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
 
 /// The answer to the `question` for the key, if there is one.
 fn public_key(storage: &ReplicatedStorage, core: &Core, question: &Message) -> Option<Message> {
-    let key = storage.pushes().key.as_ref()?.public.clone();
+    let key = storage.pushes.key.as_ref()?.public.clone();
     let answer = Message::of(Kind::Push, core.server_id.as_str());
     Some(answer.with_id(&question.message_id).with_content(&Push::Key { key }))
 }

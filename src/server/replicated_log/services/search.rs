@@ -110,7 +110,11 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         // It may have been deleted or edited since.
         Ok((seq > engine.readable_after(core, session, room_id)
             || ChatFault::OpenSearch.is_planted())
-            && engine.storage.message(room_id, seq)?.is_some_and(|it| it.content == found.content))
+            && engine
+                .storage
+                .messages
+                .message(room_id, seq)?
+                .is_some_and(|it| it.content == found.content))
     };
     // A vector first, so that all missing blocks are read at once.
     let readable: Vec<Read<bool>> = page.messages.iter().map(is_readable).collect();
@@ -157,10 +161,10 @@ fn begin_search(
     }
     // The range may be a little too wide. The query checks the time of each message.
     let (before, all) =
-        (|ms| engine.storage.history().oldest(End::BeforeMs(ms)), engine.storage.applied() + 1);
-    let end = query.before_ms.map_or(all, |ms| {
-        before(ms).next.max(engine.storage.last_imported_before(ms) + 1).min(all)
-    });
+        (|ms| engine.storage.messages.oldest(End::BeforeMs(ms)), engine.storage.applied() + 1);
+    let end = query
+        .before_ms
+        .map_or(all, |ms| before(ms).next.max(engine.storage.imports.last_before(ms) + 1).min(all));
     let range =
         query.since_ms.map_or(0, |ms| before(ms).up_to + 1)..end.min(asked.before.unwrap_or(end));
     let owner = core.conns.get(&conn).map(|known| match &known.login {

@@ -181,7 +181,8 @@ fn token_id(asked: &SignOn) -> Option<TokenId> {
 
 /// Answers with the token of `asked`, if an account has it.
 fn grant(storage: &ReplicatedStorage, core: &Core, request: Request, asked: &SignOn) -> Option<()> {
-    let name = storage.signed_on_with(token_id(asked)?, token_time_ms(storage, request.step))?;
+    let name =
+        storage.people.signed_on_with(token_id(asked)?, token_time_ms(storage, request.step))?;
     let token = asked.token()?.reveal();
     request.reply(core, &json!({ "kind": "granted", "name": name, "token": token }));
     Some(())
@@ -207,7 +208,7 @@ fn entry_of(
     let most = core.config.limits.accounts_max;
     if storage.count_accounts() >= most
         && signed.link.is_none()
-        && storage.name_of_subject(&signed.identity.subject).is_none()
+        && storage.people.name_of_subject(&signed.identity.subject).is_none()
     {
         let reason = format!("there are {most} accounts (--accounts-max)");
         return Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason });

@@ -90,7 +90,7 @@ impl Compaction {
     /// The latest snapshot has `state`.
     fn begin_at(&mut self, state: &ReplicatedStorage) {
         (self.index, self.time_ms) = (state.applied(), Some(state.log_time_ms()));
-        self.lines = state.blocks().count_lines();
+        self.lines = state.messages.count_lines();
     }
 
     /// Whether a snapshot is wanted, and `state` has no entry after the last one.
@@ -136,7 +136,7 @@ impl LogEngine {
         if seq <= shown {
             return;
         }
-        match ReplicatedStorage::read(state.reader(), self.storage.blocks().cache().clone()) {
+        match ReplicatedStorage::read(state.reader(), self.storage.messages.cache().clone()) {
             Ok(storage) => {
                 self.copies.applied(storage.applied(), Hashes::of(&storage));
                 self.storage = storage;
@@ -219,7 +219,7 @@ impl LogEngine {
 /// A snapshot replaces the [UPGRADE](crate::server::chat_state::upgrade). So a record of that type follows it, which is no entry. It
 /// makes version 0.3 refuse the folder before it changes anything.
 fn mark_if_upgraded(storage: &ReplicatedStorage, step: &Step) {
-    if storage.is_upgraded() {
+    if storage.now.is_upgraded {
         step.log.append(&Message::of(Kind::Upgrade, ""));
     }
 }

@@ -26,8 +26,8 @@ use super::Upkeep;
 use crate::domain::content::Release;
 use crate::domain::raft_content::Erase;
 use crate::domain::{Index, Kind, Message};
-use crate::server::chat_state::former::EraseReactions;
-use crate::server::chat_state::store::{MessageStore, Rooms};
+use crate::server::chat_state::messages::dropped::EraseReactions;
+use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::{Erasure, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
@@ -121,14 +121,14 @@ impl Upkeep {
         erasure: &Erasure,
         step: &Step,
     ) {
-        let first = Rooms::FirstOf { user: &erasure.user, from: &self.erased.room_id };
-        let Some(room_id) = storage.history().rooms(first).next().cloned() else {
+        let first = WhichRooms::FirstOf { user: &erasure.user, from: &self.erased.room_id };
+        let Some(room_id) = storage.messages.history().rooms(first).next().cloned() else {
             self.erased = Erased { is_at_reactions: true, ..Erased::default() };
             return;
         };
         let after = if room_id == self.erased.room_id { self.erased.up_to } else { 0 };
         let (mut own, mut read, mut bytes, mut last) = (Vec::new(), 0, 0, None);
-        let page = storage.history().page(&room_id, after.max(erasure.since), |seq, msg| {
+        let page = storage.messages.page(&room_id, after.max(erasure.since), |seq, msg| {
             if seq > erasure.removed {
                 return false;
             }
@@ -161,8 +161,8 @@ impl Upkeep {
         step: &Step,
     ) -> Option<()> {
         let (user, erased) = (&erasure.user, &mut self.erased);
-        let next = storage.blocks().first_with_reactions(user, &erased.room_id);
-        let Some(room_id) = next.filter(|_| storage.is_upgraded()).cloned() else {
+        let next = storage.messages.first_with_reactions(user, &erased.room_id);
+        let Some(room_id) = next.filter(|_| storage.now.is_upgraded).cloned() else {
             let proposed =
                 self.propose_erase(log, core, "", &Erase::Finished(erasure.removed), step)?;
             self.erased = Erased { proposed, ..Erased::default() };
@@ -171,14 +171,14 @@ impl Upkeep {
         if erased.room_id != room_id {
             (erased.room_id, erased.up_to) = (room_id.clone(), 0);
         }
-        let found = storage.blocks().next_reactions(&room_id, user, erased.up_to).ok()?;
+        let found = storage.messages.next_reactions(&room_id, user, erased.up_to).ok()?;
         let Some((own, last)) = found.filter(|_| erased.up_to < erasure.removed) else {
             erased.room_id.push('\0');
             return Some(());
         };
         let own: Vec<_> = own.into_iter().filter(|it| it.seq() < erasure.removed).collect();
         for entry in own.iter().take(ERASED_MAX / 2) {
-            storage.must_have_target(&room_id, entry.about()).ok()?;
+            storage.messages.must_have_target(&room_id, entry.about()).ok()?;
             // The message comes first, because a new leader finds it only through the note of the change.
             for index in BTreeSet::from([entry.about(), entry.seq()]) {
                 let erase = EraseReactions { reactions_of: user.clone(), index };

@@ -16,6 +16,7 @@ use super::commands::member::{forget_removed, part_when_removed};
 use super::{LogEngine, refuse_all};
 use crate::domain::{Entry, NodeId, Term};
 use crate::server::ServerState;
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
@@ -177,7 +178,7 @@ impl LogEngine {
         let own = &mut core.failure_detector.own_status;
         own.synced = Some(self.log.membership.disks.synced());
         own.kept = self.log.kept();
-        own.storage = Some(self.storage.storage_status());
+        own.storage = Some(Overview(&self.storage).storage_status());
         own.clock_ms = Some(step.wall_ms);
         core.failure_detector.send_heartbeat(step.cm, None, None);
     }

@@ -82,7 +82,7 @@ fn to_forget(
     config: &NodeConfig,
     step: &Step,
 ) -> Option<Forget> {
-    let history = storage.history();
+    let history = storage.messages.history();
     let (Oldest { up_to, until_ms, bytes, .. }, overdue) = match config.retain {
         Retain::Everything => return None,
         Retain::Bytes(bytes) => (history.oldest(End::BeforeBytes(bytes)), 0),
@@ -105,7 +105,7 @@ fn to_forget_in(
     step: &Step,
 ) -> Option<Forget> {
     let (history, [old_ms, overdue_ms]) =
-        (storage.history(), age_limits(storage, clocks, age, config, step));
+        (storage.messages.history(), age_limits(storage, clocks, age, config, step));
     // After a miss, the next look finds the block in memory.
     let [up_to, overdue] = [old_ms, overdue_ms].map(|ms| history.last_before(room_id, ms).ok());
     let [kept, not_overdue] = [up_to, overdue].map(|seq| history.following(room_id, seq?).ok());

@@ -35,10 +35,10 @@ pub fn history(data: &[u8]) {
     for room_id in storage.rooms() {
         storage.messages(room_id);
         places.iter().for_each(|seq| ask(&storage, room_id, *seq));
-        let _ = [1, ms, u64::MAX].map(|ms| storage.history().last_before(room_id, ms));
+        let _ = [1, ms, u64::MAX].map(|ms| storage.messages.history().last_before(room_id, ms));
     }
     let _ = (storage.statistics(), storage.memory_bytes(), storage.has_same_chat(&storage));
-    let _ = [End::BeforeMs(ms), End::BeforeBytes(500)].map(|end| storage.history().oldest(end));
+    let _ = [End::BeforeMs(ms), End::BeforeBytes(500)].map(|end| storage.messages.oldest(end));
     let mut changed = storage.clone();
     for seq in places {
         let entry = |kind| Message::of(kind, "bob").in_room("lobby");
@@ -54,7 +54,7 @@ pub fn history(data: &[u8]) {
     }
     let said = Message::of(Kind::Chat, "bob").in_room("lobby");
     let seq = changed.applied().saturating_add(1);
-    changed.blocks_mut().store(seq, &said, ms);
+    changed.messages.store(seq, &said, ms);
     let _ = (changed.statistics(), changed.to_snapshot());
 }
 
@@ -91,14 +91,20 @@ fn forged(data: &[u8]) -> Option<ReplicatedStorage> {
 
 /// Asks all questions about the index `seq` of a room.
 fn ask(storage: &ReplicatedStorage, room_id: &str, seq: Index) {
-    let history = storage.history();
+    let history = storage.messages.history();
     let last = Seek::Last { count: 3, before: seq };
     let _ = [Seek::Entry { after: seq }, Seek::Message { after: seq }, last]
         .map(|seek| history.seek(room_id, seek));
     let _ = [Key::Index(seq), Key::WithoutText(seq)].map(|key| history.find(room_id, key));
     let _ = (history.following(room_id, seq), history.would_discard(room_id, seq / 2, seq));
     let deletion = Deletion { target: "m5".into(), ..Deletion::default() };
-    let _ = storage.find_target(room_id, &deletion, ("session", "bob"), &mut { seq });
+    let _ = storage.messages.find_target(
+        &storage.people,
+        room_id,
+        &deletion,
+        ("session", "bob"),
+        &mut { seq },
+    );
 }
 
 #[cfg(test)]

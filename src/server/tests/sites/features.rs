@@ -96,7 +96,7 @@ fn a_pin_is_listed_until_its_message_is_deleted() {
     world.agree();
     assert_eq!(
         (
-            world.state(2).pins("lobby").count(),
+            world.state(2).messages.pins("lobby").count(),
             world.people["cem"].heard_of("DELETE", "lobby").count()
         ),
         (0, 1)
@@ -123,7 +123,7 @@ fn a_mention_reaches_the_inbox_at_the_home_of_its_account() {
         .into_iter()
         .for_each(|text| world.say("bob", "lobby", text));
     assert_eq!(listed(&mut world, "cem", "lobby")["mentions"], 3);
-    assert!(world.state(0).inbox("cem").is_empty());
+    assert!(world.state(0).marks.inbox("cem").is_empty());
 }
 
 #[test]
@@ -202,7 +202,7 @@ fn a_removed_member_cannot_write_from_behind_a_cut() {
     world.cuts.clear();
     assert_eq!(world.answer("cem", &id)["type"], "ERROR");
     world.agree();
-    assert!(world.texts(1, "plans").is_empty() && world.state(2).sites.outbox.queues.is_empty());
+    assert!(world.texts(1, "plans").is_empty() && world.state(2).sites.outbox().queues.is_empty());
 }
 
 #[test]
@@ -270,7 +270,9 @@ fn an_erased_account_leaves_all_sites_and_its_name_stays_taken() {
     world.advance(5000);
     world.order(2, "ACCOUNT", json!({"kind": "erase", "name": "bob"}));
     world.agree();
-    assert!(world.texts(2, "lobby") == ["hello"] && world.state(1).sites.outbox.queues.is_empty());
+    assert!(
+        world.texts(2, "lobby") == ["hello"] && world.state(1).sites.outbox().queues.is_empty()
+    );
     world.cuts.clear();
     world.say("ann", "lobby", "later");
     world.advance(4000);
@@ -327,7 +329,7 @@ fn an_invitation_for_many_claims_the_name_of_each_newcomer() {
     );
     assert_eq!(listed(&mut world, "cem", "lobby")["members"], 4);
     assert_eq!(
-        (world.sites[1].take(&dan).pop().unwrap().type_name(), world.state(2).team_name()),
+        (world.sites[1].take(&dan).pop().unwrap().type_name(), world.state(2).people.team_name()),
         ("ACK", "Acme")
     );
 }

@@ -32,7 +32,7 @@ fn a_first_copy_has_all_details_and_notifies_nobody() {
         world.state(1).messages("lobby")[0].timestamp,
         world.state(0).messages("lobby")[0].timestamp
     );
-    assert!(world.state(1).inbox("bob").is_empty());
+    assert!(world.state(1).marks.inbox("bob").is_empty());
 }
 
 #[test]
@@ -207,7 +207,7 @@ fn a_new_account_gets_no_conversation_of_an_earlier_namesake() {
     world.agree();
     // The link begins anew when the name is granted, but not used yet.
     world.begin_order(1, "ACCOUNT", &orders_for("bob", "member")[0]);
-    world.until("it is granted", |it| it.state(0).is_elsewhere("bob"));
+    world.until("it is granted", |it| it.state(0).sites.is_elsewhere("bob"));
     world.reset(1);
     world.add(1, "bob", "member");
     world.say("bob", "ann+bob", "of the second bob");

@@ -115,8 +115,9 @@ fn a_private_room_opens_a_link_that_closes_again() {
     world.agree();
     assert!(world.count_links() > links);
     for site in 2..8 {
-        let holders = (0..8)
-            .filter(|it| world.state(*it).version(&Class::Rows.of(&format!("p1+p{site}"))) > 0);
+        let holders = (0..8).filter(|it| {
+            world.state(*it).stamps().version(&Class::Rows.of(&format!("p1+p{site}"))) > 0
+        });
         assert!(holders.eq([1, site]));
     }
     world.until("the links are closed", |it| it.count_links() == links);

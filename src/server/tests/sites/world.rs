@@ -154,10 +154,13 @@ impl World {
     pub(super) fn view(&self, site: usize, room: &str) -> Vec<Value> {
         let state = self.state(site);
         let view = |(msg, text): (&crate::domain::Entry, String)| {
-            let read = state.blocks().cache().patiently(|| {
-                let details = state.history().details(room, msg.seq.unwrap())?;
+            let read = state.messages.cache().patiently(|| {
+                let details = state.messages.details(room, msg.seq.unwrap())?;
                 Ok((
-                    state.message(room, details.thread.unwrap_or(0))?.map(|it| it.message_id),
+                    state
+                        .messages
+                        .message(room, details.thread.unwrap_or(0))?
+                        .map(|it| it.message_id),
                     details,
                 ))
             });

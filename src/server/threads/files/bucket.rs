@@ -115,7 +115,7 @@ impl FileService<'_> {
             if rounds.absent.contains(&id) || cache.look_up(id)?.is_none() {
                 // The next round moves the file of another site to the bucket.
                 let is_copy = self.look(|engine, _| {
-                    engine.storage.file(id.0).is_some_and(|it| it.source.is_some())
+                    engine.storage.files.file(id.0).is_some_and(|it| it.source.is_some())
                 });
                 missing += u64::from(!(rounds.absent.insert(id) && is_copy && self.fetch(id)));
             }

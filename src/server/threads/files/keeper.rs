@@ -66,7 +66,7 @@ impl FileService<'_> {
         let free_bytes = Some(self.folder.free_bytes());
         self.shell.tell_files(|files| files.free_bytes = free_bytes);
         let wanted: BTreeSet<(u64, FileId)> = self.look(|engine, core| {
-            let wanted = engine.storage.waiting_files().filter_map(|(number, known)| {
+            let wanted = engine.storage.files.waiting_files().filter_map(|(number, known)| {
                 let waiting = known.waiting()?;
                 let is_done = waiting.holders.contains(&core.server_id)
                     || waiting.is_in_bucket && !self.keeps_all();
@@ -140,6 +140,7 @@ impl FileService<'_> {
             let part: Vec<_> = self.look(|engine, _| {
                 engine
                     .storage
+                    .files
                     .files_after(after)
                     .take(READ_MAX)
                     .map(|(at, it)| (at, it.hash))

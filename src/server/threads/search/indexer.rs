@@ -106,7 +106,7 @@ impl Search {
                 (done, swept) = (0, Instant::now());
             }
             // Their conversion changes the rooms and senders of all messages.
-            if !self.look(|engine, _| engine.storage.uses_old_names()) {
+            if !self.look(|engine, _| engine.storage.old_names.are_in_use()) {
                 let mut pace = Pace { seen, hurry_at: Instant::now() + REST_MAX.min(period / 2) };
                 self.rest(&mut pace);
                 let moment = self.moment();
@@ -139,7 +139,7 @@ impl Search {
         let Some(origin) = writer.origin() else { return Ok(()) };
         loop {
             let is_own = self.read(|engine, _| {
-                let (store, seq) = (engine.storage.history(), origin.seq);
+                let (store, seq) = (engine.storage.messages.history(), origin.seq);
                 if (engine.storage.applied() + 1..=engine.log.last()).contains(&seq) {
                     return Ok(None);
                 }
@@ -165,8 +165,9 @@ impl Search {
             .map(|(room_id, goal)| ((writer.progress(&room_id).up_to, room_id), goal))
             .collect();
         while let Some(((after, room_id), goal)) = behind.pop_first() {
-            match self.read(|engine, _| next_part(engine.storage.history(), &room_id, after, goal))
-            {
+            match self.read(|engine, _| {
+                next_part(engine.storage.messages.history(), &room_id, after, goal)
+            }) {
                 Ok(part) => {
                     let texts = part.messages.iter().map(|(_, msg)| msg.content.text().len());
                     bytes += texts.sum::<usize>() + (1 + part.messages.len()) * ROW_BYTES;
@@ -195,7 +196,8 @@ impl Search {
     fn rooms_behind(&self, writer: &Writer, mut after: Index) -> BTreeMap<String, Progress> {
         let mut behind = BTreeMap::new();
         loop {
-            let rooms = self.look(|engine, _| changed_rooms(engine.storage.history(), after));
+            let rooms =
+                self.look(|engine, _| changed_rooms(engine.storage.messages.history(), after));
             let next = rooms.get(READ_MAX - 1).map(|(_, goal)| goal.up_to);
             behind.extend(rooms.into_iter().filter(|(room_id, goal)| {
                 let known = writer.progress(room_id);

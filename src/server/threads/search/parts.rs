@@ -3,7 +3,7 @@
 use crate::domain::content::Cause;
 use crate::domain::{ChatText, Index, Kind, Message};
 use crate::search::index::{Origin, Part, Progress};
-use crate::server::chat_state::store::{Item, Key, MessageStore, Read, Rooms, Seek};
+use crate::server::chat_state::store::{Item, Key, MessageStore, Read, Seek, WhichRooms};
 
 /// The most rooms, or entries of a room, that are read at once.
 pub(super) const READ_MAX: usize = 256;
@@ -14,7 +14,7 @@ pub(super) const WINDOW: Index = 8192;
 
 /// The next rooms with an entry after the index `after`, by their last entry. For each, the progress of a complete index.
 pub(super) fn changed_rooms(store: &impl MessageStore, after: Index) -> Vec<(String, Progress)> {
-    let rooms = store.rooms(Rooms::Changed { after }).take(READ_MAX).map(|room_id| {
+    let rooms = store.rooms(WhichRooms::Changed { after }).take(READ_MAX).map(|room_id| {
         let room = store.summary(room_id).unwrap_or_default();
         (room_id.clone(), Progress { up_to: room.last, forgotten: room.forgotten })
     });

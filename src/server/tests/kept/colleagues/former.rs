@@ -94,7 +94,7 @@ fn no_row_names_the_reactions_of_an_erased_account() {
     let state = team.state();
     for (room, first) in asked {
         let details =
-            |seq| state.blocks().cache().patiently(|| state.history().details(room, seq)).unwrap();
+            |seq| state.messages.cache().patiently(|| state.messages.details(room, seq)).unwrap();
         let count = |user| {
             (first..state.applied()).filter(|seq| details(*seq).has_reaction_of(user)).count()
         };

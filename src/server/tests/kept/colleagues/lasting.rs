@@ -58,7 +58,7 @@ fn a_room_outlasts_its_maker_and_keeps_its_id_under_a_new_title() {
     team.done(alice, "KICK", "lobby", json!({"user": "bob"}));
     team.check_states();
     let restarted = &team.cluster.node("n2").log_engine().unwrap().storage;
-    assert!(restarted.members("lobby").iter().eq(["alice", "carol"]));
+    assert!(restarted.rights().members("lobby").iter().eq(["alice", "carol"]));
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn the_first_mention_of_a_new_cluster_reaches_the_inbox() {
     let chat = Message::of(Kind::Chat, "").with_id("c").in_room("lobby");
     cluster.say(&writer, Message { content: "@mika welcome".into(), ..chat });
     cluster.advance(300);
-    assert_eq!(cluster.node("n1").log_engine().unwrap().storage.inbox("mika").len(), 1);
+    assert_eq!(cluster.node("n1").log_engine().unwrap().storage.marks.inbox("mika").len(), 1);
 }
 
 #[test]

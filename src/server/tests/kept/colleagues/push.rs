@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::domain::Token;
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::push::PushKey;
 use crate::server::replicated_log::LogEngine;
 
@@ -29,17 +30,19 @@ impl Team {
     }
 
     fn count_subscriptions(&mut self) -> usize {
-        self.cluster.node("n3").log_engine().unwrap().storage.pushes().subscribed.len()
+        self.cluster.node("n3").log_engine().unwrap().storage.pushes.subscribed.len()
     }
 
     /// The texts that the only subscription is owed.
     fn owed(&mut self) -> Vec<String> {
         let storage = &self.cluster.node("n3").log_engine().unwrap().storage;
         let (mut after, to) =
-            storage.pushes().subscribed.iter().map(|(id, it)| (*id, it)).next().unwrap();
+            storage.pushes.subscribed.iter().map(|(id, it)| (*id, it)).next().unwrap();
         let texts = std::iter::from_fn(|| {
-            let next = || storage.next_push(to, (after + 1..storage.applied() + 1, 0), |_| false);
-            let next = storage.blocks().cache().patiently(next).unwrap()?;
+            let next = || {
+                Overview(storage).next_push(to, (after + 1..storage.applied() + 1, 0), |_| false)
+            };
+            let next = storage.messages.cache().patiently(next).unwrap()?;
             after = next.index;
             Some(next.text)
         });

@@ -1,0 +1,272 @@
+//! Applies an entry: makes sure that it counts once, and passes it on to the part that it changes.
+
+use super::effect::noted;
+use super::messages::Conversion;
+use super::messages::dropped::needs_of_dropping;
+use super::store::{MessageStore, Read};
+use super::{Denial, Effect, Noted, ReplicatedStorage, Rights};
+use crate::domain::raft_content::Erase;
+use crate::domain::{Entry, Index, Kind, Message, timestamp};
+
+impl ReplicatedStorage {
+    /// Makes sure that [applying](Self::apply_entry) `entry` next does not wait for the disk.
+    pub(crate) fn prepare(&self, entry: &Entry) -> Read<()> {
+        let seq = entry.seq.unwrap_or_default();
+        let needs = self
+            .messages
+            .needs_of_deletion(&self.people, entry)
+            .or_else(|| needs_of_dropping(entry, seq));
+        let needs = needs.or_else(|| self.messages.needs_of_revision(entry));
+        needs.map_or_else(
+            || {
+                self.imports
+                    .prepare_import(&self.messages, entry)
+                    .and_then(|()| self.prepare_for_sites(entry))
+            },
+            |(only, needs)| self.messages.prepare(only, needs),
+        )
+    }
+
+    /// Applies the next entry, and waits for the disk if that changes an old message. An entry that was applied before changes nothing, and
+    /// neither does one that meets a [fault](Self::fault).
+    pub(crate) fn apply_entry(&mut self, entry: &Entry) -> Effect {
+        let Some(seq) = entry.seq.filter(|seq| *seq > self.now.index) else {
+            return Effect::Nothing;
+        };
+        if self.messages.cache().patiently(|| self.prepare(entry)).is_err() {
+            return Effect::Nothing;
+        }
+        self.now.index = seq;
+        let before_ms = self.now.ms;
+        self.now.ms = timestamp::after(self.now.ms, entry.timestamp);
+        self.people.advance(self.now);
+        self.chain.add(seq, entry);
+        let applied = self.route(entry, before_ms);
+        self.files.expire(self.now.ms);
+        // Expire sessions only now: a session that is still known when it sends again is safe, however long it was
+        // silent.
+        for user in self.people.expire_sessions() {
+            self.marks.forget_notes(&user);
+        }
+        applied
+    }
+
+    /// Makes the change of `entry`, with all that follows from it.
+    pub(crate) fn carry_out(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+        let applied = self.dispatch(entry, self.now.index, before_ms).unwrap_or(Effect::Nothing);
+        self.audit(entry, applied);
+        match applied {
+            Effect::Deleted(index) => self.edit_messages().forget_deleted(&entry.room_id, index),
+            Effect::Managed => self.pushes.end_subscriptions(&self.people),
+            _ => {}
+        }
+        applied
+    }
+
+    /// Returns `None` for an entry that does not concern the chat, or lacks its session. The `match` has no default, so a new type does
+    /// not compile until it stands here.
+    #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
+    pub(crate) fn dispatch(&mut self, entry: &Entry, seq: Index, before_ms: u64) -> Option<Effect> {
+        use Kind as T;
+        let id = entry.session.as_deref();
+        Some(match entry.kind() {
+            T::Noop => {
+                Conversion::of(entry).into_iter().for_each(|it| self.messages.convert(it));
+                self.begin_term(entry)
+            }
+            T::Erase if let Ok(Erase::Finished(removed)) = entry.content.parse() => {
+                self.edit_people().finish_erasure(removed);
+                Effect::Nothing
+            }
+            T::Forget | T::Erase => self.edit_messages().drop_messages(entry, seq),
+            T::Account => self.edit_people().manage(entry),
+            T::Login => self.once(entry, seq, |it, id| it.edit_people().change_login(entry, id)),
+            T::Chat => self.say(entry, seq, id?),
+            T::Delete => id.map(|id| {
+                self.once_for_key(entry, seq, |it| it.edit_messages().delete(entry, seq, id))
+            })?,
+            T::ClientJoin => self.edit_people().register(entry, seq, id?, before_ms),
+            T::JoinRoom => self.edit_rooms().make_room(entry, seq, id?),
+            T::Rename => self.edit_people().rename(entry, seq, id?),
+            T::Topic => self.note(entry, id?, |it, id| {
+                let moderates = it.rights().must_speak(entry, id)?;
+                let is_news = it.edit_rooms().set_topic(entry, moderates)?;
+                if is_news {
+                    it.edit_messages().tell_topic(entry);
+                }
+                Ok(is_news)
+            }),
+            T::Mode => self.note(entry, id?, |it, id| {
+                let moderates = it.rights().must_speak(entry, id)?;
+                it.edit_rooms().set_mode(entry, moderates, seq)
+            }),
+            T::Kick => self.note(entry, id?, |it, id| {
+                let moderates = it.rights().must_speak(entry, id)?;
+                it.edit_rooms().remove_user(entry, moderates)
+            }),
+            T::Away => self.note(entry, id?, |it, _| Ok(it.marks.set_away(entry))),
+            T::Read => self.note(entry, id?, |it, _| Ok(it.edit_marks().set_read(entry))),
+            T::Edit => self.of_user(entry, seq, |it, id| it.edit_messages().edit(entry, seq, id)),
+            T::React => self.of_user(entry, seq, |it, id| it.edit_messages().react(entry, seq, id)),
+            T::ReadThread => self.of_user(entry, seq, |it, _| Ok(it.marks.read_thread(entry))),
+            T::Follow => self.of_user(entry, seq, |it, id| it.edit_rooms().follow(entry, seq, id)),
+            T::Create => self.of_user(entry, seq, |it, id| it.edit_rooms().create(entry, seq, id)),
+            T::Invite => self.of_user(entry, seq, |it, id| it.edit_rooms().invite(entry, id)),
+            T::Room => self.of_user(entry, seq, |it, id| it.edit_rooms().change_room(entry, id)),
+            T::Pin => {
+                self.of_account(entry, seq, |it, entry, id| it.edit_messages().pin(entry, id))
+            }
+            T::Mark => self.of_account(entry, seq, |it, entry, _| it.edit_marks().mark(entry)),
+            T::Profile => {
+                self.of_account(entry, seq, |it, entry, _| it.edit_people().change_card(entry))
+            }
+            T::Team => {
+                self.of_account(entry, seq, |it, entry, id| it.edit_people().change_team(entry, id))
+            }
+            T::Upload => {
+                self.of_user(entry, seq, |it, _| it.files.reserve(&it.people, it.now, entry, seq))
+            }
+            T::CancelUpload => {
+                self.of_user(entry, seq, |it, _| it.files.cancel_upload(&it.people, entry))
+            }
+            T::FileSynced => {
+                self.of_operator(entry, seq, |it| noted(Ok(it.files.note_synced(it.now, entry))))
+            }
+            T::Audit => {
+                self.of_operator(entry, seq, |it| it.trail.note_record(&it.people, it.now, entry))
+            }
+            T::Enrol => self.of_operator(entry, seq, |it| {
+                it.join_tokens.enrol(&mut it.trail, &it.people, it.now, entry)
+            }),
+            T::Import => self.of_operator(entry, seq, |it| it.import(entry, seq)),
+            T::Person => {
+                self.once(entry, seq, |it, id| noted(it.edit_people().set_display_name(entry, id)))
+            }
+            T::Push => self.once(entry, seq, |it, id| {
+                noted(it.pushes.apply_push(&it.people, it.now, entry, id))
+            }),
+            T::Upgrade => self.once(entry, seq, |it, _| it.upgrade()),
+            // Entries about who is online, the members of the cluster, and other sites.
+            T::ClientLeave | T::LeaveRoom | T::Members | T::Site => return None,
+            // Requests and notices that are never appended.
+            T::Heartbeat | T::Status | T::Discovery | T::Member => return None,
+            T::Users | T::History | T::Search | T::Stats | T::Thread | T::Rooms => return None,
+            T::Marked | T::Home => return None,
+            T::Inbox | T::People | T::Download | T::Typing | T::Update => return None,
+            T::Directory | T::Roster | T::Presence | T::Resume => return None,
+            // Links, elections and replication.
+            T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => return None,
+            T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => return None,
+            T::AppendEntries | T::InstallSnapshot | T::TimeoutNow | T::ReadIndex => return None,
+        })
+    }
+
+    /// Applies `entry` with `change`, unless it is a repeat. `change` gets the sender's session; an operator has none.
+    pub(crate) fn once(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        change: impl FnOnce(&mut Self, Option<&str>) -> Effect,
+    ) -> Effect {
+        let id = entry.session.as_deref().filter(|_| !entry.sender_id.is_empty());
+        self.once_for_key(entry, seq, |it| {
+            if let Some(applied) = id.and_then(|id| it.people.unless_new(entry, id)) {
+                return applied;
+            }
+            if !it.messages.has_teams() {
+                return Effect::Refused(Denial::NotAllowed);
+            }
+            let applied = change(it, id);
+            if let Some(id) = id.filter(|_| applied.refusal().is_none()) {
+                it.people.remember(entry, id);
+            }
+            applied
+        })
+    }
+
+    /// Lets `apply` make the change `entry` at `seq`, unless its key is used. A change without an effect uses its key, too: its repeat
+    /// could have one.
+    pub(crate) fn once_for_key(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        apply: impl FnOnce(&mut Self) -> Effect,
+    ) -> Effect {
+        if !self.now.is_upgraded {
+            return apply(self);
+        }
+        self.people.unless_new_key(entry).unwrap_or_else(|| {
+            let applied = apply(self);
+            if applied.refusal().is_none() {
+                self.people.remember_key(entry, seq);
+            }
+            applied
+        })
+    }
+
+    /// Like [`once`](Self::once), for an entry that only a user may send.
+    pub(crate) fn of_user(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        change: impl FnOnce(&mut Self, &str) -> Noted,
+    ) -> Effect {
+        self.once(entry, seq, |it, id| {
+            noted(id.map_or(Err(Denial::NotAllowed), |id| change(it, id)))
+        })
+    }
+
+    /// Like [`of_user`](Self::of_user), for an entry that needs an account and the [upgrade].
+    pub(crate) fn of_account(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        change: fn(&mut Self, &Message, &str) -> Noted,
+    ) -> Effect {
+        self.of_user(entry, seq, |it, id| {
+            let is_allowed = it.now.is_upgraded && it.people.account_of(id).1.is_some();
+            if is_allowed { change(it, entry, id) } else { Err(Denial::NotAllowed) }
+        })
+    }
+
+    /// Like [`once`](Self::once), for an entry that only an operator or a server may send.
+    pub(crate) fn of_operator(
+        &mut self,
+        entry: &Message,
+        seq: Index,
+        change: impl FnOnce(&mut Self) -> Effect,
+    ) -> Effect {
+        self.once(entry, seq, |it, id| {
+            id.map_or_else(|| change(it), |_| Effect::Refused(Denial::NotAllowed))
+        })
+    }
+
+    /// Applies a note of the session `id`, if it may act under its name. `change` returns whether it has changed something.
+    pub(crate) fn note(
+        &mut self,
+        entry: &Message,
+        id: &str,
+        change: impl FnOnce(&mut Self, &str) -> Noted,
+    ) -> Effect {
+        noted(self.people.fault_of_sender(id, entry).map_or_else(|| change(self, id), Err))
+    }
+
+    /// Applies the CHAT at `seq` of the session `id`, unless it is a repeat.
+    fn say(&mut self, entry: &Entry, seq: Index, id: &str) -> Effect {
+        let people = &self.people;
+        if let Some(known) = people.unless_new(entry, id).or_else(|| people.unless_new_key(entry)) {
+            return known;
+        }
+        if Rights::is_of_others(&entry.room_id, &entry.sender_id) && !self.old_names.are_in_use() {
+            return Effect::Refused(Denial::NotAllowed);
+        }
+        let effect = self.edit_messages().say(entry, seq, id);
+        if effect == Effect::Stored {
+            self.people.remember(entry, id);
+            if self.messages.has_teams() {
+                self.people.remember_key(entry, seq);
+            }
+        }
+        effect
+    }
+}

@@ -1,0 +1,95 @@
+//! ENROL: the tokens with which machines join.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::audit::Trail;
+use super::{Denial, Effect, Now, People};
+use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::audit::Record;
+use crate::domain::{Message, NodeId};
+
+/// The most tokens that are remembered. The one that expires first makes room for another.
+const TOKENS_MAX: usize = 100;
+
+/// See the module.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct JoinTokens(BTreeMap<String, JoinToken>);
+
+impl JoinTokens {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct JoinToken {
+    /// In log time.
+    expires_ms: u64,
+    /// The attempt that has used it.
+    used_by: Option<String>,
+}
+
+/// ENROL as an entry. Tokens and attempts are hashed.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub(crate) enum EnrolEntry {
+    Issue { token: String, lasts_ms: u64 },
+    Redeem { token: String, attempt: String, server: NodeId },
+}
+
+impl JoinTokens {
+    /// Why `attempt` may not use `token`, if that is so.
+    pub(crate) fn why_no_enrolment(
+        &self,
+        now: Now,
+        token: &str,
+        attempt: &str,
+    ) -> Option<&'static str> {
+        match self.0.get(token) {
+            None => Some("is unknown"),
+            Some(it) if it.used_by.as_ref().is_some_and(|it| it != attempt) => {
+                Some("was used already")
+            }
+            Some(it) => (it.expires_ms <= now.ms).then_some("has expired"),
+        }
+    }
+
+    /// Applies an ENROL.
+    pub(crate) fn enrol(
+        &mut self,
+        trail: &mut Trail,
+        people: &People,
+        now: Now,
+        entry: &Message,
+    ) -> Effect {
+        let act = match entry.content.parse() {
+            Ok(EnrolEntry::Issue { token, lasts_ms }) if now.is_upgraded => {
+                let tokens = &mut self.0;
+                if tokens.contains_key(&token) {
+                    return Effect::Duplicate;
+                }
+                let first =
+                    tokens.iter().min_by_key(|(_, it)| it.expires_ms).map(|it| it.0.clone());
+                if let Some(first) = first.filter(|_| tokens.len() >= TOKENS_MAX) {
+                    tokens.remove(&first);
+                }
+                let expires_ms = now.ms.saturating_add(lasts_ms).min(NUMBER_MAX);
+                tokens.insert(token, JoinToken { expires_ms, used_by: None });
+                "made a token for a new server".into()
+            }
+            Ok(EnrolEntry::Redeem { token, attempt, server })
+                if self.why_no_enrolment(now, &token, &attempt).is_none() =>
+            {
+                if self.0.get_mut(&token).and_then(|it| it.used_by.replace(attempt)).is_some() {
+                    return Effect::Duplicate;
+                }
+                format!("used a token to give the key to the server {server}")
+            }
+            _ => return Effect::Refused(Denial::NotAllowed),
+        };
+        trail.add_record(people, now, Record::new(act, "", ""), true);
+        Effect::Noted
+    }
+}

@@ -1,0 +1,169 @@
+//! The way of a file from its UPLOAD to its message.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{
+    COUNTED_BYTES_LEAST, Files, KnownFile, OF_MESSAGE_MAX, Owner, RESERVED_MS, Reservation, Waiting,
+};
+use crate::domain::content::{FileNumber, FileSynced, SharedFile, Upload};
+use crate::domain::{ChatText, Index, Message};
+use crate::server::chat_state::people::cards::PHOTO_BYTES_MAX;
+use crate::server::chat_state::{Denial, Noted, Now, People};
+
+impl Files {
+    /// Applies the UPLOAD at `seq`.
+    pub(crate) fn reserve(
+        &mut self,
+        people: &People,
+        now: Now,
+        entry: &Message,
+        seq: Index,
+    ) -> Noted {
+        let Ok(Reservation { upload, quota }) = entry.content.parse() else { return Ok(false) };
+        let (user, size) = (entry.sender_id.clone(), upload.size);
+        let payer = if people.has_account(&user) { user.clone() } else { String::new() };
+        let own = self.by_number.values().filter(|file| file.payer == payer && !file.is_imported);
+        let sizes = own.map(|file| file.size).chain([size]);
+        if sizes.map(|size| size.max(COUNTED_BYTES_LEAST)).fold(0, u64::saturating_add) > quota {
+            return Err(Denial::QuotaExceeded(quota));
+        }
+        let owner = Self::waiting_for(now, entry, seq, (user, upload));
+        self.insert(
+            seq,
+            KnownFile { payer, size, is_imported: false, hash: None, source: None, owner }.into(),
+        );
+        Ok(true)
+    }
+
+    /// Applies the IMPORT at `seq` of a file of the account `user`.
+    pub(crate) fn reserve_imported(
+        &mut self,
+        now: Now,
+        entry: &Message,
+        seq: Index,
+        (user, upload): (&str, Upload),
+    ) {
+        let (payer, size) = (user.into(), upload.size);
+        let owner = Self::waiting_for(now, entry, seq, (user.into(), upload));
+        self.insert(
+            seq,
+            KnownFile { payer, size, is_imported: true, hash: None, source: None, owner }.into(),
+        );
+    }
+
+    /// The state of an upload of `user` that `entry` at `seq` has just reserved.
+    pub(crate) fn waiting_for(
+        now: Now,
+        entry: &Message,
+        seq: Index,
+        (user, upload): (String, Upload),
+    ) -> Owner {
+        Owner::Waiting(Box::new(Waiting {
+            user,
+            request: (entry.session.clone().unwrap_or_default(), entry.message_id.clone()),
+            shared: SharedFile { file: seq, upload, media: None },
+            until_ms: now.ms + RESERVED_MS,
+            holders: BTreeSet::new(),
+            is_in_bucket: false,
+        }))
+    }
+
+    /// Applies a CANCEL_UPLOAD.
+    pub(crate) fn cancel_upload(&mut self, people: &People, entry: &Message) -> Noted {
+        let Ok(FileNumber { file }) = entry.content.parse() else { return Ok(false) };
+        self.upload_of(people, &entry.sender_id, file).ok_or(Denial::NoFile)?;
+        self.remove(file);
+        Ok(true)
+    }
+
+    /// Removes the uploads of `user` that have no message.
+    pub(crate) fn drop_uploads_of(&mut self, user: &str) {
+        let own =
+            self.waiting_files().filter(|(_, it)| it.waiting().is_some_and(|it| it.user == user));
+        for number in own.map(|(number, _)| number).collect::<Vec<_>>() {
+            self.remove(number);
+        }
+    }
+
+    /// Applies a FILE_SYNCED. The first hash of a file counts.
+    pub(crate) fn note_synced(&mut self, now: Now, entry: &Message) -> bool {
+        let Ok(FileSynced { file, hash, media, node, in_bucket }) = entry.content.parse() else {
+            return false;
+        };
+        let Some(known) = self.by_number.get_mut(&file).map(Arc::make_mut) else {
+            return false;
+        };
+        let Owner::Waiting(waiting) = &mut known.owner else { return false };
+        if known.hash.is_none() {
+            (known.hash, waiting.shared.media) = (Some(hash), media);
+        }
+        waiting.is_in_bucket |= in_bucket && now.is_upgraded && known.hash == Some(hash);
+        known.hash == Some(hash) && waiting.holders.insert(node)
+    }
+
+    /// The uploads that a CHAT of `user` with this `text` names, and then their previews. Fails unless all are its own, and wait.
+    pub(crate) fn uploads_named(
+        &self,
+        people: &People,
+        user: &str,
+        text: &str,
+    ) -> Result<(Vec<&Waiting>, Vec<&Waiting>), Denial> {
+        let mut numbers = ChatText::parse(text).files();
+        numbers.dedup();
+        let find =
+            |number| self.upload_of(people, user, number).filter(|it| !it.holders.is_empty());
+        let named: Option<Vec<&Waiting>> = numbers.into_iter().map(find).collect();
+        let named = named.filter(|it| it.len() <= OF_MESSAGE_MAX).ok_or(Denial::NoFile)?;
+        let previews: Option<_> =
+            named.iter().filter_map(|it| it.shared.upload.preview).map(find).collect();
+        Ok((named, previews.ok_or(Denial::NoFile)?))
+    }
+
+    /// Gives the CHAT `entry` at `seq` the uploads that it names.
+    pub(crate) fn attach(
+        &mut self,
+        people: &People,
+        entry: &Message,
+        seq: Index,
+    ) -> Result<Vec<SharedFile>, Denial> {
+        let (named, previews) =
+            self.uploads_named(people, &entry.sender_id, entry.content.text())?;
+        let numbers: Vec<Index> = named.iter().chain(&previews).map(|it| it.shared.file).collect();
+        let shared = named.iter().map(|it| it.shared.clone()).collect();
+        for number in numbers {
+            let owner = Owner::Message(entry.room_id.clone(), seq);
+            let known = KnownFile::clone(&self.by_number[&number]);
+            self.insert(number, KnownFile { owner, ..known }.into());
+        }
+        Ok(shared)
+    }
+
+    /// Keeps the upload `number` as the photo of `user`.
+    pub(crate) fn keep_photo(
+        &mut self,
+        people: &People,
+        user: &str,
+        number: Index,
+    ) -> Result<(), Denial> {
+        let shared = &self.upload_of(people, user, number).ok_or(Denial::NoFile)?.shared;
+        if shared.media.is_none() || shared.upload.size > PHOTO_BYTES_MAX {
+            return Err(Denial::NoPhoto);
+        }
+        let known = KnownFile::clone(&self.by_number[&number]);
+        self.insert(number, KnownFile { owner: Owner::Photo(user.into()), ..known }.into());
+        Ok(())
+    }
+
+    /// The upload `number` of `user`, if it has no message yet.
+    pub(crate) fn upload_of(&self, people: &People, user: &str, number: Index) -> Option<&Waiting> {
+        let is_own = |it: &&Waiting| it.user == user && people.owner_since(user) < Some(number);
+        self.file(number)?.waiting().filter(is_own)
+    }
+
+    /// The upload that the UPLOAD `entry`, or an earlier copy of it, has reserved.
+    pub(crate) fn reserved_by(&self, entry: &Message) -> Option<&Waiting> {
+        let is_it = |it: &&Waiting| entry.duplicate_key() == Some((&it.request.0, &it.request.1));
+        self.waiting_files().filter_map(|(_, file)| file.waiting()).find(is_it)
+    }
+}

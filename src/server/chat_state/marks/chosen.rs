@@ -1,0 +1,116 @@
+//! MARK: what an account notes for itself about messages, threads and rooms. A mark has an index and no text, and gives no right to read.
+//!
+//! Price: a reply and a deletion look at all accounts.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{Followed, Marks};
+use crate::domain::content::home::{Mark, Marking};
+use crate::domain::ids::partners;
+use crate::domain::{Index, Message};
+use crate::server::chat_state::{Denial, MarkEditor, Noted};
+
+/// The most saved messages of an account.
+pub(crate) const SAVED_MAX: usize = 500;
+/// The most threads for which an account has made a choice. The oldest thread makes room for another.
+const THREADS_MAX: usize = 500;
+
+impl Marks {
+    /// The saved messages of `user` with their rooms, the oldest first. It may no longer be allowed to read some.
+    pub(crate) fn saved(&self, user: &str) -> impl Iterator<Item = (&str, Index)> {
+        let saved = self.by_user.get(user).into_iter().flat_map(|it| &it.saved);
+        saved.map(|(index, room_id)| (room_id.as_str(), *index))
+    }
+
+    /// The message at `index` was deleted.
+    pub(crate) fn unsave_deleted(&mut self, index: Index) {
+        for rooms in self.by_user.values_mut().filter(|it| it.saved.contains_key(&index)) {
+            Arc::make_mut(rooms).saved.remove(&index);
+        }
+    }
+
+    pub(crate) fn choice_of_thread(&self, user: &str, root: Index) -> Option<bool> {
+        self.by_user.get(user)?.threads.get(&root).copied()
+    }
+
+    /// `user` has replied to `root`, and so wants to hear the answer.
+    pub(crate) fn rejoin_thread(&mut self, user: &str, root: Index) {
+        if self.choice_of_thread(user, root) == Some(false) {
+            self.change(user).threads.insert(root, true);
+        }
+    }
+
+    /// The `participants` of the thread of `root`, with those who have chosen to follow it, and without those who have chosen not to.
+    pub(crate) fn followers_of_thread(
+        &self,
+        root: Index,
+        mut participants: BTreeSet<String>,
+    ) -> BTreeSet<String> {
+        for (user, rooms) in &self.by_user {
+            match rooms.threads.get(&root) {
+                Some(true) => _ = participants.insert(user.clone()),
+                Some(false) => _ = participants.remove(user),
+                None => {}
+            }
+        }
+        participants
+    }
+}
+
+impl MarkEditor<'_> {
+    /// Applies a MARK. The sender's server has checked that the message exists.
+    pub(crate) fn mark(&mut self, entry: &Message) -> Noted {
+        let Ok(Mark { mark, index, remove }) = entry.content.parse() else { return Ok(false) };
+        let (user, room_id) = (&*entry.sender_id, &*entry.room_id);
+        if !self.rights().is_reader(user, room_id) {
+            return Err(Denial::NotAllowed);
+        }
+        match mark {
+            Marking::Saved if remove => _ = self.marks.change(user).saved.remove(&index),
+            Marking::Saved => self.save(user, room_id, index)?,
+            Marking::Unread => self.listed(user, room_id)?.unread_from = (!remove).then_some(index),
+            Marking::Favourite => self.listed(user, room_id)?.favourite = !remove,
+            Marking::Followed => {
+                let threads = &mut self.marks.change(user).threads;
+                if threads.len() >= THREADS_MAX && !threads.contains_key(&index) {
+                    threads.pop_first();
+                }
+                threads.insert(index, !remove);
+            }
+        }
+        Ok(true)
+    }
+
+    /// `room_id` on the list of `user`, for a change. A conversation is put there.
+    pub(crate) fn listed(&mut self, user: &str, room_id: &str) -> Result<&mut Followed, Denial> {
+        if partners(room_id).is_some() {
+            self.add_to_list(user, room_id, 0);
+        }
+        self.marks.change(user).followed.get_mut(room_id).ok_or(Denial::NotAllowed)
+    }
+
+    /// On a full list, a message that `user` can no longer see makes room.
+    pub(crate) fn save(&mut self, user: &str, room_id: &str, index: Index) -> Result<(), Denial> {
+        if self.marks.saved(user).count() >= SAVED_MAX {
+            let is_spare = |(room, at): &(&str, Index)| {
+                *at == index
+                    || *at <= self.messages.forgotten_in(room)
+                    || !self.rights().is_reader(user, room)
+            };
+            let (_, spare) = self.marks.saved(user).find(is_spare).ok_or(Denial::TooManySaved)?;
+            self.marks.change(user).saved.remove(&spare);
+        }
+        self.marks.change(user).saved.insert(index, room_id.into());
+        Ok(())
+    }
+
+    /// `user` has read `room_id`, or has written there.
+    pub(crate) fn end_unread_mark(&mut self, user: &str, room_id: &str) {
+        if self.marks.followed(user, room_id).is_some_and(|it| it.unread_from.is_some())
+            && let Ok(followed) = self.listed(user, room_id)
+        {
+            followed.unread_from = None;
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! The inbox of each account: the messages that mention it, the replies in its threads, and its invitations.
+//!
+//! An item names its message by index, and has no text. So a deletion or an edit leaves nothing here to erase.
+//!
+//! Price: `@channel`, a deletion and an edit that changes mentions look at all accounts.
+
+use std::collections::BTreeSet;
+
+use super::Marks;
+use crate::domain::content::{Edit, InboxItem, Notify, ReadThread, Reason};
+use crate::domain::ids::partners;
+use crate::domain::mentions::{CHANNEL, HERE};
+use crate::domain::{ChatText, Index, Kind, Message};
+use crate::server::chat_state::messages::revisions::Thread;
+use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::{MarkEditor, People};
+
+/// The most items of an account. The oldest one that was read makes room for another, or else the oldest.
+const ITEMS_MAX: usize = 200;
+
+impl Marks {
+    /// Whether version 0.3 may fill the inboxes otherwise for the CHAT or EDIT `entry`.
+    pub(crate) fn has_new_mentions(&self, people: &People, entry: &Message) -> bool {
+        if people.accounts().is_empty() {
+            return false;
+        }
+        if entry.kind() == Kind::Chat {
+            let text = ChatText::parse(entry.content.text()).text;
+            return people.mentions_by_rules(text, true) != people.mentions_by_rules(text, false);
+        }
+        entry.content.parse().is_ok_and(|Edit { index, text }| {
+            text.contains(['@', '＠']) || !self.items_at(index).is_empty()
+        })
+    }
+
+    /// The message at `index` mentions only `names` now. For the others a reply stays a reply.
+    pub(crate) fn withdraw_mentions(&mut self, index: Index, names: &[String]) {
+        for (user, at) in self.items_at(index).into_iter().filter(|it| !names.contains(&it.0)) {
+            let inbox = &mut self.change(&user).inbox;
+            if inbox[at].thread.is_some() {
+                inbox[at].reason = Reason::Reply;
+            } else {
+                inbox.remove(at);
+            }
+        }
+    }
+
+    pub(crate) fn has_muted(&self, user: &str, room_id: &str) -> bool {
+        self.followed(user, room_id).is_some_and(|it| it.notify == Notify::Nothing)
+    }
+
+    /// Marks the items of `user` as read that `are_meant`. Returns whether any was unread.
+    pub(crate) fn mark_read(&mut self, user: &str, are_meant: impl Fn(&InboxItem) -> bool) -> bool {
+        let is_news = self.inbox(user).iter().any(|item| !item.is_read && are_meant(item));
+        if is_news {
+            let inbox = self.change(user).inbox.iter_mut();
+            inbox.for_each(|item| item.is_read |= are_meant(item));
+        }
+        is_news
+    }
+
+    /// Applies a READ_THREAD.
+    pub(crate) fn read_thread(&mut self, entry: &Message) -> bool {
+        let Ok(ReadThread { index, up_to }) = entry.content.parse() else { return false };
+        self.mark_read(&entry.sender_id, |item| item.thread == Some(index) && item.index <= up_to)
+    }
+
+    /// The message at `index` was deleted.
+    pub(crate) fn remove_from_inboxes(&mut self, index: Index) {
+        for (user, at) in self.items_at(index) {
+            self.change(&user).inbox.remove(at);
+        }
+    }
+
+    /// The accounts whose inbox has the message at `index`, and where.
+    pub(crate) fn items_at(&self, index: Index) -> Vec<(String, usize)> {
+        let at = |user: &String| {
+            let at = self.inbox(user).binary_search_by_key(&index, |item| item.index).ok()?;
+            Some((user.clone(), at))
+        };
+        self.by_user.keys().filter_map(at).collect()
+    }
+
+    /// The items of `user`, the oldest first. Some may be of rooms that it may no longer read.
+    pub(crate) fn inbox(&self, user: &str) -> &[InboxItem] {
+        self.by_user.get(user).map_or(&[], |rooms| &rooms.inbox)
+    }
+}
+
+impl MarkEditor<'_> {
+    /// Tells the accounts of the CHAT `entry`, which was just stored, perhaps in a `thread`.
+    pub(crate) fn announce(&mut self, entry: &Message, thread: Option<Thread>) {
+        let (room_id, item) = (
+            &entry.room_id,
+            self.item_of(entry, thread.as_ref().filter(|it| !it.in_room).map(|it| it.root)),
+        );
+        let mut members: Vec<String> =
+            self.rooms.group_members(room_id).into_iter().flatten().cloned().collect();
+        // A group that somebody has closed returns with its next message.
+        members.iter().for_each(|user| _ = self.add_to_list(user, room_id, item.index - 1));
+        let names = self.people.mentioned_in(entry);
+        names.iter().for_each(|user| self.add_to_inbox(user, &item));
+        if names.iter().any(|name| name == CHANNEL) {
+            let users = self.marks.by_user.keys();
+            let followers =
+                users.filter(|user| self.marks.follows(user, room_id)).cloned().collect();
+            self.add_unless_muted(followers, &item);
+        }
+        let Some(Thread { root, participants, in_room }) = thread else {
+            return self.note_written(&entry.sender_id, room_id, item.index);
+        };
+        if in_room {
+            self.note_written(&entry.sender_id, room_id, item.index);
+        }
+        // In a conversation, a reply that the other one is not told of would be overlooked.
+        members.extend(partners(room_id).into_iter().flat_map(|(a, b)| [a.into(), b.into()]));
+        self.marks.mark_read(&entry.sender_id, |known| known.thread == Some(root));
+        let reply = InboxItem { reason: Reason::Reply, ..item };
+        self.marks.rejoin_thread(&entry.sender_id, root);
+        let told =
+            self.marks.followers_of_thread(root, members.into_iter().chain(participants).collect());
+        self.add_unless_muted(told, &reply);
+    }
+
+    /// The CHAT `entry`, which was just stored, mentions the `users` that are in its room.
+    pub(crate) fn mention_here(&mut self, entry: &Message, users: BTreeSet<String>) {
+        let details = self.messages.details(&entry.room_id, self.now.index);
+        let item = self.item_of(entry, details.ok().and_then(|it| it.only_in_thread()));
+        self.add_unless_muted(users, &item);
+    }
+
+    /// The message `edited` may mention other accounts than its `former` names. Who is in the room is no part of this state, so
+    /// an `@here` that an edit adds reaches all members.
+    pub(crate) fn mention_by_edit(
+        &mut self,
+        edited: &Message,
+        former: &[String],
+        thread: Option<Index>,
+    ) {
+        let (index, ms) = (edited.seq.unwrap_or_default(), edited.timestamp.unwrap_or_default());
+        let (names, mut users) =
+            (self.people.mentioned_in(edited), self.people.mentioned_accounts(edited));
+        let means_all = |names: &[String]| names.iter().any(|it| it == CHANNEL || it == HERE);
+        if self.now.is_upgraded && names != former {
+            if !means_all(&names) {
+                self.marks.withdraw_mentions(index, &names);
+            } else if !means_all(former) {
+                let followers = self.marks.followers_of(&edited.room_id).iter();
+                users.extend(
+                    followers.filter(|it| !self.marks.has_muted(it, &edited.room_id)).cloned(),
+                );
+            }
+        }
+        for user in users {
+            let is_read =
+                thread.is_none() && self.marks.read_until(&user, &edited.room_id) >= Some(ms);
+            self.add_to_inbox(
+                &user,
+                &InboxItem { index, ms, is_read, ..self.item_of(edited, thread) },
+            );
+        }
+    }
+
+    /// The mention by `entry`, which is being applied.
+    pub(crate) fn item_of(&self, entry: &Message, thread: Option<Index>) -> InboxItem {
+        InboxItem {
+            index: self.now.index,
+            room_id: entry.room_id.clone(),
+            reason: Reason::Mention,
+            by: entry.sender_id.clone(),
+            ms: self.now.ms,
+            thread,
+            is_read: false,
+            message: None,
+        }
+    }
+
+    pub(crate) fn add_unless_muted(&mut self, users: BTreeSet<String>, item: &InboxItem) {
+        for user in users {
+            if !self.marks.has_muted(&user, &item.room_id) {
+                self.add_to_inbox(&user, item);
+            }
+        }
+    }
+
+    /// Adds `item` for `user`, if that is another account that may read its room. A mention replaces a reply.
+    pub(crate) fn add_to_inbox(&mut self, user: &str, item: &InboxItem) {
+        if user == item.by
+            || self.sites.is_elsewhere(user)
+            || !self.rights().is_reader(user, &item.room_id)
+            || self.people.owner_since(user) > Some(item.index)
+        {
+            return;
+        }
+        let inbox = &mut self.marks.change(user).inbox;
+        match inbox.binary_search_by_key(&item.index, |known| known.index) {
+            Ok(at) if item.reason == Reason::Mention => inbox[at].reason = Reason::Mention,
+            Ok(_) => {}
+            Err(at) => inbox.insert(at, item.clone()),
+        }
+        if inbox.len() > ITEMS_MAX {
+            inbox.remove(inbox.iter().position(|known| known.is_read).unwrap_or(0));
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! What each person keeps for themselves: the list of rooms, what is unread there, the inbox, and saved messages.
+//!
+//! No message changes a count. A count is the number of messages after an index, which the blocks of the history tell.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use self::notes::UserNotes;
+use super::{Denial, MarkEditor};
+use crate::domain::Index;
+use crate::domain::content::{InboxItem, Notify};
+use crate::domain::ids::partners;
+
+pub(super) mod chosen;
+mod inbox;
+pub(super) mod notes;
+
+/// The most rooms and conversations on the list of an account.
+pub(crate) const FOLLOWED_MAX: usize = 1000;
+
+/// What an account follows, and its [inbox](super::inbox).
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct AccountRooms {
+    pub(crate) followed: BTreeMap<String, Followed>,
+    /// By index, without their messages.
+    pub(crate) inbox: Vec<InboxItem>,
+    /// The room of each saved message.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) saved: BTreeMap<Index, String>,
+    /// By root: whether the account has chosen to follow a thread, or not to.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) threads: BTreeMap<Index, bool>,
+}
+
+/// A room on the list of an account.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Followed {
+    /// No message up to this index is unread: the account has come then, or has written.
+    pub(crate) since: Index,
+    pub(crate) notify: Notify,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) favourite: bool,
+    /// The message that is marked as unread. The read marker itself never moves back, as IRC demands.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unread_from: Option<Index>,
+}
+
+/// The marks of all users. A snapshot shares them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Marks {
+    notes: BTreeMap<String, Arc<UserNotes>>,
+    by_user: BTreeMap<String, Arc<AccountRooms>>,
+    /// The accounts whose clients are not told of a change yet. No part of the replicated state.
+    changed: BTreeSet<String>,
+    /// The same for the rooms that have gained or lost a follower.
+    changed_rooms: BTreeSet<String>,
+    /// The same for those followers, until other sites are told.
+    moved: BTreeSet<String>,
+    /// An index of `by_user`: the accounts that follow each room, without conversations.
+    followers: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Marks {
+    pub(crate) fn by_user(&self) -> &BTreeMap<String, Arc<AccountRooms>> {
+        &self.by_user
+    }
+
+    pub(crate) fn followers(&self) -> &BTreeMap<String, BTreeSet<String>> {
+        &self.followers
+    }
+
+    /// Takes the accounts whose rooms other sites are not told of yet.
+    #[cfg(feature = "sites")]
+    pub(crate) fn take_moved(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.moved)
+    }
+
+    /// Other sites must be told anew of the followers of `room_id`.
+    #[cfg(feature = "sites")]
+    pub(crate) fn note_moved(&mut self, room_id: &str) {
+        self.moved.extend(self.followers_of(room_id).clone());
+    }
+
+    /// Sets what `user` is told of `room_id`. Fails if the list was too full for that room.
+    pub(crate) fn set_notify(
+        &mut self,
+        user: &str,
+        room_id: &str,
+        notify: Option<Notify>,
+    ) -> Result<(), Denial> {
+        let followed = self.change(user).followed.get_mut(room_id).ok_or(Denial::TooManyRooms)?;
+        followed.notify = notify.unwrap_or(followed.notify);
+        Ok(())
+    }
+
+    /// Those of `user`, for a change that its clients are told of.
+    fn change(&mut self, user: &str) -> &mut AccountRooms {
+        self.changed.insert(user.into());
+        Arc::make_mut(self.by_user.entry(user.into()).or_default())
+    }
+
+    /// Replaces all rooms of `user`.
+    pub(crate) fn replace(&mut self, user: &str, rooms: Option<Arc<AccountRooms>>) {
+        let former = self.by_user.remove(user);
+        former.iter().flat_map(|it| it.followed.keys()).for_each(|it| self.index(user, it, false));
+        rooms.iter().flat_map(|it| it.followed.keys()).for_each(|it| self.index(user, it, true));
+        self.by_user.extend(rooms.map(|rooms| (user.into(), rooms)));
+    }
+
+    /// Notes whether `user` `follows` the room now.
+    fn index(&mut self, user: &str, room_id: &str, follows: bool) {
+        if partners(room_id).is_some() {
+            return;
+        }
+        let users = self.followers.entry(room_id.into()).or_default();
+        let is_news = if follows { users.insert(user.into()) } else { users.remove(user) };
+        self.changed_rooms.extend(is_news.then(|| room_id.into()));
+        self.moved.extend(is_news.then(|| user.into()));
+        if users.is_empty() {
+            self.followers.remove(room_id);
+        }
+    }
+
+    pub(crate) fn followers_of(&self, room_id: &str) -> &BTreeSet<String> {
+        static NOBODY: BTreeSet<String> = BTreeSet::new();
+        self.followers.get(room_id).unwrap_or(&NOBODY)
+    }
+
+    pub(crate) fn followed(&self, user: &str, room_id: &str) -> Option<Followed> {
+        self.by_user.get(user)?.followed.get(room_id).copied()
+    }
+
+    /// Takes `room_id` off the list of `user`. What its inbox has of the room counts as read.
+    pub(crate) fn unfollow(&mut self, user: &str, room_id: &str) {
+        if self.by_user.contains_key(user) {
+            self.change(user).followed.remove(room_id);
+            self.index(user, room_id, false);
+            self.mark_read(user, |item| item.room_id == room_id);
+        }
+    }
+
+    /// The followers of `room_id` may see it differently now, or not at all.
+    pub(crate) fn note_access_changed(&mut self, room_id: &str) {
+        let followers = self.followers_of(room_id).clone();
+        self.changed.extend(followers);
+    }
+
+    /// Whether `room_id` is on the list of `user`.
+    pub(crate) fn follows(&self, user: &str, room_id: &str) -> bool {
+        self.followed(user, room_id).is_some()
+    }
+
+    /// Takes the accounts whose list or inbox has changed since the last call.
+    pub(crate) fn take_changed_accounts(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.changed)
+    }
+
+    /// Takes the rooms whose followers have changed since the last call.
+    pub(crate) fn take_changed_rooms(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.changed_rooms)
+    }
+
+    /// The rooms on the list of `user`.
+    pub(crate) fn followed_by(&self, user: &str) -> impl Iterator<Item = &String> + use<'_> {
+        self.by_user.get(user).into_iter().flat_map(|rooms| rooms.followed.keys())
+    }
+}
+
+impl MarkEditor<'_> {
+    /// Puts `room_id` on the list of the account `user`, as read up to the index `since`. Returns false if it is there already, or the list
+    /// is full.
+    pub(crate) fn add_to_list(&mut self, user: &str, room_id: &str, since: Index) -> bool {
+        if self.marks.follows(user, room_id) {
+            return false;
+        }
+        let notify = self.rooms.default_notify(room_id);
+        let followed = &mut self.marks.change(user).followed;
+        let is_added = followed.len() < FOLLOWED_MAX
+            && followed
+                .insert(room_id.into(), Followed { since, notify, ..Followed::default() })
+                .is_none();
+        self.marks.index(user, room_id, is_added);
+        is_added
+    }
+
+    /// The same, as read up to now.
+    pub(crate) fn list_as_read(&mut self, user: &str, room_id: &str) -> bool {
+        self.add_to_list(user, room_id, self.now.index)
+    }
+
+    /// The account `user` has written in `room_id` at `seq`, so it has seen what came before.
+    pub(crate) fn note_written(&mut self, user: &str, room_id: &str, seq: Index) {
+        if partners(room_id).is_some() && self.people.has_account(user) {
+            self.add_to_list(user, room_id, seq);
+        }
+        self.end_unread_mark(user, room_id);
+        let rooms = self.marks.by_user.get_mut(user);
+        if let Some(followed) = rooms.and_then(|it| Arc::make_mut(it).followed.get_mut(room_id)) {
+            followed.since = seq;
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! What a row of the history has besides its message: its thread, its reactions, its files, and that it was edited.
+//!
+//! ```text
+//!   12 "hello, world" {replies: [15], reactions: 🎉 bob}    15 "me too" {thread: 12}    16 change of 12 {edit}    17 change of 12 {react}
+//! ```
+//!
+//! An edit, a reaction and a reply make the block of their target anew, as a deletion does. So a message is read with all its details, and
+//! a former text is erased like a deleted one. The rows of the changes tell a client that returns which messages to read again.
+
+use serde::{Deserialize, Serialize};
+
+use crate::domain::Index;
+use crate::domain::content::{Cause, Reaction, SharedFile, Update};
+
+/// In a row, the details are this byte or 0, and then JSON. So blocks count their unread messages without parsing.
+const QUIET: u8 = 1;
+/// The same for a row that has nothing but its [`Origin`].
+const PLAIN: u8 = 2;
+
+/// Where a row stands at the [site](super::sites) from which it was copied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Origin {
+    pub(crate) stamp: u64,
+    /// From the stamp of the row before it.
+    pub(crate) distance: u64,
+    /// The time of its message there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) ms: Option<u64>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) imported: bool,
+}
+
+/// The details of a row. Most rows have none.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields on the disk")]
+pub(crate) struct Details {
+    /// For a reply: the index of its root.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) thread: Option<Index>,
+    /// For a root: the indexes of its replies.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) replies: Vec<Index>,
+    /// The first users who have replied.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) repliers: Vec<String>,
+    /// The first accounts that the root or a reply has mentioned by name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) mentioned: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) last_reply_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) edited_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) reactions: Vec<Reaction>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) files: Vec<SharedFile>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) imported: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) pinned: bool,
+    /// For a reply: whether it also counts as a message of its room.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) in_room: bool,
+    /// For the row of a change, which has nothing else.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) cause: Option<Cause>,
+    /// For the row of a change, in place of its cause: it was about a reaction that is erased.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_erased: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) origin: Option<Origin>,
+}
+
+impl Details {
+    /// Whether there is nothing to tell clients.
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self { origin: self.origin, ..Self::default() }
+    }
+
+    /// The same for their `bytes` in a row.
+    pub(crate) fn are_empty(bytes: &[u8]) -> bool {
+        bytes.first().is_none_or(|it| *it == PLAIN)
+    }
+
+    /// The root, for a reply that its room does not show.
+    pub(crate) fn only_in_thread(&self) -> Option<Index> {
+        self.thread.filter(|_| !self.in_room)
+    }
+
+    /// The details that a row has as `bytes`.
+    pub(crate) fn of_bytes(bytes: &[u8]) -> Self {
+        bytes.get(1..).and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default()
+    }
+
+    /// Their form in a row; empty if there are none.
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        if *self != Self::default() {
+            let mark = if self.only_in_thread().is_some() || self.imported { QUIET } else { 0 };
+            bytes.push(if self.is_empty() { PLAIN } else { mark });
+            serde_json::to_writer(&mut bytes, self).expect("details serialise");
+        }
+        bytes
+    }
+
+    /// Whether a message with these `bytes` of details never counts as unread in its room.
+    pub(crate) fn are_quiet(bytes: &[u8]) -> bool {
+        bytes.first() == Some(&QUIET)
+    }
+
+    /// Whether `user` has reacted to this message, or is the one whose reaction this change notes.
+    pub(crate) fn has_reaction_of(&self, user: &str) -> bool {
+        matches!(&self.cause, Some(Cause::React { by, .. } | Cause::Unreact { by, .. }) if by == user)
+            || self.reactions.iter().flat_map(|it| &it.by).any(|by| by == user)
+    }
+
+    /// What a tombstone keeps: its thread.
+    pub(crate) fn of_tombstone(self) -> Self {
+        Self { edited_ms: None, reactions: Vec::new(), files: Vec::new(), pinned: false, ..self }
+    }
+
+    /// The reply at `seq` was deleted.
+    pub(crate) fn remove_reply(&mut self, seq: Index) {
+        self.replies.retain(|reply| *reply != seq);
+        if self.replies.is_empty() {
+            (self.repliers, self.mentioned, self.last_reply_ms) = Default::default();
+        }
+    }
+
+    /// What clients are told.
+    pub(crate) fn to_update(&self) -> Update {
+        let Self { thread, repliers, last_reply_ms, edited_ms, reactions, files, imported, .. } =
+            self.clone();
+        let replies = self.replies.len() as u64;
+        Update {
+            thread,
+            replies,
+            repliers,
+            last_reply_ms,
+            edited_ms,
+            reactions,
+            files,
+            imported,
+            pinned: self.pinned,
+            in_room: self.in_room,
+            ..Update::default()
+        }
+    }
+}

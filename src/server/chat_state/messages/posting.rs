@@ -1,0 +1,53 @@
+//! CHAT: a new message.
+
+use super::details::Details;
+use crate::domain::content::TopicChange;
+use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
+use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::{Denial, Effect, MessageEditor};
+
+impl MessageEditor<'_> {
+    /// Applies the CHAT at `seq` of the session `id`.
+    pub(crate) fn say(&mut self, entry: &Entry, seq: Index, id: &str) -> Effect {
+        if !self.rights().may_speak(id, &entry.sender_id, &entry.room_id) {
+            return Effect::Refused(Denial::NotAllowed);
+        }
+        let files = match self
+            .messages
+            .has_teams()
+            .then(|| self.files.attach(self.people, entry, seq))
+            .transpose()
+        {
+            Ok(files) => files.unwrap_or_default(),
+            Err(refusal) => return Effect::Refused(refusal),
+        };
+
+        let thread = if self.messages.has_teams() {
+            self.join_thread(entry, seq, self.now.ms)
+        } else {
+            None
+        };
+        let in_room = thread.as_ref().is_some_and(|it| it.in_room);
+        let details = Details {
+            thread: thread.as_ref().map(|it| it.root),
+            in_room,
+            files,
+            ..Details::default()
+        };
+        // Not the entry's own time: a new leader does not know the timestamps of entries that its predecessor has not
+        // committed.
+        self.messages.store_with(seq, entry, self.now.ms, &details);
+        if self.messages.has_teams() && !self.people.accounts().is_empty() {
+            self.edit_marks().announce(entry, thread);
+        }
+        Effect::Stored
+    }
+
+    /// Tells in the history of its room that the TOPIC `entry` has changed the topic.
+    pub(crate) fn tell_topic(&mut self, entry: &Message) {
+        let Ok(TopicChange { text }) = entry.content.parse() else { return };
+        let mut said = entry.clone();
+        said.set(Kind::Chat, Content::Text(ChatText::new(TextKind::Topic, &text).to_string()));
+        self.messages.store(self.now.index, &said, self.now.ms);
+    }
+}

@@ -1,0 +1,76 @@
+//! Small questions about the stored messages.
+
+use super::MessageStorage;
+use crate::domain::content::{HistoryRequest, HistoryStart};
+use crate::domain::{Index, Message};
+use crate::server::chat_state::store::{Key, MessageStore, Read, Seek};
+
+impl MessageStorage {
+    /// The interface alone. Some released methods have the same names.
+    pub(crate) fn history(&self) -> &impl MessageStore {
+        self
+    }
+
+    /// The message at the index `seq` of `room_id`, or its tombstone.
+    pub(crate) fn message(&self, room_id: &str, seq: Index) -> Read<Option<Message>> {
+        Ok(self.find(room_id, Key::Index(seq))?.pop())
+    }
+
+    /// Whether `room_id` has or had messages.
+    pub(crate) fn has_room(&self, room_id: &str) -> bool {
+        self.summary(room_id).is_some()
+    }
+
+    /// Whether the state has details of messages, and the rooms of accounts. Version 0.2 lacks both, and derives neither from a CHAT. So they
+    /// begin at one entry on every server: the first [conversion](super::messages), which precedes the first entry that needs them.
+    pub(crate) fn has_teams(&self) -> bool {
+        self.has_shared_blocks()
+    }
+
+    /// The time of the last message that was dropped, in milliseconds since 1970.
+    pub(crate) fn forgotten_ms(&self) -> u64 {
+        self.forgotten_ms
+    }
+
+    /// Calls `visit` for the messages of `room_id` after the index `after`, and waits for the disk. See [`fault`](Self::fault).
+    pub(crate) fn visit_messages(
+        &self,
+        room_id: &str,
+        mut after: Index,
+        mut visit: impl FnMut(Message),
+    ) {
+        let _ = self.cache().patiently(|| {
+            self.page(room_id, after, |seq, msg| {
+                after = seq;
+                msg.into_iter().for_each(&mut visit);
+                true
+            })
+        });
+    }
+
+    /// Where the history of `rooms` begins, if entries after the index `read` were dropped.
+    pub(crate) fn history_start<'a>(
+        &self,
+        rooms: impl IntoIterator<Item = &'a String>,
+        read: Index,
+    ) -> Option<HistoryStart> {
+        let rooms = rooms.into_iter().filter_map(|room_id| self.summary(room_id));
+        let after = rooms.map(|room| room.forgotten).max().filter(|after| *after > read)?;
+        Some(HistoryStart { after, until: self.forgotten_ms() })
+    }
+
+    /// The index after which the answer to `asked` begins.
+    pub(crate) fn history_after(&self, room_id: &str, asked: &HistoryRequest) -> Read<Index> {
+        let (history, before) = (self.history(), asked.before.unwrap_or(Index::MAX));
+        let last = asked.last.map(|count| Seek::Last { count: count as usize, before });
+        let first = last.map_or(Ok(None), |last| history.seek(room_id, last))?;
+        let earlier = history.last_before(room_id, asked.since)?;
+        Ok(asked.after.unwrap_or(0).max(first.map_or(0, |first| first.seq() - 1)).max(earlier))
+    }
+
+    /// The same without waiting.
+    pub(crate) fn count_later(&self, room_id: &str, ms: u64) -> Read<u64> {
+        let read = self.history().last_before(room_id, ms.saturating_add(1))?;
+        Ok(self.following(room_id, read)?.messages)
+    }
+}

@@ -1,0 +1,223 @@
+//! EDIT, REACT and replies: entries that change the [details](super::details) of an earlier message.
+
+use super::MessageStorage;
+use super::details::Details;
+use super::dropped::EraseReactions;
+use crate::domain::content::home::Pin;
+use crate::domain::content::{Cause, Edit, Position, React, Reaction, Update};
+use crate::domain::ids::partners;
+use crate::domain::{ChatText, Index, Kind, Message, TextKind};
+use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
+use crate::server::chat_state::{Denial, MessageEditor, Noted, Rights};
+
+/// The most different emoji of a message.
+pub(crate) const EMOJI_MAX: usize = 50;
+/// The most reactions of a message.
+pub(crate) const REACTIONS_MAX: usize = 1000;
+/// The most replies of a thread.
+const REPLIES_MAX: usize = 5000;
+/// A root remembers this many users who have replied, and as many who were mentioned.
+const PARTICIPANTS_MAX: usize = 100;
+
+/// The index of the earlier message that `entry` changes, or replies to.
+pub(crate) fn target_of(entry: &Message) -> Option<Index> {
+    match entry.kind() {
+        Kind::Edit => entry.content.parse().ok().map(|it: Edit| it.index),
+        Kind::React => entry.content.parse().ok().map(|it: React| it.index),
+        Kind::Pin => entry.content.parse().ok().map(|it: Pin| it.index),
+        Kind::Erase => entry.content.parse().ok().map(|it: EraseReactions| it.index),
+        Kind::Chat => ChatText::parse(entry.content.text()).reply_to(),
+        _ => None,
+    }
+}
+
+/// Whether the CHAT `entry`, if it is a reply, asks to be shown in its room, too.
+pub(crate) fn goes_to_room(entry: &Message) -> bool {
+    ChatText::parse(entry.content.text()).client_tags().any(|(name, _)| name == ChatText::IN_ROOM)
+}
+
+/// A thread after its latest reply.
+pub(crate) struct Thread {
+    pub(crate) root: Index,
+    /// Those who have written in it, or were mentioned.
+    pub(crate) participants: Vec<String>,
+    /// Whether that reply also goes to the room.
+    pub(crate) in_room: bool,
+}
+
+impl MessageStorage {
+    /// What applying `entry` reads, and in which room, if it has a [target](target_of).
+    pub(crate) fn needs_of_revision<'a>(
+        &self,
+        entry: &'a Message,
+    ) -> Option<(Option<&'a str>, Needs)> {
+        let target = target_of(entry).filter(|_| self.has_teams())?;
+        Some((Some(&entry.room_id), Needs::Entry(target)))
+    }
+
+    /// Whether the blocks are in memory that an entry about the message at `index` needs. A server makes sure of that before it submits the
+    /// entry, because one that needs a lost block would stop all later ones.
+    pub(crate) fn must_have_target(&self, room_id: &str, index: Index) -> Read<()> {
+        let root = self.details(room_id, index)?.thread;
+        root.map_or(Ok(()), |root| self.details(room_id, root).map(drop))
+    }
+
+    /// The UPDATE with the details of the message or tombstone at `index`. `None` if it has none to tell.
+    pub(crate) fn update_of(&self, room_id: &str, index: Index) -> Read<Option<Message>> {
+        let details = self.details(room_id, index)?;
+        if details.is_empty() {
+            return Ok(None);
+        }
+        let found = self.find(room_id, Key::WithoutText(index))?.pop();
+        let told = found.filter(|it| it.kind() == Kind::Chat || !details.replies.is_empty());
+        Ok(told.map(|said| as_update(&said, details.to_update())))
+    }
+
+    /// The UPDATEs that precede the message at `index`, or the notice of its deletion: that of its root, and its own.
+    pub(crate) fn updates_before(&self, room_id: &str, index: Index) -> Read<Vec<Message>> {
+        let mut updates = Vec::new();
+        if let Some(root) = self.details(room_id, index)?.thread {
+            let update = self.details(room_id, root)?.to_update();
+            let found = self.find(room_id, Key::WithoutText(root))?.pop();
+            updates.extend(found.map(|said| as_update(&said, update)));
+        }
+        updates.extend(self.update_of(room_id, index)?);
+        Ok(updates)
+    }
+
+    /// The UPDATE for the change at `seq` of the message at `of`. `None` if that is deleted.
+    pub(crate) fn update_by(&self, room_id: &str, of: Index, seq: Index) -> Read<Option<Message>> {
+        let cause = self.details(room_id, seq)?.cause;
+        // Without a cause, a client can only replace the whole message.
+        let has_text = matches!(cause, Some(Cause::Edit) | None);
+        let key = if has_text { Key::Index(of) } else { Key::WithoutText(of) };
+        let found = self.find(room_id, key)?.pop();
+        let Some(said) = found.filter(|it| it.kind() == Kind::Chat) else {
+            return Ok(None);
+        };
+        let text = has_text.then(|| said.content.text().into());
+        let update = Update { text, cause, ..self.details(room_id, of)?.to_update() };
+        let position = Some(Position::Sequence(seq));
+        Ok(Some(Message { position, ..as_update(&said, update) }))
+    }
+}
+
+impl MessageEditor<'_> {
+    /// The message or tombstone at `index` with its details, for an entry that was prepared. In a conversation, the messages of an
+    /// earlier owner of a name are left out: a change would show them to the present one.
+    pub(crate) fn target(&self, room_id: &str, index: Index) -> Option<(Message, Details)> {
+        let mut users = partners(room_id).into_iter().flat_map(<[&str; 2]>::from);
+        if users.any(|user| self.people.owner_since(user) > Some(index)) {
+            return None;
+        }
+        let found = self.messages.message(room_id, index).expect("the entry was prepared")?;
+        Some((found, self.messages.details(room_id, index).expect("it is in the same row")))
+    }
+
+    /// The message at `index` that the session `id` may change with `entry`.
+    pub(crate) fn to_change(
+        &self,
+        entry: &Message,
+        id: &str,
+        index: Index,
+    ) -> Result<(Message, Details), Denial> {
+        let (user, room_id) = (&entry.sender_id, &entry.room_id);
+        if Rights::is_of_others(room_id, user) || !self.rights().may_speak(id, user, room_id) {
+            return Err(Denial::NotAllowed);
+        }
+        let found = self.target(room_id, index);
+        found.filter(|(said, _)| said.kind() == Kind::Chat).ok_or(Denial::NoMessage(index))
+    }
+
+    /// Applies the EDIT at `seq`.
+    pub(crate) fn edit(&mut self, entry: &Message, seq: Index, id: &str) -> Noted {
+        let Ok(Edit { index, text }) = entry.content.parse() else { return Ok(false) };
+        let (said, details) = self.to_change(entry, id, index)?;
+        if said.sender_id != entry.sender_id || !self.people.is_own(&said, (id, &entry.sender_id)) {
+            return Err(Denial::NotSender);
+        }
+        let old = ChatText::parse(said.content.text());
+        let new = ChatText { text: &text, ..old };
+        let content = new.to_string();
+        // The text must not make it a topic, or a reply.
+        if ChatText::parse(&content) != new
+            || matches!(old.kind, TextKind::Topic | TextKind::Invite)
+        {
+            return Err(Denial::NotAllowed);
+        }
+        if new == old {
+            return Ok(false);
+        }
+        let details = Details { edited_ms: Some(self.now.ms), ..details };
+        let former = self.people.mentioned_in(&said);
+        let edited = Message { content: content.as_str().into(), ..said };
+        self.messages.revise(&edited, &details);
+        self.messages.note_change(&entry.room_id, index, seq, Cause::Edit);
+        self.edit_marks().mention_by_edit(&edited, &former, details.only_in_thread());
+        Ok(true)
+    }
+
+    /// Applies the REACT at `seq`.
+    pub(crate) fn react(&mut self, entry: &Message, seq: Index, id: &str) -> Noted {
+        let Ok(React { index, emoji, remove }) = entry.content.parse() else { return Ok(false) };
+        let (said, mut details) = self.to_change(entry, id, index)?;
+        let (by, all) = (entry.sender_id.clone(), &mut details.reactions);
+        let at = all.iter().position(|known| known.emoji == emoji).unwrap_or_else(|| {
+            all.push(Reaction { emoji: emoji.clone(), by: Vec::new() });
+            all.len() - 1
+        });
+        if all[at].by.contains(&by) != remove {
+            return Ok(false);
+        }
+        let cause = if remove {
+            all[at].by.retain(|user| *user != by);
+            all.retain(|known| !known.by.is_empty());
+            Cause::Unreact { by, emoji }
+        } else {
+            all[at].by.push(by.clone());
+            Cause::React { by, emoji }
+        };
+        if all.len() > EMOJI_MAX || all.iter().map(|it| it.by.len()).sum::<usize>() > REACTIONS_MAX
+        {
+            return Err(Denial::TooManyReactions);
+        }
+        self.messages.revise(&said, &details);
+        self.messages.note_change(&entry.room_id, index, seq, cause);
+        Ok(true)
+    }
+
+    /// Adds the CHAT `entry` at `seq`, with the time `ms`, to the thread of the message to which it replies, if there is one.
+    pub(crate) fn join_thread(&mut self, entry: &Message, seq: Index, ms: u64) -> Option<Thread> {
+        let (named, room_id) = (target_of(entry)?, &entry.room_id);
+        let root = self.target(room_id, named)?.1.thread.unwrap_or(named);
+        let (said, mut details) = self.target(room_id, root)?;
+        if details.replies.len() >= REPLIES_MAX {
+            return None;
+        }
+        let add = |users: &mut Vec<String>, user: String| {
+            if users.len() < PARTICIPANTS_MAX && !users.contains(&user) {
+                users.push(user);
+            }
+        };
+        let of_root = details.replies.is_empty().then_some(&said);
+        for user in
+            of_root.into_iter().chain([entry]).flat_map(|it| self.people.mentioned_accounts(it))
+        {
+            add(&mut details.mentioned, user);
+        }
+        add(&mut details.repliers, entry.sender_id.clone());
+        details.replies.push(seq);
+        details.last_reply_ms = Some(ms);
+        self.messages.revise(&said, &details);
+        let participants = [vec![said.sender_id], details.repliers, details.mentioned].concat();
+        Some(Thread { root, participants, in_room: self.now.is_upgraded && goes_to_room(entry) })
+    }
+}
+
+/// `update` as a notice about `said`, a message or a tombstone.
+fn as_update(said: &Message, update: Update) -> Message {
+    let update = Update { deleted: said.kind() != Kind::Chat, ..update };
+    let notice = Message::of(Kind::Update, &*said.sender_id).with_id(&said.message_id);
+    let notice = notice.in_room(&said.room_id).with_content(&update);
+    Message { seq: said.seq, timestamp: said.timestamp, ..notice }
+}

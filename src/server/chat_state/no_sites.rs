@@ -1,0 +1,56 @@
+//! What stands for the state of sites in a program that is built without them.
+
+use serde::{Deserialize, Deserializer, Serialize, de::Error};
+
+use super::store::Read;
+use super::{Effect, Now, ReplicatedStorage};
+use crate::domain::content::home::Link;
+use crate::domain::{Entry, Index, Message};
+
+pub(crate) const ABSENT: &str =
+    "this cluster is a site, and this program was built without the feature sites";
+
+#[derive(Clone, Debug, Default, Serialize)]
+pub(crate) struct Sites;
+
+impl<'de> Deserialize<'de> for Sites {
+    fn deserialize<D: Deserializer<'de>>(_: D) -> Result<Self, D::Error> {
+        Err(D::Error::custom(ABSENT))
+    }
+}
+
+impl Sites {
+    pub(crate) fn is_empty(&self) -> bool {
+        true
+    }
+
+    pub(super) fn first_group_number(&self, now: Now, _: &Message) -> Index {
+        now.index
+    }
+
+    pub(super) fn is_elsewhere(&self, _user: &str) -> bool {
+        false
+    }
+
+    pub(super) fn awaited_site(&self, _room_id: &str) -> Option<String> {
+        None
+    }
+
+    pub(crate) fn complete_link(&self, _: &str, _: Link, _: Index) -> Read<Option<Link>> {
+        Ok(None)
+    }
+}
+
+impl ReplicatedStorage {
+    pub(super) fn prepare_for_sites(&self, _: &Entry) -> Read<()> {
+        Ok(())
+    }
+
+    pub(super) fn route(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+        self.carry_out(entry, before_ms)
+    }
+
+    pub(crate) fn stamps(&self) -> &Sites {
+        &self.sites
+    }
+}

@@ -1,0 +1,111 @@
+//! Answers for clients that draw on several parts.
+
+use std::collections::BTreeMap;
+
+use super::ReplicatedStorage;
+use super::files::{KnownFile, Owner};
+use super::marks::Followed;
+use super::store::{MessageStore, Read};
+use crate::domain::Index;
+use crate::domain::content::{InboxItem, ListedRoom, Notify, Reason, StorageStatus, UnreadThread};
+use crate::domain::ids::partners;
+
+/// Reads the state for such an answer.
+#[derive(Clone, Copy)]
+pub(crate) struct Overview<'a>(pub(crate) &'a ReplicatedStorage);
+
+impl<'a> Overview<'a> {
+    /// `room_id` as a directory shows it to `user`.
+    pub(crate) fn outline(self, user: &str, room_id: &str) -> ListedRoom {
+        let (followed, members) =
+            (self.0.marks.follows(user, room_id), self.0.rights().members(room_id).len() as u64);
+        ListedRoom { room_id: room_id.into(), followed, members, ..self.0.rooms.access_of(room_id) }
+    }
+
+    /// The rooms that the account of `session` follows, and its conversations.
+    pub(crate) fn listed_rooms(self, session: &str) -> impl Iterator<Item = &'a String> {
+        let followed = self.0.marks.followed_by(self.0.people.account_of(session).0);
+        let readable = followed.filter(move |room_id| self.0.may_read(session, room_id));
+        readable.chain(self.0.rights().readable_conversations(session, 0).1)
+    }
+
+    /// `room_id` as the account of `session` sees it. `unread` are the unread items of its inbox that it may know of.
+    pub(crate) fn listed_room(
+        self,
+        session: &str,
+        room_id: &str,
+        unread: &[&InboxItem],
+    ) -> Read<ListedRoom> {
+        let user = self.0.people.account_of(session).0;
+        let mut followed = self.0.marks.followed(user, room_id);
+        if partners(room_id).is_some() {
+            let known = followed.get_or_insert(Followed {
+                since: 0,
+                notify: Notify::All,
+                ..Followed::default()
+            });
+            known.since = known.since.max(self.0.reads_since(session).unwrap_or(Index::MAX));
+        }
+        let mut room = ListedRoom {
+            followed: followed.is_some(),
+            waits_for: self.0.sites.awaited_site(room_id),
+            notify: followed.map_or_else(|| self.0.rooms.default_notify(room_id), |it| it.notify),
+            last_ms: self.0.messages.summary(room_id).and_then(|it| it.last_ms),
+            moderates: partners(room_id).is_none() && self.0.moderates(session, room_id),
+            ..self.outline(user, room_id)
+        };
+        room.only_describes = room.moderates && !self.0.rights().may_close(session, room_id);
+        if let Some(Followed { since, favourite, unread_from, .. }) = followed {
+            (room.favourite, room.marked) = (favourite, unread_from.is_some());
+            let marker = self.0.read_until(user, room_id).map_or(0, |ms| ms.saturating_add(1));
+            let read = since.max(self.0.messages.history().last_before(room_id, marker)?);
+            let read = unread_from.map_or(read, |index| index.saturating_sub(1));
+            // A marked message counts even if it was imported.
+            room.unread = self.0.messages.following(room_id, read)?.unread.max(room.marked.into());
+            room.read_index =
+                (room.unread > 0).then(|| self.0.messages.last_quiet(room_id, read)).transpose()?;
+        }
+        let mut threads = BTreeMap::<Index, u64>::new();
+        for item in unread.iter().filter(|item| item.room_id == room_id) {
+            room.mentions += u64::from(item.reason != Reason::Reply);
+            item.thread.into_iter().for_each(|root| *threads.entry(root).or_default() += 1);
+        }
+        room.threads =
+            threads.into_iter().map(|(index, unread)| UnreadThread { index, unread }).collect();
+        Ok(room)
+    }
+
+    /// Whether `user` follows the thread of `root`: by choice, or by having a part in it.
+    pub(crate) fn follows_thread(self, user: &str, room_id: &str, root: Index) -> Read<bool> {
+        let Some(said) = self.0.messages.message(room_id, root)? else { return Ok(false) };
+        let details = self.0.messages.details(room_id, root)?;
+        let of_root = if details.replies.is_empty() {
+            self.0.people.mentioned_accounts(&said)
+        } else {
+            Vec::new()
+        };
+        let named = [of_root, vec![said.sender_id], details.repliers, details.mentioned].concat();
+        let is_personal =
+            partners(room_id).is_some() || self.0.rooms.group_members(room_id).is_some();
+        Ok(self
+            .0
+            .marks
+            .choice_of_thread(user, root)
+            .unwrap_or(is_personal || named.iter().any(|it| it == user)))
+    }
+
+    /// Whether the file `number` is the photo of somebody whom the account of `session` may know.
+    pub(crate) fn may_see_photo(self, session: &str, number: Index) -> bool {
+        let Some(KnownFile { owner: Owner::Photo(shown), .. }) = self.0.files.file(number) else {
+            return false;
+        };
+        let (user, role) = self.0.people.account_of(session);
+        role.is_some() && self.0.rights().may_know_user(user, shown)
+    }
+
+    /// The last applied index and the hashes of this server's state.
+    pub(crate) fn storage_status(self) -> StorageStatus {
+        let digest = format!("{:08x}", self.0.digest());
+        StorageStatus { applied: self.0.applied(), digest, head: self.0.head() }
+    }
+}

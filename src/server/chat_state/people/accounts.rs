@@ -1,0 +1,319 @@
+//! Accounts: who may use a name, and with which password or tokens.
+//!
+//! ```text
+//!   ACCOUNT add alice, invitation i │ CLIENT_JOIN alice: i, new password │ ACCOUNT reset alice │ CHAT of that session
+//!     alice has an account            the invitation is used up            its login is over      refused
+//! ```
+//!
+//! One rule decides about every session, `accepts`: it compares what the session logged in with to what the account
+//! accepts now. So a change needs no search for sessions. Each server asks this rule about its clients after a change,
+//! and disconnects those that may not stay.
+//!
+//! A login is checked on one server, and may be committed only after the password was changed. So its entry says up to
+//! which index that server had applied the log. The login counts only if the password has not changed since.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::People;
+use super::keys::Keys;
+use super::sessions::Session;
+use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::home::Card;
+use crate::domain::content::{
+    AccountContent, AccountStatus, Device, NewLogin, NewToken, Role, TokenStatus,
+};
+use crate::domain::webhook::Webhook;
+use crate::domain::{Index, TokenId};
+use crate::server::chat_state::Denial;
+
+mod changes;
+pub(crate) mod factor;
+pub(crate) mod logins;
+mod webhooks;
+
+/// The most tokens of an account. Those that have expired do not count.
+const TOKENS_MAX: usize = 100;
+
+/// A user name with a password or tokens.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Account {
+    /// The hash that a password is checked against; absent while an invitation waits to be used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verifier: Option<String>,
+    /// The index of the entry that created it. Later messages under this name belong to the account.
+    pub since: Index,
+    /// What it may do. Accounts of version 0.1 are members.
+    #[serde(default)]
+    pub role: Role,
+    /// Whether it is a guest that reads only the rooms to which it is invited.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_restricted: bool,
+    /// Whether logins are refused.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_disabled: bool,
+    /// A login with a password counts only if it was checked at this index or later.
+    #[serde(default)]
+    pub(crate) password_since: Index,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    tokens: BTreeMap<TokenId, KnownToken>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) card: Option<std::sync::Arc<Card>>,
+    /// How its owner is shown; empty for the user name.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) display_name: String,
+    #[serde(default, skip_serializing_if = "Keys::is_empty")]
+    pub(crate) keys: Keys,
+    /// Its subject at the identity provider. Then it has no password.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) linked: Option<Box<logins::Linked>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) factor: Option<Box<factor::Factor>>,
+    /// Whether an admin requires a second factor.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    needs_factor: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct KnownToken {
+    /// In milliseconds of log time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    expires_ms: Option<u64>,
+    /// Whether it is an invitation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    invites: bool,
+    /// For a lasting login: what its client has called it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    device: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    webhook: Option<Webhook>,
+    /// Present if a LOGIN has made it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    source: Option<logins::Source>,
+}
+
+/// An ACCOUNT entry. That of a lasting login names its device, and that of a webhook its room.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct AccountEntry {
+    #[serde(flatten)]
+    pub(crate) change: AccountContent,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) device: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) webhook: Option<Webhook>,
+    /// Beside the role `guest`: whether the account is a restricted guest.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) restricted: bool,
+}
+
+impl KnownToken {
+    fn new(token: NewToken, invites: bool, now_ms: u64) -> Self {
+        let end = |lasts_ms| now_ms.saturating_add(lasts_ms).min(NUMBER_MAX);
+        Self { expires_ms: token.lasts_ms.map(end), invites, ..Self::default() }
+    }
+
+    fn is_over(&self, now_ms: u64) -> bool {
+        self.expires_ms.is_some_and(|expires_ms| now_ms >= expires_ms)
+    }
+}
+
+/// What a session logged in with.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Login {
+    /// The index up to which the server that checked it had applied the log.
+    pub(crate) checked: Index,
+    /// The token, or `None` for the password.
+    pub(crate) token: Option<TokenId>,
+}
+
+impl Login {
+    /// The token that was used in place of the password.
+    pub(crate) fn token(self) -> Option<TokenId> {
+        self.token
+    }
+}
+
+impl Account {
+    pub(crate) fn new(since: Index, role: Role) -> Self {
+        let (verifier, tokens) = (None, BTreeMap::new());
+        Self {
+            verifier,
+            since,
+            role,
+            is_restricted: false,
+            is_disabled: false,
+            password_since: since,
+            tokens,
+            card: None,
+            display_name: String::new(),
+            keys: Keys::default(),
+            linked: None,
+            factor: None,
+            needs_factor: false,
+        }
+    }
+
+    /// The hash that passwords are checked against. `None` if there is no password, or logins are refused.
+    pub fn password(&self) -> Option<&str> {
+        self.verifier.as_deref().filter(|_| !self.is_disabled)
+    }
+
+    /// Whether a token of this account is valid at the log time `now_ms`, and whether it is an invitation.
+    pub fn token(&self, id: &TokenId, now_ms: u64) -> Option<bool> {
+        let token = self.tokens.get(id).filter(|token| !self.is_disabled && !token.is_over(now_ms));
+        token.map(|token| token.invites)
+    }
+
+    /// How many of its tokens are valid at the log time `now_ms`.
+    pub(crate) fn count_tokens(&self, now_ms: u64) -> usize {
+        self.tokens.values().filter(|token| !token.is_over(now_ms)).count()
+    }
+
+    /// Its lasting logins at the log time `now_ms`, for a session that has logged in with the token `used`.
+    pub(crate) fn devices(&self, used: Option<TokenId>, now_ms: u64) -> Vec<Device> {
+        let lasting = self.tokens.iter().filter(|(id, it)| id.is_lasting() && !it.is_over(now_ms));
+        let device = |(id, known): (&TokenId, &KnownToken)| Device {
+            token: *id,
+            device: known.device.clone(),
+            expires_ms: known.expires_ms.unwrap_or(NUMBER_MAX),
+            is_this: used == Some(*id),
+        };
+        lasting.map(device).collect()
+    }
+
+    /// Whether a session with this login may act at the log time `now_ms`.
+    fn accepts(&self, login: &Login, now_ms: u64) -> bool {
+        match &login.token {
+            Some(token) => self.token(token, now_ms) == Some(false),
+            None => !self.is_disabled && login.checked >= self.password_since,
+        }
+    }
+
+    /// Whether a login with `token`, or with the password, that was checked at the index `checked` may set the password.
+    fn may_choose_password(&self, token: Option<TokenId>, checked: Index, now_ms: u64) -> bool {
+        match token {
+            Some(token) => self.token(&token, now_ms) == Some(true),
+            None => checked >= self.since && self.accepts(&Login { checked, token }, now_ms),
+        }
+    }
+
+    /// Replaces the password, or the link to a provider, by the entry `seq`. Former invitations and the logins of browsers expire.
+    fn set_login(&mut self, login: &NewLogin, seq: Index, now_ms: u64) {
+        self.tokens.retain(|_, token| !token.invites);
+        self.end_logins(seq);
+        self.linked = None;
+        self.verifier = match login {
+            NewLogin::Verifier(verifier) => Some(verifier.clone()),
+            NewLogin::Invitation(token) => {
+                self.tokens.insert(token.id, KnownToken::new(*token, true, now_ms));
+                None
+            }
+        };
+    }
+
+    /// Whether an `add` with `login` has created this account, and nobody has logged in since.
+    fn was_made_with(&self, login: &NewLogin) -> bool {
+        match login {
+            NewLogin::Verifier(verifier) => self.verifier.as_ref() == Some(verifier),
+            NewLogin::Invitation(token) => self.tokens.contains_key(&token.id),
+        }
+    }
+
+    /// The account as an operator sees it.
+    pub fn status(&self, name: &str) -> AccountStatus {
+        let told = |(id, token): (&TokenId, &KnownToken)| TokenStatus {
+            id: *id,
+            expires_ms: token.expires_ms,
+            invites: token.invites,
+        };
+        AccountStatus {
+            name: name.into(),
+            role: self.role,
+            disabled: self.is_disabled,
+            has_password: self.verifier.is_some(),
+            tokens: self.tokens.iter().map(told).collect(),
+        }
+    }
+}
+
+impl People {
+    /// Whether a session with this login may act under the name `user`. A name with an account needs a login that still
+    /// counts; a name without one needs none. A login to an account that was removed does not count either.
+    pub(crate) fn accepts(&self, user: &str, login: Option<Login>, now_ms: u64) -> bool {
+        match (self.account(user), login) {
+            (Some(account), Some(login)) => account.accepts(&login, now_ms),
+            (None, None) => !(self.now.is_upgraded && self.is_erasing(user)),
+            _ => false,
+        }
+    }
+
+    pub(crate) fn is_valid(&self, session: &Session) -> bool {
+        self.accepts(&session.user, session.login, self.now.ms)
+    }
+
+    /// Whether a login to the account `user` still counts. Its password or `token` was checked at the index `checked`.
+    pub(crate) fn accepts_login(&self, user: &str, checked: Index, token: Option<TokenId>) -> bool {
+        self.accepts(user, Some(Login { checked, token }), self.now.ms)
+    }
+
+    /// Whether `session` may act as `user`, now that it is connected under this name.
+    pub(crate) fn may_stay(&self, session: &str, user: &str) -> bool {
+        match self.session(session) {
+            Some(known) => known.user == user && self.is_valid(known),
+            None => !self.has_account(user),
+        }
+    }
+
+    /// Whether `session` has logged in to the account of `user`, and that login still counts.
+    pub(crate) fn is_logged_in(&self, session: &str, user: &str) -> bool {
+        let known = self.session(session).filter(|known| known.user == user);
+        known.is_some_and(|known| known.login.is_some() && self.is_valid(known))
+    }
+
+    /// Whether the login of `session` counts now, but not at the log time `later_ms`.
+    pub(crate) fn is_logged_out_by(&self, session: &str, later_ms: u64) -> bool {
+        let known = self.session(session).filter(|known| self.is_valid(known));
+        known.is_some_and(|it| !self.accepts(&it.user, it.login, later_ms))
+    }
+
+    /// The name and the role of the account of `session`. The role is `None` if it has not logged in.
+    pub(crate) fn account_of(&self, session: &str) -> (&str, Option<Role>) {
+        let known = self.session(session).filter(|known| self.is_valid(known));
+        known.map_or(("", None), |known| {
+            (&known.user, self.account(&known.user).map(|account| account.role))
+        })
+    }
+
+    /// Whether `session` may request `change`. For an access list, [`access`](super::access) checks more.
+    pub(crate) fn may_request(&self, session: &str, change: &AccountContent) -> bool {
+        let least = match change {
+            AccountContent::Access { .. } => Role::Moderator,
+            _ => Role::Admin,
+        };
+        self.account_of(session).1 >= Some(least)
+    }
+
+    pub(crate) fn account_mut(&mut self, name: &str) -> Result<&mut Account, Denial> {
+        self.accounts.get_mut(name).ok_or(Denial::NoAccount)
+    }
+
+    /// The log time at which the next token expires, in milliseconds since 1970.
+    pub(crate) fn next_expiry_ms(&self) -> Option<u64> {
+        let tokens = self.accounts.values().flat_map(|account| account.tokens.values());
+        tokens.filter_map(|token| token.expires_ms).filter(|ms| *ms > self.now.ms).min()
+    }
+
+    /// The first `most` accounts after the name `after`.
+    pub(crate) fn accounts_after(
+        &self,
+        after: &str,
+        most: usize,
+    ) -> impl Iterator<Item = (&String, &Account)> {
+        use std::ops::Bound::{Excluded, Unbounded};
+        self.accounts.range::<str, _>((Excluded(after), Unbounded)).take(most)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,267 @@
+//! LOGIN: accounts that belong to a subject of the identity provider, tokens that people make, and what admins do about second factors.
+//!
+//! A sign-on becomes an ordinary token, so sessions and failovers need no provider. Nothing renews that token. A linked account has no
+//! password, and the tokens that its owner makes rest between the end of one sign-on and the next. So nothing but a token from an admin
+//! outlasts the removal of a person at the provider.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Account, KnownToken};
+use crate::domain::content::login::Passwords;
+use crate::domain::content::{NewToken, Role};
+use crate::domain::ids::Name;
+use crate::domain::provider::{Identity, Subject};
+use crate::domain::{Index, Message, TokenId};
+use crate::server::chat_state::people::People;
+use crate::server::chat_state::{Denial, Effect, PeopleEditor};
+
+/// The most tokens of an account from each [`Source`]. A further sign-on replaces the one that ends first.
+const OF_SOURCE_MAX: usize = 25;
+
+const NAME_TAKEN: Denial = Denial::SignOn(
+    "another account has your name; if it is yours, log in to it and link it, or else ask an admin for an invitation",
+);
+const OTHER_ACCOUNT: Denial = Denial::SignOn("you have another account here already");
+const NO_LINK: Denial = Denial::SignOn("the invitation or the login of that account has ended");
+const HAS_FACTOR: Denial = Denial::SignOn("an admin must reset the account's second factor first");
+const DISABLED: Denial = Denial::SignOn("your account is disabled");
+
+/// What ties an account to the provider.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Linked {
+    pub(crate) subject: Subject,
+    /// Random, and the same for all its JWTs. The HTTP API hashes it into its keys.
+    pub(crate) salt: TokenId,
+    /// The log time at which its last sign-on in a browser ends.
+    until_ms: u64,
+}
+
+/// Where a token comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Source {
+    Browser,
+    Jwt,
+    /// The owner has made it for IRC or the terminal.
+    Owner,
+}
+
+/// A sign-on that a server has verified.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct SignedOn {
+    pub(crate) identity: Identity,
+    pub(crate) token: TokenId,
+    pub(crate) source: Source,
+    pub(crate) device: String,
+    /// The account to link, and the token that proves the right to.
+    pub(crate) link: Option<(Name, TokenId)>,
+}
+
+/// A LOGIN entry.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub(crate) enum LoginEntry {
+    SignedOn(SignedOn),
+    Token {
+        token: TokenId,
+        device: String,
+    },
+    Require {
+        name: Name,
+        required: bool,
+    },
+    Reset {
+        name: Name,
+    },
+    /// In place of an operator's request that came after a later change.
+    Outdated,
+}
+
+impl Account {
+    /// Whether somebody has chosen a password for it, or has signed on to it.
+    pub(crate) fn has_owner(&self) -> bool {
+        self.verifier.is_some() || self.linked.is_some()
+    }
+
+    /// How it logs in, unless with just a password.
+    pub(crate) fn way_in(&self) -> Option<&'static str> {
+        let with_code = self.factor.is_some() && self.verifier.is_some();
+        self.linked.as_ref().map(|_| "sign-on").or(with_code.then_some("password+code"))
+    }
+
+    /// Whether it must have a second factor at a server with this setting.
+    pub(crate) fn needs_factor(&self, passwords: Passwords) -> bool {
+        self.needs_factor || passwords == Passwords::WithCode
+    }
+
+    /// Whether a server with this setting honours a login with `token`, or with the password. It may be older than the setting.
+    pub(crate) fn is_honoured(&self, token: Option<TokenId>, passwords: Passwords) -> bool {
+        let is_from_password = self.linked.is_none() && token.is_none_or(TokenId::is_lasting);
+        !is_from_password
+            || passwords == Passwords::Yes
+            || passwords == Passwords::WithCode && self.factor.is_some()
+    }
+
+    pub(crate) fn source_of(&self, token: TokenId) -> Option<Source> {
+        self.tokens.get(&token)?.source
+    }
+
+    /// Whether there can be a login with a password.
+    pub(crate) fn takes_password(&self) -> bool {
+        self.linked.is_none() && (self.factor.is_some() || !self.needs_factor)
+    }
+
+    /// Ends all logins by the entry `seq`, except for those with tokens from an admin.
+    pub(crate) fn end_logins(&mut self, seq: Index) {
+        self.tokens.retain(|id, token| !id.is_lasting() && token.source.is_none());
+        self.password_since = seq;
+    }
+
+    pub(crate) fn drop_expired(&mut self, now_ms: u64) {
+        self.tokens.retain(|_, it| !it.is_over(now_ms) || it.source == Some(Source::Owner));
+    }
+
+    /// The token from `source` that ends first, if there is no room for another.
+    fn surplus(&self, source: Source) -> Option<TokenId> {
+        let tokens = self.tokens.iter().filter(|(_, it)| it.source == Some(source));
+        let is_full = tokens.clone().count() >= OF_SOURCE_MAX;
+        tokens.min_by_key(|(_, it)| it.expires_ms).map(|(id, _)| *id).filter(|_| is_full)
+    }
+
+    /// Checks that the holder of `token` may link this account.
+    fn check_link(&self, token: TokenId, now_ms: u64) -> Result<(), Denial> {
+        let of_browser = token.lasting();
+        match self.token(&token, now_ms) {
+            Some(true) if self.factor.is_some() => Err(HAS_FACTOR),
+            Some(true) => Ok(()),
+            _ if self.source_of(of_browser).is_some() => Err(NO_LINK),
+            _ => self.token(&of_browser, now_ms).map(drop).ok_or(NO_LINK),
+        }
+    }
+}
+
+impl People {
+    /// The name of the account of `subject`.
+    pub(crate) fn name_of_subject(&self, subject: &Subject) -> Option<&String> {
+        let has_it = |it: &Account| it.linked.as_ref().is_some_and(|it| it.subject == *subject);
+        self.accounts.iter().find(|(_, account)| has_it(account)).map(|(name, _)| name)
+    }
+
+    /// The name of the account that has `token` from a sign-on, if that is valid at the log time `now_ms`.
+    pub(crate) fn signed_on_with(&self, token: TokenId, now_ms: u64) -> Option<&String> {
+        let has_it = |it: &Account| {
+            matches!(it.source_of(token), Some(Source::Browser | Source::Jwt))
+                && it.token(&token, now_ms).is_some()
+        };
+        self.accounts.iter().find(|(_, account)| has_it(account)).map(|(name, _)| name)
+    }
+
+    pub(crate) fn add_own_token(
+        &mut self,
+        session: &str,
+        id: TokenId,
+        device: String,
+    ) -> Result<Effect, Denial> {
+        let (name, account, used) = self.own_login(session).ok_or(Denial::NotAllowed)?;
+        // The token of a program must not make one that outlives it.
+        if used.is_some_and(|it| !it.is_lasting() || account.source_of(it) == Some(Source::Owner)) {
+            return Err(Denial::NotAllowed);
+        }
+        let is_full = account.count_tokens(self.now.ms) >= super::TOKENS_MAX - 1;
+        if is_full || account.surplus(Source::Owner).is_some() {
+            return Err(Denial::TooManyTokens);
+        }
+        let expires_ms = account.linked.as_ref().map(|it| it.until_ms);
+        let token =
+            KnownToken { expires_ms, device, source: Some(Source::Owner), ..KnownToken::default() };
+        self.account_mut(&name)?.tokens.entry(id.lasting()).or_insert(token);
+        Ok(Effect::Noted)
+    }
+}
+
+impl PeopleEditor<'_> {
+    /// Applies a LOGIN of `session`, or of a server or an operator. The effect is `Noted` if it has only added a token.
+    pub(crate) fn change_login(&mut self, entry: &Message, session: Option<&str>) -> Effect {
+        let is_admin = session.is_none_or(|it| self.people.account_of(it).1 == Some(Role::Admin));
+        let seq = self.now.index;
+        let changed = match (entry.content.parse(), session) {
+            _ if !self.now.is_upgraded => Ok(Effect::Nothing),
+            (Err(_) | Ok(LoginEntry::Outdated), _) => Ok(Effect::Nothing),
+            (Ok(LoginEntry::SignedOn(signed)), None) => self.sign_on(signed),
+            (Ok(LoginEntry::Token { token, device }), Some(session)) => {
+                self.people.add_own_token(session, token, device)
+            }
+            (Ok(LoginEntry::Require { name, required }), _) if is_admin => {
+                self.people.account_mut(&name).map(|account| {
+                    account.needs_factor = required;
+                    if account.linked.is_none() && !account.takes_password() {
+                        account.end_logins(seq);
+                    }
+                    Effect::Managed
+                })
+            }
+            (Ok(LoginEntry::Reset { name }), _) if is_admin => {
+                self.people.account_mut(&name).map(|account| {
+                    // The lost phone may be logged in.
+                    if account.factor.take().is_some() {
+                        account.end_logins(seq);
+                    }
+                    Effect::Managed
+                })
+            }
+            _ => Err(Denial::NotAllowed),
+        };
+        changed.unwrap_or_else(Effect::Refused)
+    }
+
+    pub(crate) fn sign_on(&mut self, signed: SignedOn) -> Result<Effect, Denial> {
+        let known = self.people.name_of_subject(&signed.identity.subject).cloned();
+        let (is_new, now_ms) = (known.is_none(), self.now.ms);
+        let name = match (known, &signed.link) {
+            (Some(name), Some((other, _))) if name != **other => return Err(OTHER_ACCOUNT),
+            (Some(name), _) => name,
+            (None, _) => self.link(&signed)?,
+        };
+        let SignedOn { identity, token: id, source, device, .. } = signed;
+        let account = self.people.account_mut(&name)?;
+        if account.is_disabled {
+            return Err(DISABLED);
+        }
+        account.drop_expired(now_ms);
+        account.tokens.remove(&id);
+        let replaced = account.surplus(source).and_then(|first| account.tokens.remove(&first));
+        let token =
+            KnownToken::new(NewToken { id, lasts_ms: Some(identity.lasts_ms) }, false, now_ms);
+        if let (Source::Browser, Some(linked)) = (source, &mut account.linked) {
+            linked.until_ms = token.expires_ms.unwrap_or_default();
+            let own = account.tokens.values_mut().filter(|it| it.source == Some(Source::Owner));
+            own.for_each(|it| it.expires_ms = token.expires_ms);
+        }
+        account.tokens.insert(id, KnownToken { device, source: Some(source), ..token });
+        Ok(if is_new || replaced.is_some() { Effect::Managed } else { Effect::Noted })
+    }
+
+    /// Gives a new subject its account, and returns the name.
+    pub(crate) fn link(&mut self, signed: &SignedOn) -> Result<String, Denial> {
+        let (SignedOn { identity, link, .. }, seq) = (signed, self.now.index);
+        let name = link.as_ref().map_or(&identity.name, |(name, _)| name);
+        if let Some((_, proof)) = link {
+            self.people.account(name).ok_or(NO_LINK)?.check_link(*proof, self.now.ms)?;
+        } else if self.people.account(name).is_some() || self.people.is_erasing(name) {
+            return Err(NAME_TAKEN);
+        } else {
+            self.add_account(name, Account::new(seq, Role::Member));
+            self.edit_rooms().enter_default_rooms(name);
+        }
+        let account = self.people.account_mut(name)?;
+        account.tokens.retain(|_, token| !token.invites);
+        account.end_logins(seq);
+        (account.verifier, account.factor) = (None, None);
+        let subject = identity.subject.clone();
+        account.linked = Some(Linked { subject, salt: signed.token, until_ms: 0 }.into());
+        if account.display_name.is_empty() {
+            account.display_name.clone_from(&identity.display_name);
+        }
+        Ok(name.to_string())
+    }
+}

@@ -1,0 +1,69 @@
+//! The [webhooks](crate::domain::webhook) of accounts.
+//!
+//! The account of a webhook is on the access list of the room for as long as the webhook exists. So it keeps posting if the room becomes
+//! private or read-only.
+
+use super::Account;
+use crate::domain::content::{AccessChange, AccountContent, Role};
+use crate::domain::ids::Name;
+use crate::domain::webhook::Webhook;
+use crate::domain::{Index, TokenId};
+use crate::server::chat_state::people::People;
+use crate::server::chat_state::{Denial, PeopleEditor};
+
+impl Account {
+    /// Its webhooks, each with the id of its token.
+    pub(crate) fn webhooks(&self) -> impl Iterator<Item = (TokenId, &Webhook)> {
+        self.tokens.iter().filter_map(|(id, token)| Some((*id, token.webhook.as_ref()?)))
+    }
+
+    /// Whether it may get a webhook: nobody else logs in to it, who would be let into the room.
+    pub(crate) fn takes_webhooks(&self) -> bool {
+        let is_unused = !self.has_owner() && self.webhooks().count() == self.tokens.len();
+        is_unused && !self.is_disabled && self.role == Role::Member
+    }
+}
+
+impl People {
+    /// The rooms into which webhooks of the account `name` post.
+    pub(crate) fn rooms_of_webhooks(&self, name: &str) -> Vec<Name> {
+        let webhooks = self.account(name).into_iter().flat_map(Account::webhooks);
+        webhooks.map(|(_, webhook)| webhook.room.clone()).collect()
+    }
+}
+
+impl PeopleEditor<'_> {
+    /// Applies `change`, which adds the token of `webhook`, as the entry `seq`.
+    pub(crate) fn add_webhook(
+        &mut self,
+        change: AccountContent,
+        webhook: Webhook,
+        seq: Index,
+    ) -> Result<(), Denial> {
+        let AccountContent::Token { name, token } = change.clone() else {
+            return Err(Denial::NotAllowed);
+        };
+        if self.rooms.group_members(&webhook.room).is_some() {
+            return Err(Denial::NotAllowed);
+        }
+        match self.people.account(&*name) {
+            Some(account) if account.takes_webhooks() => {}
+            Some(_) => return Err(Denial::AccountExists),
+            None => self.add_account(&name, Account::new(seq, Role::Member)),
+        }
+        self.change_account(change, String::new(), seq)?;
+        let room = webhook.room.clone();
+        let tokens = &mut self.people.account_mut(&name)?.tokens;
+        tokens.entry(token.id).and_modify(|known| known.webhook = Some(webhook));
+        self.edit_rooms().change_access(None, &room, AccessChange::Invite(name))
+    }
+
+    /// Takes `name` off the access lists of those `former` rooms into which none of its webhooks posts any more.
+    pub(crate) fn leave_rooms_of_webhooks(&mut self, name: &Name, former: &[Name]) {
+        let rooms = self.people.rooms_of_webhooks(name);
+        for room in former.iter().filter(|room| !rooms.contains(room)) {
+            let _ =
+                self.edit_rooms().change_access(None, room, AccessChange::Exclude(name.clone()));
+        }
+    }
+}

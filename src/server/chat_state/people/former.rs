@@ -1,0 +1,118 @@
+//! Removed accounts: which entries were theirs, and how their reactions are erased.
+//!
+//! A person may ask for an export or an erasure long after the account was removed, and others may have had the name before and since. So
+//! the state remembers the last account of each name. All this begins with the [UPGRADE](super::upgrade).
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::People;
+use crate::domain::Index;
+use crate::server::chat_state::store::{MessageStore, WhichRooms};
+use crate::server::chat_state::{Denial, MessageStorage, PeopleEditor};
+
+/// The most removed accounts that are remembered. The one that was removed first makes room for another.
+const FORMER_MAX: usize = 100_000;
+
+/// By name: the indexes of the entries that have created and removed its last account.
+pub(crate) type FormerAccounts = BTreeMap<String, (Index, Index)>;
+
+/// What the state keeps of removed accounts.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RemovedAccounts {
+    pub(crate) former: FormerAccounts,
+    /// Those whose messages are not all deleted yet, oldest first.
+    pub(crate) erasures: Vec<Erasure>,
+}
+
+/// A removed account whose messages have to be deleted. Other users may have had its name before and after it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Erasure {
+    /// Its name.
+    pub user: String,
+    /// The index of the entry that created it.
+    pub since: Index,
+    /// The index of the entry that removed it.
+    pub removed: Index,
+}
+
+impl People {
+    /// The indexes between which `name` belongs to its present account, or else to its last one. If none is known, the name counts as one
+    /// person's throughout, provided that it has a message.
+    pub(crate) fn tenure_of(
+        &self,
+        messages: &MessageStorage,
+        name: &str,
+    ) -> Option<(Index, Index)> {
+        let present = self.account(name).map(|account| (account.since, Index::MAX));
+        present.or_else(|| self.removed.former.get(name).copied()).or_else(|| {
+            let mut rooms = messages.history().rooms(WhichRooms::FirstOf { user: name, from: "" });
+            rooms.next().map(|_| (0, Index::MAX))
+        })
+    }
+
+    /// Whether `name` is known to have or have had an account.
+    pub(crate) fn knows_account(&self, name: &str) -> bool {
+        self.has_account(name) || self.removed.former.contains_key(name)
+    }
+
+    /// Whether messages of `user` are being deleted. Nobody may take the name then: the deletions would show with whom the account has
+    /// talked.
+    pub(crate) fn is_erasing(&self, user: &str) -> bool {
+        self.removed.erasures.iter().any(|erasure| erasure.user == user)
+    }
+
+    /// The removed account whose messages are deleted next.
+    pub(crate) fn next_erasure(&self) -> Option<&Erasure> {
+        self.removed.erasures.first()
+    }
+}
+
+impl PeopleEditor<'_> {
+    /// Removes the account `name` by the entry `seq`. Returns the index of the entry that created it.
+    pub(crate) fn remove_account(&mut self, name: &str, seq: Index) -> Result<Index, Denial> {
+        self.rooms.exclude(name);
+        self.marks.forget_notes(name);
+        self.files.remove(self.people.card(name).map_or(0, |card| card.photo));
+        let since = self.people.accounts.remove(name).ok_or(Denial::NoAccount)?.since;
+        if self.now.is_upgraded {
+            self.files.drop_uploads_of(name);
+            self.people.removed.former.insert(name.into(), (since, seq));
+            if self.people.removed.former.len() > FORMER_MAX {
+                let first = self.people.removed.former.values().map(|(_, removed)| *removed).min();
+                self.people.removed.former.retain(|_, (_, removed)| Some(*removed) != first);
+            }
+        }
+        Ok(since)
+    }
+
+    /// The same, unless it was removed before. The leader then deletes what it has written.
+    pub(crate) fn erase_account(&mut self, name: &str, seq: Index) -> Result<(), Denial> {
+        let (since, until) = if self.now.is_upgraded && !self.people.has_account(name) {
+            let tenure = self.people.tenure_of(self.messages, name).ok_or(Denial::NoAccount)?;
+            // A guest loses the name: see `is_erasing`.
+            self.people.sessions.free_name(name);
+            self.marks.forget_notes(name);
+            self.files.drop_uploads_of(name);
+            tenure
+        } else {
+            (self.remove_account(name, seq)?, seq)
+        };
+        let erasure = Erasure { user: name.into(), since, removed: until.min(seq) };
+        if !self.people.removed.erasures.contains(&erasure) {
+            self.people.removed.erasures.push(erasure);
+        }
+        Ok(())
+    }
+
+    /// All messages are deleted of the account that the entry `removed` has removed. Its topics go, too.
+    pub(crate) fn finish_erasure(&mut self, removed: Index) {
+        let Some(at) = self.people.removed.erasures.iter().position(|it| it.removed == removed)
+        else {
+            return;
+        };
+        let Erasure { user, .. } = self.people.removed.erasures.remove(at);
+        self.rooms.drop_topics_of(&user);
+    }
+}

@@ -1,0 +1,107 @@
+//! The people: accounts, the sessions of accounts and guests, and the invitations for newcomers.
+
+use std::collections::BTreeMap;
+
+use self::accounts::Account;
+use self::former::RemovedAccounts;
+use self::organisation::Team;
+use self::sessions::{SavedSession, Session, Sessions};
+use super::Now;
+use crate::domain::content::Role;
+
+pub mod accounts;
+pub(crate) mod cards;
+pub(super) mod former;
+mod identity;
+mod keys;
+mod mentions;
+pub(super) mod organisation;
+mod renaming;
+pub mod sessions;
+
+/// See the module.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct People {
+    /// By user name.
+    accounts: BTreeMap<String, Account>,
+    sessions: Sessions,
+    removed: RemovedAccounts,
+    team: Team,
+    /// Each question about a login depends on it, because tokens expire.
+    now: Now,
+}
+
+impl People {
+    /// Those in the first line of a snapshot. Their sessions [follow](Self::restore_session).
+    pub(super) fn restored(
+        accounts: BTreeMap<String, Account>,
+        removed: RemovedAccounts,
+        team: Team,
+        now: Now,
+    ) -> Self {
+        Self { accounts, sessions: Sessions::default(), removed, team, now }
+    }
+
+    pub(super) fn restore_session(&mut self, id: String, saved: SavedSession) {
+        self.sessions.restore(id, saved);
+    }
+
+    pub(super) fn advance(&mut self, now: Now) {
+        self.now = now;
+    }
+
+    /// Forgets the sessions that were silent for too long. Returns the names of guests that are free now.
+    pub(super) fn expire_sessions(&mut self) -> Vec<String> {
+        self.sessions.forget(self.now.ms)
+    }
+
+    /// Puts `sessions` in the place of the known ones, and returns these.
+    #[cfg(feature = "sites")]
+    pub(super) fn swap_sessions(&mut self, sessions: Sessions) -> Sessions {
+        std::mem::replace(&mut self.sessions, sessions)
+    }
+
+    pub(crate) fn accounts(&self) -> &BTreeMap<String, Account> {
+        &self.accounts
+    }
+
+    pub(super) fn sessions(&self) -> &Sessions {
+        &self.sessions
+    }
+
+    pub(super) fn removed(&self) -> &RemovedAccounts {
+        &self.removed
+    }
+
+    pub(super) fn team(&self) -> &Team {
+        &self.team
+    }
+
+    pub(crate) fn has_account(&self, name: &str) -> bool {
+        self.accounts.contains_key(name)
+    }
+
+    /// The account of the user `name`.
+    pub(crate) fn account(&self, name: &str) -> Option<&Account> {
+        self.accounts.get(name)
+    }
+
+    /// How many accounts there are.
+    pub(crate) fn count_accounts(&self) -> usize {
+        self.accounts.len()
+    }
+
+    /// The state of `session`, if it is known.
+    pub(crate) fn session(&self, session: &str) -> Option<&Session> {
+        self.sessions.get(session)
+    }
+
+    /// Whether `user` is a restricted guest.
+    pub(crate) fn is_restricted(&self, user: &str) -> bool {
+        self.account(user).is_some_and(|account| account.is_restricted)
+    }
+
+    pub(crate) fn has_admin(&self, user: &str) -> bool {
+        self.account(user).is_some_and(|it| it.role == Role::Admin)
+    }
+}

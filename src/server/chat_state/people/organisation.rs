@@ -1,0 +1,80 @@
+//! TEAM: the name of the team, and the invitations with which many people make their own accounts.
+//!
+//! A use is counted when the login is applied. So of two people who take the last one at two servers, one is refused.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::People;
+use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::Role;
+use crate::domain::content::home::{OpenInvitation, TeamChange};
+use crate::domain::{Message, TokenId};
+use crate::server::chat_state::{Denial, Noted, PeopleEditor};
+
+/// The most invitations that are open at once.
+pub(crate) const INVITATIONS_MAX: usize = 20;
+
+/// What belongs to no account.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Team {
+    name: String,
+    invitations: BTreeMap<TokenId, OpenInvitation>,
+}
+
+impl People {
+    pub(crate) fn name_team(&mut self, name: String) {
+        self.team.name = name;
+    }
+
+    /// Empty if the team has none.
+    pub(crate) fn team_name(&self) -> &str {
+        &self.team.name
+    }
+
+    /// The invitations that can be used at the log time `now_ms`.
+    pub(crate) fn open_invitations(&self, now_ms: u64) -> BTreeMap<TokenId, OpenInvitation> {
+        let mut open = self.team.invitations.clone();
+        open.retain(|_, it| it.used < it.uses && now_ms < it.expires_ms);
+        open
+    }
+
+    /// Whether a newcomer may choose `name`. With that of a removed account, it would seem to have written the old messages.
+    pub(crate) fn is_for_newcomers(&self, name: &str) -> bool {
+        !self.knows_account(name) && !self.is_erasing(name)
+    }
+
+    /// Counts a use of the invitation `id` by `user`. Returns false if it is none that `user` can use.
+    pub(crate) fn use_open_invitation(&mut self, user: &str, id: &TokenId) -> bool {
+        let is_usable =
+            self.is_for_newcomers(user) && self.open_invitations(self.now.ms).contains_key(id);
+        self.team.invitations.entry(*id).and_modify(|it| it.used += u32::from(is_usable));
+        is_usable
+    }
+}
+
+impl PeopleEditor<'_> {
+    /// Applies a TEAM of the session `id`.
+    pub(crate) fn change_team(&mut self, entry: &Message, id: &str) -> Noted {
+        let Ok(change) = entry.content.parse() else { return Ok(false) };
+        if self.people.account_of(id).1 != Some(Role::Admin) {
+            return Err(Denial::NotAllowed);
+        }
+        self.people.team.invitations = self.people.open_invitations(self.now.ms);
+        let invitations = &mut self.people.team.invitations;
+        match change {
+            TeamChange::Name { name } => self.people.name_team(name),
+            TeamChange::Revoke { id } => _ = invitations.remove(&id),
+            TeamChange::Invite { .. } if invitations.len() >= INVITATIONS_MAX => {
+                return Err(Denial::TooManyInvitations);
+            }
+            TeamChange::Invite { id, lasts_ms, uses } => {
+                let expires_ms = self.now.ms.saturating_add(lasts_ms).min(NUMBER_MAX);
+                invitations.entry(id).or_insert(OpenInvitation { expires_ms, uses, used: 0 });
+            }
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,163 @@
+//! ROOM: a room that stays without messages and connections, with a title and a description.
+//!
+//! Its name is its id, and never changes. So links, webhooks and clients still reach a room that has a new title.
+
+use std::collections::BTreeSet;
+use std::ops::Bound;
+
+use serde::{Deserialize, Serialize};
+
+use super::Rooms;
+use super::access::{Access, Writers};
+use crate::domain::Message;
+use crate::domain::content::Role;
+use crate::domain::content::membership::RoomChange;
+use crate::server::chat_state::{Denial, Noted, Rights, RoomEditor};
+
+/// What a room says about itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct About {
+    /// Empty if the room is shown by its name.
+    pub(crate) title: String,
+    pub(crate) description: String,
+    /// Whether new accounts become members, while the room is public and not archived.
+    pub(crate) is_default: bool,
+}
+
+impl About {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+impl Rooms {
+    /// The title and the description of `room_id`.
+    pub(crate) fn about(&self, room_id: &str) -> &About {
+        static NOTHING: About =
+            About { title: String::new(), description: String::new(), is_default: false };
+        self.access.get(room_id).map_or(&NOTHING, |access| &access.about)
+    }
+
+    /// The room with `title`, in any case.
+    pub(crate) fn room_with_title(&self, title: &str) -> Option<&String> {
+        let is_same = |known: &str| {
+            known
+                .chars()
+                .flat_map(char::to_lowercase)
+                .eq(title.chars().flat_map(char::to_lowercase))
+        };
+        self.access.iter().find(|(_, it)| is_same(&it.about.title)).map(|(room_id, _)| room_id)
+    }
+}
+
+impl RoomEditor<'_> {
+    /// Applies a ROOM of the session `id`.
+    pub(crate) fn change_room(&mut self, entry: &Message, id: &str) -> Noted {
+        let Ok(change) = entry.content.parse::<RoomChange>() else { return Ok(false) };
+        let (user, room_id) = (&entry.sender_id, &entry.room_id);
+        if change.is_new && (!self.rights().is_unused(room_id) || self.rights().is_lasting(room_id))
+        {
+            return Err(Denial::RoomExists);
+        }
+        let mut access = self.rooms.access.get(room_id).cloned().unwrap_or_default();
+        if !self.now.is_upgraded || !self.rights().may_change_room(id, room_id, &access, &change) {
+            return Err(Denial::NotAllowed);
+        }
+        if change.leave {
+            self.end_membership(user, room_id);
+            return Ok(true);
+        }
+        if change.private == Some(true) && !access.is_private {
+            access.invited.extend(self.rights().members(room_id).iter().chain([user]).cloned());
+        }
+        access.is_private = change.private.unwrap_or(access.is_private);
+        access.writers = match (change.archived, access.writers) {
+            (Some(true), _) => Writers::Nobody,
+            (Some(false), Writers::Nobody) => Writers::Readers,
+            (_, writers) => writers,
+        };
+        if change.default == Some(true) && !access.is_open() {
+            return Err(Denial::ClosedDefault);
+        }
+        access.about = About {
+            is_default: change.default.unwrap_or(access.about.is_default) && access.is_open(),
+            title: change.title.unwrap_or(access.about.title),
+            description: change.description.unwrap_or(access.about.description),
+        };
+        if change.is_new {
+            self.rooms.found_room(
+                self.now,
+                room_id,
+                Access { is_created: true, ..access },
+                Some(user),
+            );
+            self.edit_marks().list_as_read(user, room_id);
+        } else {
+            self.rooms.access.insert(room_id.clone(), access);
+            self.marks.note_access_changed(room_id);
+        }
+        Ok(true)
+    }
+}
+
+impl<'a> Rights<'a> {
+    /// The first user who happened to join a room moderates it, and may describe it. To close it takes more.
+    pub(crate) fn may_change_room(
+        self,
+        id: &str,
+        room_id: &str,
+        access: &Access,
+        change: &RoomChange,
+    ) -> bool {
+        let differs = |wanted: Option<bool>, now| wanted.is_some_and(|wanted| wanted != now);
+        let changes_access = differs(change.private, access.is_private)
+            || differs(change.archived, access.writers == Writers::Nobody);
+        let least = if change.leave {
+            Role::Guest
+        } else if differs(change.default, access.about.is_default)
+            || changes_access && access.about.is_default
+        {
+            Role::Admin
+        } else if changes_access && !access.is_created && !change.is_new {
+            Role::Moderator
+        } else {
+            Role::Member
+        };
+        !access.is_group
+            && self.people.account_of(id).1 >= Some(least)
+            && (change.leave
+                || change.is_new
+                || self.may_read(id, room_id) && self.moderates(id, room_id))
+    }
+
+    /// Whether the session `id` may make `room_id` private, public or archived.
+    pub(crate) fn may_close(self, id: &str, room_id: &str) -> bool {
+        let open = Access::default();
+        let access = self.rooms.access.get(room_id).unwrap_or(&open);
+        self.may_change_room(
+            id,
+            room_id,
+            access,
+            &RoomChange { private: Some(!access.is_private), ..RoomChange::default() },
+        )
+    }
+
+    /// Whether `room_id` stays without messages, because it is described or followed.
+    pub(crate) fn is_lasting(self, room_id: &str) -> bool {
+        !self.rooms.about(room_id).is_empty() || !self.marks.followers_of(room_id).is_empty()
+    }
+
+    /// At least the first `most` lasting rooms among `names` that `are_wanted`.
+    pub(crate) fn lasting_rooms(
+        self,
+        names: (Bound<&str>, Bound<&str>),
+        most: usize,
+        are_wanted: impl Fn(&&String) -> bool,
+    ) -> BTreeSet<&'a String> {
+        let described =
+            self.rooms.access.range::<str, _>(names).filter(|(_, it)| !it.about.is_empty());
+        let followed = self.marks.followers().range::<str, _>(names).map(|it| it.0);
+        let described = described.map(|it| it.0).filter(&are_wanted).take(most);
+        described.chain(followed.filter(&are_wanted).take(most)).collect()
+    }
+}

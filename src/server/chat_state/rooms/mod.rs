@@ -1,0 +1,111 @@
+//! The rooms: who has access to each, its title and topic, its moderators and its rules.
+//!
+//! Rights belong to a name. A guest's name can pass to another guest, and an account can be removed and made
+//! again. So each right has the index of its entry, and counts only if the name has had the same owner since.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use self::access::{Access, AccessLists};
+use self::removals::Removal;
+use self::rules::Verdicts;
+use crate::domain::Index;
+use crate::domain::content::{Rule, Topic};
+
+pub(super) mod access;
+pub(super) mod invitations;
+pub(super) mod lasting;
+mod members;
+mod modes;
+pub(super) mod removals;
+mod rules;
+
+pub use super::marks::notes::{ALL_ROOMS, UserNotes};
+
+/// See the module.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Rooms {
+    access: AccessLists,
+    /// A snapshot shares them.
+    rules: BTreeMap<String, Arc<RoomRules>>,
+}
+
+/// The topic, the moderators and the rules of a room.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomRules {
+    /// The topic, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<Topic>,
+    /// Each moderator, with the index of the entry that made the user one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) moderators: BTreeMap<String, Index>,
+    /// Whether only moderators may set the topic.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_fixed_topic: bool,
+    /// Who may join and write, each with the index of the entry that set the rule.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) rules: BTreeSet<(Rule, Index)>,
+    /// The index of the entry with which a user made the room; 0 if that is not known.
+    #[serde(default)]
+    made: Index,
+    /// The users who were removed last. A server that loads a snapshot instead of the entries removes them, too.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) removed: BTreeMap<String, Removal>,
+    #[serde(skip)]
+    banned: Verdicts,
+}
+
+impl Rooms {
+    /// Those in the first line of a snapshot. Their rules [follow](Self::restore_rules).
+    pub(super) fn restored(access: AccessLists) -> Self {
+        Self { access, ..Self::default() }
+    }
+
+    pub(super) fn restore_rules(&mut self, room_id: String, rules: Arc<RoomRules>) {
+        self.rules.insert(room_id, rules);
+    }
+
+    pub(crate) fn access(&self) -> &AccessLists {
+        &self.access
+    }
+
+    /// Replaces the access list of `room_id`, and returns the former one.
+    pub(super) fn set_access(&mut self, room_id: &str, access: Option<Access>) -> Access {
+        let former = self.access.remove(room_id);
+        self.access.extend(access.map(|it| (room_id.into(), it)));
+        former.unwrap_or_default()
+    }
+
+    pub(super) fn all_rules(&self) -> &BTreeMap<String, Arc<RoomRules>> {
+        &self.rules
+    }
+
+    /// Removes the topics that `user` has set.
+    pub(super) fn drop_topics_of(&mut self, user: &str) {
+        for rules in self.rules.values_mut() {
+            if rules.topic.as_ref().is_some_and(|topic| topic.by == user) {
+                Arc::make_mut(rules).topic = None;
+            }
+        }
+    }
+
+    pub(crate) fn change_rules(&mut self, room_id: &str, change: impl FnOnce(&mut RoomRules)) {
+        let rules = self.rules.entry(room_id.into()).or_default();
+        let changed = Arc::make_mut(rules);
+        let before = changed.rules.clone();
+        change(changed);
+        if changed.rules != before {
+            changed.banned = Verdicts::default();
+        }
+        if **rules == RoomRules::default() {
+            self.rules.remove(room_id);
+        }
+    }
+
+    /// The rules of `room_id`, if somebody has set any.
+    pub(crate) fn rules(&self, room_id: &str) -> Option<&RoomRules> {
+        self.rules.get(room_id).map(AsRef::as_ref)
+    }
+}

@@ -1,0 +1,99 @@
+//! JOIN_ROOM, TOPIC and MODE: the first moderator of a room, its topic and its rules.
+
+use std::collections::BTreeMap;
+
+use super::RoomRules;
+use crate::domain::content::{Entrance, Mode, ModeChange, Topic, TopicChange};
+use crate::domain::{Index, Message};
+use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::{Denial, Effect, Noted, RoomEditor};
+
+/// With more rooms than this, the rules of rooms without messages are forgotten [`RULES_KEPT`] entries after the room was
+/// made.
+const RULES_MAX: usize = 10_000;
+
+const RULES_KEPT: Index = 100_000;
+
+impl RoomEditor<'_> {
+    /// Applies a JOIN_ROOM. A user who enters a room that nobody used becomes its first moderator. What is left of an earlier
+    /// room with this name is forgotten. If two users do this at the same time, the first one counts.
+    pub(crate) fn make_room(&mut self, entry: &Message, seq: Index, id: &str) -> Effect {
+        if let Some(refusal) = self.people.fault_of_sender(id, entry) {
+            return Effect::Refused(refusal);
+        }
+        if !self.rights().may_read(id, &entry.room_id) {
+            return Effect::Refused(Denial::NotAllowed);
+        }
+        let Ok(Entrance { unused_at, .. }) = entry.content.parse() else { return Effect::Nothing };
+        // The rules of an earlier room do not count here, but the access list stays. Who may only read makes no room.
+        let unused_at = unused_at.filter(|_| self.rights().may_write(id, &entry.room_id));
+        let Some(unused_at) = unused_at else { return Effect::Duplicate };
+        let room_id = &entry.room_id;
+        let is_new = self.rooms.rules(room_id).is_none_or(|rules| rules.made <= unused_at);
+        let is_created = self.rooms.access.get(room_id).is_some_and(|access| access.is_created);
+        if self.messages.has_room(room_id) || !is_new || is_created {
+            return Effect::Duplicate;
+        }
+        if self.rooms.rules.len() >= RULES_MAX {
+            let messages = &self.messages;
+            let is_recent = |rules: &RoomRules| rules.made + RULES_KEPT > seq;
+            self.rooms.rules.retain(|id, rules| messages.summary(id).is_some() || is_recent(rules));
+        }
+        let moderators = BTreeMap::from([(entry.sender_id.clone(), seq)]);
+        let removed =
+            self.rooms.rules(room_id).map(|rules| rules.removed.clone()).unwrap_or_default();
+        let rules = RoomRules { moderators, made: seq, removed, ..RoomRules::default() };
+        self.rooms.rules.insert(room_id.clone(), rules.into());
+        Effect::Duplicate
+    }
+
+    /// Returns whether that changed the topic.
+    pub(crate) fn set_topic(&mut self, entry: &Message, moderates: bool) -> Noted {
+        let Ok(change) = entry.content.parse::<TopicChange>() else { return Ok(false) };
+        let rules = self.rooms.rules.get(&entry.room_id);
+        if rules.is_some_and(|rules| rules.has_fixed_topic) && !moderates {
+            return Err(Denial::NotAllowed);
+        }
+        let known = rules.and_then(|rules| rules.topic.as_ref());
+        if known.map_or("", |topic| &topic.text) == change.text {
+            return Ok(false);
+        }
+
+        let topic = Topic { text: change.text, by: entry.sender_id.clone(), at_ms: self.now.ms };
+        self.rooms.change_rules(&entry.room_id, |rules| {
+            rules.topic = Some(topic).filter(|topic| !topic.text.is_empty());
+        });
+        Ok(true)
+    }
+
+    pub(crate) fn set_mode(&mut self, entry: &Message, moderates: bool, seq: Index) -> Noted {
+        let Ok(Mode { change }) = entry.content.parse() else { return Ok(false) };
+        if !moderates {
+            return Err(Denial::NotAllowed);
+        }
+        let room_id = &entry.room_id;
+        let mut rules = self.rights().present_rules(room_id);
+        let before = rules.clone();
+        match change {
+            ModeChange::Moderator(name) if self.people.owner_since(&name).is_none() => {
+                return Err(Denial::NoUser);
+            }
+            ModeChange::Moderator(name) => {
+                rules.moderators.entry(name.into()).or_insert(seq);
+            }
+            ModeChange::Member(name) => _ = rules.moderators.remove(&*name),
+            ModeChange::OpenTopic => rules.has_fixed_topic = false,
+            ModeChange::FixedTopic => rules.has_fixed_topic = true,
+            ModeChange::Rule(rule) => {
+                if rule.user().is_some_and(|user| self.people.owner_since(user).is_none()) {
+                    return Err(Denial::NoUser);
+                }
+                rules.add(rule, seq)?;
+            }
+            ModeChange::NoRule(rule) => rules.remove(&rule),
+        }
+        let is_news = rules != before;
+        self.rooms.change_rules(room_id, |known| *known = rules);
+        Ok(is_news)
+    }
+}

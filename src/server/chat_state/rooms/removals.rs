@@ -1,0 +1,55 @@
+//! KICK: a moderator removes a user from a room. If the room is only for invited users, the invitation ends, too: otherwise
+//! the user could return at once.
+//!
+//! Each server removes the user's sessions when it applies the entry. A snapshot may replace the entry, so the state
+//! contains the last removals of each room.
+
+use serde::{Deserialize, Serialize};
+
+use crate::domain::content::{Kick, Rule};
+use crate::domain::{Index, Message};
+use crate::server::chat_state::{Denial, Noted, Rights, RoomEditor};
+
+/// The most removed users that are known of a room. The earliest one makes room for another.
+const REMOVED_MAX: usize = 100;
+
+/// The last KICK of a user in a room.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Removal {
+    /// The index of its entry.
+    seq: Index,
+    /// The moderator.
+    pub by: String,
+}
+
+impl RoomEditor<'_> {
+    /// Applies a KICK. False if it has no valid content.
+    pub(crate) fn remove_user(&mut self, entry: &Message, moderates: bool) -> Noted {
+        let seq = self.now.index;
+        if !moderates {
+            return Err(Denial::NotAllowed);
+        }
+        let Ok(Kick { user, .. }) = entry.content.parse() else { return Ok(false) };
+        self.end_membership(&user, &entry.room_id);
+        self.rooms.change_rules(&entry.room_id, |rules| {
+            rules.remove(&Rule::Invited(user.clone()));
+            let removed = &mut rules.removed;
+            removed.insert(user.into(), Removal { seq, by: entry.sender_id.clone() });
+            if removed.len() > REMOVED_MAX
+                && let Some((user, _)) = removed.iter().min_by_key(|(_, removal)| removal.seq)
+            {
+                let user = user.clone();
+                removed.remove(&user);
+            }
+        });
+        Ok(true)
+    }
+}
+
+impl<'a> Rights<'a> {
+    /// The removal of `user` from `room_id` after the index `after`. That of an earlier owner of the name does not count.
+    pub(crate) fn removal(self, user: &str, room_id: &str, after: Index) -> Option<&'a Removal> {
+        let after = after.max(self.people.owner_since(user).unwrap_or(0));
+        self.rooms.rules(room_id)?.removed.get(user).filter(|removal| removal.seq > after)
+    }
+}

@@ -1,0 +1,220 @@
+//! Stores the rows of a room that another site has ordered. A mirror never judges them again.
+//!
+//! A new message gets the local log time: read markers are times, so with its own it could be read before it is seen. The messages of a
+//! first copy keep their time, and notify nobody, like imported ones.
+
+use super::Notice;
+use super::directory::{Class, Value};
+use super::references::{FileCopy, with_references};
+use super::rows::{Body, Row, RowMarks};
+use super::views::Mirror;
+use crate::domain::content::{Cause, Edit, TopicChange};
+use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
+use crate::server::chat_state::files::Owner;
+use crate::server::chat_state::messages::details::{Details, Origin};
+use crate::server::chat_state::store::{Item, MessageStore};
+use crate::server::chat_state::{Effect, ReplicatedStorage};
+use crate::server::planted::ChatFault;
+
+const PREPARED: &str = "the entry was prepared";
+
+impl Mirror<'_> {
+    pub(crate) fn mirror_message(
+        &mut self,
+        msg: Message,
+        target: Option<Index>,
+        files: &[FileCopy],
+        details: Details,
+    ) {
+        let (seq, now_ms) = (self.now.index, self.now.ms);
+        let keeps_time = details.imported || ChatFault::BornRead.is_planted();
+        let ms = msg.timestamp.filter(|_| keeps_time).map_or(now_ms, |ms| ms.min(now_ms));
+        let mut msg = Message { seq: Some(seq), timestamp: Some(ms), ..msg };
+
+        // Its sender was erased here while it was on its way.
+        if self.sites.directory.value(&Class::Person.of(&msg.sender_id))
+            == Some(&Value::Removed { is_erased: true })
+        {
+            msg.set(Kind::Delete, Content::Empty);
+            self.messages.unpin(&msg.room_id, seq);
+        }
+        match msg.kind() {
+            Kind::Chat => {
+                files.iter().for_each(|it| {
+                    self.files.give_file(it, Owner::Message(msg.room_id.clone(), seq))
+                });
+                let details =
+                    Details { files: FileCopy::named(files).cloned().collect(), ..details };
+                self.store_copy(
+                    with_references(msg, target.unwrap_or(0), files).into(),
+                    ms,
+                    details,
+                );
+            }
+            Kind::Delete => {
+                self.messages
+                    .append_tombstone(&msg, &Details { thread: target, ..details.of_tombstone() });
+            }
+            _ => {}
+        }
+    }
+
+    pub(crate) fn store_copy(&mut self, msg: Entry, ms: u64, mut details: Details) {
+        let (seq, text) = (self.now.index, ChatText::parse(msg.content.text()));
+        let thread = self.edit_messages().join_thread(&msg, seq, ms);
+        (details.thread, details.in_room) =
+            thread.as_ref().map_or((None, false), |it| (Some(it.root), it.in_room));
+        if details.imported {
+            self.messages.store_imported(seq, &msg, (ms, self.now.ms), &details);
+            self.imports.note_time(seq, ms);
+            return self.sites.notify(Notice::OldMessage(msg));
+        }
+        self.messages.store_with(seq, &msg, ms, &details);
+        if text.kind == TextKind::Topic {
+            let topic = Message::of(Kind::Topic, &*msg.sender_id)
+                .in_room(&msg.room_id)
+                .with_id(&msg.message_id);
+            let topic = Message {
+                session: msg.session.clone(),
+                ..topic.with_content(&TopicChange { text: text.text.into() })
+            };
+            return self.sites.notify(Notice::Like(self.now.stamp(topic), Effect::Noted));
+        }
+        self.edit_messages().edit_marks().announce(&msg, thread);
+        self.sites.notify(Notice::Like(msg, Effect::Stored));
+    }
+
+    /// `details` with `marks`, for the message at this index of this room.
+    pub(crate) fn marked(
+        &mut self,
+        (room_id, index): (&str, Index),
+        details: Details,
+        marks: RowMarks,
+    ) -> Details {
+        let RowMarks { edited_ms, reactions, pinned } = marks;
+        self.messages.unpin(room_id, index);
+        if pinned {
+            self.messages.copy_pin(room_id, index);
+        }
+        Details { edited_ms, reactions, pinned, ..details }
+    }
+
+    pub(crate) fn mirror_change(
+        &mut self,
+        said: &Message,
+        cause: Option<Cause>,
+        (marks, text): (RowMarks, Option<String>),
+        row: Details,
+    ) {
+        let (room_id, index) = (&said.room_id, said.seq.unwrap_or_default());
+        if said.kind() == Kind::Chat {
+            let details = self.marked(
+                (room_id, index),
+                self.messages.details(room_id, index).expect(PREPARED),
+                marks,
+            );
+            let (old, mut new) = (ChatText::parse(said.content.text()), said.clone());
+            if let Some(text) = text.as_ref().filter(|it| *it != old.text) {
+                new.content = ChatText { text, ..old }.to_string().as_str().into();
+                let former = self.people.mentioned_in(said);
+                self.edit_messages().edit_marks().mention_by_edit(
+                    &new,
+                    &former,
+                    details.only_in_thread(),
+                );
+            }
+            self.messages.revise(&new, &details);
+        }
+        self.messages.append_change(
+            room_id,
+            index,
+            self.now.index,
+            &Details { is_erased: cause.is_none(), cause, ..row },
+        );
+        let edit = Message::of(Kind::Edit, "")
+            .in_room(room_id)
+            .with_content(&Edit { index, text: String::new() });
+        self.sites.notify(Notice::Like(self.now.stamp(edit), Effect::Noted));
+    }
+
+    pub(crate) fn mirror_deletion(&mut self, room_id: &str, of: Index, details: &Details) {
+        let seq = self.now.index;
+        if !self.messages.delete(room_id, of, seq) {
+            // It came as a tombstone. A site that copies from this one may have the text.
+            return self.messages.append_link(room_id, Item::Deletion { seq, of }, details);
+        }
+        self.messages.revise_change(room_id, seq, details);
+        self.edit_messages().forget_deleted(room_id, of);
+        self.sites.notify(Notice::Like(
+            self.now.stamp(Message::of(Kind::Delete, "").in_room(room_id)),
+            Effect::Deleted(of),
+        ));
+    }
+
+    /// If an ERASE has just added a row to a room that this site is copying, that repeats the last `stamp`. So it is sent to no other site.
+    pub(crate) fn keep_row_local(&mut self, room_id: &str, stamp: super::Stamp) {
+        let seq = self.now.index;
+        let has_row = self.messages.summary(room_id).is_some_and(|it| it.last == seq);
+        if has_row && !self.sites.publishes(&Class::Room.of(room_id)) {
+            let origin = Some(Origin { stamp, distance: 0, ms: None, imported: false });
+            let details = Details {
+                origin,
+                ..self.messages.details(room_id, seq).expect("it was just made")
+            };
+            self.messages.revise_change(room_id, seq, &details);
+            self.sites.cursors.insert(room_id.into(), (stamp, seq));
+        }
+    }
+}
+
+impl ReplicatedStorage {
+    /// Applies `row` if it is the next one. Its target is an index.
+    pub(crate) fn take_row(&mut self, room_id: &str, row: Row) {
+        let (directory, last) = (&self.sites.directory, self.stamps().last_stamp(room_id));
+        let (subject, first_copy) = (Class::Rows.of(room_id), directory.end_of_first_copy(room_id));
+        if !row.continues(last) || !directory.is_held_by(&subject, &directory.own) {
+            return;
+        }
+        let origin =
+            Origin { stamp: row.stamp, distance: row.stamp - row.after, ms: None, imported: false };
+        let (details, target) = (
+            Details { origin: Some(origin), ..Details::default() },
+            self.messages.message(room_id, row.target).expect(PREPARED),
+        );
+        match (row.body, target) {
+            (Body::Said { msg, files, .. }, _)
+                if msg.room_id != room_id || !files.iter().all(|it| self.files.is_reserved(it)) =>
+            {
+                return;
+            }
+            (Body::Said { msg, is_imported, marks, files }, target) => {
+                let is_old = row.stamp <= first_copy
+                    || msg.timestamp < directory.site(&directory.own).map(|it| it.since_ms);
+                let origin = Some(Origin { ms: msg.timestamp, imported: is_imported, ..origin });
+                let at = (room_id, self.now.index);
+                let details = self.mirror().marked(
+                    at,
+                    Details { origin, imported: is_old || is_imported, ..details },
+                    marks,
+                );
+                let subject = Class::Room.of(room_id);
+                let own = self.sites.outbox.find(&subject, |it| {
+                    it.kind() == Kind::Chat && it.duplicate_key() == msg.duplicate_key()
+                });
+                self.mirror().mirror_message(*msg, target.and_then(|it| it.seq), &files, details);
+                own.into_iter().for_each(|number| self.finish(&subject, number, None));
+            }
+            (Body::Changed { cause, marks, text }, Some(said)) => {
+                self.mirror().mirror_change(&said, cause, (marks, text), details);
+            }
+            (Body::Deleted, Some(_)) => {
+                self.mirror().mirror_deletion(room_id, row.target, &details)
+            }
+            (Body::Dropped, _) | (_, None) => _ = self.sites.untold.subjects.insert(subject),
+        }
+        self.sites.cursors.insert(room_id.into(), (row.stamp, self.now.index));
+        if last < first_copy && first_copy <= row.stamp {
+            self.install_rules(room_id);
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! Sites, in the replicated state: clusters that are one chat, although each has a log of its own.
+//!
+//! ```text
+//!   site lyon                                   site oslo, the home of lobby
+//!   41 CHAT in lobby: waits in the outbox ────▶ 907 SITE request: judged, and stored
+//!   42 SITE row: stored, and acknowledged ◀──── the row 907, read from the history
+//! ```
+//!
+//! Each room and account has one *home*, which decides its changes. The other sites append the results to their own logs, where these get
+//! local indexes. So all that only reads sees one ordinary state.
+//!
+//! Sites exchange their *present* state, and keep no log for each other. So a first copy, a catch-up and the news take the same path, and
+//! no deleted text waits for a site that is away.
+//!
+//! | part | what it does |
+//! |---|---|
+//! | [`directory`] | the records: what there is, and where its home is |
+//! | [`routing`], [`outbox`] | which entries need a home, and how they wait for it |
+//! | [`people`], [`rooms`] | make records from the state, and the state from records |
+//! | [`rows`], [`mirror`] | the same for the history of a room |
+//! | [`references`] | the indexes and files that a message names |
+//! | [`standing`] | how a site joins, is removed, and returns from a backup |
+//!
+//! The module `sites` of the [engine](crate::server::replicated_log) does the talking.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use self::directory::{Directory, Record, Subject};
+use self::outbox::{Intake, Outbox, RemoteRequest};
+use self::references::FileCopy;
+use self::rows::Row;
+use self::standing::{Epochs, Standing, Turn};
+use super::store::{MessageStore, Needs, Read};
+use super::{Denial, Effect, Now, ReplicatedStorage};
+use crate::domain::{Entry, Index, Kind, Message};
+
+pub(crate) mod directory;
+mod mirror;
+pub(crate) mod outbox;
+mod people;
+pub(crate) mod references;
+mod rooms;
+mod routing;
+pub(crate) mod rows;
+pub(crate) mod standing;
+pub(crate) mod views;
+
+/// A number that means the same at all sites: the version of a record, or the name of a row or a request. See [`Epochs`].
+pub(crate) type Stamp = u64;
+
+/// What a site knows of itself and of the others.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Sites {
+    directory: Directory,
+    standing: Standing,
+    epochs: Epochs,
+    /// For each room: the stamp up to which its rows were copied, and the index of the last entry that has done so.
+    cursors: BTreeMap<String, (Stamp, Index)>,
+    outbox: Outbox,
+    intake: Intake,
+    /// The sites that the leader does not reach, each with the log time since which that is known.
+    unreachable: BTreeMap<String, u64>,
+    #[serde(skip)]
+    untold: Untold,
+}
+
+/// What applied entries have left for the engine. No part of the replicated state.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Untold {
+    /// What has changed, besides the rooms that have a new row.
+    pub(crate) subjects: BTreeSet<Subject>,
+    /// Whether an account has another home, so that other sites need its conversations.
+    pub(crate) has_moved: bool,
+    /// What the last entry means for clients.
+    pub(crate) notices: Vec<Notice>,
+}
+
+/// What clients are told of a SITE entry.
+#[derive(Clone, Debug)]
+pub(crate) enum Notice {
+    /// The same as for this entry with this effect.
+    Like(Entry, Effect),
+    /// A message that notifies nobody.
+    OldMessage(Entry),
+    /// The entry with this number has left the outbox.
+    Finished(Stamp, Entry, Effect),
+    /// The rights in a room may have changed.
+    Rights(String),
+    /// The answer to a question of this type has changed.
+    AskAgain(Kind),
+}
+
+/// The content of a SITE entry.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct SiteEntry {
+    pub(crate) change: Change,
+}
+
+/// What a SITE entry does. Each may be repeated. Between sites it names rows by stamps, and in a log by indexes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Change {
+    Record(Subject, Arc<Record>),
+    /// The next row of a room.
+    Row(String, Box<Row>),
+    /// At a home: an entry from the outbox of another site.
+    Request(Box<RemoteRequest>),
+    /// The home has made or refused the entry with this number.
+    Outcome(Subject, Stamp, Option<Denial>),
+    /// The entry with this number can be decided here.
+    Release(Subject, Stamp),
+    /// At the first site: a site wants to be the home of a subject.
+    Claim(Subject, String),
+    /// Gives a number to a file of `user` that the site `source` has.
+    File {
+        user: String,
+        source: String,
+        file: FileCopy,
+    },
+    /// Whether a site can be reached.
+    Reach(String, bool),
+    Turn(Turn),
+}
+
+impl Change {
+    pub(crate) fn into_entry(self) -> Message {
+        Message::of(Kind::Site, "").with_content(&SiteEntry { change: self })
+    }
+
+    fn of(entry: &Message) -> Option<Self> {
+        let content = (entry.kind() == Kind::Site).then_some(&entry.content)?;
+        content.parse().ok().map(|it: SiteEntry| it.change)
+    }
+}
+
+impl Now {
+    /// `msg` with the index and the time of the entry that is being applied.
+    fn stamp(self, msg: Message) -> Entry {
+        Message { seq: Some(self.index), timestamp: Some(self.ms), ..msg }.into()
+    }
+}
+
+impl Sites {
+    pub(crate) fn directory(&self) -> &Directory {
+        &self.directory
+    }
+
+    pub(crate) fn standing(&self) -> Standing {
+        self.standing
+    }
+
+    pub(crate) fn outbox(&self) -> &Outbox {
+        &self.outbox
+    }
+
+    pub(crate) fn intake(&self) -> &Intake {
+        &self.intake
+    }
+
+    pub(crate) fn unreachable(&self) -> &BTreeMap<String, u64> {
+        &self.unreachable
+    }
+
+    /// For the engine, which takes it.
+    pub(crate) fn untold(&mut self) -> &mut Untold {
+        &mut self.untold
+    }
+
+    /// Whether this cluster is no site.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.directory.own.is_empty()
+    }
+
+    pub(crate) fn notify(&mut self, notice: Notice) {
+        self.untold.notices.push(notice);
+    }
+}
+
+impl ReplicatedStorage {
+    /// Makes sure that a SITE entry finds its blocks in memory.
+    pub(crate) fn prepare_for_sites(&self, entry: &Entry) -> Read<()> {
+        match Change::of(entry) {
+            Some(Change::Row(room_id, row)) => {
+                self.messages.prepare(Some(&room_id), Needs::Entry(row.target))
+            }
+            Some(Change::Request(request)) => self.prepare(&request.entry.into()),
+            Some(Change::Release(subject, number)) => {
+                self.sites.outbox.get(&subject, number).map_or(Ok(()), |it| self.prepare(it))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Carries `entry` out, or lets it wait for its home. `before_ms` is the log time before it.
+    pub(crate) fn route(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+        let change = Change::of(entry);
+        if self.sites.is_empty() && !matches!(change, Some(Change::Turn(_))) {
+            return self.carry_out(entry, before_ms);
+        }
+        self.sites.untold.notices.clear();
+        self.marks.take_moved();
+        let effect = match change {
+            Some(change) => {
+                self.apply_change(change).map_or_else(Effect::Refused, |()| Effect::Noted)
+            }
+            None => self.route_own(entry, before_ms),
+        };
+        for user in self.marks.take_moved() {
+            self.publisher().publish_person(&user);
+        }
+        effect
+    }
+
+    pub(crate) fn apply_change(&mut self, change: Change) -> Result<(), Denial> {
+        match change {
+            Change::Turn(turn) => return self.turn(turn),
+            Change::Record(subject, record) => self.take_record(&subject, &record),
+            Change::Row(room_id, row) => self.take_row(&room_id, *row),
+            Change::Request(request) => self.take_request(*request),
+            Change::Outcome(subject, number, refusal) => self.finish(&subject, number, refusal),
+            Change::Release(subject, number) => self.release(&subject, number),
+            Change::Claim(subject, site) => self.grant(&subject, site),
+            Change::File { user, source, file } => {
+                self.files.reserve_copy(self.now, user, source, file);
+                self.sites
+                    .notify(Notice::Like(Message::of(Kind::FileSynced, "").into(), Effect::Noted));
+            }
+            Change::Reach(site, is_reached) => {
+                self.sites.unreachable.remove(&site);
+                self.sites.unreachable.extend((!is_reached).then_some((site, self.now.ms)));
+                self.sites.notify(Notice::AskAgain(Kind::Rooms));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,302 @@
+//! Entries that wait for their home, and how a home takes each of them once.
+//!
+//! Each subject has a queue of its own, so a room that waits holds up no other. A queue is sent in order, and from its beginning on each new
+//! link. The home remembers the last number that it has taken, and its refusals until the sender has them.
+//!
+//! An entry that a home may have is never given up: a timeout does not mean that it was not stored. Its id is remembered only when it leaves
+//! the outbox, so a repeat waits with it.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::directory::{Class, Subject};
+use super::references::FileCopy;
+use super::routing::{ELSEWHERE, Route};
+use super::standing::Standing;
+use super::views::{Router, Stamps};
+use super::{Notice, Stamp};
+use crate::domain::content::membership::RoomChange;
+use crate::domain::keyed_id::KeyedId;
+use crate::domain::{Entry, Kind, Message};
+use crate::server::chat_state::store::{Key, MessageStore, Read};
+use crate::server::chat_state::{Denial, Effect, Login, ReplicatedStorage, Sessions};
+use crate::server::planted::ChatFault;
+
+/// The most entries that wait for one subject.
+const QUEUED_MAX: usize = 2000;
+/// The most bytes of all entries that wait.
+const BYTES_MAX: usize = 64 << 20;
+/// A change of rights that has waited longer than this must not undo a newer one, in milliseconds.
+const TIMELY_MS: u64 = 10_000;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Outbox {
+    /// By number: the entry, and the version of the rights that it has seen. No queue is empty.
+    pub(crate) queues: BTreeMap<Subject, BTreeMap<Stamp, (Entry, Stamp)>>,
+    bytes: usize,
+}
+
+/// An entry on its way to its home.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct RemoteRequest {
+    pub(crate) from: String,
+    pub(crate) subject: Subject,
+    pub(crate) number: Stamp,
+    /// The sender has the outcomes before this number.
+    oldest: Stamp,
+    /// If it is a late change of rights: their version that it has seen.
+    seen: Option<Stamp>,
+    pub(crate) entry: Message,
+    /// The row that it names, or 0.
+    pub(crate) target: Stamp,
+    pub(crate) files: Vec<FileCopy>,
+}
+
+/// What a home has taken, by site and subject.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Intake(BTreeMap<String, BTreeMap<Subject, Taken>>);
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Taken {
+    pub(crate) last: Stamp,
+    pub(crate) refusals: BTreeMap<Stamp, Denial>,
+}
+
+impl Intake {
+    pub(crate) fn get(&self, site: &str, subject: &Subject) -> Option<&Taken> {
+        self.0.get(site)?.get(subject)
+    }
+
+    pub(super) fn forget(&mut self, site: &str) {
+        self.0.remove(site);
+    }
+}
+
+impl Outbox {
+    pub(crate) fn get(&self, subject: &Subject, number: Stamp) -> Option<&Entry> {
+        self.queues.get(subject)?.get(&number).map(|(entry, _)| entry)
+    }
+
+    pub(super) fn find(&self, subject: &Subject, is_it: impl Fn(&Entry) -> bool) -> Option<Stamp> {
+        self.queues
+            .get(subject)?
+            .iter()
+            .find(|(_, (entry, _))| is_it(entry))
+            .map(|(number, _)| *number)
+    }
+
+    pub(super) fn remove(&mut self, subject: &Subject, number: Stamp) -> Option<Entry> {
+        let queue = self.queues.get_mut(subject)?;
+        let (entry, _) = queue.remove(&number)?;
+        if queue.is_empty() {
+            self.queues.remove(subject);
+        }
+        self.bytes = self.bytes.saturating_sub(size_of_waiting(&entry));
+        Some(entry)
+    }
+}
+
+fn size_of_waiting(entry: &Message) -> usize {
+    1024 + entry.content.text_or_json().len()
+}
+
+/// The session of the user who has sent `entry`. An operator has none, and a login has none yet.
+fn session_of(entry: &Message) -> Option<&str> {
+    entry
+        .session
+        .as_deref()
+        .filter(|_| !entry.sender_id.is_empty() && entry.kind() != Kind::ClientJoin)
+}
+
+/// Whether its session remembers the id of `entry`, as it does without sites.
+fn is_remembered(entry: &Message) -> bool {
+    entry.kind() == Kind::Chat || entry.rules().since.is_some()
+}
+
+/// The record with the rights that an entry about `subject` may change.
+fn rights_of(subject: &Subject) -> Subject {
+    if subject.class == Class::Room { Class::Rules.of(&subject.name) } else { subject.clone() }
+}
+
+impl Stamps<'_> {
+    /// The entry `number` in the outbox, as its home is sent it at the time `now_ms`.
+    pub(crate) fn request_of(
+        self,
+        subject: &Subject,
+        number: Stamp,
+        now_ms: u64,
+    ) -> Read<RemoteRequest> {
+        let (entry, seen) = &self.sites.outbox.queues[subject][&number];
+        let is_late = entry.timestamp < Some(now_ms.saturating_sub(TIMELY_MS))
+            && matches!(
+                entry.kind(),
+                Kind::Topic | Kind::Mode | Kind::Kick | Kind::Invite | Kind::Room | Kind::Account
+            );
+        Ok(RemoteRequest {
+            from: self.sites.directory.own.clone(),
+            subject: subject.clone(),
+            number,
+            oldest: self.sites.outbox.find(subject, |_| true).unwrap_or(number),
+            seen: is_late.then_some(*seen),
+            target: self.stamp_named_by(entry)?,
+            files: self.files.uploads_of(self.people, entry),
+            entry: Message { seq: None, term: None, position: None, ..Message::clone(entry) },
+        })
+    }
+
+    /// The index of a recent message with this id, which the session of `entry` has sent to its room.
+    pub(crate) fn last_with_id(self, entry: &Message, message_id: &str) -> Option<u64> {
+        let found =
+            self.messages.find(&entry.room_id, Key::Id { user: &entry.sender_id, message_id });
+        found.ok()?.iter().rfind(|it| it.session == entry.session)?.seq
+    }
+}
+
+impl Router<'_> {
+    /// What this site does with an `entry` in the outbox: make it, or refuse it. `None` if that is up to another site.
+    pub(crate) fn verdict(self, subject: &Subject, entry: &Message) -> Option<Result<(), Denial>> {
+        match (self.0.sites.directory.home(subject), self.route_of(entry)) {
+            (None, _) => self.0.sites.why_no_writes(subject).map(Err),
+            (_, Route::Refused(denial)) => Some(Err(denial)),
+            _ if self.0.sites.directory.is_own(subject) => {
+                self.0.sites.publishes(subject).then_some(Ok(()))
+            }
+            (_, Route::OnlyHere(_)) => Some(Err(ELSEWHERE)),
+            // It was to make an account, which has arrived from another site since.
+            _ => (entry.kind() == Kind::ClientJoin).then_some(Err(ELSEWHERE)),
+        }
+    }
+}
+
+impl ReplicatedStorage {
+    /// Puts `entry` into the outbox.
+    pub(crate) fn defer(&mut self, subject: Subject, entry: &Entry) -> Effect {
+        let key = KeyedId::parse(&entry.message_id);
+        let is_same = |it: &Entry| match key {
+            Some(_) => it.sender_id == entry.sender_id && KeyedId::parse(&it.message_id) == key,
+            None => {
+                it.duplicate_key() == entry.duplicate_key()
+                    && (is_remembered(it) || it.content == entry.content)
+            }
+        };
+        if let Some(number) = self.sites.outbox.find(&subject, is_same) {
+            return Effect::Deferred(number);
+        }
+        let known = session_of(entry).and_then(|id| {
+            if is_remembered(entry) {
+                self.people.unless_new(entry, id)
+            } else {
+                self.people.fault_of_sender(id, entry).map(Effect::Refused)
+            }
+        });
+        let known = known.or_else(|| self.people.unless_new_key(entry));
+        if let Some(effect) =
+            known.or_else(|| self.sites.why_no_writes(&subject).map(Effect::Refused))
+        {
+            return effect;
+        }
+        let (number, seen) =
+            (self.sites.epochs.stamp(self.now.index), self.stamps().version(&rights_of(&subject)));
+        let (waiting, outbox) = (self.now.stamp(Message::clone(entry)), &mut self.sites.outbox);
+        if outbox.bytes >= BYTES_MAX
+            || outbox.queues.get(&subject).is_some_and(|it| it.len() >= QUEUED_MAX)
+        {
+            return Effect::Refused(Denial::Site(
+                "too much waits for another site; try again later",
+            ));
+        }
+        outbox.bytes += size_of_waiting(entry);
+        outbox.queues.entry(subject).or_default().insert(number, (waiting, seen));
+        if ChatFault::EarlyAck.is_planted() {
+            session_of(entry).into_iter().for_each(|id| self.people.remember(entry, id));
+        }
+        Effect::Deferred(number)
+    }
+
+    /// Decides the first entry in the queue of `subject` here.
+    pub(crate) fn release(&mut self, subject: &Subject, number: Stamp) {
+        let outbox = &self.sites.outbox;
+        let first =
+            outbox.get(subject, number).filter(|_| outbox.find(subject, |_| true) == Some(number));
+        let Some(verdict) = first.and_then(|it| Router(self).verdict(subject, it)) else { return };
+        let Some(entry) = self.sites.outbox.remove(subject, number) else { return };
+        let entry = self.now.stamp(Message::clone(&entry));
+        let effect =
+            verdict.map_or_else(Effect::Refused, |()| self.decide(subject, &entry, self.now.ms));
+        self.sites.notify(Notice::Like(entry.clone(), effect));
+        self.sites.notify(Notice::Finished(number, entry, effect));
+    }
+
+    /// Judges the entry of another site, unless it is a repeat.
+    pub(crate) fn take_request(&mut self, request: RemoteRequest) {
+        let RemoteRequest { from, subject, number, oldest, seen, entry, .. } = request;
+        let is_repeat = self.sites.intake.get(&from, &subject).is_some_and(|it| number <= it.last);
+        if is_repeat
+            || !self.sites.directory.is_own(&subject)
+            || self.sites.standing == Standing::Removed
+        {
+            return;
+        }
+        let entry = self.now.stamp(entry);
+        let effect = if seen.is_some_and(|seen| seen < self.stamps().version(&rights_of(&subject)))
+        {
+            Effect::Refused(Denial::Overtaken)
+        } else {
+            self.decide_for_sender(&subject, &entry)
+        };
+        let taken = self.sites.intake.0.entry(from).or_default().entry(subject).or_default();
+        taken.last = number;
+        taken.refusals = taken.refusals.split_off(&oldest);
+        taken.refusals.extend(effect.refusal().map(|it| (number, it)));
+        self.sites.notify(Notice::Like(entry, effect));
+    }
+
+    /// The sender's site has checked the login. So the sender has a session here while this one entry is applied.
+    pub(crate) fn decide_for_sender(&mut self, subject: &Subject, entry: &Entry) -> Effect {
+        let (user, now_ms) = (&*entry.sender_id, self.now.ms);
+        let Some(id) = session_of(entry) else { return self.decide(subject, entry, now_ms) };
+        if self.people.account(user).is_none_or(|it| it.is_disabled) {
+            return Effect::Refused(Denial::NotAllowed);
+        }
+        // A former home may have stored it.
+        if entry.kind() == Kind::Chat
+            && self.stamps().last_with_id(entry, &entry.message_id).is_some()
+        {
+            return Effect::Duplicate;
+        }
+        let mut sender = Sessions::default();
+        sender.register(id, user, Some(Login { checked: self.now.index, token: None }), now_ms);
+        let local = self.people.swap_sessions(sender);
+        let effect = self.decide(subject, entry, now_ms);
+        self.people.swap_sessions(local);
+        effect
+    }
+
+    /// The home has made or refused the entry `number`, and this site has the result.
+    pub(crate) fn finish(&mut self, subject: &Subject, number: Stamp, refusal: Option<Denial>) {
+        let Some(entry) = self.sites.outbox.remove(subject, number) else { return };
+        if let Some(id) = session_of(&entry).filter(|_| refusal.is_none()) {
+            if is_remembered(&entry) {
+                self.people.remember(&entry, id);
+            }
+            self.people.remember_key(&entry, self.now.index);
+            // The sender's list of rooms is kept here.
+            let change = (entry.kind() == Kind::Room)
+                .then(|| entry.content.parse::<RoomChange>().ok())
+                .flatten()
+                .unwrap_or_default();
+            if change.leave {
+                self.marks.unfollow(&entry.sender_id, &subject.name);
+            } else if change.is_new || entry.kind() == Kind::Create {
+                self.edit_marks().list_as_read(&entry.sender_id, &subject.name);
+            }
+        }
+        let entry = self.now.stamp(Message::clone(&entry));
+        self.sites.notify(Notice::Finished(
+            number,
+            entry,
+            refusal.map_or(Effect::Noted, Effect::Refused),
+        ));
+    }
+}

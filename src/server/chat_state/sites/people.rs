@@ -1,0 +1,159 @@
+//! The records of accounts. Away from its home an account has its name, role, card and public rooms, but no login and no inbox.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::directory::{Class, Value};
+use super::references::FileCopy;
+use super::views::Publisher;
+use super::{Notice, Sites};
+use crate::domain::content::home::Card;
+use crate::domain::content::{Away, Role};
+use crate::domain::ids::partners;
+use crate::domain::{Entry, Kind, Message};
+use crate::server::chat_state::files::{Files, Owner};
+use crate::server::chat_state::{Account, Effect, People, ReplicatedStorage, Rights};
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Person {
+    role: Role,
+    is_restricted: bool,
+    is_disabled: bool,
+    display_name: String,
+    /// Without the number of the photo.
+    card: Card,
+    pub(crate) photo: Option<FileCopy>,
+    away: String,
+    rooms: BTreeSet<String>,
+}
+
+impl Files {
+    pub(crate) fn photo_of(&self, people: &People, name: &str) -> Option<FileCopy> {
+        self.nameless_copy(people.card(name)?.photo)
+    }
+
+    /// Returns the number of the photo, or 0.
+    pub(crate) fn install_photo(
+        &mut self,
+        people: &People,
+        name: &str,
+        photo: Option<&FileCopy>,
+    ) -> u64 {
+        match self.photo_of(people, name) {
+            Some(old) if photo.is_some_and(|it| it.hash == old.hash) => return old.shared.file,
+            Some(old) => self.remove(old.shared.file),
+            None => {}
+        }
+        let Some(photo) = photo.filter(|it| self.is_reserved(it)) else { return 0 };
+        self.give_file(photo, Owner::Photo(name.into()));
+        photo.shared.file
+    }
+}
+
+impl Sites {
+    /// Whether another site is the home of the account `user`.
+    pub(crate) fn is_elsewhere(&self, user: &str) -> bool {
+        !self.is_empty() && self.directory.is_foreign(&Class::Person.of(user))
+    }
+
+    pub(crate) fn tell_of_accounts(&mut self) {
+        self.notify(Notice::Like(Message::of(Kind::Account, "").into(), Effect::Managed));
+    }
+}
+
+impl Publisher<'_> {
+    pub(crate) fn publish_person(&mut self, name: &str) {
+        let subject = Class::Person.of(name);
+        if !self.sites.publishes(&subject) {
+            return;
+        }
+        let was_there = matches!(self.sites.directory.value(&subject), Some(Value::Person(_)));
+        let value = match self.people.account(name) {
+            Some(account) => Value::Person(Box::new(Person {
+                role: account.role,
+                is_restricted: account.is_restricted,
+                is_disabled: account.is_disabled,
+                display_name: account.display_name.clone(),
+                card: Card { photo: 0, ..account.card.as_deref().cloned().unwrap_or_default() },
+                photo: self.files.photo_of(self.people, name),
+                away: self.marks.user_notes(name).map(|it| it.away.clone()).unwrap_or_default(),
+                rooms: self.rights().public_rooms_of(name),
+            })),
+            None if was_there || self.people.is_erasing(name) => {
+                Value::Removed { is_erased: self.people.is_erasing(name) }
+            }
+            None => return,
+        };
+        self.publish(subject, value);
+    }
+}
+
+impl Rights<'_> {
+    pub(crate) fn public_rooms_of(self, name: &str) -> BTreeSet<String> {
+        self.marks
+            .followed_by(name)
+            .filter(|it| partners(it).is_none() && self.may_read("", it))
+            .cloned()
+            .collect()
+    }
+}
+
+impl ReplicatedStorage {
+    pub(crate) fn install_person(&mut self, name: &str, person: &Person) {
+        let former = self.people.account(name).cloned();
+        let mut account =
+            former.clone().unwrap_or_else(|| Account::new(self.now.index, person.role));
+        (account.role, account.is_restricted, account.is_disabled) =
+            (person.role, person.is_restricted, person.is_disabled);
+        account.display_name.clone_from(&person.display_name);
+        if former.as_ref() != Some(&account) {
+            self.sites.tell_of_accounts();
+        }
+        let card = Card {
+            photo: self.files.install_photo(&self.people, name, person.photo.as_ref()),
+            ..person.card.clone()
+        };
+        account.card = (card != Card::default()).then(|| Arc::new(card));
+        match self.people.account_mut(name) {
+            Ok(known) => *known = account,
+            Err(_) => self.edit_people().add_account(name, account),
+        }
+        self.marks.set_away(
+            &Message::of(Kind::Away, name).with_content(&Away { text: person.away.clone() }),
+        );
+        self.rights()
+            .public_rooms_of(name)
+            .difference(&person.rooms)
+            .for_each(|it| self.marks.unfollow(name, it));
+        person.rooms.iter().for_each(|it| _ = self.edit_marks().list_as_read(name, it));
+    }
+
+    /// Each site erases its own copies, so that needs no link to the homes of the rooms.
+    pub(crate) fn remove_person(&mut self, name: &str, is_erased: bool) {
+        let seq = self.now.index;
+        // This site may never have known the account.
+        if is_erased {
+            _ = self.edit_people().erase_account(name, seq);
+            self.trail.erase_from_trail(name);
+        } else {
+            _ = self.edit_people().remove_account(name, seq);
+        }
+        self.note_removed_account();
+        self.sites.tell_of_accounts();
+    }
+
+    /// An account has left all access lists. Its texts leave the outbox, too.
+    pub(crate) fn note_removed_account(&mut self) {
+        let sites = &mut self.sites;
+        let is_gone = |it: &Entry| sites.directory.is_removed(&Class::Person.of(&it.sender_id));
+        for subject in sites.outbox.queues.keys().cloned().collect::<Vec<_>>() {
+            while let Some(number) = sites.outbox.find(&subject, is_gone) {
+                sites.outbox.remove(&subject, number);
+            }
+        }
+        self.pushes.end_subscriptions(&self.people);
+        self.publisher().publish_all();
+    }
+}

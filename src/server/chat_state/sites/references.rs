@@ -1,0 +1,180 @@
+//! What an entry names by a number of its own site: an earlier message, and files.
+//!
+//! A file travels as its hash. The receiver reserves a number for it, like an upload, and its servers then fetch the bytes as they do
+//! from each other.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::Stamp;
+use super::views::Stamps;
+use crate::domain::content::home::Link;
+use crate::domain::content::{Deletion, FileHash, SharedFile, Upload};
+use crate::domain::{ChatText, Index, Kind, Message};
+use crate::server::chat_state::files::{Files, KnownFile, Owner, RESERVED_MS, Waiting};
+use crate::server::chat_state::messages::revisions::target_of;
+use crate::server::chat_state::store::Read;
+use crate::server::chat_state::{Now, People};
+
+const REPLY_TAGS: [&str; 2] = ["+draft/reply", "+reply"];
+
+/// A file for another site. A preview and a photo have no name.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct FileCopy {
+    pub(crate) shared: SharedFile,
+    pub(crate) hash: FileHash,
+}
+
+impl FileCopy {
+    /// Those of `files` that their message lists.
+    pub(super) fn named(files: &[Self]) -> impl Iterator<Item = &SharedFile> {
+        files.iter().map(|it| &it.shared).filter(|it| !it.upload.name.is_empty())
+    }
+}
+
+/// `entry` with the index `target` in place of the one that it names, and with the numbers of `files`. 0 names nothing.
+pub(crate) fn with_references(entry: Message, target: Index, files: &[FileCopy]) -> Message {
+    if matches!(entry.kind(), Kind::Edit | Kind::React | Kind::Pin | Kind::Delete) {
+        let mut content: serde_json::Map<_, _> = entry.content.parse().unwrap_or_default();
+        content.retain(|name, _| name != "$");
+        content.insert("index".into(), target.into());
+        return entry.with_content(&content);
+    }
+    let text = ChatText::parse(entry.content.text());
+    if text.tags.is_empty() {
+        return entry;
+    }
+    let numbers: Vec<String> = FileCopy::named(files).map(|it| it.file.to_string()).collect();
+    // An upload that has expired must not leave a message without its file.
+    let mut numbers = Some(if numbers.is_empty() { "0".into() } else { numbers.join(",") });
+    let tags = text.tags.split(';').filter_map(|tag| match tag.split_once('=') {
+        Some((name, _)) if REPLY_TAGS.contains(&name) => Some(format!("{name}={target}")),
+        Some((name @ "+roundtable/files", _)) if !text.files().is_empty() => {
+            numbers.take().map(|it| format!("{name}={it}"))
+        }
+        _ => Some(tag.into()),
+    });
+    let content = ChatText { tags: &tags.collect::<Vec<_>>().join(";"), ..text }.to_string();
+    Message { content: content.as_str().into(), ..entry }
+}
+
+impl Files {
+    pub(crate) fn nameless_copy(&self, file: Index) -> Option<FileCopy> {
+        let known = self.file(file)?;
+        let upload = Upload { size: known.size, ..Upload::default() };
+        Some(FileCopy { shared: SharedFile { file, upload, media: None }, hash: known.hash? })
+    }
+
+    /// The previews of `files`, and then these.
+    pub(crate) fn copies_of(&self, files: &[SharedFile]) -> Vec<FileCopy> {
+        let previews = files.iter().filter_map(|it| self.nameless_copy(it.upload.preview?));
+        previews
+            .chain(files.iter().filter_map(|it| {
+                Some(FileCopy { shared: it.clone(), hash: self.file(it.file)?.hash? })
+            }))
+            .collect()
+    }
+
+    /// The files that `entry` is to share.
+    pub(crate) fn uploads_of(&self, people: &People, entry: &Message) -> Vec<FileCopy> {
+        let (named, _) =
+            self.uploads_named(people, &entry.sender_id, entry.content.text()).unwrap_or_default();
+        self.copies_of(&named.iter().map(|it| it.shared.clone()).collect::<Vec<_>>())
+    }
+
+    /// An upload of `user` that can stand for `file`. At the sender's site that is the original.
+    pub(crate) fn upload_like(
+        &self,
+        people: &People,
+        user: &str,
+        file: &FileCopy,
+    ) -> Option<&Waiting> {
+        let same = self.waiting_files().filter(|(_, it)| it.hash == Some(file.hash));
+        let upload = &file.shared.upload;
+        same.filter_map(|(number, _)| self.upload_of(people, user, number))
+            .find(|it| upload.name.is_empty() || it.shared.upload == *upload)
+    }
+
+    pub(crate) fn reserve_copy(
+        &mut self,
+        now: Now,
+        user: String,
+        source: String,
+        FileCopy { shared, hash }: FileCopy,
+    ) {
+        let (payer, size) = (user.clone(), shared.upload.size);
+        let owner = Owner::Waiting(Box::new(Waiting {
+            user,
+            request: Default::default(),
+            shared: SharedFile { file: now.index, ..shared },
+            until_ms: now.ms + RESERVED_MS,
+            holders: BTreeSet::new(),
+            is_in_bucket: false,
+        }));
+        let known = KnownFile {
+            payer,
+            size,
+            is_imported: true,
+            hash: Some(hash),
+            source: Some(source),
+            owner,
+        };
+        self.insert(now.index, known.into());
+    }
+
+    /// Whether the number in `file` is still that of an upload with its bytes.
+    pub(crate) fn is_reserved(&self, file: &FileCopy) -> bool {
+        self.file(file.shared.file)
+            .is_some_and(|it| it.waiting().is_some() && it.hash == Some(file.hash))
+    }
+
+    pub(crate) fn give_file(&mut self, file: &FileCopy, owner: Owner) {
+        if let Some(known) = self.file(file.shared.file).cloned() {
+            self.insert(file.shared.file, KnownFile { owner, ..known }.into());
+        }
+    }
+}
+
+impl Stamps<'_> {
+    /// The stamp of the earlier row that `entry` names, or 0.
+    pub(crate) fn stamp_named_by(self, entry: &Message) -> Read<Stamp> {
+        let index = match entry.kind() {
+            Kind::Delete => entry.content.parse().ok().and_then(|it: Deletion| it.index),
+            Kind::Chat => ChatText::parse(entry.content.text())
+                .client_tags()
+                .find(|(name, _)| REPLY_TAGS.contains(name))
+                .and_then(|(_, it)| it.parse().ok()),
+            _ => target_of(entry),
+        };
+        self.stamp_at(&entry.room_id, index.filter(|it| Some(*it) < entry.seq).unwrap_or(0))
+    }
+
+    /// The index that the `entry` of another site means by `stamp`. A DELETE has only an id if its message was still in the outbox.
+    pub(crate) fn index_named_by(self, entry: &Message, stamp: Stamp) -> Read<Index> {
+        match entry.content.parse() {
+            Ok(Deletion { target, index: None, .. }) if entry.kind() == Kind::Delete => {
+                Ok(self.last_with_id(entry, &target).unwrap_or(0))
+            }
+            _ => self.index_of(&entry.room_id, stamp),
+        }
+    }
+
+    /// `link` with both numbers, for a reader of `room_id` after the index `after`. `None` if this cluster is no site.
+    pub(crate) fn complete_link(
+        self,
+        room_id: &str,
+        link: Link,
+        after: Index,
+    ) -> Read<Option<Link>> {
+        if self.sites.is_empty() {
+            return Ok(None);
+        }
+        let index = if link.stamp > 0 { self.index_of(room_id, link.stamp)? } else { link.index };
+        Ok(Some(if index > after {
+            Link { index, stamp: self.stamp_at(room_id, index)? }
+        } else {
+            Link::default()
+        }))
+    }
+}

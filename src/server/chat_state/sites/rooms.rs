@@ -1,0 +1,229 @@
+//! The two records of a room: which sites store it, and its rules.
+//!
+//! All sites know the name of a private room, so that none uses it again. Where it has no member it is *closed*: a group without members,
+//! which not even an admin reads. It also stays closed until its first copy is complete.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::directory::{Class, Directory, Value};
+use super::views::Publisher;
+use super::{Notice, Stamp};
+use crate::domain::content::{Rule, Topic};
+use crate::domain::ids::partners;
+use crate::domain::stamped_chat::as_shown;
+use crate::domain::{Kind, Message};
+use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::{Access, Effect, ReplicatedStorage};
+
+/// The most [causes](Rules::causes) of a room.
+const CAUSES_MAX: usize = 50;
+
+/// The sites that store a room, each with the last stamp before it began to.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Audience {
+    sites: BTreeMap<String, Stamp>,
+    /// The same for all other sites; `None` if the room is private.
+    others: Option<Stamp>,
+}
+
+impl Audience {
+    pub(super) fn holders(&self) -> Option<BTreeSet<&String>> {
+        self.others.is_none().then(|| self.sites.keys().collect())
+    }
+
+    /// The end of the first copy at `site`; `None` if it does not store the room.
+    pub(super) fn old_for(&self, site: &str) -> Option<Stamp> {
+        self.sites.get(site).copied().or(self.others)
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Rules {
+    access: Option<Access>,
+    topic: Option<Topic>,
+    has_fixed_topic: bool,
+    moderators: BTreeSet<String>,
+    modes: BTreeSet<Rule>,
+    /// The home has dropped the rows up to this stamp, which end at this time.
+    pub(crate) dropped: (Stamp, u64),
+    /// The last entries that have changed them, each with the version that it has made. Mirrors tell their clients of these.
+    causes: Vec<(Stamp, Message)>,
+}
+
+impl Rules {
+    /// The accounts whose right counts only if they are older than it.
+    pub(crate) fn users(&self) -> impl Iterator<Item = &str> {
+        self.moderators
+            .iter()
+            .map(String::as_str)
+            .chain(self.modes.iter().filter_map(Rule::user).map(|it| &**it))
+    }
+}
+
+impl Directory {
+    pub(super) fn audience(&self, room_id: &str) -> Option<&Audience> {
+        if let Value::Room(it) = self.value(&Class::Room.of(room_id))? { Some(it) } else { None }
+    }
+
+    pub(crate) fn rules(&self, room_id: &str) -> Option<&Rules> {
+        if let Value::Rules(it) = self.value(&Class::Rules.of(room_id))? { Some(it) } else { None }
+    }
+
+    /// The stamp at which the first copy of `room_id` ends.
+    pub(super) fn end_of_first_copy(&self, room_id: &str) -> Stamp {
+        self.audience(room_id).and_then(|it| it.old_for(&self.own)).unwrap_or(0)
+    }
+}
+
+impl Publisher<'_> {
+    pub(crate) fn publish_room(&mut self, room_id: &str, cause: Option<&Message>) {
+        if partners(room_id).is_some() || !self.sites.publishes(&Class::Room.of(room_id)) {
+            return;
+        }
+        if self.publish(Class::Room.of(room_id), Value::Room(self.audience_now(room_id))) {
+            self.note_audience(room_id);
+        }
+        let Rules { mut dropped, mut causes, .. } =
+            self.sites.directory.rules(room_id).cloned().unwrap_or_default();
+        let (subject, forgotten) = (Class::Rules.of(room_id), self.messages.forgotten_in(room_id));
+        if forgotten > self.sites.cursor(room_id).1
+            && self.sites.epochs.stamp(forgotten) > dropped.0
+        {
+            dropped = (self.sites.epochs.stamp(forgotten), self.messages.forgotten_ms());
+        }
+        causes.extend(
+            cause
+                .filter(|it| it.kind() != Kind::Topic)
+                .map(|it| (self.stamps().next_version(&subject), without_texts(it))),
+        );
+        causes.retain(|(_, it)| self.people.has_account(&it.sender_id));
+        causes.drain(..causes.len().saturating_sub(CAUSES_MAX));
+        let known = self.rights().present_rules(room_id);
+        let rules = Rules {
+            access: self.rooms.access().get(room_id).cloned(),
+            topic: known.topic,
+            has_fixed_topic: known.has_fixed_topic,
+            moderators: known.moderators.into_keys().collect(),
+            modes: known.rules.into_iter().map(|(rule, _)| rule).collect(),
+            dropped,
+            causes,
+        };
+        self.publish(subject, Value::Rules(rules.into()));
+    }
+
+    pub(crate) fn audience_now(&self, room_id: &str) -> Audience {
+        let (directory, last) = (&self.sites.directory, self.stamps().last_stamp(room_id));
+        let former = directory
+            .audience(room_id)
+            .cloned()
+            .unwrap_or(Audience { others: Some(0), ..Audience::default() });
+        if self.rights().may_read("", room_id) {
+            return Audience { others: former.others.or(Some(last)), ..former };
+        }
+        let homes = self
+            .rights()
+            .members(room_id)
+            .iter()
+            .filter_map(|it| directory.home(&Class::Person.of(it)));
+        let sites = homes
+            .chain([&directory.own])
+            .map(|it| (it.clone(), former.old_for(it).unwrap_or(last)));
+        Audience { sites: sites.collect(), others: None }
+    }
+
+    /// Other sites may need `room_id` now, and its followers name it only while it is public.
+    pub(crate) fn note_audience(&mut self, room_id: &str) {
+        self.sites.untold.subjects.extend([Class::Rules.of(room_id), Class::Rows.of(room_id)]);
+        self.marks.note_moved(room_id);
+    }
+}
+
+impl ReplicatedStorage {
+    /// Closes a private room whose rules this site lacks, and drops a room that it may not store.
+    pub(crate) fn install_audience(&mut self, room_id: &str) {
+        let (directory, rules) = (&self.sites.directory, Class::Rules.of(room_id));
+        self.sites.untold.subjects.extend([rules.clone(), Class::Rows.of(room_id)]);
+        if !directory.is_held_by(&rules, &directory.own) {
+            self.sites.directory.records.remove(&rules);
+            // Dropping all blocks reads none.
+            self.messages.forget(Some(room_id), self.now.index);
+            self.files.drop_messages(Some(room_id), 0, self.now.index);
+            self.messages.unpin_all(room_id);
+            self.sites.cursors.insert(room_id.into(), (0, self.now.index));
+        }
+        if self.stamps().version(&rules) == 0 && self.sites.directory.holders(&rules).is_some() {
+            self.marks
+                .followers_of(room_id)
+                .clone()
+                .iter()
+                .for_each(|it| self.marks.unfollow(it, room_id));
+            self.rooms.found_room(self.now, room_id, Access::created(BTreeSet::new(), true), None);
+            self.sites.notify(Notice::Rights(room_id.into()));
+        }
+    }
+
+    /// The record `rules` has replaced that of the version `former`.
+    pub(crate) fn take_rules(&mut self, room_id: &str, rules: &Rules, former: Option<Stamp>) {
+        if self.stamps().last_stamp(room_id) < rules.dropped.0 {
+            self.sites.cursors.insert(room_id.into(), (rules.dropped.0, self.now.index));
+        }
+        for (_, cause) in
+            rules.causes.iter().filter(|(version, _)| former.is_some_and(|it| it < *version))
+        {
+            match cause.kind() {
+                Kind::Kick => _ = self.edit_rooms().remove_user(cause, true),
+                Kind::Mode => {}
+                _ => continue,
+            }
+            self.sites.notify(Notice::Like(self.now.stamp(cause.clone()), Effect::Noted));
+        }
+        self.install_rules(room_id);
+    }
+
+    /// Makes the state agree with the rules of `room_id`, unless it is closed for its first copy.
+    pub(crate) fn install_rules(&mut self, room_id: &str) {
+        let waits = self.rooms.group_members(room_id).is_some_and(BTreeSet::is_empty)
+            && self.stamps().last_stamp(room_id) < self.sites.directory.end_of_first_copy(room_id);
+        let Some(rules) = self.sites.directory.rules(room_id).filter(|_| !waits).cloned() else {
+            return;
+        };
+        let (new, old) = (
+            rules.access.clone().unwrap_or_default(),
+            self.rooms.set_access(room_id, rules.access),
+        );
+
+        for user in old.invited.difference(&new.invited) {
+            if new.is_private || self.people.is_restricted(user) {
+                self.marks.unfollow(user, room_id);
+            }
+        }
+        let cause =
+            rules.causes.last().map_or_else(|| Message::of(Kind::Invite, ""), |(_, it)| it.clone());
+        for user in new.invited.difference(&old.invited).filter(|_| !new.is_group) {
+            if self.people.has_account(user) {
+                self.edit_rooms().tell_invited(user, room_id, &cause);
+            }
+        }
+        let seq = self.now.index;
+        self.rooms.change_rules(room_id, |known| {
+            (known.topic, known.has_fixed_topic) = (rules.topic, rules.has_fixed_topic);
+            known.moderators = rules.moderators.into_iter().map(|it| (it, seq)).collect();
+            known.rules = rules.modes.into_iter().map(|it| (it, seq)).collect();
+        });
+        if new.is_private != old.is_private {
+            self.publisher().note_audience(room_id);
+        }
+        self.marks.note_access_changed(room_id);
+        self.sites.notify(Notice::Rights(room_id.into()));
+    }
+}
+
+/// Of a cause that clients are not told of, only the sender counts.
+fn without_texts(cause: &Message) -> Message {
+    match cause.kind() {
+        Kind::Kick | Kind::Mode => as_shown(cause),
+        kind => Message::of(kind, &*cause.sender_id),
+    }
+}

@@ -1,0 +1,336 @@
+//! Which entries of this site's own clients need a home, and what they change for other sites.
+
+use super::Sites;
+use super::directory::{Class, Subject, Value};
+use super::standing::Standing;
+use super::views::{Publisher, Router};
+use crate::domain::content::home::TeamChange;
+use crate::domain::content::import::ImportItem;
+use crate::domain::content::membership::RoomChange;
+use crate::domain::content::{AccountContent, Entrance, Invite, Naming, Registration};
+use crate::domain::hash::hash_of;
+use crate::domain::ids::partners;
+use crate::domain::raft_content::Erase;
+use crate::domain::{Entry, Index, Kind, Message};
+use crate::server::chat_state::people::accounts::AccountEntry;
+use crate::server::chat_state::people::accounts::logins::LoginEntry;
+use crate::server::chat_state::{Denial, Effect, Now, ReplicatedStorage, imports, members_of};
+
+pub(super) const ELSEWHERE: Denial =
+    Denial::Site("this name belongs to another site; its logins are managed there");
+
+/// Where an entry is decided.
+#[derive(Debug)]
+pub(crate) enum Route {
+    /// Here, and at once.
+    Local,
+    /// At the home of the subject.
+    Home(Subject),
+    /// The same, but it is refused unless that is this site: secrets never leave their site.
+    OnlyHere(Subject),
+    Refused(Denial),
+}
+
+impl Sites {
+    /// Where the search for the name of a new group begins. Two sites that make the same group must claim the same name.
+    pub(crate) fn first_group_number(&self, now: Now, entry: &Message) -> Index {
+        if self.is_empty() {
+            return now.index;
+        }
+        let hash = hash_of(&[Vec::from_iter(members_of(entry)).join(" ").as_bytes()]);
+        hash[..5].iter().fold(0, |number, byte| number << 8 | Index::from(*byte))
+    }
+
+    /// The site without which nobody here can write in `room_id` now, if there is one.
+    pub(crate) fn awaited_site(&self, room_id: &str) -> Option<String> {
+        let sites = Some(self).filter(|it| !it.is_empty())?;
+        let subject = Class::Room.of(room_id);
+        self.why_no_writes(&subject).map(|_| sites.directory.decider(&subject).clone())
+    }
+
+    /// Why a new entry about `subject` is refused instead of waiting.
+    pub(crate) fn why_no_writes(&self, subject: &Subject) -> Option<Denial> {
+        let (sites, directory) = (self, &self.directory);
+        let home = directory.home(subject);
+        // The first site grants a new home in place of a removed one.
+        let present = home.filter(|it| !directory.is_removed(&Class::Site.of(it)));
+        let is_stored = || {
+            subject.class != Class::Room
+                || directory.is_held_by(&Class::Rows.of(&subject.name), &directory.own)
+        };
+        let reason = match sites.standing {
+            Standing::Restored | Standing::Removed => sites.standing.meaning(),
+            _ if home != present && !is_stored() => "the site of this room was removed",
+            _ if !sites.unreachable.contains_key(present.unwrap_or_else(|| directory.first())) => {
+                return None;
+            }
+            _ if home.is_none() => "a new name needs the first site, which cannot be reached now",
+            _ => "the site that decides this cannot be reached now; try again later",
+        };
+        Some(Denial::Site(reason))
+    }
+}
+
+impl Publisher<'_> {
+    /// Brings the record of `subject` up to date, if this site writes it. `cause` is the entry that has changed it.
+    pub(crate) fn publish_subject(&mut self, subject: &Subject, cause: Option<&Message>) {
+        match subject.class {
+            Class::Person => self.publish_person(&subject.name),
+            Class::Room => self.publish_room(&subject.name, cause),
+            Class::Team if self.sites.publishes(subject) => {
+                _ = self.publish(subject.clone(), Value::Team(self.people.team_name().into()));
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Router<'_> {
+    /// The `match` has no default, so a new type does not compile until it says where it is decided.
+    #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
+    pub(crate) fn route_of(self, entry: &Message) -> Route {
+        use Kind as T;
+        let (room_id, content) = (&entry.room_id, &entry.content);
+        let is_public_for =
+            |user: &str| self.0.may_read("", room_id) && !self.0.people.is_restricted(user);
+        match entry.kind() {
+            // Public rooms have no list of members: each account has its list of rooms.
+            T::Invite
+                if let Ok(Invite { user, .. }) = content.parse()
+                    && is_public_for(&user) =>
+            {
+                self.to_person(&user)
+            }
+            T::Room
+                if content.parse().is_ok_and(|it: RoomChange| it.leave)
+                    && is_public_for(&entry.sender_id) =>
+            {
+                Route::Local
+            }
+            T::Create if room_id.is_empty() => match self.0.rooms.group_of(&members_of(entry)) {
+                Some(_) => Route::Local,
+                None => self
+                    .0
+                    .rights()
+                    .free_group_name(&self.0.sites, self.0.now, entry)
+                    .map_or(Route::Local, |it| self.to_room(&it)),
+            },
+            T::Chat | T::Delete | T::Edit | T::React | T::Pin => self.to_room(room_id),
+            T::Topic | T::Mode | T::Kick | T::Create | T::Invite | T::Room => self.to_room(room_id),
+            T::Team if let Ok(TeamChange::Name { .. }) = content.parse() => {
+                Route::Home(Class::Team.of(""))
+            }
+            T::Person if let Ok(Naming { user, .. }) = content.parse() => {
+                self.to_person(user.as_deref().unwrap_or(&entry.sender_id))
+            }
+            T::Account => content.parse().map_or(Route::Local, |it| self.route_of_account(it)),
+            T::Import => {
+                imports::item_of(entry).map_or(Route::Local, |it| self.route_of_import(&it))
+            }
+            T::Login => self.route_of_login(entry),
+            T::ClientJoin if !self.0.people.has_account(&entry.sender_id) => {
+                match content.parse() {
+                    Ok(Registration { verifier: Some(_), .. }) => {
+                        self.to_new_person(&entry.sender_id)
+                    }
+                    _ => Route::Refused(Denial::NotAuthenticated),
+                }
+            }
+            // What an account does for itself, and what a site does for itself.0.
+            T::ClientJoin | T::ClientLeave | T::JoinRoom | T::LeaveRoom | T::Rename | T::Away => {
+                Route::Local
+            }
+            T::Read | T::ReadThread | T::Follow | T::Mark | T::Profile | T::Person | T::Push => {
+                Route::Local
+            }
+            T::Upload | T::CancelUpload | T::FileSynced | T::Team | T::Audit | T::Enrol => {
+                Route::Local
+            }
+            T::Noop | T::Forget | T::Erase | T::Upgrade | T::Members | T::Site => Route::Local,
+            // Never appended.
+            T::Heartbeat | T::Status | T::Discovery | T::Member | T::Users | T::History => {
+                Route::Local
+            }
+            T::Search | T::Stats | T::Thread | T::Rooms | T::Marked | T::Home | T::Inbox => {
+                Route::Local
+            }
+            T::People | T::Download | T::Typing | T::Update | T::Directory | T::Roster => {
+                Route::Local
+            }
+            T::Presence | T::Resume | T::Hello | T::Ack | T::Error | T::Join | T::Sync => {
+                Route::Local
+            }
+            T::MetadataUpdate | T::Election | T::ElectionOk | T::Coordinator => Route::Local,
+            T::RequestVote | T::AppendEntries | T::InstallSnapshot => Route::Local,
+            T::TimeoutNow | T::ReadIndex => Route::Local,
+        }
+    }
+
+    pub(crate) fn to_room(self, room_id: &str) -> Route {
+        let subject = Class::Room.of(room_id);
+        let is_with_guest =
+            partners(room_id).is_some() && self.0.sites.directory.home(&subject).is_none();
+        if is_with_guest { Route::Local } else { Route::Home(subject) }
+    }
+
+    pub(crate) fn to_person(self, name: &str) -> Route {
+        let subject = Class::Person.of(name);
+        if self.0.stamps().version(&subject) > 0 { Route::Home(subject) } else { Route::Local }
+    }
+
+    pub(crate) fn to_new_person(self, name: &str) -> Route {
+        let subject = Class::Person.of(name);
+        if self.0.sites.directory.is_removed(&subject) {
+            return Route::Refused(Denial::Site(
+                "an account had this name, and sites never use a name again",
+            ));
+        }
+        Route::OnlyHere(subject)
+    }
+
+    pub(crate) fn route_of_login(self, entry: &Message) -> Route {
+        match entry.content.parse() {
+            Ok(LoginEntry::SignedOn(it))
+                if it.link.is_none()
+                    && self.0.people.name_of_subject(&it.identity.subject).is_none() =>
+            {
+                self.to_new_person(&it.identity.name)
+            }
+            Ok(LoginEntry::Require { name, .. } | LoginEntry::Reset { name }) => {
+                self.to_person(&name)
+            }
+            _ => Route::Local,
+        }
+    }
+
+    pub(crate) fn route_of_account(
+        self,
+        AccountEntry { change, webhook, .. }: AccountEntry,
+    ) -> Route {
+        use AccountContent as A;
+        match change {
+            A::Token { name, .. } if let Some(webhook) = webhook => {
+                if self.0.sites.directory.is_foreign(&Class::Room.of(&webhook.room)) {
+                    return Route::Refused(Denial::Site(
+                        "a webhook is made at the site that is the home of its room",
+                    ));
+                }
+                self.to_new_person(&name)
+            }
+            A::Add { name, .. } => self.to_new_person(&name),
+            A::Access { room, .. } => self.to_room(&room),
+            // It is older than the sites.
+            A::Erase { name } if self.0.stamps().version(&Class::Person.of(&name)) == 0 => {
+                Route::Home(Class::Team.of(""))
+            }
+            A::Role { name, .. }
+            | A::Disable { name, .. }
+            | A::Remove { name }
+            | A::Erase { name } => self.to_person(&name),
+            A::Reset { name, .. } | A::Token { name, .. } | A::Revoke { name, .. }
+                if self.0.sites.is_elsewhere(&name) =>
+            {
+                Route::Refused(ELSEWHERE)
+            }
+            _ => Route::Local,
+        }
+    }
+
+    /// Later items need the earlier ones, so none may wait for a name.
+    pub(crate) fn route_of_import(self, item: &ImportItem) -> Route {
+        if !self.0.sites.publishes(&Class::Team.of("")) {
+            return Route::Refused(Denial::Site("only the first site imports"));
+        }
+        let subject = match item {
+            ImportItem::Person(it) if !it.exists => return self.to_new_person(&it.name),
+            ImportItem::Room(it) if let Route::Home(room) = self.to_room(&it.name) => Some(room),
+            ImportItem::Outline(source, _) => {
+                self.0.imports.room_name(source).map(|it| Class::Room.of(it))
+            }
+            ImportItem::Limit(source, _) => {
+                self.0.imports.imported_name(&self.0.people, source).map(|it| Class::Person.of(it))
+            }
+            _ => None,
+        };
+        subject.map_or(Route::Local, Route::OnlyHere)
+    }
+}
+
+impl ReplicatedStorage {
+    /// Applies an entry of this site's own clients or servers.
+    pub(crate) fn route_own(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+        let subject = match Router(self).route_of(entry) {
+            Route::Local => return self.decide_locally(entry, before_ms),
+            Route::Refused(denial) => return Effect::Refused(denial),
+            Route::OnlyHere(subject) if self.sites.directory.is_foreign(&subject) => {
+                return Effect::Refused(ELSEWHERE);
+            }
+            Route::Home(subject) | Route::OnlyHere(subject) => subject,
+        };
+        if self.sites.directory.home(&subject).is_none() {
+            self.grant(&subject, self.sites.directory.own.clone());
+        }
+        if self.sites.publishes(&subject) && !self.sites.outbox.queues.contains_key(&subject) {
+            self.decide(&subject, entry, before_ms)
+        } else {
+            self.defer(subject, entry)
+        }
+    }
+
+    /// Carries out `entry` as the home of `subject`.
+    pub(crate) fn decide(&mut self, subject: &Subject, entry: &Entry, before_ms: u64) -> Effect {
+        let (accounts, is_new) = (
+            self.people.accounts().len(),
+            self.sites.directory.value(subject) == Some(&Value::Granted),
+        );
+        let effect = self.carry_out(entry, before_ms);
+        if is_new
+            || !matches!(
+                entry.kind(),
+                Kind::Chat | Kind::Delete | Kind::Edit | Kind::React | Kind::Pin
+            )
+        {
+            self.publisher().publish_subject(subject, (effect == Effect::Noted).then_some(entry));
+        }
+        if self.people.accounts().len() < accounts {
+            self.note_removed_account();
+        } else if entry.kind() == Kind::Account
+            && let Ok(AccountEntry { webhook: Some(webhook), .. }) = entry.content.parse()
+        {
+            self.publisher().publish_room(&webhook.room, None);
+        }
+        effect
+    }
+
+    pub(crate) fn decide_locally(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+        let (room_id, content) = (&entry.room_id, &entry.content);
+        let founds_room = entry.kind() == Kind::JoinRoom
+            && content.parse().is_ok_and(|it: Entrance| it.unused_at.is_some());
+        if founds_room && self.sites.directory.is_foreign(&Class::Room.of(room_id)) {
+            let plain =
+                Message::clone(entry).with_content(&Entrance { unused_at: None, key: None });
+            return self.carry_out(&plain.into(), before_ms);
+        }
+        let hooked = match (entry.kind() == Kind::Account).then(|| content.parse()) {
+            Some(Ok(AccountContent::Revoke { name, .. })) => self.people.rooms_of_webhooks(&name),
+            _ => Vec::new(),
+        };
+        let last = if entry.kind() == Kind::Erase { self.stamps().last_stamp(room_id) } else { 0 };
+        let effect = self.carry_out(entry, before_ms);
+        hooked.iter().for_each(|room_id| self.publisher().publish_room(room_id, None));
+        match entry.kind() {
+            Kind::JoinRoom if founds_room => self.publisher().publish_room(room_id, None),
+            Kind::Away | Kind::Profile | Kind::ClientJoin => {
+                self.publisher().publish_person(&entry.sender_id)
+            }
+            Kind::Forget => self.publisher().publish_all(),
+            Kind::Erase => match content.parse() {
+                Ok(Erase::Finished(_)) => self.publisher().publish_all(),
+                Ok(Erase::Old(_)) => self.publisher().publish_room(room_id, None),
+                _ => self.mirror().keep_row_local(room_id, last),
+            },
+            _ => {}
+        }
+        effect
+    }
+}

@@ -1,0 +1,235 @@
+//! Reads the history of a room for another site.
+//!
+//! A row has the same stamp everywhere. At its home that follows from its index, and a mirror keeps it in the row's [`Origin`]. Stamps
+//! grow with indexes, so a search finds one without a table.
+
+use serde::{Deserialize, Serialize};
+
+use super::directory::Class;
+use super::references::FileCopy;
+use super::views::Stamps;
+use super::{Sites, Stamp};
+use crate::domain::content::{Cause, Reaction};
+use crate::domain::ids::partners;
+use crate::domain::{ChatText, Index, Kind, Message};
+use crate::server::chat_state::messages::details::{Details, Origin};
+use crate::server::chat_state::store::{Item, MessageStore, Read, Seek};
+
+/// The most rows of a page.
+const PAGE_ROWS: usize = 256;
+/// A page ends after about this many bytes.
+const PAGE_BYTES: usize = 256 << 10;
+
+/// An entry of a room's history, as it is now.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Row {
+    pub(crate) stamp: Stamp,
+    /// The home has no row between this stamp and the row's own.
+    pub(crate) after: Stamp,
+    /// The row that it replies to, changes or deletes; or 0.
+    pub(crate) target: Stamp,
+    pub(crate) body: Body,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Body {
+    /// A message or its tombstone, with its time at the home.
+    Said {
+        msg: Box<Message>,
+        is_imported: bool,
+        marks: RowMarks,
+        files: Vec<FileCopy>,
+    },
+    /// With the present marks of the target, and after an edit its present text.
+    Changed {
+        cause: Option<Cause>,
+        marks: RowMarks,
+        text: Option<String>,
+    },
+    Deleted,
+    /// The home has dropped it.
+    Dropped,
+}
+
+/// The details of a message that do not follow from other rows.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct RowMarks {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) edited_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) reactions: Vec<Reaction>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) pinned: bool,
+}
+
+impl From<Details> for RowMarks {
+    fn from(Details { edited_ms, reactions, pinned, .. }: Details) -> Self {
+        Self { edited_ms, reactions, pinned }
+    }
+}
+
+impl Row {
+    /// Whether it is the next one for a site that has the room up to the stamp `last`.
+    pub(crate) fn continues(&self, last: Stamp) -> bool {
+        (self.after..self.stamp).contains(&last)
+    }
+
+    /// Its text, and its approximate size in bytes.
+    pub(crate) fn text(&self) -> (&str, usize) {
+        let (text, marks) = match &self.body {
+            Body::Said { msg, marks, .. } => (msg.content.text(), marks),
+            Body::Changed { text, marks, .. } => (text.as_deref().unwrap_or_default(), marks),
+            Body::Deleted | Body::Dropped => return ("", 0),
+        };
+        (text, text.len() + marks.reactions.iter().map(|it| 32 * it.by.len()).sum::<usize>())
+    }
+}
+
+impl Sites {
+    pub(crate) fn cursor(&self, room_id: &str) -> (Stamp, Index) {
+        self.cursors.get(room_id).copied().unwrap_or_default()
+    }
+}
+
+impl Stamps<'_> {
+    pub(crate) fn last_index(self, room_id: &str) -> Index {
+        self.messages.summary(room_id).map_or(0, |room| room.last)
+    }
+
+    /// The stamp up to which this site has `room_id`.
+    pub(crate) fn last_stamp(self, room_id: &str) -> Stamp {
+        let ((copied, at), last) = (self.sites.cursor(room_id), self.last_index(room_id));
+        if last > at.max(self.end_of_former_owners(room_id)) {
+            self.sites.epochs.stamp(last)
+        } else {
+            copied
+        }
+    }
+
+    /// Up to this index, a conversation was that of others who had these names. That part stays at this site.
+    pub(crate) fn end_of_former_owners(self, room_id: &str) -> Index {
+        let users = partners(room_id).into_iter().flat_map(<[&str; 2]>::from);
+        users
+            .filter_map(|it| {
+                self.people
+                    .account(it)
+                    .map(|it| it.since)
+                    .or_else(|| Some(self.people.removed().former.get(it)?.0))
+            })
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// The first row after the index `after`, and its stamp.
+    pub(crate) fn next_row(self, room_id: &str, after: Index) -> Read<Option<(Item, Stamp)>> {
+        let Some(item) = self.messages.seek(room_id, Seek::Entry { after })? else {
+            return Ok(None);
+        };
+        let origin = self.messages.details(room_id, item.seq())?.origin;
+        Ok(Some((item, origin.map_or_else(|| self.sites.epochs.stamp(item.seq()), |it| it.stamp))))
+    }
+
+    /// The stamp of the row at `index`; 0 if there is none.
+    pub(crate) fn stamp_at(self, room_id: &str, index: Index) -> Read<Stamp> {
+        let Some(before) = index.checked_sub(1) else { return Ok(0) };
+        Ok(self
+            .next_row(room_id, before)?
+            .filter(|(item, _)| item.seq() == index)
+            .map_or(0, |(_, stamp)| stamp))
+    }
+
+    /// The index of the row with `stamp`; 0 if there is none.
+    pub(crate) fn index_of(self, room_id: &str, stamp: Stamp) -> Read<Index> {
+        let Some(before) = stamp.checked_sub(1) else { return Ok(0) };
+        let found = self.next_row(room_id, self.index_up_to(room_id, before)?)?;
+        Ok(found.filter(|(_, its)| *its == stamp).map_or(0, |(item, _)| item.seq()))
+    }
+
+    /// The index after which all rows are later than `stamp`. The search gallops back from the end, where most are, and reads few blocks.
+    pub(crate) fn index_up_to(self, room_id: &str, stamp: Stamp) -> Read<Index> {
+        let (mut low, mut high, mut stride) =
+            (self.end_of_former_owners(room_id), self.last_index(room_id), 1_u64);
+        while low < high && stamp > 0 {
+            let probe = high.saturating_sub(stride).max(low.midpoint(high));
+            match self.next_row(room_id, probe)? {
+                Some((item, its)) if its <= stamp => low = item.seq(),
+                _ => (high, stride) = (probe, stride.saturating_mul(4)),
+            }
+        }
+        Ok(low)
+    }
+
+    /// The next rows of `room_id` for a site that has it up to the stamp `after`, and was promised it up to `promised`.
+    pub(crate) fn rows_after(
+        self,
+        room_id: &str,
+        mut after: Stamp,
+        promised: Stamp,
+    ) -> Read<Vec<Row>> {
+        let is_home = self.sites.directory.is_own(&Class::Room.of(room_id));
+        let (mut index, mut rows, mut bytes) = (self.index_up_to(room_id, after)?, Vec::new(), 0);
+        while rows.len() < PAGE_ROWS && bytes < PAGE_BYTES {
+            match self.read_row(room_id, &mut index, after) {
+                Ok(Some(row)) if row.stamp <= after => {}
+                Ok(Some(row)) if is_home || row.continues(after) => {
+                    bytes += row.text().1;
+                    rows.push(Row {
+                        after: row.after.min(std::mem::replace(&mut after, row.stamp)),
+                        ..row
+                    });
+                }
+                Ok(None) if is_home && after < promised => {
+                    rows.push(Row { stamp: promised, after, target: 0, body: Body::Dropped });
+                    break;
+                }
+                Err(miss) if rows.is_empty() => return Err(miss),
+                // Only the home can vouch for a gap.
+                _ => break,
+            }
+        }
+        Ok(rows)
+    }
+
+    /// The row after `index`, which is moved to it. `previous` is the stamp of the one before.
+    pub(crate) fn read_row(
+        self,
+        room_id: &str,
+        index: &mut Index,
+        previous: Stamp,
+    ) -> Read<Option<Row>> {
+        let Some((item, stamp)) = self.next_row(room_id, *index)? else { return Ok(None) };
+        *index = item.seq();
+        let details = self.messages.details(room_id, item.seq())?;
+        let after = details.origin.map_or(previous, |it| it.stamp.saturating_sub(it.distance));
+        let (target, body) = match (item, self.messages.message(room_id, item.about())?) {
+            (_, None) => (0, Body::Dropped),
+            (Item::Deletion { of, .. }, _) => (self.stamp_at(room_id, of)?, Body::Deleted),
+            (Item::Change { of, .. }, Some(said)) => {
+                let is_edit = details.cause == Some(Cause::Edit) && said.kind() == Kind::Chat;
+                let text = is_edit.then(|| ChatText::parse(said.content.text()).text.into());
+                let marks = self.messages.details(room_id, of)?.into();
+                (self.stamp_at(room_id, of)?, Body::Changed { cause: details.cause, marks, text })
+            }
+            (Item::Message(_), Some(said)) => {
+                (self.stamp_named_by(&said)?, self.said(said, details))
+            }
+            (Item::Tombstone { .. }, Some(said)) => {
+                (self.stamp_at(room_id, details.thread.unwrap_or(0))?, self.said(said, details))
+            }
+        };
+        Ok(Some(Row { stamp, after, target, body }))
+    }
+
+    pub(crate) fn said(self, msg: Message, details: Details) -> Body {
+        let own = (msg.timestamp, details.imported);
+        let (timestamp, is_imported) =
+            details.origin.map_or(own, |Origin { ms, imported, .. }| (ms, imported));
+        let (msg, files) = (
+            Message { seq: None, term: None, timestamp, ..msg }.into(),
+            self.files.copies_of(&details.files),
+        );
+        Body::Said { msg, is_imported, marks: details.into(), files }
+    }
+}

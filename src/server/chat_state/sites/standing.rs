@@ -1,0 +1,258 @@
+//! How a cluster becomes a site, is removed, and returns from a backup.
+//!
+//! ```text
+//!   Linked ── another cluster id ──▶ Restored ── site resume ──▶ CatchingUp ── has all that others have ──▶ Linked
+//!   Linked ── takes over from a removed site ──────────────────▶ CatchingUp
+//! ```
+//!
+//! Mirrors may have more of a room than its restored or new home. So the home first copies from them, and only then decides again.
+//! A restored site waits for an operator, because it may be a drill beside the real one.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::directory::{Class, Record, Subject, Value};
+use super::views::{Publisher, Router};
+use super::{Notice, Stamp};
+use crate::domain::checked::NUMBER_MAX;
+use crate::domain::content::audit;
+use crate::domain::ids::partners;
+use crate::domain::{ClusterId, Index, Kind};
+use crate::server::chat_state::store::{MessageStore, WhichRooms};
+use crate::server::chat_state::{Denial, ReplicatedStorage};
+
+pub(crate) use crate::domain::content::sites::Standing;
+
+/// The most sites of a chat, with the removed ones.
+const SITES_MAX: usize = 1000;
+
+/// The record of a site.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Site {
+    pub(crate) cluster: ClusterId,
+    /// The id that the first site had when it became one. It tells chats with the same key apart.
+    pub(crate) chat: ClusterId,
+    pub(crate) addresses: Vec<String>,
+    /// Whether an operator has given the addresses. Otherwise they follow its servers.
+    pub(crate) is_fixed: bool,
+    /// Where its people log in.
+    pub(crate) url: String,
+    /// When it was linked. Earlier messages notify nobody there.
+    pub(crate) since_ms: u64,
+}
+
+/// A change of the list of sites, or of this site's standing.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Turn {
+    /// Adds the site `name`. A cluster that is no site yet becomes the `first` one, and the home of its accounts, its rooms and these `rooms`.
+    Admit {
+        name: String,
+        site: Site,
+        first: (String, Site),
+        rooms: Vec<String>,
+    },
+    /// This cluster is the site `name`, with the `records` that the first site has given it.
+    Join {
+        name: String,
+        records: Vec<(Subject, Arc<Record>)>,
+    },
+    Describe(Site),
+    Remove(String),
+    Restored,
+    Resume(Site),
+    CaughtUp,
+}
+
+/// Turns the indexes of this site into stamps: from each index on, a number is added.
+///
+/// An epoch begins at the time in microseconds, and a log takes fewer entries than one a microsecond. So after a restore, or with a new
+/// home, the stamps of a room leap over all that were given before.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Epochs(Vec<(Index, Stamp)>);
+
+impl Epochs {
+    pub(super) fn stamp(&self, index: Index) -> Stamp {
+        self.0
+            .iter()
+            .rfind(|(first, _)| *first <= index)
+            .map_or(index, |(_, added)| index.saturating_add(*added))
+    }
+}
+
+impl Publisher<'_> {
+    pub(crate) fn found(&mut self, (own, site): (String, Site), mut rooms: Vec<String>) {
+        self.sites.directory.own.clone_from(&own);
+        self.publish(Class::Site.of(&own), Value::Site(Site { chat: site.cluster, ..site }));
+        let described = self.rooms.access().keys().chain(self.rooms.all_rules().keys());
+        rooms.extend(
+            self.messages
+                .history()
+                .rooms(WhichRooms::All)
+                .chain(described)
+                .chain(self.marks.followers().keys())
+                .cloned(),
+        );
+        let rooms = rooms.iter().filter(|it| partners(it).is_none()).map(|it| Class::Room.of(it));
+        let people = self.people.accounts().keys().map(|it| Class::Person.of(it));
+        for subject in rooms.chain(people).chain([Class::Team.of("")]).collect::<Vec<_>>() {
+            self.publish(subject, Value::Granted);
+        }
+        self.begin(Standing::Linked);
+    }
+
+    pub(crate) fn note_removed_site(&mut self, name: &str) {
+        self.sites.unreachable.remove(name);
+        self.sites.intake.forget(name);
+        if name == self.sites.directory.own {
+            self.begin(Standing::Removed);
+        }
+    }
+
+    /// The account or room `subject` has another home now.
+    pub(crate) fn note_move(&mut self, subject: &Subject) {
+        self.sites.untold.has_moved = true;
+        self.sites.notify(Notice::AskAgain(Kind::Rooms));
+        if self.sites.publishes(subject) {
+            self.begin(Standing::CatchingUp);
+        }
+        let rooms = self.rooms.access().iter().filter(|(_, it)| it.invited.contains(&subject.name));
+        for room_id in rooms.map(|(room_id, _)| room_id.clone()).collect::<Vec<_>>() {
+            self.publish_room(&room_id, None);
+        }
+    }
+
+    /// Changes the standing, and begins an epoch.
+    pub(crate) fn begin(&mut self, standing: Standing) {
+        let sites = &mut self.sites;
+        let known = sites
+            .cursors
+            .values()
+            .map(|it| it.0)
+            .fold(sites.epochs.stamp(self.now.index), Stamp::max);
+        let stamp = known.max(self.now.ms.saturating_mul(1000));
+        sites.epochs.0.push((self.now.index, stamp - self.now.index));
+        sites.standing = standing;
+        self.publish_all();
+        self.sites.notify(Notice::AskAgain(Kind::Rooms));
+    }
+}
+
+impl Router<'_> {
+    /// Refuses a cluster whose names could clash with those of a chat.
+    pub(crate) fn must_be_blank(self) -> Result<(), Denial> {
+        let is_blank = self.0.people.accounts().is_empty()
+            && self.0.rooms.access().is_empty()
+            && self.0.rooms().next().is_none();
+        match (self.0.sites.is_empty(), is_blank) {
+            (false, _) => Err(Denial::Site("this cluster is a site already")),
+            (_, false) => Err(Denial::Site("a new site must have no accounts and no messages")),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl ReplicatedStorage {
+    pub(crate) fn turn(&mut self, turn: Turn) -> Result<(), Denial> {
+        let own = Class::Site.of(&self.sites.directory.own);
+        match (turn, self.sites.standing) {
+            _ if !self.now.is_upgraded => return Err(Denial::NotAllowed),
+            (Turn::Admit { name, site, first, rooms }, Standing::Linked) => {
+                if self.sites.is_empty() && name != first.0 {
+                    self.publisher().found(first, rooms);
+                }
+                return self.admit(&name, site);
+            }
+            (Turn::Join { name, .. }, _) if name == own.name => {}
+            (Turn::Join { name, records }, _) => {
+                Router(self).must_be_blank()?;
+                self.sites.directory.own = name;
+                records.iter().for_each(|(subject, record)| self.take_record(subject, record));
+                self.publisher().begin(Standing::Linked);
+            }
+            _ if self.sites.is_empty() => return Err(Denial::Site("this cluster is no site")),
+            (Turn::Describe(site), Standing::Linked | Standing::CatchingUp) => {
+                _ = self.publisher().publish(own, Value::Site(site));
+            }
+            (Turn::Remove(name), Standing::Linked | Standing::CatchingUp) => {
+                self.remove_site(&name)?;
+            }
+            (Turn::Restored, Standing::Linked | Standing::CatchingUp) => {
+                self.publisher().begin(Standing::Restored);
+            }
+            (Turn::Resume(site), Standing::Restored) => {
+                self.publisher().publish(own, Value::Site(site));
+                self.sites.unreachable.clear();
+                self.publisher().begin(Standing::CatchingUp);
+                self.trail.add_record(
+                    &self.people,
+                    self.now,
+                    audit::Record::new("resumed the links after a restore", "", ""),
+                    true,
+                );
+            }
+            (Turn::Resume(_), Standing::Linked | Standing::CatchingUp) => {}
+            (Turn::CaughtUp, Standing::CatchingUp) => self.publisher().begin(Standing::Linked),
+            (_, standing) => return Err(Denial::Site(standing.meaning())),
+        }
+        Ok(())
+    }
+
+    pub(crate) fn admit(&mut self, name: &str, site: Site) -> Result<(), Denial> {
+        let (directory, subject) = (&self.sites.directory, Class::Site.of(name));
+        let known = directory
+            .names()
+            .find(|it| directory.site(it).is_some_and(|it| it.cluster == site.cluster));
+        let reason = match directory.site(&directory.own) {
+            _ if *directory.first() != directory.own => {
+                "only the first site links others; roundtable site list names it"
+            }
+            _ if known.is_some_and(|known| known == name) => return Ok(()),
+            _ if known.is_some() => "that cluster is a site under another name",
+            _ if directory.names().count() >= SITES_MAX => "a chat has at most 1,000 sites",
+            Some(own) if self.stamps().version(&subject) == 0 => {
+                let value = Value::Site(Site { chat: own.chat, since_ms: self.now.ms, ..site });
+                self.take_record(&subject, &Record { home: name.into(), version: 1, value }.into());
+                self.trail.add_record(
+                    &self.people,
+                    self.now,
+                    audit::Record::new(format!("linked the site {name}"), "", ""),
+                    true,
+                );
+                return Ok(());
+            }
+            _ => "a site has or had this name; choose another one",
+        };
+        Err(Denial::Site(reason))
+    }
+
+    /// This site becomes the successor of the site `name`.
+    pub(crate) fn remove_site(&mut self, name: &str) -> Result<(), Denial> {
+        let (subject, own) = (Class::Site.of(name), self.sites.directory.own.clone());
+        if self.sites.directory.is_removed(&subject) {
+            return Ok(());
+        }
+        if name == own {
+            return Err(Denial::Site(
+                "ask the site that is to take over, not the one that is removed",
+            ));
+        }
+        self.sites.directory.site(name).ok_or(Denial::Site("there is no site with this name"))?;
+        if self.sites.directory.first() == name {
+            self.move_home(&Class::Team.of(""), own.clone());
+        }
+        // Nothing that the site writes about itself can undo this.
+        let record =
+            Record { home: own, version: NUMBER_MAX, value: Value::Removed { is_erased: false } };
+        self.take_record(&subject, &record.into());
+        self.publisher().begin(Standing::CatchingUp);
+        self.trail.add_record(
+            &self.people,
+            self.now,
+            audit::Record::new(format!("removed the site {name}"), "", ""),
+            true,
+        );
+        Ok(())
+    }
+}

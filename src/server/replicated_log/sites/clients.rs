@@ -1,0 +1,109 @@
+//! What the clients of a server notice of sites. They are told and answered by the handlers of the ordinary commands.
+
+use super::{Answer, Handler, LogEngine, PLAIN};
+use crate::domain::stamped_chat::push_entry;
+use crate::domain::{Entry, Kind, Message, RequestError};
+use crate::server::chat_state::Effect;
+use crate::server::chat_state::sites::directory::Class;
+use crate::server::chat_state::sites::{Notice, Stamp};
+use crate::server::core::{Core, Handled, Request};
+use crate::server::replicated_log::commands::handler_of;
+use crate::server::replicated_log::pipeline::Committed;
+use crate::server::replicated_log::{keep_while_used, refuse_all};
+use crate::server::step::Step;
+
+/// For an entry that has gone into the outbox. Its client waits, and its connection is read meanwhile.
+pub(crate) const DEFERRED: Handler = Handler { answer: wait, ..PLAIN };
+
+fn wait(engine: &mut LogEngine, core: &mut Core, answer: &Answer, _: &Step) {
+    if let Effect::Deferred(number) = answer.applied
+        && core.conns.contains_key(&answer.conn)
+    {
+        let answers = engine.services.sites.awaited.entry(number).or_default();
+        answers.retain(|it| it.conn != answer.conn);
+        answers.push(answer.clone());
+    }
+}
+
+/// Tells the clients what a SITE entry means.
+pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    let (notices, step) = (std::mem::take(&mut engine.storage.sites.untold().notices), done.step);
+    let is_awaited = notices.iter().any(|it| matches!(it, Notice::Finished(number, ..) if engine.services.sites.awaited.contains_key(number)));
+    let mut refusal = None;
+    for notice in notices {
+        match notice {
+            Notice::Like(entry, effect) => {
+                let mut done = done.as_if(&entry, effect);
+                done.is_awaited = is_awaited;
+                (handler_of(&entry).tell)(engine, core, &mut done);
+                refusal = done.applied.refusal();
+            }
+            Notice::OldMessage(entry) => {
+                let mut done = done.as_if(&entry, Effect::Stored);
+                done.send_updates(
+                    engine,
+                    core,
+                    engine
+                        .storage
+                        .messages
+                        .updates_before(&entry.room_id, engine.storage.applied())
+                        .unwrap_or_default(),
+                );
+                if let Some(frames) = done.frames_for_room(engine, core) {
+                    frames.push(|out| push_entry(&entry, entry.timestamp, out));
+                }
+            }
+            Notice::Finished(number, entry, effect) => {
+                finish(engine, done, (number, &entry), refusal.map_or(effect, Effect::Refused));
+            }
+            Notice::Rights(room_id) => {
+                engine.end_invalid_sessions(core, step);
+                keep_while_used(&engine.storage, core, &room_id);
+            }
+            Notice::AskAgain(kind) => engine.listeners.ask_all_again(core, kind, step),
+        }
+    }
+}
+
+fn finish(
+    engine: &mut LogEngine,
+    done: &mut Committed,
+    (number, entry): (Stamp, &Entry),
+    applied: Effect,
+) {
+    for Answer { conn, entry: own, .. } in
+        engine.services.sites.awaited.remove(&number).unwrap_or_default()
+    {
+        done.answer_too(Answer {
+            conn,
+            entry: Message { seq: entry.seq, ..Message::clone(&own) }.into(),
+            applied,
+        });
+    }
+    // The leader drops the repeat of a message that is stored by now.
+    let stored =
+        entry.duplicate_key().filter(|_| entry.kind() == Kind::Chat && applied.refusal().is_none());
+    if let Some(repeat) = stored.and_then(|(session, id)| engine.forwards.done(session, id)) {
+        done.answer_too(Answer { conn: repeat.conn, entry: entry.clone(), applied });
+    }
+}
+
+/// A snapshot has replaced entries, of which nobody was told. The clients that waited repeat theirs, and the links compare anew.
+pub(crate) fn after_snapshot(engine: &mut LogEngine, core: &mut Core, step: &Step) {
+    let links = &mut engine.services.sites;
+    links.leader.take().into_iter().for_each(|mut it| it.mesh.close_all(core, step));
+    let waiting = std::mem::take(&mut links.awaited).into_values().flatten();
+    refuse_all(core, waiting.map(|it| it.conn), "this server has skipped entries", step);
+}
+
+/// Refuses the login to an account of another site, and says where that is.
+pub(crate) fn must_be_at_home(engine: &LogEngine, Request { user, msg, .. }: Request) -> Handled {
+    if !engine.storage.sites.is_elsewhere(user) || engine.storage.account(user).is_none() {
+        return Ok(());
+    }
+    let directory = engine.storage.sites.directory();
+    let home = directory.decider(&Class::Person.of(user));
+    let url = directory.site(home).map(|it| format!("; log in at {}", it.url)).unwrap_or_default();
+    let reason = format!("the account {user} belongs to the site {home}{url}");
+    Err(RequestError::NotAllowed { message_id: msg.message_id.clone(), reason }.into())
+}

@@ -1,0 +1,216 @@
+//! Which sites a leader is linked to.
+//!
+//! Its *neighbours* are the sites before and after it on two shuffled rings of all sites; it skips those that it does not reach. Other links
+//! are opened on demand, for the outbox and for private rooms, and closed when both sides have no use for them.
+//!
+//! A leader dials all servers of a site, and only that site's leader answers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use super::leader::Context;
+use super::link::{Beat, Link, Packet};
+use crate::network::ConnId;
+use crate::server::chat_state::sites::directory::{Class, Record, Value};
+use crate::server::chat_state::sites::standing::Standing;
+use crate::server::chat_state::sites::{Change, Sites};
+use crate::server::core::Core;
+use crate::server::step::Step;
+
+const NEIGHBOURS: usize = 4;
+/// A link that is silent for this long is closed.
+const SILENCE_MAX: Duration = Duration::from_secs(4);
+/// A site is unreachable after this long without a link. That is enough for it to elect a leader.
+const ABSENCE_MAX: Duration = Duration::from_secs(5);
+/// The pause between two dials of a site. It is four times as long if the site is unreachable.
+const DIAL_PAUSE: Duration = Duration::from_millis(500);
+/// How long a link on demand stays after its last use.
+const KEPT: Duration = Duration::from_secs(30);
+
+#[derive(Debug, Default)]
+pub(super) struct Mesh {
+    pub(super) links: BTreeMap<String, Link>,
+    /// The sites whose link has ended since the leader has last looked.
+    pub(super) ended: Vec<String>,
+    neighbours: BTreeSet<String>,
+    /// The sites that are needed on demand, and when that last happened.
+    needed: BTreeMap<String, Instant>,
+    /// The sites that are wanted and have no link: since when, and the time of the next dial.
+    pub(super) absent: BTreeMap<String, (Instant, Instant)>,
+}
+
+/// Introduces this site to `site` on `conn`.
+pub(super) fn greet(conn: ConnId, site: &str, cx: &mut Context) {
+    cx.core.keep_site(conn, cx.step);
+    if let Some(record) = cx.directory().records.get(&Class::Site.of(cx.own())).cloned() {
+        cx.step.cm.send_to_conn(
+            conn,
+            &Packet::Hello { to: site.into(), record }.into_message().to_frame(),
+        );
+    }
+}
+
+fn neighbours_of(sites: &Sites) -> BTreeSet<String> {
+    let mut others: Vec<&String> = sites.directory().others().collect();
+    if others.len() <= NEIGHBOURS {
+        return others.into_iter().cloned().collect();
+    }
+    let mut neighbours = BTreeSet::new();
+    for ring in 0..NEIGHBOURS as u64 / 2 {
+        let position = |name: &str| {
+            fastrand::Rng::with_seed(ring << 32 | u64::from(crc32fast::hash(name.as_bytes())))
+                .u64(..)
+        };
+        let own = position(&sites.directory().own);
+        others.sort_by_cached_key(|name| position(name).wrapping_sub(own));
+        let mut reached =
+            others.iter().copied().filter(|name| !sites.unreachable().contains_key(*name)).cloned();
+        neighbours.extend(reached.next().into_iter().chain(reached.next_back()));
+    }
+    neighbours
+}
+
+impl Mesh {
+    /// Keeps a direct link to `site` until that has all that this site offers.
+    pub(super) fn need(&mut self, site: &String, cx: &Context) {
+        if site != cx.own() && cx.directory().site(site).is_some() {
+            self.needed.insert(site.clone(), cx.step.now);
+        }
+    }
+
+    pub(super) fn forget(&mut self, conn: ConnId) {
+        self.ended
+            .extend(self.links.extract_if(.., |_, link| link.conn == conn).map(|(site, _)| site));
+    }
+
+    pub(super) fn close_all(&mut self, core: &mut Core, step: &Step) {
+        for (site, link) in std::mem::take(&mut self.links) {
+            core.close(link.conn, "this server keeps no links", step);
+            self.ended.push(site);
+        }
+    }
+
+    /// Makes `conn` the link to the site of `record`, unless that is refused.
+    pub(super) fn accept(&mut self, conn: ConnId, record: &Record, cx: &mut Context) -> Option<()> {
+        let (name, Value::Site(site)) = (&record.home, &record.value) else { return None };
+        cx.directory().site(cx.own()).filter(|own| own.chat == site.chat && name != cx.own())?;
+        let known = cx.directory().records.get(&Class::Site.of(name));
+        match known.map(|it| (it, &it.value)) {
+            // It was replaced by a restored copy.
+            Some((known, Value::Site(it)))
+                if it.cluster != site.cluster && known.version > record.version =>
+            {
+                return None;
+            }
+            Some((known, Value::Removed { .. })) => {
+                cx.step
+                    .cm
+                    .send_to_conn(conn, &Packet::Removed(known.clone()).into_message().to_frame());
+                return None;
+            }
+            _ => {}
+        }
+        let has_dialled = |conn| cx.core.conns.get(&conn).is_some_and(|it| it.dialled.is_some());
+        let is_dialled = has_dialled(conn);
+        if let Some(Link { conn: old, opened_at, .. }) = self.links.get(name) {
+            // If both have dialled at once, the dial of the lesser name counts.
+            let crosses = has_dialled(*old) != is_dialled && cx.step.now < *opened_at + SILENCE_MAX;
+            if crosses && is_dialled != (cx.own() < name) {
+                return None;
+            }
+            cx.core.close(*old, "replaced by a newer link", cx.step);
+            self.ended.push(name.clone());
+        }
+        if !is_dialled {
+            greet(conn, name, cx);
+        }
+        log::debug!("linked to the site {name}");
+        self.links.insert(name.clone(), Link::new(conn, cx));
+        if cx.storage().sites.unreachable().contains_key(name) {
+            log::info!("the site {name} can be reached again");
+            cx.propose(Change::Reach(name.clone(), true));
+        }
+        Some(())
+    }
+
+    /// Dials the sites that are wanted. An unreachable one always is, because only a link ends that.
+    pub(super) fn dial(&mut self, cx: &mut Context) {
+        let (sites, now) = (&cx.engine.storage.sites, cx.step.now);
+        let wanted =
+            self.neighbours.iter().chain(self.needed.keys()).chain(sites.unreachable().keys());
+        let wanted: BTreeSet<_> = wanted
+            .filter(|it| !self.links.contains_key(*it) && sites.standing() != Standing::Removed)
+            .collect();
+        self.absent.retain(|name, _| wanted.contains(name));
+        for name in wanted {
+            let (_, dial_at) = self.absent.entry(name.clone()).or_insert((now, now));
+            if now >= *dial_at {
+                *dial_at =
+                    now + DIAL_PAUSE * if sites.unreachable().contains_key(name) { 4 } else { 1 };
+                sites
+                    .directory()
+                    .site(name)
+                    .iter()
+                    .flat_map(|it| &it.addresses)
+                    .for_each(|it| cx.core.dial_site(it, name, cx.step));
+            }
+        }
+    }
+
+    /// Once a second: chooses the neighbours, closes links, and sends the others a beat. `is_current` tells that part of it for a site.
+    pub(super) fn beat(&mut self, is_current: impl Fn(&str) -> bool, cx: &mut Context) {
+        let now = cx.step.now;
+        self.neighbours = neighbours_of(&cx.storage().sites);
+        self.needed.retain(|site, at| {
+            let is_served = self
+                .links
+                .get(site)
+                .is_some_and(|it| it.beat.is_current && now >= it.opened_at.max(*at) + KEPT);
+            !is_served && cx.directory().site(site).is_some()
+        });
+        let (mut closed, is_removed) =
+            (Vec::new(), cx.storage().sites.standing() == Standing::Removed);
+        for (site, link) in &mut self.links {
+            // A long page on a slow line is no silence.
+            if link.unfinished.replace(cx.step.cm.unfinished_bytes(link.conn)) < link.unfinished {
+                link.heard_at = now;
+                cx.core.keep_site(link.conn, cx.step);
+            }
+            let is_current = link.beat.has_offered && is_current(site);
+            let is_spare = is_removed
+                || is_current && !self.neighbours.contains(site) && !self.needed.contains_key(site);
+            if now >= link.heard_at + SILENCE_MAX || is_spare && link.beat.is_spare && !is_removed {
+                closed.push(link.conn);
+            }
+            link.send(
+                Packet::Beat(Beat { has_offered: link.has_offered, is_current, is_spare }),
+                cx.step,
+            );
+        }
+        for conn in closed {
+            self.forget(conn);
+            cx.core.close(conn, "the link is silent or spare", cx.step);
+        }
+        self.note_reach(cx);
+    }
+
+    /// Tells the log which sites can be reached.
+    fn note_reach(&self, cx: &mut Context) {
+        let is_marked = |site: &String| cx.storage().sites.unreachable().contains_key(site);
+        let lost = self
+            .absent
+            .iter()
+            .filter(|(site, (since, _))| cx.step.now >= *since + ABSENCE_MAX && !is_marked(site));
+        let lost = lost
+            .map(|(site, _)| site)
+            .filter(|it| cx.directory().site(it).is_some() && !self.links.contains_key(*it));
+        let lost = lost.inspect(|site| {
+            log::warn!("the site {site} cannot be reached; its rooms can only be read");
+        });
+        let changed = lost.chain(self.links.keys().filter(|site| is_marked(site)));
+        for site in changed.cloned().collect::<Vec<_>>() {
+            let is_reached = self.links.contains_key(&site);
+            cx.propose(Change::Reach(site, is_reached));
+        }
+    }
+}

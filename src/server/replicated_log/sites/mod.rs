@@ -1,0 +1,155 @@
+//! Sites, in the engine: the leaders of the sites talk to each other, and append what they learn.
+//!
+//! ```text
+//!   applied entries ─▶ gossip ─▶ link ═══ TLS ═══▶ link ─▶ inbox ─▶ SITE entries ─▶ clients
+//!   outbox ──────────▶ requests ─┘
+//! ```
+//!
+//! Nothing here has to survive. A new leader begins with no links, and each new link compares all that both sites store. The
+//! [state](crate::server::chat_state::sites) ignores what it has.
+//!
+//! | part | what it does |
+//! |---|---|
+//! | [`leader`] | what a leader does at each step |
+//! | [`mesh`], [`link`] | which sites it is linked to, and what it sends one of them |
+//! | [`gossip`] | from which link it gets what it lacks |
+//! | [`inbox`] | what has arrived, until it can be appended |
+//! | [`requests`] | empties the outbox |
+//! | [`clients`], [`hints`] | answers and notices; who is typing or online |
+//! | [`orders`] | `roundtable site`, and the status |
+
+mod clients;
+mod gossip;
+mod hints;
+mod inbox;
+mod leader;
+mod link;
+mod mesh;
+pub(crate) mod orders;
+mod requests;
+
+use std::collections::BTreeMap;
+
+use super::LogEngine;
+use super::commands::{Handler, PLAIN};
+use super::pipeline::Answer;
+use crate::domain::content::sites::LinkStatus;
+use crate::domain::{ClusterId, Index, Kind, RequestError, ServerState};
+use crate::network::ConnId;
+use crate::server::chat_state::sites::Stamp;
+use crate::server::chat_state::sites::directory::Class;
+use crate::server::core::{Core, Handled, Request};
+use crate::server::step::Step;
+pub(super) use clients::{DEFERRED, after_snapshot, must_be_at_home};
+pub(super) use hints::hear;
+use leader::{Context, Leader};
+use link::Envelope;
+pub(super) use orders::describe;
+
+pub(super) const HANDLER: Handler =
+    Handler { request, tell: clients::tell, answer: orders::answer, ..PLAIN };
+
+/// What a server remembers about sites, besides the replicated state.
+#[derive(Debug, Default)]
+pub(crate) struct Links {
+    leader: Option<Box<Leader>>,
+    /// The clients here that wait for an entry in the outbox, by its number.
+    awaited: BTreeMap<Stamp, Vec<Answer>>,
+    /// The links that the leader has reported last.
+    report: Vec<LinkStatus>,
+}
+
+impl Links {
+    /// `conn` has ended.
+    pub(super) fn forget(&mut self, conn: ConnId) {
+        self.leader.iter_mut().for_each(|leader| leader.mesh.forget(conn));
+        self.awaited.retain(|_, answers| {
+            answers.retain(|it| it.conn != conn);
+            !answers.is_empty()
+        });
+    }
+}
+
+/// Runs `body` if this server leads a site, and has applied the entries of the earlier terms.
+fn as_leader<T>(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    step: &Step,
+    body: impl FnOnce(&mut Leader, &mut Context) -> T,
+) -> Option<T> {
+    let term = engine
+        .log
+        .term()
+        .filter(|_| engine.log.state() == ServerState::Leader && !engine.storage.sites.is_empty());
+    let mut known = engine.services.sites.leader.take();
+    if let Some(mut former) = known.take_if(|it| Some(&it.term) != term) {
+        former.mesh.close_all(core, step);
+    }
+    let term = term?;
+    let mut leader = known.unwrap_or_else(|| Leader::new(term.clone(), engine.log.last()).into());
+    let step = &engine.clocks.corrected(step);
+    let result = (engine.storage.applied() >= leader.first_index)
+        .then(|| body(&mut leader, &mut Context { engine, core, step }));
+    engine.services.sites.leader = Some(leader);
+    result
+}
+
+/// Follows the state at the end of a step.
+pub(super) fn settle(engine: &mut LogEngine, core: &mut Core, step: &Step) {
+    if engine.storage.sites.is_empty() {
+        return;
+    }
+    let (untold, last) = (std::mem::take(engine.storage.sites.untold()), engine.log.last());
+    as_leader(engine, core, step, |leader, cx| leader.settle(untold, cx));
+    if engine.log.last() > last {
+        engine.log.settle(step);
+    }
+}
+
+/// This server has reached a server of `site`.
+pub(super) fn dialled(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    (conn, site): (ConnId, &str),
+    step: &Step,
+) {
+    if as_leader(engine, core, step, |_, cx| mesh::greet(conn, site, cx)).is_none() {
+        core.close(conn, "this server does not lead", step);
+    }
+}
+
+/// Handles SITE of an operator or of another site.
+fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let Request { conn, msg, step, .. } = request;
+    if !request.is_trusted(core) {
+        return Err(RequestError::KeyNeeded.into());
+    }
+    if !msg.message_id.is_empty() {
+        return orders::request(engine, core, request);
+    }
+    let packet = msg
+        .content
+        .parse()
+        .inspect_err(|error| log::warn!("cannot read a {}: {error}", Kind::Site));
+    let taken = packet.ok().and_then(|Envelope { packet }| {
+        as_leader(engine, core, step, |it, cx| it.receive(conn, packet, cx))
+    });
+    if taken.flatten().is_none() {
+        core.close(conn, "it is no link between two leaders", step);
+    }
+    Ok(())
+}
+
+/// The servers of other sites that may have the file `number`, each with the id of its cluster.
+pub(crate) fn sources_of(engine: &LogEngine, number: Index) -> Vec<(ClusterId, String)> {
+    let (sites, Some(file)) = (&engine.storage.sites, engine.storage.files.file(number)) else {
+        return Vec::new();
+    };
+    let room = file.message().map(|(room_id, _)| Class::Room.of(room_id));
+    let homes = [room, Some(Class::Person.of(&file.payer))].map(|it| sites.directory().home(&it?));
+    let mut names: Vec<&String> = homes.into_iter().flatten().chain(&file.source).collect();
+    names.retain(|it| **it != sites.directory().own && !sites.unreachable().contains_key(*it));
+    names.dedup();
+    let known = names.into_iter().filter_map(|it| sites.directory().site(it));
+    known.flat_map(|site| site.addresses.iter().map(|it| (site.cluster, it.clone()))).collect()
+}

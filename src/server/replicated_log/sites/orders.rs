@@ -1,0 +1,206 @@
+//! SITE of an operator: lists, links and removes sites.
+//!
+//! ```text
+//!   roundtable site link ── introduce ──▶ the new cluster
+//!                        ── admit ──────▶ the first site, which answers with the records of both
+//!                        ── join ───────▶ the new cluster, which then dials
+//! ```
+//!
+//! Each step may be repeated.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Answer, LogEngine};
+use crate::domain::content::sites::{LinkStatus, SitesStatus};
+use crate::domain::ids::Name;
+use crate::domain::request_checks::parse;
+use crate::domain::{Address, Kind, Message};
+use crate::server::chat_state::Denial;
+use crate::server::chat_state::sites::directory::{Class, Record, Subject};
+use crate::server::chat_state::sites::standing::{Site, Turn};
+use crate::server::chat_state::sites::views::Router;
+use crate::server::chat_state::sites::{Change, SiteEntry};
+use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::design::Design;
+use crate::server::step::Step;
+
+/// The most addresses of a site.
+const ADDRESSES_MAX: usize = 9;
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub(crate) enum Order {
+    List,
+    /// Asks whether this cluster can become the site `name`.
+    Introduce {
+        name: Name,
+    },
+    /// `first` becomes the name of this cluster, unless it is a site already.
+    Admit {
+        name: Name,
+        site: Site,
+        first: Name,
+    },
+    Join {
+        name: Name,
+        records: Vec<(Subject, Arc<Record>)>,
+    },
+    /// Without any, the addresses follow the servers.
+    Address {
+        addresses: Vec<Address>,
+    },
+    Remove {
+        name: Name,
+        lost: bool,
+    },
+    Resume,
+}
+
+/// The answer to each order.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Listing {
+    pub(crate) status: Option<SitesStatus>,
+    pub(crate) own: Site,
+    /// After `admit`: what the new site needs to find the first one.
+    pub(crate) records: Vec<(Subject, Arc<Record>)>,
+}
+
+pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+    let (session, msg) = (&core.author_of(request)?, request.msg);
+    let order: Order = parse(msg)?;
+    if !matches!(order, Order::List) && !core.is_ready() {
+        return Err(not_ready(&msg.message_id, "the server is starting"));
+    }
+    let Some(turn) =
+        turn_of(order, engine, core).map_err(|it| it.to_error(&msg.message_id, msg))?
+    else {
+        request.reply(core, &listing(engine, core, &[]));
+        return Ok(());
+    };
+    engine.submit_change(
+        core,
+        Request { session, ..request },
+        session,
+        Change::Turn(turn).into_entry(),
+    )
+}
+
+/// The entry for `order`; `None` if it only asks.
+fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>, Denial> {
+    let (own, sites) = (own_site(engine, core), &engine.storage.sites);
+    Ok(Some(match order {
+        Order::List => return Ok(None),
+        _ if core.config.design != Design::Raft || core.takes_guests() => {
+            return Err(Denial::Site("the servers of a site need --design raft and --guests no"));
+        }
+        Order::Introduce { name } if *name == *sites.directory().own => return Ok(None),
+        Order::Introduce { .. } => return Router(&engine.storage).must_be_blank().map(|()| None),
+        Order::Admit { site, .. } if site.cluster == own.cluster => {
+            return Err(Denial::Site("a cluster cannot be linked to itself"));
+        }
+        Order::Admit { name, site, first } => Turn::Admit {
+            name: name.into(),
+            site,
+            first: (first.into(), own),
+            rooms: core.config.rooms.clone(),
+        },
+        Order::Join { name, records } => Turn::Join { name: name.into(), records },
+        Order::Address { addresses } if addresses.len() > ADDRESSES_MAX => {
+            return Err(Denial::Site("a site has at most 9 addresses"));
+        }
+        Order::Address { addresses } => {
+            let is_fixed = !addresses.is_empty();
+            let addresses = if is_fixed {
+                addresses.iter().map(Address::to_string).collect()
+            } else {
+                own.addresses
+            };
+            Turn::Describe(Site { addresses, is_fixed, ..own })
+        }
+        Order::Remove { name, lost: false } if sites.unreachable().contains_key(&*name) => {
+            return Err(Denial::Site(
+                "that site cannot be reached; if it never returns, give up what only it has with --lost",
+            ));
+        }
+        Order::Remove { name, .. } => Turn::Remove(name.into()),
+        Order::Resume => Turn::Resume(own),
+    }))
+}
+
+pub(super) fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
+    let Answer { conn, entry, .. } = answer;
+    let subjects = match entry.content.parse() {
+        Ok(SiteEntry { change: Change::Turn(Turn::Admit { name, .. }) }) => {
+            vec![
+                Class::Site.of(&name),
+                Class::Site.of(&engine.storage.sites.directory().own),
+                Class::Team.of(""),
+            ]
+        }
+        _ => Vec::new(),
+    };
+    if !answer.refuse(core, &entry.message_id, step) {
+        let msg = Message::of(Kind::Site, core.server_id.as_str()).with_id(&entry.message_id);
+        step.cm
+            .send_to_conn(*conn, &msg.with_content(&listing(engine, core, &subjects)).to_frame());
+    }
+}
+
+fn listing(engine: &LogEngine, core: &Core, subjects: &[Subject]) -> Listing {
+    let record = |it: &Subject| {
+        Some((it.clone(), engine.storage.sites.directory().records.get(it)?.clone()))
+    };
+    Listing {
+        status: describe(engine),
+        own: own_site(engine, core),
+        records: subjects.iter().filter_map(record).collect(),
+    }
+}
+
+/// What the record of this site should say. Only voters can lead, so only they are dialled.
+pub(super) fn own_site(engine: &LogEngine, core: &Core) -> Site {
+    let directory = engine.storage.sites.directory();
+    let mut site = directory.site(&directory.own).cloned().unwrap_or_default();
+    let address_of = |id| {
+        if id == core.server_id {
+            Some(&core.config.address)
+        } else {
+            core.servers.get(&id).map(|it| &it.address)
+        }
+    };
+    let own: Vec<String> = engine
+        .log
+        .voters()
+        .into_iter()
+        .filter_map(address_of)
+        .take(ADDRESSES_MAX)
+        .map(Address::to_string)
+        .collect();
+    let scheme = if core.config.key.is_some() { "https" } else { "http" };
+    site.url = core
+        .limits
+        .chat_url
+        .clone()
+        .or_else(|| Some(format!("{scheme}://{}/", own.first()?)))
+        .unwrap_or_default();
+    site.cluster = engine.log.cluster_id().unwrap_or_default();
+    if site.is_fixed { site } else { Site { addresses: own, ..site } }
+}
+
+/// The part of STATUS; `None` if this cluster is no site.
+pub(crate) fn describe(engine: &LogEngine) -> Option<SitesStatus> {
+    let sites = Some(&engine.storage.sites).filter(|it| !it.is_empty())?;
+    let link = |site: &String| {
+        let known = engine.services.sites.report.iter().find(|it| it.site == *site).cloned();
+        known.unwrap_or_else(|| LinkStatus { site: site.clone(), ..LinkStatus::default() })
+    };
+    let (name, first) = (sites.directory().own.clone(), sites.directory().first().clone());
+    Some(SitesStatus {
+        name,
+        first,
+        standing: sites.standing(),
+        links: sites.directory().others().map(link).collect(),
+    })
+}
