@@ -6,9 +6,9 @@
 
 mod list;
 
+use super::chat::Chat;
 use super::chat::deed::Deed;
 use super::chat::rules::Verdict;
-use super::chat::{Chat, Member};
 use super::play::{Ending, Run};
 use super::situation::Situation;
 use super::story::{Action, Event, StoreRequest, Story};
@@ -74,16 +74,6 @@ impl<'a> Moment<'a> {
         self.deed.and_then(|it| it.place(self.chat)).map_or("", String::as_str)
     }
 
-    /// Whether the deed ends a membership that `is_such`, of an account that stays.
-    fn ends_membership(&self, is_such: impl Fn(&Member) -> bool) -> bool {
-        self.chat.rooms.iter().any(|(id, room)| {
-            let is_out = |name: &str| {
-                self.after.people.contains_key(name) && self.after.member(name, id).is_none()
-            };
-            room.members.iter().any(|(name, it)| is_out(name) && is_such(it))
-        })
-    }
-
     /// The requests that the store may still refuse.
     fn refusals(&self) -> impl Iterator<Item = StoreRequest> {
         let played = self.past.iter().rev().filter(|it| it.1 != Ending::Avoided).map(|it| &it.0);
@@ -92,13 +82,6 @@ impl<'a> Moment<'a> {
                 Action::Event(Event::StoreFails(request)) => Some(*request),
                 _ => None,
             }
-        })
-    }
-
-    /// Whether an action that `is_such` was allowed earlier.
-    fn comes_after(&self, is_such: impl Fn(&Action) -> bool) -> bool {
-        self.past.iter().any(|(action, ending)| {
-            matches!(ending, Ending::Allowed | Ending::Unanswered) && is_such(action)
         })
     }
 }

@@ -58,7 +58,7 @@ pub struct ListedRoom {
     /// The site without which nobody here can write in it now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) waits_for: Option<String>,
-    /// The number of its members, online or not.
+    /// The number of its members, online or not, without disabled accounts.
     #[serde(skip_serializing_if = "is_zero")]
     pub members: u64,
     /// Whether each new account becomes a member.
@@ -107,6 +107,18 @@ pub struct ListedRoom {
     /// The invited accounts: for a group, and in the answer about one room.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub invited: Vec<String>,
+    /// In the answer about one room: the members who write while it is read-only.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) writing: Vec<String>,
+    /// Whether the account may read it only as an admin.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) as_admin: bool,
+    /// Why the account may not write there, and who can help.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) no_writing: Option<String>,
+    /// The number of restricted guests among its members.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) restricted: u64,
 }
 
 /// A thread in a [`ListedRoom`].

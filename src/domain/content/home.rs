@@ -97,12 +97,15 @@ pub(crate) enum TeamChange {
 }
 
 /// An invitation for many.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct OpenInvitation {
     /// In milliseconds of log time.
     pub(crate) expires_ms: u64,
     pub(crate) uses: u32,
     pub(crate) used: u32,
+    /// The admin who has made it. Version 0.4 has not noted that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) by: Option<String>,
 }
 
 /// HOME from a client.

@@ -166,6 +166,8 @@ pub enum Kind {
     Upgrade,
     /// An operator links sites; their leaders talk; and as an entry, what another site has decided. Repaired when a link comes up.
     Site,
+    /// An entry of the log: the entries after it follow the rules of version 0.5.
+    Migrate,
 }
 
 /// The greatest [effort](Rules::effort) of the entries that one step applies: about three milliseconds.
@@ -325,6 +327,7 @@ impl Kind {
             T::Erase => Rules { effort: ONE_BLOCK, ..INTERNAL },
             T::Noop | T::Forget | T::Members => INTERNAL,
             T::Upgrade => INTERNAL.since(4),
+            T::Migrate => Rules { effort: EFFORT_MAX, ..INTERNAL }.since(5),
             // Links, elections and replication.
             T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => INTERNAL,
             T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => INTERNAL,

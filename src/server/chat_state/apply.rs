@@ -40,6 +40,8 @@ impl ReplicatedStorage {
         let before_ms = self.now.ms;
         self.now.ms = timestamp::after(self.now.ms, entry.timestamp);
         self.people.advance(self.now);
+        self.trail.advance(self.now);
+        self.rooms.take_changed();
         self.chain.add(seq, entry);
         let applied = self.route(entry, before_ms);
         self.files.expire(self.now.ms);
@@ -53,8 +55,13 @@ impl ReplicatedStorage {
 
     /// Makes the change of `entry`, with all that follows from it.
     pub(crate) fn carry_out(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+        self.trail.act_as(&self.people, &entry.sender_id);
         let applied = self.dispatch(entry, self.now.index, before_ms).unwrap_or(Effect::Nothing);
-        self.audit(entry, applied);
+        if matches!(entry.kind(), Kind::JoinRoom | Kind::Chat) && applied.refusal().is_none() {
+            let visit =
+                self.trail.visit(self.rights(), &entry.sender_id, &entry.room_id, self.now.ms);
+            self.trail.note(visit);
+        }
         match applied {
             Effect::Deleted(index) => self.edit_messages().forget_deleted(&entry.room_id, index),
             Effect::Managed => self.pushes.end_subscriptions(&self.people),
@@ -89,28 +96,21 @@ impl ReplicatedStorage {
             T::JoinRoom => self.edit_rooms().make_room(entry, seq, id?),
             T::Rename => self.edit_people().rename(entry, seq, id?),
             T::Topic => self.note(entry, id?, |it, id| {
-                let moderates = it.rights().must_speak(entry, id)?;
-                let is_news = it.edit_rooms().set_topic(entry, moderates)?;
+                let is_news = it.edit_rooms().set_topic(entry, id)?;
                 if is_news {
                     it.edit_messages().tell_topic(entry);
                 }
                 Ok(is_news)
             }),
-            T::Mode => self.note(entry, id?, |it, id| {
-                let moderates = it.rights().must_speak(entry, id)?;
-                it.edit_rooms().set_mode(entry, moderates, seq)
-            }),
-            T::Kick => self.note(entry, id?, |it, id| {
-                let moderates = it.rights().must_speak(entry, id)?;
-                it.edit_rooms().remove_user(entry, moderates)
-            }),
+            T::Mode => self.note(entry, id?, |it, id| it.edit_rooms().set_mode(entry, id)),
+            T::Kick => self.note(entry, id?, |it, id| it.edit_rooms().kick(entry, id)),
             T::Away => self.note(entry, id?, |it, _| Ok(it.marks.set_away(entry))),
             T::Read => self.note(entry, id?, |it, _| Ok(it.edit_marks().set_read(entry))),
             T::Edit => self.of_user(entry, seq, |it, id| it.edit_messages().edit(entry, seq, id)),
             T::React => self.of_user(entry, seq, |it, id| it.edit_messages().react(entry, seq, id)),
             T::ReadThread => self.of_user(entry, seq, |it, _| Ok(it.marks.read_thread(entry))),
             T::Follow => self.of_user(entry, seq, |it, id| it.edit_rooms().follow(entry, seq, id)),
-            T::Create => self.of_user(entry, seq, |it, id| it.edit_rooms().create(entry, seq, id)),
+            T::Create => self.of_user(entry, seq, |it, id| it.edit_rooms().create(entry, id)),
             T::Invite => self.of_user(entry, seq, |it, id| it.edit_rooms().invite(entry, id)),
             T::Room => self.of_user(entry, seq, |it, id| it.edit_rooms().change_room(entry, id)),
             T::Pin => {
@@ -132,12 +132,9 @@ impl ReplicatedStorage {
             T::FileSynced => {
                 self.of_operator(entry, seq, |it| noted(Ok(it.files.note_synced(it.now, entry))))
             }
-            T::Audit => {
-                self.of_operator(entry, seq, |it| it.trail.note_record(&it.people, it.now, entry))
-            }
-            T::Enrol => self.of_operator(entry, seq, |it| {
-                it.join_tokens.enrol(&mut it.trail, &it.people, it.now, entry)
-            }),
+            T::Audit => self.of_operator(entry, seq, |it| it.trail.note_record(entry)),
+            T::Enrol => self
+                .of_operator(entry, seq, |it| it.join_tokens.enrol(&mut it.trail, it.now, entry)),
             T::Import => self.of_operator(entry, seq, |it| it.import(entry, seq)),
             T::Person => {
                 self.once(entry, seq, |it, id| noted(it.edit_people().set_display_name(entry, id)))
@@ -145,7 +142,7 @@ impl ReplicatedStorage {
             T::Push => self.once(entry, seq, |it, id| {
                 noted(it.pushes.apply_push(&it.people, it.now, entry, id))
             }),
-            T::Upgrade => self.once(entry, seq, |it, _| it.upgrade()),
+            T::Upgrade | T::Migrate => self.once(entry, seq, |it, _| it.upgrade(entry.kind())),
             // Entries about who is online, the members of the cluster, and other sites.
             T::ClientLeave | T::LeaveRoom | T::Members | T::Site => return None,
             // Requests and notices that are never appended.
@@ -258,7 +255,7 @@ impl ReplicatedStorage {
             return known;
         }
         if Rights::is_of_others(&entry.room_id, &entry.sender_id) && !self.old_names.are_in_use() {
-            return Effect::Refused(Denial::NotAllowed);
+            return Effect::Refused(Denial::OF_OTHERS);
         }
         let effect = self.edit_messages().say(entry, seq, id);
         if effect == Effect::Stored {

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use super::ReplicatedStorage;
 use super::rooms::access::Writers;
+use super::rooms::members::Rank;
 use super::store::{MessageStore, Read};
 use crate::domain::content::archive::{
     ArchivedFile, ArchivedMessage, ArchivedPerson, ArchivedRoom,
@@ -29,10 +30,11 @@ impl Archivist<'_> {
         state
             .rooms()
             .chain(state.rooms.access().keys())
+            .chain(state.rooms.all_members().keys())
             .chain(state.marks.followers().keys())
             // A group without members and messages may only stand for the private room of another site.
             .filter(|id| {
-                state.rooms.group_members(id).is_none_or(|it| !it.is_empty())
+                state.rooms.group_members(id).is_none_or(|it| it.len() > 0)
                     || state.messages.summary(id).is_some_and(|it| it.messages > 0)
             })
             .cloned()
@@ -61,12 +63,15 @@ impl Archivist<'_> {
             (self.0.rooms.access().get(id).cloned().unwrap_or_default(), self.0.rules(id));
         let (archived, default) =
             (access.writers == Writers::Nobody, access.about.is_default && access.is_open());
+        let mut members = self.0.rights().members(id).to_vec();
+        members.retain(|it| !archived || self.0.rights().needs_invitation(it, id));
         let (readers, members) = match id.split_once('+') {
-            Some((one, other)) => (Readers::Partners, &BTreeSet::from([one.into(), other.into()])),
-            None if access.is_group => (Readers::Group, &access.invited),
-            None if access.is_private => (Readers::Private, &access.invited),
-            None if archived => (Readers::Public, &BTreeSet::new()),
-            None => (Readers::Public, self.0.rights().members(id)),
+            Some((one, other)) => {
+                (Readers::Partners, Vec::from_iter(BTreeSet::from([one.into(), other.into()])))
+            }
+            None if access.is_group => (Readers::Group, members),
+            None if access.is_private => (Readers::Private, members),
+            None => (Readers::Public, members),
         };
         // A key is a password. Without it the room must not be open.
         let kept = rules.iter().flat_map(|it| &it.rules).filter(|(rule, _)| rule.user().is_none());
@@ -85,8 +90,8 @@ impl Archivist<'_> {
             archived,
             read_only: access.writers == Writers::Invited,
             default,
-            members: members.iter().cloned().collect(),
-            invited: access.invited.iter().filter(|_| !access.is_private).cloned().collect(),
+            members,
+            invited: self.0.rooms.with_rank(id, Rank::Writer),
             moderators: self
                 .0
                 .moderators(id)

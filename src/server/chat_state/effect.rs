@@ -57,8 +57,11 @@ pub(crate) enum Denial {
     Moved,
     NameInUse,
     TooManySessions,
+    /// A right is lacking, for a reason that is not known here.
     NotAllowed,
-
+    /// A right is lacking. The text names the [cause](super::refusals), and who can help.
+    #[serde(rename = "not_allowed", skip_deserializing)]
+    Forbidden(#[serde(skip)] &'static str),
     NoUser,
     NoAccount,
     AccountExists,
@@ -122,7 +125,7 @@ impl Denial {
             Self::Moved => E::SessionMoved { node: String::new() },
             Self::NameInUse => no_change("another guest has this name"),
             Self::TooManySessions => no_change("the account has too many sessions"),
-            Self::NotAllowed => not_allowed(message_id),
+            Self::NotAllowed => Self::UNEXPLAINED.to_error(id, entry),
 
             Self::NoUser => {
                 E::UnknownUser { message_id, reason: "there is no user with this name".into() }
@@ -130,7 +133,9 @@ impl Denial {
             Self::NoAccount => no_change("there is no account with this name"),
             Self::AccountExists => no_change("there is an account with this name already"),
             Self::WrongCode => E::WrongPassword { message_id },
-            Self::SignOn(reason) => E::NotAllowed { message_id, reason: reason.into() },
+            Self::SignOn(reason) | Self::Forbidden(reason) => {
+                E::NotAllowed { message_id, reason: reason.into() }
+            }
             Self::Site(reason) => no_change(reason),
             Self::Overtaken => no_change("another change came while this one waited"),
             Self::NoToken => no_change("the account has no such token"),
@@ -180,12 +185,6 @@ impl Denial {
             )),
         }
     }
-}
-
-/// The error for a client whose role is too low, or that a room does not let in.
-pub(crate) fn not_allowed(message_id: String) -> RequestError {
-    let reason = "your role, the access list or the rules of the room do not allow this".into();
-    RequestError::NotAllowed { message_id, reason }
 }
 
 /// Whether a note has changed something, or why it is refused.

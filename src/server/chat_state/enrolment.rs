@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::audit::Trail;
-use super::{Denial, Effect, Now, People};
+use super::{Denial, Effect, Now};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::audit::Record;
 use crate::domain::{Message, NodeId};
@@ -57,13 +57,7 @@ impl JoinTokens {
     }
 
     /// Applies an ENROL.
-    pub(crate) fn enrol(
-        &mut self,
-        trail: &mut Trail,
-        people: &People,
-        now: Now,
-        entry: &Message,
-    ) -> Effect {
+    pub(crate) fn enrol(&mut self, trail: &mut Trail, now: Now, entry: &Message) -> Effect {
         let act = match entry.content.parse() {
             Ok(EnrolEntry::Issue { token, lasts_ms }) if now.is_upgraded => {
                 let tokens = &mut self.0;
@@ -89,7 +83,7 @@ impl JoinTokens {
             }
             _ => return Effect::Refused(Denial::NotAllowed),
         };
-        trail.add_record(people, now, Record::new(act, "", ""), true);
+        trail.note(Record::new(act, "", ""));
         Effect::Noted
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::rooms::members::Rank;
 use super::store::MessageStore;
 use super::{Account, ReplicatedStorage};
 use crate::domain::Index;
@@ -76,21 +77,27 @@ impl Exporter<'_> {
         for session in sessions.filter(|session| session.login.is_some()) {
             write(json!({ "session": { "id": session.id(), "used_ms": session.used_ms } }));
         }
-        for (room_id, _) in
-            self.0.rooms.access().iter().filter(|(_, access)| access.invited.contains(name))
-        {
+        for room_id in self.0.rooms.rooms_of(name, Rank::Invited) {
             write(json!({ "invited_to": room_id }));
         }
-        for (room_id, rules) in self.0.rooms.all_rules() {
+        let mut rooms = self.0.rooms.rooms_of(name, Rank::Joined);
+        rooms.extend(self.0.rooms.all_rules().keys().cloned());
+        for room_id in &rooms {
             let names_it = |rule: &&Rule| match rule {
                 Rule::Ban(mask) | Rule::BanException(mask) | Rule::InviteException(mask) => {
                     mask == name
                 }
                 _ => rule.user().is_some_and(|user| **user == *name),
             };
-            let own: Vec<&Rule> =
-                rules.rules.iter().map(|(rule, _)| rule).filter(names_it).collect();
-            let moderates = self.0.moderators(room_id).any(|user| user == name);
+            let own: Vec<&Rule> = self
+                .0
+                .rules(room_id)
+                .into_iter()
+                .flat_map(|it| &it.rules)
+                .map(|(rule, _)| rule)
+                .filter(names_it)
+                .collect();
+            let moderates = self.0.rights().is_moderator(name, room_id);
             let removed_by = self.0.removal(name, room_id, 0).map(|removal| &removal.by);
             if moderates || removed_by.is_some() || !own.is_empty() {
                 write(

@@ -16,12 +16,14 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::messages::details::Details;
-use super::rooms::RoomRules;
+use super::rooms::members::Rank;
+use super::rooms::membership::MemberChange;
 use super::store::{MessageStore, Needs, Read};
 use super::{
     Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Overview, People,
     PeopleEditor, ReplicatedStorage, RoomEditor,
 };
+use crate::domain::content::audit::Record;
 use crate::domain::content::import::{
     Fact, Import, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, Limit, Outline, PostKey,
     Readers, Runs,
@@ -131,7 +133,14 @@ impl Imports {
                 (account.is_disabled, account.display_name) = (disabled, display_name);
                 account.is_restricted =
                     role == Role::Guest && !unrestricted && editor.now.is_upgraded;
-                editor.add_account(&name, account);
+                editor.add_account(&name, account, "");
+                if role > Role::Member {
+                    editor.trail.note_always(Record::new(
+                        format!("imported the account {{user}} as {role}"),
+                        &name,
+                        "",
+                    ));
+                }
                 seq
             }
             _ => return Err(Denial::NameInUse),
@@ -170,21 +179,21 @@ impl Imports {
             if !Name::is_valid(&name) || !editor.rights().is_unused(&name) {
                 return Err(Denial::NameInUse);
             }
-            editor.rooms.change_rules(&name, |rules| *rules = RoomRules::default());
-            let mut access = Access::imported(readers, &members, archived);
+
+            let mut access = Access::imported(readers, archived);
             access.about.is_default = default && editor.now.is_upgraded;
-            access
-                .invited
-                .extend(members.iter().filter(|it| editor.people.is_restricted(it)).cloned());
-            editor.rooms.set_access(&name, Some(access).filter(|it| *it != Access::default()));
+            editor.found_room(&name, access, None);
+            for user in &members {
+                if editor.rights().needs_invitation(user, &name) {
+                    editor.change_member(user, &name, MemberChange::Admit(Rank::Invited));
+                }
+            }
+            editor.rooms.prune_access(&name);
             let topic = Topic { text: topic, by: "import".into(), at_ms: editor.now.ms };
             editor.rooms.change_rules(&name, |rules| {
                 rules.topic = Some(topic).filter(|topic| !topic.text.is_empty());
             });
-            members
-                .iter()
-                .filter(|_| !archived)
-                .for_each(|it| _ = editor.edit_marks().add_to_list(it, &name, seq));
+            members.iter().filter(|_| !archived).for_each(|it| editor.enter(it, &name));
         }
         self.rooms
             .insert(source, KnownRoom { name, since: seq, runs: Runs::default(), outline: None });
@@ -261,8 +270,12 @@ impl Overview<'_> {
                     self.0.rooms.group_members(room).is_none()
                         && self.0.people.account(user).is_some_and(|it| it.role == Role::Admin)
                 };
-                let invited =
-                    self.0.rooms.invited(room).into_iter().filter(move |it| !reads_anyway(it));
+                let invited = self
+                    .0
+                    .rooms
+                    .with_rank(room, Rank::Invited)
+                    .into_iter()
+                    .filter(move |it| !reads_anyway(it));
                 invited
                     .map(|user| Fact::Invited(room.clone(), user))
                     .chain([Fact::Private(room.clone())])
@@ -313,6 +326,7 @@ impl ReplicatedStorage {
         let item = item_of(entry)
             .filter(|it| self.now.is_upgraded || !matches!(it, I::Outline(..) | I::Limit(..)));
         let Some(item) = item else { return Effect::Nothing };
+        self.trail.advance(self.now);
         let mut imports = std::mem::take(&mut self.imports);
         let (noted, news) = match item {
             I::Outline(room, it) => {

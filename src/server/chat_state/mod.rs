@@ -50,6 +50,7 @@ pub(crate) mod no_sites;
 mod overview;
 pub(crate) mod people;
 pub(crate) mod push;
+mod refusals;
 mod released;
 pub(crate) mod rights;
 pub mod rooms;
@@ -62,7 +63,7 @@ pub(crate) mod upgrade;
 pub use crate::compat::effect::{Applied, Refusal};
 pub use accounts::{Account, Login};
 pub(crate) use editors::{MarkEditor, MessageEditor, PeopleEditor, RoomEditor};
-pub(crate) use effect::{Denial, Effect, Noted, not_allowed};
+pub(crate) use effect::{Denial, Effect, Noted};
 #[doc(hidden)]
 pub use messages::Room;
 pub use messages::dropped::dropped_by;
@@ -88,6 +89,8 @@ pub(crate) struct Now {
     pub(crate) ms: u64,
     /// Whether an [UPGRADE](upgrade) was applied.
     pub(crate) is_upgraded: bool,
+    /// The same for a MIGRATE, which includes it.
+    pub(crate) is_migrated: bool,
 }
 
 /// The messages, sessions and accounts after the applied entries.

@@ -28,6 +28,10 @@ impl Sites {
         now.index
     }
 
+    pub(super) fn decides(&self, _room_id: &str) -> bool {
+        true
+    }
+
     pub(super) fn is_elsewhere(&self, _user: &str) -> bool {
         false
     }

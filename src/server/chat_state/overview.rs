@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::ReplicatedStorage;
 use super::files::{KnownFile, Owner};
 use super::marks::Followed;
 use super::store::{MessageStore, Read};
+use super::{Denial, ReplicatedStorage};
 use crate::domain::Index;
 use crate::domain::content::{InboxItem, ListedRoom, Notify, Reason, StorageStatus, UnreadThread};
 use crate::domain::ids::partners;
@@ -17,9 +17,23 @@ pub(crate) struct Overview<'a>(pub(crate) &'a ReplicatedStorage);
 impl<'a> Overview<'a> {
     /// `room_id` as a directory shows it to `user`.
     pub(crate) fn outline(self, user: &str, room_id: &str) -> ListedRoom {
-        let (followed, members) =
-            (self.0.marks.follows(user, room_id), self.0.rights().members(room_id).len() as u64);
-        ListedRoom { room_id: room_id.into(), followed, members, ..self.0.rooms.access_of(room_id) }
+        let (rights, people) = (self.0.rights(), &self.0.people);
+        let (members, limited) = (rights.members(room_id), people.limited());
+        // A login lists its rooms, and must not cost more in a large one.
+        let limited: Vec<_> = if members.len() < limited.len() {
+            members.iter().filter(|it| limited.contains(*it)).collect()
+        } else {
+            limited.iter().filter(|it| members.contains(it)).collect()
+        };
+        let disabled = limited.iter().filter(|it| people.active_role(it).is_none()).count();
+        ListedRoom {
+            room_id: room_id.into(),
+            followed: self.0.marks.follows(user, room_id),
+            members: (members.len() - disabled) as u64,
+            restricted: (limited.len() - disabled) as u64,
+            as_admin: rights.reads_as_admin(user, room_id),
+            ..self.0.rooms.access_of(room_id)
+        }
     }
 
     /// The rooms that the account of `session` follows, and its conversations.
@@ -54,6 +68,9 @@ impl<'a> Overview<'a> {
             moderates: partners(room_id).is_none() && self.0.moderates(session, room_id),
             ..self.outline(user, room_id)
         };
+        if let Err(Denial::Forbidden(why)) = self.0.rights().check_writing(session, user, room_id) {
+            room.no_writing = Some(why.into());
+        }
         room.only_describes = room.moderates && !self.0.rights().may_close(session, room_id);
         if let Some(Followed { since, favourite, unread_from, .. }) = followed {
             (room.favourite, room.marked) = (favourite, unread_from.is_some());

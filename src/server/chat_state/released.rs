@@ -74,13 +74,13 @@ impl ReplicatedStorage {
 
     /// Whether `session` may write in `room_id`.
     pub fn may_write(&self, session: &str, room_id: &str) -> bool {
-        self.rights().may_write(session, room_id)
+        self.rights().check_writers(session, room_id).is_ok()
     }
 
     /// Whether `session` may end the invitation of `user` to `room_id` with a KICK. A member who moderates a private room must not shut
     /// out those who manage its access list.
     pub fn may_shut_out(&self, session: &str, user: &str, room_id: &str) -> bool {
-        self.rights().may_shut_out(session, user, room_id)
+        self.rights().check_removing(session, user, room_id).is_ok()
     }
 
     /// The moderators of `room_id`, by name.
@@ -95,7 +95,7 @@ impl ReplicatedStorage {
 
     /// Whether `session` of `user` may write in `room_id` and change it, according to the access list and the rules.
     pub fn may_speak(&self, session: &str, user: &str, room_id: &str) -> bool {
-        self.rights().may_speak(session, user, room_id)
+        self.rights().check_writing(session, user, room_id).is_ok()
     }
 
     /// The removal of `user` from `room_id` after the index `after`. That of an earlier owner of the name does not count.
@@ -171,7 +171,7 @@ impl ReplicatedStorage {
 
     /// Whether `session` may request `change`. For an access list, [`access`](super::access) checks more.
     pub fn may_request(&self, session: &str, change: &AccountContent) -> bool {
-        self.people.may_request(session, change)
+        self.people.check_request(session, change).is_ok()
     }
 
     /// The log time at which the next token expires, in milliseconds since 1970.

@@ -1,15 +1,26 @@
-//! Who may read, write and manage a room, know of a person, and be notified.
+//! Who may do what. Each question has one function, which all others call:
+//!
+//! | may this person | |
+//! |---|---|
+//! | read the room? | [`Rights::reading`] |
+//! | write there? | [`Rights::check_writing`] |
+//! | manage it? | [`Rights::check_managing`] |
+//! | know of that person? | [`Rights::may_know_user`] |
+//! | be notified? | [`Rights::is_notified`] |
+//!
+//! Reading is checked first. So a refusal tells an outsider nothing about a private room.
 
 use std::collections::BTreeSet;
 
 use super::marks::Marks;
-use super::rooms::Rooms;
 use super::rooms::access::Writers;
+use super::rooms::members::{MemberNames, Rank};
+use super::rooms::{Rooms, old_lists};
 use super::store::{MessageStore, WhichRooms};
-use super::{Account, Denial, MessageStorage, People};
+use super::{Denial, MessageStorage, People};
+use crate::domain::Index;
 use crate::domain::content::{Role, Rule};
 use crate::domain::ids::{conversation, partner, partners};
-use crate::domain::{Index, Message};
 
 /// Answers the questions about rights.
 #[derive(Clone, Copy)]
@@ -20,73 +31,156 @@ pub(crate) struct Rights<'a> {
     pub(super) messages: &'a MessageStorage,
 }
 
+/// Why a user may read a room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Reading {
+    /// As one of those for whom the room is meant.
+    Ordinary,
+    /// Only by the role `admin`. That is audited.
+    AsAdmin,
+}
+
 impl<'a> Rights<'a> {
-    /// Whether the user `name`, with its `account` if it has logged in, may read `room_id`. Every check of this right ends here. That a user
-    /// has a part in a conversation follows from its name.
-    pub(crate) fn grants_reading(
-        self,
-        name: &str,
-        account: Option<&Account>,
-        room_id: &str,
-    ) -> bool {
-        let access = self.rooms.access().get(room_id);
-        let is_invited = || access.is_some_and(|access| access.invited.contains(name));
-        match (account, access.filter(|access| access.is_private)) {
-            (Some(account), _) if account.is_restricted => {
-                is_invited() || partners(room_id).is_some()
-            }
-            (_, None) => true,
-            (None, Some(_)) => false,
-            (Some(Account { role, .. }), Some(private)) => {
-                *role == Role::Admin && !private.is_group || *role >= Role::Member && is_invited()
-            }
+    /// Whether and why `user` may read `room_id`. That a user has a part in a conversation follows from its name.
+    fn reading(self, user: &str, room_id: &str) -> Option<Reading> {
+        let account = self.people.account(user);
+        let is_restricted = account.is_some_and(|it| it.is_restricted);
+        if !is_restricted && !self.rooms.is_private(room_id) || partners(room_id).is_some() {
+            return Some(Reading::Ordinary);
         }
+        let role = account?.role;
+        if (is_restricted || role >= Role::Member) && self.rooms.member(user, room_id).is_some() {
+            return Some(Reading::Ordinary);
+        }
+        (role == Role::Admin && self.rooms.group_members(room_id).is_none())
+            .then_some(Reading::AsAdmin)
     }
 
     /// Whether `session` may read `room_id`. An unknown session is a stranger's.
     pub(crate) fn may_read(self, session: &str, room_id: &str) -> bool {
-        // Each CHAT asks, so the account is looked up only if it can matter.
-        let matters =
-            !self.people.accounts().is_empty() || self.rooms.access().contains_key(room_id);
-        let name = if matters { self.people.account_of(session).0 } else { "" };
-        self.grants_reading(name, self.people.account(name), room_id)
+        // Each CHAT asks, so the session is looked up only if it can matter.
+        let has_accounts = !self.people.accounts().is_empty();
+        let user = if has_accounts { self.people.account_of(session).0 } else { "" };
+        self.reading(user, room_id).is_some()
     }
 
-    /// Whether `session` may write in `room_id`.
-    pub(crate) fn may_write(self, session: &str, room_id: &str) -> bool {
-        self.may_read(session, room_id)
-            && self.rooms.access().get(room_id).is_none_or(|access| match access.writers {
-                Writers::Readers => true,
-                Writers::Invited => {
-                    let (name, role) = self.people.account_of(session);
-                    role >= Some(Role::Moderator)
-                        || role >= Some(Role::Member) && access.invited.contains(name)
-                }
-                Writers::Nobody => false,
-            })
+    pub(crate) fn check_reading(self, session: &str, room_id: &str) -> Result<(), Denial> {
+        self.may_read(session, room_id).then_some(()).ok_or(Denial::NO_READER)
     }
 
     /// Whether `user` is an account that may read the room or conversation `room_id`.
     pub(crate) fn is_reader(self, user: &str, room_id: &str) -> bool {
-        self.people.account(user).is_some_and(|it| self.grants_reading(user, Some(it), room_id))
+        self.people.has_account(user)
+            && self.reading(user, room_id).is_some()
             && (partners(room_id).is_none() || partner(room_id, user).is_some())
     }
 
-    /// The members of `room_id`.
-    pub(crate) fn members(self, room_id: &str) -> &'a BTreeSet<String> {
-        match self.rooms.access().get(room_id).filter(|access| access.is_private) {
-            Some(private) => &private.invited,
-            None => self.marks.followers_of(room_id),
+    pub(crate) fn reads_as_admin(self, user: &str, room_id: &str) -> bool {
+        self.rooms.is_private(room_id) && self.reading(user, room_id) == Some(Reading::AsAdmin)
+    }
+
+    /// Whether only a moderator can make `user` a member of `room_id`. To a restricted guest, every room is private.
+    pub(crate) fn needs_invitation(self, user: &str, room_id: &str) -> bool {
+        self.rooms.is_private(room_id) || self.people.is_restricted(user)
+    }
+
+    /// Refuses `session` of `user` unless it may write in `room_id`, and change its messages.
+    pub(crate) fn check_writing(
+        self,
+        session: &str,
+        user: &str,
+        room_id: &str,
+    ) -> Result<(), Denial> {
+        self.check_writers(session, room_id)?;
+        let Some(rules) = self.rooms.rules(room_id).filter(|rules| !rules.rules.is_empty()) else {
+            return Ok(());
+        };
+        let is_muted = rules.has(&Rule::Moderated) || rules.bans(user);
+        if !is_muted
+            || self.has_right(session, rules, Rule::Voice)
+            || self.moderates(session, room_id)
+        {
+            return Ok(());
+        }
+        Err(if rules.bans(user) { Denial::MUTED } else { Denial::MODERATED })
+    }
+
+    /// The part of that which does not depend on the room's [rules](Rule).
+    pub(crate) fn check_writers(self, session: &str, room_id: &str) -> Result<(), Denial> {
+        self.check_reading(session, room_id)?;
+        match self.rooms.access().get(room_id).map(|access| access.writers) {
+            None | Some(Writers::Readers) => Ok(()),
+            Some(Writers::Nobody) => Err(Denial::ARCHIVED),
+            Some(Writers::Invited) => {
+                let (user, role) = self.people.account_of(session);
+                let is_writer =
+                    self.rooms.member(user, room_id).is_some_and(|it| it.rank == Rank::Writer);
+                let least = if is_writer { Role::Member } else { Role::Moderator };
+                (role >= Some(least)).then_some(()).ok_or(Denial::READ_ONLY)
+            }
         }
     }
 
-    /// Whether a mention or a reply in `room_id` reaches `user`. An admin may read a private room, but is told nothing of it unasked. In a
-    /// public room, a mention by name also reaches a reader who is no member, such as a bot or a user of IRC.
+    /// Refuses `session` unless it may change the rules and the members of `room_id`.
+    pub(crate) fn check_managing(self, session: &str, room_id: &str) -> Result<(), Denial> {
+        self.check_reading(session, room_id)?;
+        let is_group = self.rooms.group_members(room_id).is_some();
+        let denial = if is_group { Denial::FIXED_GROUP } else { Denial::NO_MODERATOR };
+        self.moderates(session, room_id).then_some(()).ok_or(denial)
+    }
+
+    /// Whether `session` moderates `room_id`, provided that it may read the room.
+    pub(crate) fn moderates(self, session: &str, room_id: &str) -> bool {
+        let (user, role) = self.people.account_of(session);
+        role >= Some(Role::Moderator) && self.rooms.group_members(room_id).is_none()
+            || self.people.reads_since(session).is_some() && self.is_moderator(user, room_id)
+    }
+
+    /// Whether `user` is one of the room's own moderators.
+    pub(crate) fn is_moderator(self, user: &str, room_id: &str) -> bool {
+        self.rooms.member(user, room_id).is_some_and(|it| it.moderates)
+            || self.is_operator(user, room_id)
+    }
+
+    /// Whether it is one without being a member.
+    pub(crate) fn is_operator(self, user: &str, room_id: &str) -> bool {
+        let since = self.rooms.rules(room_id).and_then(|rules| rules.moderators.get(user));
+        since.is_some_and(|since| self.people.is_still_owned(user, *since))
+    }
+
+    /// The room's own moderators, by name.
+    pub(crate) fn moderators(self, room_id: &str) -> impl Iterator<Item = &'a String> + use<'a> {
+        let members = self.rooms.records(room_id).filter(|it| it.1.moderates).map(|it| it.0);
+        let others = self.rooms.rules(room_id).into_iter().flat_map(|it| it.moderators.keys());
+        members
+            .chain(others.filter(|it| self.is_operator(it, room_id)))
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+    }
+
+    /// A member who moderates a private room must not shut out an account with the role `moderator`.
+    pub(crate) fn check_removing(
+        self,
+        session: &str,
+        user: &str,
+        room_id: &str,
+    ) -> Result<(), Denial> {
+        let is_staff = self.people.account(user).is_some_and(|it| it.role >= Role::Moderator);
+        if is_staff && self.rooms.is_private(room_id) {
+            self.people.must_be(Role::Moderator, session)
+        } else {
+            Ok(())
+        }
+    }
+
+    pub(crate) fn members(self, room_id: &str) -> MemberNames<'a> {
+        old_lists::followers(self, room_id).unwrap_or_else(|| self.rooms.member_names(room_id))
+    }
+
+    /// Whether a mention or a reply in `room_id` reaches `user`. In a private room it reaches only members. In a public one it also reaches
+    /// a reader who is no member, such as a bot.
     pub(crate) fn is_notified(self, user: &str, room_id: &str) -> bool {
-        self.is_reader(user, room_id)
-            && (self.may_read("", room_id)
-                || self.members(room_id).contains(user)
-                || self.marks.follows(user, room_id))
+        self.is_reader(user, room_id) && !self.reads_as_admin(user, room_id)
     }
 
     /// Whether `user` may know of `other`. A restricted guest knows the members of its rooms, and those who have written to it.
@@ -95,48 +189,6 @@ impl<'a> Rights<'a> {
             || user == other
             || self.marks.followed_by(user).any(|room_id| self.members(room_id).contains(other))
             || self.messages.has_room(&conversation(user, other))
-    }
-
-    /// Whether `session` may end the invitation of `user` to `room_id` with a KICK. A member who moderates a private room must not shut
-    /// out those who manage its access list.
-    pub(crate) fn may_shut_out(self, session: &str, user: &str, room_id: &str) -> bool {
-        let manages = |role: Option<Role>| role >= Some(Role::Moderator);
-        self.may_read("", room_id)
-            || manages(self.people.account_of(session).1)
-            || !manages(self.people.account(user).map(|account| account.role))
-    }
-
-    /// The moderators of `room_id`, by name.
-    pub(crate) fn moderators(self, room_id: &str) -> impl Iterator<Item = &'a String> {
-        let all = self.rooms.rules(room_id).into_iter().flat_map(|rules| &rules.moderators);
-        all.filter(|(name, since)| self.people.is_still_owned(name, **since)).map(|(name, _)| name)
-    }
-
-    /// Whether `session` may change the rules of `room_id`.
-    pub(crate) fn moderates(self, session: &str, room_id: &str) -> bool {
-        let name = self.people.session(session).map_or("", |known| &known.user);
-        self.people.account_of(session).1 >= Some(Role::Moderator)
-            && self.rooms.group_members(room_id).is_none()
-            || self.people.reads_since(session).is_some()
-                && self.moderators(room_id).any(|known| known == name)
-    }
-
-    /// Whether `session` of `user` may write in `room_id` and change it, according to the access list and the rules.
-    pub(crate) fn may_speak(self, session: &str, user: &str, room_id: &str) -> bool {
-        if !self.may_write(session, room_id) {
-            return false;
-        }
-        let Some(rules) = self.rooms.rules(room_id).filter(|rules| !rules.rules.is_empty()) else {
-            return true;
-        };
-        let is_muted = rules.has(&Rule::Moderated) || rules.bans(user);
-        !is_muted || self.has_right(session, rules, Rule::Voice) || self.moderates(session, room_id)
-    }
-
-    /// Refuses `entry` unless its session `id` may speak in its room. Returns whether it moderates the room.
-    pub(crate) fn must_speak(self, entry: &Message, id: &str) -> Result<bool, Denial> {
-        let may_speak = self.may_speak(id, &entry.sender_id, &entry.room_id);
-        may_speak.then(|| self.moderates(id, &entry.room_id)).ok_or(Denial::NotAllowed)
     }
 
     /// Whether `room_id` is a conversation in which `user` has no part.

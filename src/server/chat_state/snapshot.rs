@@ -8,6 +8,7 @@
 //!   {"file":[33,{…}]}                                                            per file,
 //!   {"push":{…}}                                                                 for the key of Web Push, and per subscription,
 //!   {"rules":["lobby",{…}]}                                                      per room with a topic, moderators or rules,
+//!   {"members":["lobby",{…}]}                                                    per room with members,
 //!   {"online":["5f1c0a9e",{…}]}                                                  per session that is online,
 //!   {"forgotten":["lobby",12]}                                                   per room with discarded entries,
 //!   {"place":["lobby",{"said":{…}}]}                                             and per entry of a room, in order
@@ -38,6 +39,7 @@ use super::people::former::{FormerAccounts, RemovedAccounts};
 use super::people::organisation::Team;
 use super::people::sessions::SavedSession;
 use super::push::SavedPush;
+use super::rooms::members::Members;
 use super::rooms::{RoomRules, Rooms};
 use super::sites::Sites;
 use super::{Access, Account, Erasure, Now, People, ReplicatedStorage, Session};
@@ -49,8 +51,10 @@ use crate::storage::history::BlockIds;
 
 /// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
 /// second one has no topics, moderators and notes of users, the third one does not say who is online.
-const VERSION: u32 = 7;
-/// The version that a cluster writes which is no [site](super::sites).
+const VERSION: u32 = 8;
+/// The version that a [site](super::sites) writes before a MIGRATE. Version 0.4 of the program reads it.
+const VERSION_WITH_LISTS: u32 = 7;
+/// The same for a cluster that is no site.
 const VERSION_WITHOUT_SITES: u32 = 6;
 /// The version that is written before an [UPGRADE](super::upgrade). Version 0.3 of the program reads it.
 const VERSION_BEFORE_UPGRADE: u32 = 5;
@@ -146,6 +150,7 @@ enum Line<'a> {
     File(Index, Arc<KnownFile>),
     Push(SavedPush),
     Rules(String, Arc<RoomRules>),
+    Members(String, Arc<Members>),
     Online(String, Online),
     /// There is one for each message, so the name of the room is borrowed for writing.
     Place(Cow<'a, str>, Saved),
@@ -175,6 +180,7 @@ pub struct FrozenStorage {
     sessions: Vec<Arc<Session>>,
     notes: BTreeMap<String, Arc<UserNotes>>,
     rules: BTreeMap<String, Arc<RoomRules>>,
+    members: BTreeMap<String, Arc<Members>>,
     files: BTreeMap<Index, Arc<KnownFile>>,
     account_rooms: BTreeMap<String, Arc<AccountRooms>>,
     pushes: Vec<SavedPush>,
@@ -216,6 +222,9 @@ impl FrozenStorage {
         for (room_id, rules) in &self.rules {
             lines.write(&Line::Rules(room_id.clone(), rules.clone()));
         }
+        for (room_id, members) in &self.members {
+            lines.write(&Line::Members(room_id.clone(), members.clone()));
+        }
         for (session, online) in &self.online {
             lines.write(&Line::Online(session.clone(), online.clone()));
         }
@@ -233,13 +242,15 @@ impl ReplicatedStorage {
         let of_rooms = rooms.forgotten().count() + self.messages.count_lines() as usize;
         let notes = self.marks.all_notes().len()
             + self.rooms.all_rules().len()
+            + self.rooms.all_members().len()
             + self.marks.by_user().len();
         let history = rooms.history.take();
         let pushes = self.pushes.to_saved();
         let head = Head {
             version: match history {
                 None => VERSION_WITHOUT_BLOCKS,
-                Some(_) if !self.sites.is_empty() => VERSION,
+                Some(_) if self.now.is_migrated => VERSION,
+                Some(_) if !self.sites.is_empty() => VERSION_WITH_LISTS,
                 Some(_) if self.now.is_upgraded => VERSION_WITHOUT_SITES,
                 Some(_) => VERSION_BEFORE_UPGRADE,
             },
@@ -272,6 +283,7 @@ impl ReplicatedStorage {
             sessions: self.people.sessions().iter().cloned().collect(),
             notes: self.marks.all_notes().clone(),
             rules: self.rooms.all_rules().clone(),
+            members: self.rooms.all_members().clone(),
             files: self.files.by_number().clone(),
             account_rooms: self.marks.by_user().clone(),
             pushes,
@@ -292,6 +304,7 @@ impl ReplicatedStorage {
         self.head().zip(other.head()).is_none_or(|(own, other)| own == other)
             && self.people.accounts() == other.people.accounts()
             && self.rooms.access() == other.rooms.access()
+            && self.rooms.all_members() == other.rooms.all_members()
             && self.messages.has_same_messages(&other.messages)
     }
 
@@ -340,6 +353,7 @@ impl ReplicatedStorage {
             index: head.applied,
             ms: head.log_time_ms,
             is_upgraded: head.version > VERSION_BEFORE_UPGRADE,
+            is_migrated: head.version > VERSION_WITH_LISTS,
         };
         let removed = RemovedAccounts { former: head.former, erasures: head.erasures };
         let mut storage = Self {
@@ -365,6 +379,7 @@ impl ReplicatedStorage {
                 Line::File(number, file) => storage.files.insert(number, file),
                 Line::Push(saved) => storage.pushes.restore(saved),
                 Line::Rules(room_id, it) => storage.rooms.restore_rules(room_id, it),
+                Line::Members(room_id, it) => storage.rooms.restore_members(room_id, it),
                 Line::Online(session, online) => _ = storage.online.insert(session, online),
                 Line::Forgotten(room_id, up_to) => {
                     rooms.forgotten(&room_id, up_to);

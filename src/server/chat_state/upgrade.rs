@@ -1,17 +1,21 @@
-//! UPGRADE: the entry from which on the rules of version 0.4 apply.
+//! UPGRADE and MIGRATE: the entries from which on the rules of versions 0.4 and 0.5 apply.
 //!
-//! These rules give some entries another effect than they have in version 0.3: a [key](super::keys) counts for each change, and a
+//! The rules of 0.4 give some entries another effect than they have in version 0.3: a [key](super::keys) counts for each change, and a
 //! [removed account](super::former) is remembered and erased more fully. Titles, default rooms and restricted guests begin here, too.
 //! All servers must switch at the same index, and old logs must
 //! replay as before. So the leader appends an UPGRADE before the first entry that needs it, once all members run 0.4.
 //!
 //! Version 0.3 knows neither this type nor the snapshots after it. It refuses them, and so cannot diverge.
+//!
+//! A MIGRATE does the same for version 0.5, and includes the UPGRADE. It turns the [old lists](super::rooms::old_lists) of each room into
+//! records of its members.
 
 use super::effect::noted;
 use super::imports::item_of;
 use super::messages::revisions::goes_to_room;
 use super::people::accounts::AccountEntry;
-use super::{Effect, Overview, ReplicatedStorage};
+use super::rooms::old_lists;
+use super::{Effect, Now, Overview, ReplicatedStorage};
 use crate::domain::content::import::ImportItem;
 use crate::domain::content::{AccountContent, FileSynced, Release, Role};
 use crate::domain::keyed_id::KeyedId;
@@ -19,8 +23,18 @@ use crate::domain::{Kind, Message};
 
 /// The first release that knows UPGRADE.
 pub(crate) const UPGRADE_SINCE: Release = Release(0, 4);
+/// The first release that knows MIGRATE.
+pub(crate) const MIGRATE_SINCE: Release = Release(0, 5);
 
 impl Overview<'_> {
+    /// Whether a MIGRATE should precede `entry`. A chat whose rooms have no members can go back to an earlier version.
+    pub(crate) fn needs_migration(self, entry: &Message) -> bool {
+        let Now { is_upgraded, is_migrated, .. } = self.0.now;
+        let changes_members = matches!(entry.kind(), Kind::Follow | Kind::Create | Kind::Invite)
+            || entry.kind() == Kind::Kick && self.0.count_accounts() > 0;
+        !is_migrated && (is_upgraded || changes_members || self.needs_upgrade(entry))
+    }
+
     /// Whether an UPGRADE should precede `entry`.
     pub(crate) fn needs_upgrade(self, entry: &Message) -> bool {
         use AccountContent::{Erase, Remove};
@@ -55,10 +69,16 @@ impl Overview<'_> {
 }
 
 impl ReplicatedStorage {
-    /// Applies an UPGRADE.
-    pub(super) fn upgrade(&mut self) -> Effect {
-        let is_news = !std::mem::replace(&mut self.now.is_upgraded, true);
+    /// Applies an UPGRADE or a MIGRATE.
+    pub(super) fn upgrade(&mut self, kind: Kind) -> Effect {
+        let migrates = kind == Kind::Migrate && !self.now.is_migrated;
+        let is_news = migrates || !self.now.is_upgraded;
+        self.now.is_upgraded = true;
+        self.now.is_migrated |= migrates;
         self.people.advance(self.now);
+        if migrates {
+            old_lists::migrate(&mut self.edit_rooms());
+        }
         noted(Ok(is_news))
     }
 }

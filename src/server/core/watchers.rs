@@ -41,6 +41,12 @@ impl Watchers {
         }
     }
 
+    /// Each session that watches, with its names.
+    #[cfg(feature = "replicated-log")]
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&String, &BTreeSet<String>)> {
+        self.by_session.iter()
+    }
+
     /// The sessions that watch `user`.
     pub fn of(&self, user: &str) -> impl Iterator<Item = &String> {
         self.by_name.get(user).into_iter().flatten()

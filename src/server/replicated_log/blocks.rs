@@ -30,7 +30,7 @@ use crate::server::chat_state::Overview;
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
 use crate::server::chat_state::store::{Count, MessageStore};
-use crate::server::chat_state::upgrade::UPGRADE_SINCE;
+use crate::server::chat_state::upgrade::{MIGRATE_SINCE, UPGRADE_SINCE};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Request};
 use crate::server::step::Step;
@@ -313,16 +313,18 @@ impl Keeper<'_> {
 
     /// Leader: appends the entries that switch on what `entry`, which follows, needs.
     pub(super) fn upgrade_for(&mut self, entry: &Message, step: &Step) {
-        if Overview(&self.storage).needs_upgrade(entry)
-            && self.log.member_before(UPGRADE_SINCE).is_none()
-        {
-            let upgrade = Message::of(Kind::Upgrade, self.log.membership.node_id.as_str());
-            self.begin_teams_for(&upgrade, step);
-            if let Some(index) = self.log.propose(upgrade, step) {
-                log::info!("from entry {index} on the log needs version 0.4");
-            }
+        let (state, all_run) = (Overview(self.storage), |it| self.log.member_before(it).is_none());
+        let (kind, version) = if state.needs_migration(entry) && all_run(MIGRATE_SINCE) {
+            (Kind::Migrate, "0.5")
+        } else if state.needs_upgrade(entry) && all_run(UPGRADE_SINCE) {
+            (Kind::Upgrade, "0.4")
         } else {
-            self.begin_teams_for(entry, step);
+            return self.begin_teams_for(entry, step);
+        };
+        let upgrade = Message::of(kind, self.log.membership.node_id.as_str());
+        self.begin_teams_for(&upgrade, step);
+        if let Some(index) = self.log.propose(upgrade, step) {
+            log::info!("from entry {index} on the log needs version {version}");
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::commands::account::operator_session;
-use super::commands::audit::note_visit;
+
 use super::commands::{handler_of, must_all_run};
 use super::login::validity::has_outlived_token;
 use super::pipeline::{is_forwarded, is_late};
@@ -96,9 +96,7 @@ impl Engine for LogEngine {
         if let Some(since) = msg.rules().since {
             must_all_run(since, &self.storage, &self.log, msg)?;
         }
-        if matches!(msg.kind(), Kind::History | Kind::Thread) {
-            note_visit(self, core, (request.user, &msg.room_id), request.step);
-        }
+
         (handler_of(msg).request)(self, core, request)?;
         if msg.kind() == Kind::Typing {
             sites::hear(self, core, (request.user, msg), request.step);

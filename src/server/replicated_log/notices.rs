@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
-use super::keep_while_used;
-use super::queries::{hints::Watching, people::PAGE_MEMBERS};
+use super::commands::audit::note_visit;
+use super::queries::{hints::Watching, hints::end_forbidden_watches, people::PAGE_MEMBERS};
+use super::{LogEngine, keep_while_used};
 use crate::domain::content::{Accepts, Visits};
 use crate::domain::{Frame, Index, Kind, Message};
 use crate::network::{ConnId, Frames};
@@ -99,6 +100,9 @@ impl Listeners {
         step: &Step,
     ) {
         let users = storage.marks.take_changed_accounts();
+        if !users.is_empty() {
+            end_forbidden_watches(storage, core);
+        }
         let mut conns: BTreeSet<_> =
             users.iter().flat_map(|it| core.conns_of(core.presence.sessions_of(it))).collect();
         for room_id in storage.marks.take_changed_rooms() {
@@ -113,25 +117,29 @@ impl Listeners {
             self.send(conns, &Message::of(Kind::Rooms, core.server_id.as_str()), step);
         }
     }
+}
 
-    /// Sends `request` its `answer`, and before that the details of the messages that this has, each given by room and index.
-    pub(super) fn send_with_details<'a>(
-        &self,
-        storage: &ReplicatedStorage,
-        request: Request,
-        answer: &Frame,
-        messages: impl IntoIterator<Item = (&'a str, Index)>,
-    ) -> Read<()> {
-        let Request { conn, step, .. } = request;
-        let wanted = self.accepts(conn, Kind::Update).then_some(messages);
-        let updates = wanted
-            .into_iter()
-            .flatten()
-            .map(|(room_id, at)| storage.messages.update_of(room_id, at));
-        for update in updates.collect::<Read<Vec<_>>>()?.into_iter().flatten() {
-            step.cm.send_to_conn(conn, &update.to_frame());
-        }
-        step.cm.send_to_conn(conn, answer);
-        Ok(())
+/// Sends `request` its `answer`, and before that the details of the messages that this has, each given by room and index. Every answer
+/// with messages leaves here, so this is where an admin's reading is recorded.
+pub(super) fn send_messages<'a>(
+    engine: &mut LogEngine,
+    core: &Core,
+    request: Request,
+    answer: &Frame,
+    messages: impl Iterator<Item = (&'a str, Index)> + Clone,
+) -> Read<()> {
+    let Request { conn, user, step, .. } = request;
+    let wanted = engine.listeners.accepts(conn, Kind::Update).then(|| messages.clone());
+    let updates = wanted
+        .into_iter()
+        .flatten()
+        .map(|(room_id, at)| engine.storage.messages.update_of(room_id, at));
+    for update in updates.collect::<Read<Vec<_>>>()?.into_iter().flatten() {
+        step.cm.send_to_conn(conn, &update.to_frame());
     }
+    step.cm.send_to_conn(conn, answer);
+    for room_id in messages.map(|it| it.0).collect::<BTreeSet<_>>() {
+        note_visit(engine, core, (user, room_id), step);
+    }
+    Ok(())
 }

@@ -273,7 +273,7 @@ impl OfflineLog {
             Kind::Members if record.seq.is_none() => {
                 !matches!(record.content.parse(), Ok(MembersContent::Disks { .. }))
             }
-            _ => record.seq.is_none() && record.kind() == Kind::Upgrade,
+            _ => record.seq.is_none() && matches!(record.kind(), Kind::Upgrade | Kind::Migrate),
         };
         let entries = self.entries.iter().map(|entry| Message::clone(entry));
         let records = stored.records.into_iter().filter(stays).chain(entries).collect();

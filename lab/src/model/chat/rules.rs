@@ -128,10 +128,37 @@ impl Chat {
         if let Some(number) = deed.new_message() {
             self.post(number, self.message_of(who, deed));
         }
+        let before = self.rooms.clone();
         self.change_message(who, deed);
         self.change_person(who, deed);
         self.change_room(who, deed, &place);
+        if matches!(
+            deed,
+            Deed::Leave(_)
+                | Deed::Kick(..)
+                | Deed::Uninvite(..)
+                | Deed::SetRole(..)
+                | Deed::Disable(..)
+                | Deed::Erase(_)
+        ) {
+            let name = deed.whom().map_or(who, String::as_str);
+            let moderated =
+                before.iter().filter(|it| it.1.members.get(name).is_some_and(|it| it.moderates));
+            moderated
+                .filter(|it| place.is_empty() || *it.0 == place)
+                .for_each(|it| self.keep_moderator(it.0));
+        }
         self.weaken_marks();
+    }
+
+    /// If nobody is left to manage a room, its first colleague by name does. An admin who is no member counts only for a public room.
+    fn keep_moderator(&mut self, id: &str) {
+        let able = |it: &&String| self.role(it) >= Some(Role::Member) && self.is_told(it, id);
+        let is_managed = self.people.keys().filter(able).any(|it| self.moderates(it, id));
+        let first = self.rooms[id].members.keys().find(able).filter(|_| !is_managed).cloned();
+        if let Some(member) = first.and_then(|it| self.rooms.get_mut(id)?.members.get_mut(&it)) {
+            member.moderates = true;
+        }
     }
 
     /// The message that `deed` posts.

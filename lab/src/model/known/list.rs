@@ -1,9 +1,9 @@
 //! The faults that the servers are known to have. `stories/NAME.json` is a short history that shows the fault.
 
 use super::Known;
+use crate::model::chat::Chat;
 use crate::model::chat::deed::Deed;
-use crate::model::chat::{Chat, Role};
-use crate::model::story::{Action, Event, StoreRequest};
+use crate::model::story::{Event, StoreRequest};
 
 macro_rules! known {
     ($name:literal, $kind:literal, $follows:expr) => {
@@ -18,40 +18,11 @@ macro_rules! known {
 
 pub(crate) const KNOWN: &[Known] = &[
     // ---- Members and names
-    // A member who has left a public room is back when the room becomes private.
-    known!("removed_member_returns", "history shows too much", |it| {
-        let ends_one = |past: &Action| matches!(past, Action::Deed(_, Deed::Kick(room, _) | Deed::Leave(room)) if room == it.place());
-        matches!(it.deed, Some(Deed::MakePrivate(_, true))) && it.comes_after(ends_one)
-    }),
-    // Presence is checked only when a client subscribes to it.
-    known!("removed_guest_sees_status", "presence shows too much", |it| {
-        let people = || it.chat.people.keys();
-        let forgets = |who: &String| {
-            people().any(|other| it.chat.knows(who, other) && !it.after.knows(who, other))
-        };
-        people().filter(|who| it.after.role(who) == Some(Role::Restricted)).any(forgets)
-    }),
     // A message to the title of a renamed room makes a second, public room.
     known!("title_makes_public_twin", "directory shows too much", |it| matches!(
         it.deed,
         Some(Deed::PostByTitle(..))
     )),
-    // A room's moderator stays one after leaving it, or being removed.
-    known!("former_member_moderates", "roster is wrong", |it| it
-        .ends_membership(|member| member.moderates)),
-    // A moderator who makes a room private becomes its member.
-    known!("making_private_joins", "roster is wrong", |it| {
-        matches!(it.deed, Some(Deed::MakePrivate(room, true)) if it.chat.moderates(it.who, room) && it.chat.member(it.who, room).is_none())
-    }),
-    // Nobody can be kicked out of an archived room, and its moderators cannot be changed.
-    known!("archive_blocks_removal", "Kick is refused", |it| {
-        matches!(it.deed, Some(Deed::Kick(..) | Deed::Promote(..)))
-            && it.chat.is_archived(it.place())
-    }),
-    // An admin who has opened a private room follows it, and is notified, without being a member.
-    known!("admin_notified_against_promise", "sidebar shows too much", |it| {
-        matches!(it.deed, Some(Deed::Join(room)) if it.chat.reads(it.who, room) && !it.chat.is_told(it.who, room))
-    }),
     // ---- Sites
     // An orderly removal abandons what only that site stores.
     known!("sites_remove_loses_private_rooms", "history shows too little", |it| {

@@ -1,6 +1,6 @@
 //! The audit trail: who has changed accounts, rights and members, or has used the powers of a moderator or an admin.
 //!
-//! Most records follow from entries that exist anyway, and no entry's effect depends on a record. So the trail needs no
+//! A record is written where the state changes, and no entry's effect depends on a record. So the trail needs no
 //! [UPGRADE](super::upgrade): an older server ignores it in a snapshot, and lacks the records of its time. What has no entry with a time
 //! of its own gets an AUDIT entry.
 
@@ -9,12 +9,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::rooms::Rooms;
-use super::{Effect, Now, People, ReplicatedStorage};
+use super::{Effect, Now, People, Rights};
+use crate::domain::content::Role;
 use crate::domain::content::audit::Record;
-use crate::domain::{Index, Kind, Message};
+use crate::domain::{Index, Message};
 
-mod acts;
+pub(crate) mod acts;
 
 /// The most records in each list of a [`Trail`].
 const RECORDS_MAX: usize = 5000;
@@ -29,6 +29,21 @@ const ERASED: &str = "(erased)";
 pub(crate) struct Trail {
     of_admins: VecDeque<Arc<Record>>,
     of_others: VecDeque<Arc<Record>>,
+    #[serde(skip)]
+    actor: Actor,
+    #[serde(skip)]
+    now: Now,
+}
+
+/// The user who has sent the entry that is being applied.
+#[derive(Clone, Debug, Default)]
+struct Actor {
+    /// Empty for an operator.
+    name: String,
+    /// Whether it was an operator or an admin before the entry.
+    is_admin: bool,
+    /// False for an import, whose records would push out all others, and for what another site has recorded.
+    is_recorded: bool,
 }
 
 impl Trail {
@@ -36,46 +51,57 @@ impl Trail {
         self.of_admins.is_empty() && self.of_others.is_empty()
     }
 
+    /// The next entry is applied. Its changes are not recorded until somebody [acts](Self::act_as).
+    pub(crate) fn advance(&mut self, now: Now) {
+        self.actor.name.clear();
+        (self.now, self.actor.is_admin, self.actor.is_recorded) = (now, true, false);
+    }
+
+    /// The next changes are those of `user`, or of an operator without a name.
+    pub(crate) fn act_as(&mut self, people: &People, user: &str) {
+        user.clone_into(&mut self.actor.name);
+        self.actor.is_admin = user.is_empty() || people.active_role(user) == Some(Role::Admin);
+        self.actor.is_recorded = true;
+    }
+
+    /// Records a change that is being made.
+    pub(crate) fn note(&mut self, record: impl Into<Option<Record>>) {
+        if let Some(record) = record.into().filter(|_| self.actor.is_recorded) {
+            self.note_always(record);
+        }
+    }
+
+    /// The same, also for an entry whose other changes are not recorded.
+    pub(crate) fn note_always(&mut self, record: Record) {
+        self.push(Record { by: self.actor.name.clone(), ..record });
+    }
+
     /// Applies an AUDIT.
-    pub(crate) fn note_record(&mut self, people: &People, now: Now, entry: &Message) -> Effect {
+    pub(crate) fn note_record(&mut self, entry: &Message) -> Effect {
         let Ok(record) = entry.content.parse::<Record>() else { return Effect::Nothing };
-        if record.act != VISIT || !self.has_visited(&record.by, &record.room, now.ms) {
-            self.add_record(people, now, record, true);
+        if record.act != VISIT || !self.has_visited(&record.by, &record.room, self.now.ms) {
+            self.push(record);
         }
         Effect::Noted
     }
 
-    /// Adds the record of the entry that is being applied.
-    pub(crate) fn add_record(
-        &mut self,
-        people: &People,
-        now: Now,
-        record: Record,
-        is_of_admin: bool,
-    ) {
-        let is_of_admin = is_of_admin || record.by.is_empty() || people.has_admin(&record.by);
-        let Trail { of_admins, of_others } = self;
-        let list = if is_of_admin { of_admins } else { of_others };
+    fn push(&mut self, record: Record) {
+        let list = if self.actor.is_admin { &mut self.of_admins } else { &mut self.of_others };
         if list.len() >= RECORDS_MAX {
             list.pop_front();
         }
-        list.push_back(Record { index: now.index, ms: now.ms, ..record }.into());
+        list.push_back(Record { index: self.now.index, ms: self.now.ms, ..record }.into());
     }
 
     /// The record to add if `user` reads `room_id` at `now_ms`, and may do so only as an admin.
     pub(crate) fn visit(
         &self,
-        people: &People,
-        rooms: &Rooms,
+        rights: Rights,
         user: &str,
         room_id: &str,
         now_ms: u64,
     ) -> Option<Record> {
-        rooms
-            .access()
-            .get(room_id)
-            .filter(|it| it.is_private && !it.is_group && !it.invited.contains(user))?;
-        (people.has_admin(user) && !self.has_visited(user, room_id, now_ms))
+        (rights.reads_as_admin(user, room_id) && !self.has_visited(user, room_id, now_ms))
             .then(|| Record { by: user.into(), ..Record::new(VISIT, "", room_id) })
     }
 
@@ -86,60 +112,30 @@ impl Trail {
 
     /// What was done to `user` loses the name. What it has done keeps it, or an admin could hide behind a second account.
     pub(crate) fn erase_from_trail(&mut self, user: &str) {
-        let Trail { of_admins, of_others } = self;
+        let Trail { of_admins, of_others, .. } = self;
         for record in of_admins.iter_mut().chain(of_others).filter(|it| it.user == user) {
             Arc::make_mut(record).user = ERASED.into();
         }
     }
 
-    /// The last `most` records `before` an index that are `wanted`, the newest first.
+    /// The records `before` an index that are `wanted`, the newest first: the last `most`, and the others of their entries.
     pub(crate) fn records(
         &self,
         before: Index,
         most: usize,
         wanted: impl Fn(&Record) -> bool,
     ) -> Vec<Record> {
-        let Trail { of_admins, of_others } = self;
-        let mut found = Vec::new();
-        for list in [of_admins, of_others] {
-            let earlier = list.iter().rev().filter(|it| it.index < before && wanted(it));
-            found.extend(earlier.take(most).map(|it| Record::clone(it)));
-        }
+        let all = self.of_admins.iter().chain(&self.of_others).rev();
+        let mut found: Vec<_> = all.filter(|it| it.index < before && wanted(it)).collect();
         found.sort_by_key(|it| std::cmp::Reverse(it.index));
-        found.truncate(most);
-        found
-    }
-}
-
-impl ReplicatedStorage {
-    /// Records `entry`, which has just had its `effect`.
-    pub(crate) fn audit(&mut self, entry: &Message, effect: Effect) {
-        let by = &entry.sender_id;
-        let record = match (entry.kind(), effect) {
-            (_, Effect::Refused(_)) => None,
-            (Kind::JoinRoom | Kind::Chat, _) => {
-                self.trail.visit(&self.people, &self.rooms, by, &entry.room_id, self.now.ms)
-            }
-            (_, Effect::Managed | Effect::Noted) => acts::of(self, entry),
-            _ => None,
-        };
-        let Some(record) = record else { return };
-        if record.act == acts::ERASURE {
-            self.trail.erase_from_trail(&record.user);
-        }
-        // An admin may just have given up the role.
-        let is_of_admin = entry.kind() == Kind::Account && record.room.is_empty();
-        self.trail.add_record(
-            &self.people,
-            self.now,
-            Record { by: by.clone(), ..record },
-            is_of_admin,
-        );
+        let first = found.get(most - 1).map_or(0, |it| it.index);
+        found.iter().take_while(|it| it.index >= first).map(|it| Record::clone(it)).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::ReplicatedStorage;
     use super::*;
 
     #[test]
@@ -147,13 +143,9 @@ mod tests {
         let mut state = ReplicatedStorage::new();
         for index in 1..=RECORDS_MAX as Index + 10 {
             state.now.index = index;
-            let by = if index == 1 { "" } else { "bob" }.into();
-            state.trail.add_record(
-                &state.people,
-                state.now,
-                Record { by, ..Record::default() },
-                false,
-            );
+            state.trail.advance(state.now);
+            state.trail.act_as(&state.people, if index == 1 { "" } else { "bob" });
+            state.trail.note(Record::default());
         }
         let state = ReplicatedStorage::from_snapshot(&state.to_snapshot()[..]).unwrap();
         let mut seen = vec![Index::MAX];

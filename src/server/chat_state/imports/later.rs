@@ -7,7 +7,9 @@ use crate::domain::content::import::{Limit, Outline};
 use crate::domain::content::{Role, Topic};
 use crate::domain::ids::partners;
 use crate::server::chat_state::rooms::access::Writers;
-use crate::server::chat_state::{Access, Denial, Noted, People, PeopleEditor, RoomEditor};
+use crate::server::chat_state::rooms::members::{Member, Rank};
+use crate::server::chat_state::rooms::membership::MemberChange;
+use crate::server::chat_state::{Denial, Noted, People, PeopleEditor, RoomEditor};
 
 /// Gives `here` the `new` value, if that differs from the `old` one.
 fn follow<T: Clone + PartialEq>(here: &mut T, old: &T, new: &T) {
@@ -34,7 +36,7 @@ impl Imports {
     ) -> bool {
         let Some(name) = self.imported_name(editor.people, &source).cloned() else { return false };
         let account = editor.people.account_mut(&name).ok().filter(|it| it.role != Role::Admin);
-        let Some(account) = account.filter(|_| self.limits.insert((source, limit))) else {
+        let Some(account) = account.filter(|_| self.limits.insert((source.clone(), limit))) else {
             return false;
         };
         match limit {
@@ -43,7 +45,25 @@ impl Imports {
             }
             Limit::Restricted => (account.role, account.is_restricted) = (Role::Guest, true),
         }
+        if limit == Limit::Restricted && editor.now.is_migrated {
+            self.keep_rooms(&mut editor.edit_rooms(), &source, &name);
+        }
+        editor.follow_rights(&name);
         true
+    }
+
+    /// Lets `user`, the person `source`, stay in the rooms into which an import has put it.
+    fn keep_rooms(&self, editor: &mut RoomEditor, source: &str, user: &str) {
+        for room in self.rooms.values().filter(|it| partners(&it.name).is_none()) {
+            let Some(followed) = editor.marks.followed(user, &room.name) else { continue };
+            if room
+                .outline
+                .as_ref()
+                .map_or(followed.since == room.since, |it| it.members.contains(source))
+            {
+                editor.change_member(user, &room.name, MemberChange::Admit(Rank::Invited));
+            }
+        }
     }
 
     /// Applies the `new` outline of the room `source`. A private room never becomes public this way.
@@ -65,13 +85,14 @@ impl Imports {
         };
         let (old, room_id) =
             (known.outline.replace(new.clone().into()).unwrap_or_else(first), known.name.clone());
-        let mut access = editor.rooms.set_access(&room_id, None);
+        let access = editor.rooms.access_mut(&room_id);
         follow(&mut access.about.title, &old.title, &new.title);
         follow(&mut access.about.description, &old.description, &new.description);
         follow(&mut access.about.is_default, &old.default, &new.default);
         follow(&mut access.writers, &writers_of(&old), &writers_of(&new));
-        self.follow_members(editor, &room_id, &mut access, &old, &new);
-        editor.rooms.set_access(&room_id, Some(access).filter(|it| *it != Access::default()));
+        self.follow_rules(editor, &room_id, &old, &new);
+        self.follow_members(editor, &room_id, &old, &new);
+        editor.rooms.prune_access(&room_id);
         editor.marks.note_access_changed(&room_id);
         let followers = editor.marks.followers_of(&room_id).iter();
         for user in followers
@@ -81,7 +102,7 @@ impl Imports {
         {
             editor.marks.unfollow(&user, &room_id);
         }
-        self.follow_rules(editor, &room_id, &old, &new);
+
         Ok(true)
     }
 
@@ -95,45 +116,57 @@ impl Imports {
         these.difference(others).filter_map(|it| self.imported_name(people, it)).cloned().collect()
     }
 
-    pub(crate) fn follow_members(
-        &mut self,
-        editor: &mut RoomEditor,
-        room_id: &str,
-        access: &mut Access,
-        old: &Outline,
-        new: &Outline,
-    ) {
-        let members = self.only_in(editor.people, &new.members, &BTreeSet::new());
-        if new.private && !old.private && !access.is_private {
-            (access.is_private, access.invited) = (true, members.clone());
+    fn follow_members(&self, editor: &mut RoomEditor, room_id: &str, old: &Outline, new: &Outline) {
+        let (people, admit) = (editor.people, MemberChange::Admit(Rank::Invited));
+        let members = self.only_in(people, &new.members, &BTreeSet::new());
+        if new.private && !old.private && !editor.rooms.is_private(room_id) {
+            editor.rooms.access_mut(room_id).is_private = true;
+            members.iter().for_each(|user| editor.change_member(user, room_id, admit));
+            editor.drop_uninvited(room_id);
+            for user in
+                editor.rights().members(room_id).to_vec().iter().filter(|it| !members.contains(*it))
+            {
+                editor.change_member(user, room_id, MemberChange::Exclude);
+            }
         }
-        let (left, excluded) = (
-            self.only_in(editor.people, &old.members, &new.members),
-            self.only_in(editor.people, &old.invited, &new.invited),
-        );
-        access.invited.retain(|it| {
-            !left.contains(it) && (!excluded.contains(it) || new.private && members.contains(it))
-        });
-        left.iter().for_each(|user| editor.marks.unfollow(user, room_id));
+        for user in self.only_in(people, &old.members, &new.members) {
+            editor.change_member(&user, room_id, MemberChange::Exclude);
+            editor.change_member(&user, room_id, MemberChange::End);
+        }
+        for user in self.only_in(people, &old.invited, &new.invited) {
+            if members.contains(&user)
+                && editor.rights().needs_invitation(&user, room_id)
+                && editor.now.is_migrated
+            {
+                let member = editor.rooms.member(&user, room_id);
+                editor.put_member(
+                    &user,
+                    room_id,
+                    member.map(|it| Member { rank: Rank::Invited, ..it }),
+                );
+            } else if !(new.private && members.contains(&user)) {
+                editor.change_member(&user, room_id, MemberChange::Exclude);
+            }
+        }
         // A room that was closed only here takes nobody who has joined the open one there.
-        if access.is_private && !new.private {
+        if editor.rooms.is_private(room_id) && !new.private {
             return;
         }
-        let joined = self.only_in(editor.people, &new.members, &old.members);
-        joined
-            .iter()
-            .filter(|_| !new.archived)
-            .for_each(|user| _ = editor.edit_marks().list_as_read(user, room_id));
-        let guests = members.into_iter().filter(|it| {
-            !new.private && editor.people.is_restricted(it) && editor.marks.follows(it, room_id)
-        });
-        access.invited.extend(
-            joined.into_iter().filter(|_| new.private).chain(guests).chain(self.only_in(
-                editor.people,
-                &new.invited,
-                &old.invited,
-            )),
-        );
+        let joined = self.only_in(people, &new.members, &old.members);
+        for user in &members {
+            let enters = joined.contains(user) && !new.archived;
+            let is_guest =
+                people.is_restricted(user) && (enters || editor.marks.follows(user, room_id));
+            if new.private && joined.contains(user) || !new.private && is_guest {
+                editor.change_member(user, room_id, admit);
+            }
+            if enters {
+                editor.enter(user, room_id);
+            }
+        }
+        for user in self.only_in(people, &new.invited, &old.invited) {
+            editor.change_member(&user, room_id, MemberChange::Admit(Rank::Writer));
+        }
     }
 
     pub(crate) fn follow_rules(
@@ -151,12 +184,13 @@ impl Imports {
             Topic { text: new.topic.clone(), by: "import".into(), at_ms: editor.now.ms },
             editor.now.index,
         );
+        gone.iter().for_each(|it| editor.change_member(it, room_id, MemberChange::Moderate(false)));
+        added.iter().for_each(|it| editor.change_member(it, room_id, MemberChange::Moderate(true)));
         editor.rooms.change_rules(room_id, |rules| {
             if old.topic != new.topic {
                 rules.topic = Some(topic).filter(|it| !it.text.is_empty());
             }
-            rules.moderators.retain(|user, _| !gone.contains(user));
-            rules.moderators.extend(added.into_iter().map(|user| (user, seq)));
+
             old.rules.difference(&new.rules).for_each(|rule| rules.remove(rule));
             // They have fitted into a room before.
             new.rules.difference(&old.rules).for_each(|rule| _ = rules.add(rule.clone(), seq));

@@ -64,7 +64,7 @@ impl MarkEditor<'_> {
         let Ok(Mark { mark, index, remove }) = entry.content.parse() else { return Ok(false) };
         let (user, room_id) = (&*entry.sender_id, &*entry.room_id);
         if !self.rights().is_reader(user, room_id) {
-            return Err(Denial::NotAllowed);
+            return Err(Denial::NO_READER);
         }
         match mark {
             Marking::Saved if remove => _ = self.marks.change(user).saved.remove(&index),
@@ -87,7 +87,7 @@ impl MarkEditor<'_> {
         if partners(room_id).is_some() {
             self.add_to_list(user, room_id, 0);
         }
-        self.marks.change(user).followed.get_mut(room_id).ok_or(Denial::NotAllowed)
+        self.marks.change(user).followed.get_mut(room_id).ok_or(Denial::NOT_LISTED)
     }
 
     /// On a full list, a message that `user` can no longer see makes room.

@@ -12,6 +12,7 @@ use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::{ChatText, Index, Kind, Message};
 use crate::server::chat_state::messages::revisions::Thread;
+use crate::server::chat_state::rooms::members::MemberNames;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{MarkEditor, People};
 
@@ -95,7 +96,7 @@ impl MarkEditor<'_> {
             self.item_of(entry, thread.as_ref().filter(|it| !it.in_room).map(|it| it.root)),
         );
         let mut members: Vec<String> =
-            self.rooms.group_members(room_id).into_iter().flatten().cloned().collect();
+            self.rooms.group_members(room_id).map(MemberNames::to_vec).unwrap_or_default();
         // A group that somebody has closed returns with its next message.
         members.iter().for_each(|user| _ = self.add_to_list(user, room_id, item.index - 1));
         let names = self.people.mentioned_in(entry);
@@ -188,6 +189,7 @@ impl MarkEditor<'_> {
         if user == item.by
             || self.sites.is_elsewhere(user)
             || !self.rights().is_reader(user, &item.room_id)
+            || self.now.is_migrated && !self.rights().is_notified(user, &item.room_id)
             || self.people.owner_since(user) > Some(item.index)
         {
             return;

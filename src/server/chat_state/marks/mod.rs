@@ -142,6 +142,11 @@ impl Marks {
         }
     }
 
+    /// The rights of `user` in its rooms may have changed.
+    pub(crate) fn note_changed(&mut self, user: &str) {
+        self.changed.extend(self.by_user.contains_key(user).then(|| user.into()));
+    }
+
     /// The followers of `room_id` may see it differently now, or not at all.
     pub(crate) fn note_access_changed(&mut self, room_id: &str) {
         let followers = self.followers_of(room_id).clone();
@@ -184,11 +189,6 @@ impl MarkEditor<'_> {
                 .is_none();
         self.marks.index(user, room_id, is_added);
         is_added
-    }
-
-    /// The same, as read up to now.
-    pub(crate) fn list_as_read(&mut self, user: &str, room_id: &str) -> bool {
-        self.add_to_list(user, room_id, self.now.index)
     }
 
     /// The account `user` has written in `room_id` at `seq`, so it has seen what came before.

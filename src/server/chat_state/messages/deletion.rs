@@ -76,8 +76,8 @@ impl MessageEditor<'_> {
     pub(crate) fn delete(&mut self, entry: &Message, seq: Index, id: &str) -> Effect {
         let Ok(deletion) = entry.content.parse::<Deletion>() else { return Effect::Nothing };
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
-        if !self.rights().may_speak(id, user, room_id) {
-            return Effect::Refused(Denial::NotAllowed);
+        if let Err(denial) = self.rights().check_writing(id, user, room_id) {
+            return Effect::Refused(denial);
         }
         let find = |key| self.messages.find(room_id, key).expect("the entry was prepared");
         let named = deletion.index.and_then(|at| find(Key::WithoutText(at)).pop());
@@ -108,12 +108,7 @@ impl MessageEditor<'_> {
                 &author,
                 room_id,
             );
-            self.trail.add_record(
-                self.people,
-                self.now,
-                Record { by: user.clone(), ..record },
-                false,
-            );
+            self.trail.note(record);
         }
         if deleted { Effect::Deleted(place) } else { Effect::Duplicate }
     }

@@ -4,13 +4,13 @@ use super::details::Details;
 use crate::domain::content::TopicChange;
 use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::{Denial, Effect, MessageEditor};
+use crate::server::chat_state::{Effect, MessageEditor};
 
 impl MessageEditor<'_> {
     /// Applies the CHAT at `seq` of the session `id`.
     pub(crate) fn say(&mut self, entry: &Entry, seq: Index, id: &str) -> Effect {
-        if !self.rights().may_speak(id, &entry.sender_id, &entry.room_id) {
-            return Effect::Refused(Denial::NotAllowed);
+        if let Err(denial) = self.rights().check_writing(id, &entry.sender_id, &entry.room_id) {
+            return Effect::Refused(denial);
         }
         let files = match self
             .messages

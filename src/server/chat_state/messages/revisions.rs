@@ -122,9 +122,10 @@ impl MessageEditor<'_> {
         index: Index,
     ) -> Result<(Message, Details), Denial> {
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
-        if Rights::is_of_others(room_id, user) || !self.rights().may_speak(id, user, room_id) {
-            return Err(Denial::NotAllowed);
+        if Rights::is_of_others(room_id, user) {
+            return Err(Denial::OF_OTHERS);
         }
+        self.rights().check_writing(id, user, room_id)?;
         let found = self.target(room_id, index);
         found.filter(|(said, _)| said.kind() == Kind::Chat).ok_or(Denial::NoMessage(index))
     }
@@ -143,7 +144,9 @@ impl MessageEditor<'_> {
         if ChatText::parse(&content) != new
             || matches!(old.kind, TextKind::Topic | TextKind::Invite)
         {
-            return Err(Denial::NotAllowed);
+            return Err(Denial::Forbidden(
+                "an edit cannot change a topic, an invitation or the kind of a message",
+            ));
         }
         if new == old {
             return Ok(false);

@@ -212,6 +212,26 @@ impl Account {
         };
     }
 
+    /// Adds `token`, or renews it. A lasting one names its `device`.
+    fn add_token(&mut self, token: NewToken, device: String, now_ms: u64) -> Result<(), Denial> {
+        if token.id.is_lasting() && !self.takes_password() {
+            return Err(Denial::Forbidden("this account does not log in with a password alone"));
+        }
+        self.drop_expired(now_ms);
+        if self.tokens.len() >= TOKENS_MAX {
+            return Err(Denial::TooManyTokens);
+        }
+        let renewed = self.tokens.remove(&token.id).filter(|_| device.is_empty());
+        let device = renewed.map_or(device, |known| known.device);
+        self.tokens
+            .insert(token.id, KnownToken { device, ..KnownToken::new(token, false, now_ms) });
+        Ok(())
+    }
+
+    pub(super) fn is_limited(&self) -> bool {
+        self.is_disabled || self.is_restricted
+    }
+
     /// Whether an `add` with `login` has created this account, and nobody has logged in since.
     fn was_made_with(&self, login: &NewLogin) -> bool {
         match login {
@@ -285,13 +305,27 @@ impl People {
         })
     }
 
-    /// Whether `session` may request `change`. For an access list, [`access`](super::access) checks more.
-    pub(crate) fn may_request(&self, session: &str, change: &AccountContent) -> bool {
+    /// Refuses `change` unless the role of `session` is enough for it.
+    pub(crate) fn check_request(
+        &self,
+        session: &str,
+        change: &AccountContent,
+    ) -> Result<(), Denial> {
         let least = match change {
             AccountContent::Access { .. } => Role::Moderator,
             _ => Role::Admin,
         };
-        self.account_of(session).1 >= Some(least)
+        self.must_be(least, session)
+    }
+
+    /// Refuses `session` unless it has logged in to an account with at `least` this role.
+    pub(crate) fn must_be(&self, least: Role, session: &str) -> Result<(), Denial> {
+        (self.account_of(session).1 >= Some(least)).then_some(()).ok_or(Denial::needs(least))
+    }
+
+    /// The role of the account `user`, unless that is disabled.
+    pub(crate) fn active_role(&self, user: &str) -> Option<Role> {
+        self.account(user).filter(|it| !it.is_disabled).map(|it| it.role)
     }
 
     pub(crate) fn account_mut(&mut self, name: &str) -> Result<&mut Account, Denial> {

@@ -50,10 +50,14 @@ impl PeopleEditor<'_> {
         let user = user.as_deref().unwrap_or(&entry.sender_id);
         let role = id.map_or(Some(Role::Admin), |id| self.people.account_of(id).1);
         if role != Some(Role::Admin) && (role.is_none() || user != entry.sender_id) {
-            return Err(Denial::NotAllowed);
+            return Err(Denial::needs(Role::Admin));
         }
         let known = &mut self.people.accounts.get_mut(user).ok_or(Denial::NoAccount)?.display_name;
-        Ok(std::mem::replace(known, display_name) != *known)
+        let is_news = std::mem::replace(known, display_name) != *known;
+        if is_news && user != entry.sender_id {
+            self.note("changed the profile of {user}", user);
+        }
+        Ok(is_news)
     }
 
     /// Applies a PROFILE.

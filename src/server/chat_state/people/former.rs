@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::People;
 use crate::domain::Index;
+use crate::server::chat_state::rooms::old_lists;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::{Denial, MessageStorage, PeopleEditor};
 
@@ -72,10 +73,11 @@ impl People {
 impl PeopleEditor<'_> {
     /// Removes the account `name` by the entry `seq`. Returns the index of the entry that created it.
     pub(crate) fn remove_account(&mut self, name: &str, seq: Index) -> Result<Index, Denial> {
-        self.rooms.exclude(name);
+        old_lists::exclude_everywhere(self.rooms, name);
         self.marks.forget_notes(name);
         self.files.remove(self.people.card(name).map_or(0, |card| card.photo));
         let since = self.people.accounts.remove(name).ok_or(Denial::NoAccount)?.since;
+        self.follow_rights(name);
         if self.now.is_upgraded {
             self.files.drop_uploads_of(name);
             self.people.removed.former.insert(name.into(), (since, seq));

@@ -1,13 +1,12 @@
 //! The people: accounts, the sessions of accounts and guests, and the invitations for newcomers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use self::accounts::Account;
 use self::former::RemovedAccounts;
 use self::organisation::Team;
 use self::sessions::{SavedSession, Session, Sessions};
 use super::Now;
-use crate::domain::content::Role;
 
 pub mod accounts;
 pub(crate) mod cards;
@@ -27,6 +26,8 @@ pub(crate) struct People {
     sessions: Sessions,
     removed: RemovedAccounts,
     team: Team,
+    /// An index of `accounts`: the disabled and the restricted ones.
+    limited: BTreeSet<String>,
     /// Each question about a login depends on it, because tokens expire.
     now: Now,
 }
@@ -39,7 +40,20 @@ impl People {
         team: Team,
         now: Now,
     ) -> Self {
-        Self { accounts, sessions: Sessions::default(), removed, team, now }
+        let limited =
+            accounts.iter().filter(|it| it.1.is_limited()).map(|it| it.0.clone()).collect();
+        Self { accounts, sessions: Sessions::default(), removed, team, limited, now }
+    }
+
+    pub(super) fn limited(&self) -> &BTreeSet<String> {
+        &self.limited
+    }
+
+    /// The account `name` was added, changed or removed.
+    fn index(&mut self, name: &str) {
+        self.limited.remove(name);
+        self.limited
+            .extend(self.account(name).is_some_and(Account::is_limited).then(|| name.into()));
     }
 
     pub(super) fn restore_session(&mut self, id: String, saved: SavedSession) {
@@ -99,9 +113,5 @@ impl People {
     /// Whether `user` is a restricted guest.
     pub(crate) fn is_restricted(&self, user: &str) -> bool {
         self.account(user).is_some_and(|account| account.is_restricted)
-    }
-
-    pub(crate) fn has_admin(&self, user: &str) -> bool {
-        self.account(user).is_some_and(|it| it.role == Role::Admin)
     }
 }

@@ -29,6 +29,13 @@ impl People {
         self.team.name = name;
     }
 
+    /// Ends the invitations that `user` has made, unless it could make them now.
+    pub(super) fn end_invitations_of(&mut self, user: &str) {
+        if self.active_role(user) != Some(Role::Admin) {
+            self.team.invitations.retain(|_, it| it.by.as_deref() != Some(user));
+        }
+    }
+
     /// Empty if the team has none.
     pub(crate) fn team_name(&self) -> &str {
         &self.team.name
@@ -59,22 +66,29 @@ impl PeopleEditor<'_> {
     /// Applies a TEAM of the session `id`.
     pub(crate) fn change_team(&mut self, entry: &Message, id: &str) -> Noted {
         let Ok(change) = entry.content.parse() else { return Ok(false) };
-        if self.people.account_of(id).1 != Some(Role::Admin) {
-            return Err(Denial::NotAllowed);
-        }
+        self.people.must_be(Role::Admin, id)?;
         self.people.team.invitations = self.people.open_invitations(self.now.ms);
         let invitations = &mut self.people.team.invitations;
-        match change {
-            TeamChange::Name { name } => self.people.name_team(name),
-            TeamChange::Revoke { id } => _ = invitations.remove(&id),
+        let act = match change {
+            TeamChange::Name { name } => {
+                self.people.name_team(name);
+                "named the team".into()
+            }
+            TeamChange::Revoke { id } => {
+                invitations.remove(&id);
+                "revoked an invitation for many".into()
+            }
             TeamChange::Invite { .. } if invitations.len() >= INVITATIONS_MAX => {
                 return Err(Denial::TooManyInvitations);
             }
             TeamChange::Invite { id, lasts_ms, uses } => {
                 let expires_ms = self.now.ms.saturating_add(lasts_ms).min(NUMBER_MAX);
-                invitations.entry(id).or_insert(OpenInvitation { expires_ms, uses, used: 0 });
+                let by = self.now.is_migrated.then(|| entry.sender_id.clone());
+                invitations.entry(id).or_insert(OpenInvitation { expires_ms, uses, used: 0, by });
+                format!("made an invitation for up to {uses}")
             }
-        }
+        };
+        self.note(&act, "");
         Ok(true)
     }
 }

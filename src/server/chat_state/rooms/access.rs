@@ -2,22 +2,25 @@
 //!
 //! ```text
 //!   public    everybody reads      open        everybody who reads may write
-//!   private   invited accounts     read-only   invited accounts and moderators write
+//!   private   members read         read-only   writers, and accounts with the role moderator
 //!                                  archived    nobody writes
 //! ```
 //!
 //! A room without a list is public and open. A room that a user may not read appears in no list, status or search of that
-//! user. A *restricted guest* reads only the rooms to which it is invited, public or not.
+//! user. A *restricted guest* reads only the rooms of which it is a member, public or not.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::Rooms;
 use super::lasting::About;
+use super::members::{MemberNames, Rank};
+use super::membership::MemberChange;
+use super::{Rooms, old_lists};
 use crate::domain::content::import::Readers;
-use crate::domain::content::{AccessChange, ListedRoom, Notify, Role};
+use crate::domain::content::{AccessChange, ListedRoom, Notify};
 use crate::domain::ids::partners;
+use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::{Denial, Rights, RoomEditor};
 
 /// Who may write in a room, among those who may read it.
@@ -37,7 +40,7 @@ pub struct Access {
     pub(crate) is_private: bool,
     #[serde(default)]
     pub(crate) writers: Writers,
-    /// The names of accounts.
+    /// One of the [old lists](super::old_lists).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) invited: BTreeSet<String>,
     /// Whether a CREATE has made the room. Then the first user who joins it does not become its moderator.
@@ -55,21 +58,15 @@ pub(crate) type AccessLists = BTreeMap<String, Access>;
 
 impl Access {
     /// That of a private room which a CREATE makes.
-    pub(crate) fn created(invited: BTreeSet<String>, is_group: bool) -> Self {
-        Self { is_private: true, invited, is_created: true, is_group, ..Self::default() }
+    pub(crate) fn created(is_group: bool) -> Self {
+        Self { is_private: true, is_created: true, is_group, ..Self::default() }
     }
 
     /// That of an imported room.
-    pub(crate) fn imported(
-        readers: Readers,
-        members: &BTreeSet<String>,
-        is_archived: bool,
-    ) -> Self {
+    pub(crate) fn imported(readers: Readers, is_archived: bool) -> Self {
         let access = match readers {
             Readers::Public | Readers::Partners => Self::default(),
-            Readers::Private | Readers::Group => {
-                Self::created(members.clone(), readers == Readers::Group)
-            }
+            Readers::Private | Readers::Group => Self::created(readers == Readers::Group),
         };
         let writers = if is_archived { Writers::Nobody } else { Writers::Readers };
         Self { writers, ..access }
@@ -83,13 +80,27 @@ impl Access {
 
 impl Rooms {
     /// The members of `room_id`, if it is a group.
-    pub(crate) fn group_members(&self, room_id: &str) -> Option<&BTreeSet<String>> {
-        self.access.get(room_id).filter(|access| access.is_group).map(|access| &access.invited)
+    pub(crate) fn group_members(&self, room_id: &str) -> Option<MemberNames<'_>> {
+        self.access
+            .get(room_id)
+            .filter(|access| access.is_group)
+            .map(|_| self.member_names(room_id))
     }
 
-    /// The accounts that are invited to `room_id`.
-    pub(crate) fn invited(&self, room_id: &str) -> Vec<String> {
-        self.access.get(room_id).into_iter().flat_map(|access| &access.invited).cloned().collect()
+    pub(crate) fn is_private(&self, room_id: &str) -> bool {
+        self.access.get(room_id).is_some_and(|access| access.is_private)
+    }
+
+    /// The access list of `room_id`, for a change.
+    pub(crate) fn access_mut(&mut self, room_id: &str) -> &mut Access {
+        self.access.entry(room_id.into()).or_default()
+    }
+
+    /// Drops the access list of `room_id` if it says nothing.
+    pub(crate) fn prune_access(&mut self, room_id: &str) {
+        if self.access.get(room_id) == Some(&Access::default()) {
+            self.access.remove(room_id);
+        }
     }
 
     /// What a list of rooms says about the access list of `room_id`.
@@ -100,7 +111,8 @@ impl Rooms {
             Writers::Invited => Some("invited".into()),
             Writers::Nobody => Some("nobody".into()),
         };
-        let invited = if access.is_group { self.invited(room_id) } else { Vec::new() };
+        let invited =
+            if access.is_group { self.member_names(room_id).to_vec() } else { Vec::new() };
         ListedRoom {
             title: access.about.title.clone(),
             description: access.about.description.clone(),
@@ -123,13 +135,6 @@ impl Rooms {
         self.access.contains_key(room_id) || self.access.len() < most
     }
 
-    /// An account was removed. Another one with the same name is not invited.
-    pub(crate) fn exclude(&mut self, name: &str) {
-        for access in self.access.values_mut() {
-            access.invited.remove(name);
-        }
-    }
-
     pub(crate) fn default_notify(&self, room_id: &str) -> Notify {
         let is_personal = partners(room_id).is_some() || self.group_members(room_id).is_some();
         if is_personal { Notify::All } else { Notify::Mentions }
@@ -137,52 +142,59 @@ impl Rooms {
 }
 
 impl RoomEditor<'_> {
-    /// Applies a change by `session`, or by an operator without one.
+    /// Applies a change by `session`, which has the role `moderator`, or by an operator without one.
     pub(crate) fn change_access(
         &mut self,
         session: Option<&str>,
         room_id: &str,
-        change: AccessChange,
+        change: &AccessChange,
     ) -> Result<(), Denial> {
-        let (name, role) = session.map_or(("", None), |session| self.people.account_of(session));
-        let name = name.to_string();
-        let mut access = self.rooms.access.get(room_id).cloned().unwrap_or_default();
-        if access.is_group
-            || session.is_some()
-                && !(role >= Some(Role::Moderator) && self.rights().is_reader(&name, room_id))
-        {
-            return Err(Denial::NotAllowed);
+        let by = session.map(|session| self.people.account_of(session).0);
+        if by.is_some_and(|by| !self.rights().is_reader(by, room_id)) {
+            return Err(Denial::NO_READER);
         }
-        let mut excluded = None;
+        if self.rooms.group_members(room_id).is_some() {
+            return Err(Denial::FIXED_GROUP);
+        }
+        if matches!(change, AccessChange::Invite(user) if !self.people.has_account(user)) {
+            return Err(Denial::NoAccount);
+        }
+        self.trail.note(acts::of_access(change, room_id));
+        let (access, as_writer) =
+            (self.rooms.access_mut(room_id), MemberChange::Admit(Rank::Writer));
         match change {
             AccessChange::Public => access.is_private = false,
+            // Programs rely on it to shut out all who are not invited, apart from its sender. ROOM keeps the members.
             AccessChange::Private => {
                 access.is_private = true;
-                // A moderator must not lose the room.
-                access.invited.extend(Some(name).filter(|name| !name.is_empty()));
+                by.into_iter().for_each(|by| self.change_unrecorded(by, room_id, as_writer));
+                self.drop_uninvited(room_id);
             }
             AccessChange::Open => access.writers = Writers::Readers,
             AccessChange::ReadOnly => access.writers = Writers::Invited,
             AccessChange::Archived => access.writers = Writers::Nobody,
-            AccessChange::Invite(guest) if !self.people.has_account(&*guest) => {
-                return Err(Denial::NoAccount);
-            }
-            AccessChange::Invite(guest) => _ = access.invited.insert(guest.into()),
-            AccessChange::Exclude(guest) => excluded = access.invited.take(&*guest),
+            AccessChange::Invite(user) => self.change_unrecorded(user, room_id, as_writer),
+            AccessChange::Exclude(user) => self.exclude(user, room_id),
         }
-        if access == Access::default() {
-            self.rooms.access.remove(room_id);
-        } else {
-            self.rooms.access.insert(room_id.into(), access);
-        }
-        excluded.iter().for_each(|user| self.confine(user));
+        self.rooms.prune_access(room_id);
         Ok(())
+    }
+
+    /// Takes back that `user` was let into `room_id`.
+    pub(crate) fn exclude(&mut self, user: &str, room_id: &str) {
+        if self.rooms.member(user, room_id).is_some() {
+            self.change_unrecorded(user, room_id, MemberChange::Exclude);
+            old_lists::confine(self, user);
+        }
+        self.rooms.prune_access(room_id);
     }
 }
 
 impl Rights<'_> {
-    /// Whether `room_id` has neither messages nor an access list.
+    /// Whether `room_id` has no messages, no access list and no invited member.
     pub(crate) fn is_unused(self, room_id: &str) -> bool {
-        !self.messages.has_room(room_id) && !self.rooms.access.contains_key(room_id)
+        !self.messages.has_room(room_id)
+            && !self.rooms.access.contains_key(room_id)
+            && self.rooms.records(room_id).all(|it| it.1.rank < Rank::Invited)
     }
 }

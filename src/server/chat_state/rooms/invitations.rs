@@ -7,10 +7,14 @@ use std::collections::BTreeSet;
 
 use super::Rooms;
 use super::access::Access;
+use super::members::{Member, Rank};
+use super::membership::MemberChange;
 use crate::domain::content::{Create, InboxItem, Invite, Reason, Role};
 use crate::domain::{Index, Message};
 use crate::server::chat_state::sites::Sites;
 use crate::server::chat_state::{Denial, Noted, Now, Rights, RoomEditor};
+
+const ADMIT: MemberChange = MemberChange::Admit(Rank::Invited);
 
 /// The accounts that `entry`, a CREATE, names, and its sender.
 pub(crate) fn members_of(entry: &Message) -> BTreeSet<String> {
@@ -19,34 +23,18 @@ pub(crate) fn members_of(entry: &Message) -> BTreeSet<String> {
 }
 
 impl Rooms {
-    /// Makes `room_id` anew, without the rules of an earlier room with this name.
-    pub(crate) fn found_room(
-        &mut self,
-        now: Now,
-        room_id: &str,
-        access: Access,
-        moderator: Option<&String>,
-    ) {
-        let seq = now.index;
-        self.access.insert(room_id.into(), access);
-        self.rules.remove(room_id);
-        self.change_rules(room_id, |rules| {
-            rules.moderators.extend(moderator.map(|it| (it.clone(), seq)));
-        });
-    }
-
     /// The group of exactly these `members`.
     pub(crate) fn group_of(&self, members: &BTreeSet<String>) -> Option<&String> {
-        self.access.keys().find(|room_id| self.group_members(room_id) == Some(members))
+        self.access
+            .keys()
+            .find(|room_id| self.group_members(room_id).is_some_and(|it| it.iter().eq(members)))
     }
 }
 
 impl RoomEditor<'_> {
-    /// Applies the CREATE at `seq`.
-    pub(crate) fn create(&mut self, entry: &Message, seq: Index, id: &str) -> Noted {
-        if self.people.account_of(id).1 < Some(Role::Member) {
-            return Err(Denial::NotAllowed);
-        }
+    /// Applies a CREATE.
+    pub(crate) fn create(&mut self, entry: &Message, id: &str) -> Noted {
+        self.people.must_be(Role::Member, id)?;
         let members = members_of(entry);
         members.iter().try_for_each(|user| self.rights().must_be_invitable(user))?;
 
@@ -56,17 +44,15 @@ impl RoomEditor<'_> {
                 known.or_else(|| self.rights().free_group_name(self.sites, self.now, entry));
             let room_id = room_id.ok_or(Denial::RoomExists)?;
             if !self.rooms.access.contains_key(&room_id) {
-                self.rooms.found_room(self.now, &room_id, Access::created(members, true), None);
+                self.found_room(&room_id, Access::created(true), None);
+                members.iter().for_each(|user| self.change_unrecorded(user, &room_id, ADMIT));
             }
             // The others see it with its first message.
-            self.edit_marks().add_to_list(&entry.sender_id, &room_id, seq);
+            self.enter(&entry.sender_id, &room_id);
         } else if self.rights().is_unused(&entry.room_id) {
-            self.rooms.found_room(
-                self.now,
-                &entry.room_id,
-                Access::created(members.clone(), false),
-                Some(&entry.sender_id),
-            );
+            self.found_room(&entry.room_id, Access::created(false), Some(&entry.sender_id));
+            let others = members.iter().filter(|it| **it != entry.sender_id);
+            others.for_each(|user| self.change_member(user, &entry.room_id, ADMIT));
             members.iter().for_each(|user| self.tell_invited(user, &entry.room_id, entry));
         } else {
             return Err(Denial::RoomExists);
@@ -74,35 +60,47 @@ impl RoomEditor<'_> {
         Ok(true)
     }
 
+    /// Makes `room_id` anew, without the rules and roles of an earlier room with this name.
+    pub(crate) fn found_room(&mut self, room_id: &str, access: Access, maker: Option<&String>) {
+        for user in self.rooms.records(room_id).map(|it| it.0.clone()).collect::<Vec<_>>() {
+            self.put_member(&user, room_id, Some(Member::default()));
+        }
+        let is_private = access.is_private;
+        self.rooms.access.insert(room_id.into(), access);
+        self.rooms.rules.remove(room_id);
+        if is_private {
+            self.drop_uninvited(room_id);
+            maker.iter().for_each(|it| {
+                self.change_unrecorded(it, room_id, MemberChange::Admit(Rank::Writer))
+            });
+        }
+        maker
+            .iter()
+            .for_each(|it| self.change_unrecorded(it, room_id, MemberChange::Moderate(true)));
+    }
+
     /// Applies an INVITE.
     pub(crate) fn invite(&mut self, entry: &Message, id: &str) -> Noted {
         let Ok(Invite { user, remove }) = entry.content.parse() else { return Ok(false) };
-        let room_id = &entry.room_id;
-        // To a restricted guest, every room is private.
-        let is_private = !self.rights().may_read("", room_id) || self.people.is_restricted(&user);
-        let may_invite = self.people.account_of(id).1 >= Some(Role::Member)
-            && self.rights().may_read(id, room_id)
-            && (!is_private || self.rights().moderates(id, room_id));
-        if !may_invite || remove && !(is_private && self.rights().may_shut_out(id, &user, room_id))
-        {
-            return Err(Denial::NotAllowed);
-        }
-        if is_private && !remove {
-            self.rights().must_be_invitable(&user)?;
-        } else if !self.people.has_account(&*user) {
-            return Err(Denial::NoAccount);
-        }
-        if remove {
-            self.end_membership(&user, room_id);
-        } else {
-            if is_private {
-                self.rooms
-                    .access
-                    .entry(room_id.clone())
-                    .or_default()
-                    .invited
-                    .insert(user.to_string());
+        let (room_id, rights) = (&entry.room_id, self.rights());
+        let gives_right = rights.needs_invitation(&user, room_id);
+        self.people.must_be(Role::Member, id)?;
+        rights.check_reading(id, room_id)?;
+        match (gives_right, remove) {
+            (true, true) => rights
+                .check_managing(id, room_id)
+                .and_then(|()| rights.check_removing(id, &user, room_id))?,
+            (true, false) => {
+                rights.check_managing(id, room_id).and_then(|()| rights.must_be_invitable(&user))?
             }
+            (false, true) => return Err(Denial::NO_INVITATIONS),
+            (false, false) => {}
+        }
+        self.people.account(&user).ok_or(Denial::NoAccount)?;
+        if gives_right {
+            self.change_member(&user, room_id, if remove { MemberChange::End } else { ADMIT });
+        }
+        if !remove {
             self.tell_invited(&user, room_id, entry);
         }
         Ok(true)
@@ -110,7 +108,9 @@ impl RoomEditor<'_> {
 
     /// Puts `room_id` on the list of `user`, and the invitation by `entry` into its inbox, unless it follows the room already.
     pub(crate) fn tell_invited(&mut self, user: &str, room_id: &str, entry: &Message) {
-        if self.edit_marks().list_as_read(user, room_id) {
+        let was_listed = self.marks.follows(user, room_id);
+        self.enter(user, room_id);
+        if !was_listed && self.marks.follows(user, room_id) {
             let (room_id, reason) = (room_id.into(), Reason::Invitation);
             let mut marks = self.edit_marks();
             marks.add_to_inbox(user, &InboxItem { room_id, reason, ..marks.item_of(entry, None) });
@@ -135,7 +135,7 @@ impl Rights<'_> {
     pub(crate) fn must_be_invitable(self, user: &str) -> Result<(), Denial> {
         let role = self.people.account(user).ok_or(Denial::NoAccount)?.role;
         if role < Role::Member && !self.people.is_restricted(user) {
-            Err(Denial::NotAllowed)
+            Err(Denial::PLAIN_GUEST)
         } else {
             Ok(())
         }

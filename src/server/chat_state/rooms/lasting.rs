@@ -7,11 +7,13 @@ use std::ops::Bound;
 
 use serde::{Deserialize, Serialize};
 
-use super::Rooms;
 use super::access::{Access, Writers};
+use super::membership::MemberChange;
+use super::{Rooms, old_lists};
 use crate::domain::Message;
 use crate::domain::content::Role;
 use crate::domain::content::membership::RoomChange;
+use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::{Denial, Noted, Rights, RoomEditor};
 
 /// What a room says about itself.
@@ -60,16 +62,15 @@ impl RoomEditor<'_> {
             return Err(Denial::RoomExists);
         }
         let mut access = self.rooms.access.get(room_id).cloned().unwrap_or_default();
-        if !self.now.is_upgraded || !self.rights().may_change_room(id, room_id, &access, &change) {
+        if !self.now.is_upgraded {
             return Err(Denial::NotAllowed);
         }
+        self.rights().check_room_change(id, room_id, &access, &change)?;
         if change.leave {
-            self.end_membership(user, room_id);
+            self.change_unrecorded(user, room_id, MemberChange::End);
             return Ok(true);
         }
-        if change.private == Some(true) && !access.is_private {
-            access.invited.extend(self.rights().members(room_id).iter().chain([user]).cloned());
-        }
+        let closes = change.private == Some(true) && !access.is_private;
         access.is_private = change.private.unwrap_or(access.is_private);
         access.writers = match (change.archived, access.writers) {
             (Some(true), _) => Writers::Nobody,
@@ -79,21 +80,24 @@ impl RoomEditor<'_> {
         if change.default == Some(true) && !access.is_open() {
             return Err(Denial::ClosedDefault);
         }
+        let record = acts::of_room(&change, room_id);
         access.about = About {
             is_default: change.default.unwrap_or(access.about.is_default) && access.is_open(),
             title: change.title.unwrap_or(access.about.title),
             description: change.description.unwrap_or(access.about.description),
         };
         if change.is_new {
-            self.rooms.found_room(
-                self.now,
-                room_id,
-                Access { is_created: true, ..access },
-                Some(user),
-            );
-            self.edit_marks().list_as_read(user, room_id);
+            self.found_room(room_id, Access { is_created: true, ..access }, Some(user));
+            self.enter(user, room_id);
         } else {
-            self.rooms.access.insert(room_id.clone(), access);
+            if closes {
+                self.keep_members(room_id);
+                old_lists::admit_closer(self, user, room_id);
+            }
+            let known = self.rooms.access_mut(room_id);
+            (known.is_private, known.writers, known.about) =
+                (access.is_private, access.writers, access.about);
+            self.trail.note(record);
             self.marks.note_access_changed(room_id);
         }
         Ok(true)
@@ -102,13 +106,13 @@ impl RoomEditor<'_> {
 
 impl<'a> Rights<'a> {
     /// The first user who happened to join a room moderates it, and may describe it. To close it takes more.
-    pub(crate) fn may_change_room(
+    pub(crate) fn check_room_change(
         self,
         id: &str,
         room_id: &str,
         access: &Access,
         change: &RoomChange,
-    ) -> bool {
+    ) -> Result<(), Denial> {
         let differs = |wanted: Option<bool>, now| wanted.is_some_and(|wanted| wanted != now);
         let changes_access = differs(change.private, access.is_private)
             || differs(change.archived, access.writers == Writers::Nobody);
@@ -123,23 +127,26 @@ impl<'a> Rights<'a> {
         } else {
             Role::Member
         };
-        !access.is_group
-            && self.people.account_of(id).1 >= Some(least)
-            && (change.leave
-                || change.is_new
-                || self.may_read(id, room_id) && self.moderates(id, room_id))
+        if change.leave && access.is_group {
+            return Err(Denial::FIXED_GROUP);
+        }
+        if !change.leave && !change.is_new {
+            self.check_managing(id, room_id)?;
+        }
+        self.people.must_be(least, id)
     }
 
     /// Whether the session `id` may make `room_id` private, public or archived.
     pub(crate) fn may_close(self, id: &str, room_id: &str) -> bool {
         let open = Access::default();
         let access = self.rooms.access.get(room_id).unwrap_or(&open);
-        self.may_change_room(
+        self.check_room_change(
             id,
             room_id,
             access,
             &RoomChange { private: Some(!access.is_private), ..RoomChange::default() },
         )
+        .is_ok()
     }
 
     /// Whether `room_id` stays without messages, because it is described or followed.

@@ -1,63 +1,137 @@
-//! The members of a room, online or not. Counts, lists and notifications follow them.
+//! The members of each room, online or not: one record for each, with its role there. Counts, lists, rights and notifications follow them.
 //!
-//! The members of a private room are the accounts on its access list, and those of a public room are the accounts that follow it. Both
-//! are saved as version 0.3 saves them, so a mixed cluster agrees on them, and an upgrade changes nobody's rights.
+//! An account's [list of rooms](crate::server::chat_state::marks) has only rooms of which it is a member, and gives no right. Guests
+//! without an account are never members. [`membership`](super::membership) changes the records.
 
-use crate::domain::content::Follow;
-use crate::domain::ids::partners;
-use crate::domain::{Index, Message};
-use crate::server::chat_state::{Denial, Noted, RoomEditor};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Excluded, Unbounded};
+use std::sync::Arc;
 
-impl RoomEditor<'_> {
-    /// Ends the membership of `user` in `room_id`, and any right to read that came with it. A right to write in a public room stays.
-    pub(crate) fn end_membership(&mut self, user: &str, room_id: &str) {
-        let is_restricted = self.people.is_restricted(user);
-        if let Some(access) =
-            self.rooms.access.get_mut(room_id).filter(|it| it.is_private || is_restricted)
-        {
-            access.invited.remove(user);
+use serde::{Deserialize, Serialize};
+
+use super::{Rooms, old_lists};
+
+/// How a member stands to the access rules of its room. Each rank includes those before it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Rank {
+    /// It has joined a public room, as anybody may.
+    #[default]
+    Joined,
+    /// A moderator has let it in, so it stays if its account is restricted. No member of a private room has less.
+    Invited,
+    /// It also writes while the room is read-only.
+    Writer,
+}
+
+/// The role of a member. A room's moderator need not be a writer: it may just have been the first one there.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Member {
+    pub(crate) rank: Rank,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) moderates: bool,
+}
+
+/// The members of one room, by user name.
+pub(crate) type Members = BTreeMap<String, Member>;
+
+/// The names of a room's members, in order.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum MemberNames<'a> {
+    Records(&'a Members),
+    /// One of the [old lists](super::old_lists).
+    Listed(&'a BTreeSet<String>),
+}
+
+impl<'a> MemberNames<'a> {
+    pub(crate) fn contains(self, user: &str) -> bool {
+        match self {
+            Self::Records(all) => all.contains_key(user),
+            Self::Listed(all) => all.contains(user),
         }
-        self.marks.unfollow(user, room_id);
     }
 
-    /// Makes the new account `user` a member of the default rooms.
-    pub(crate) fn enter_default_rooms(&mut self, user: &str) {
-        let rooms = self.rooms.access.iter().filter(|(_, it)| it.about.is_default && it.is_open());
-        for room_id in rooms.map(|(room_id, _)| room_id.clone()).collect::<Vec<_>>() {
-            self.edit_marks().list_as_read(user, &room_id);
+    pub(crate) fn len(self) -> usize {
+        match self {
+            Self::Records(all) => all.len(),
+            Self::Listed(all) => all.len(),
         }
     }
 
-    /// If `user` is a restricted guest, ends its membership in the rooms that it may not read.
-    pub(crate) fn confine(&mut self, user: &str) {
-        let closed = self
-            .marks
-            .followed_by(user)
-            .filter(|it| self.people.is_restricted(user) && !self.rights().is_reader(user, it));
-        closed
-            .cloned()
-            .collect::<Vec<_>>()
-            .iter()
-            .for_each(|room_id| self.marks.unfollow(user, room_id));
+    pub(crate) fn iter(self) -> impl Iterator<Item = &'a String> {
+        self.after("")
     }
 
-    /// Applies the FOLLOW at `seq`.
-    pub(crate) fn follow(&mut self, entry: &Message, seq: Index, id: &str) -> Noted {
-        let Ok(Follow { notify, remove }) = entry.content.parse() else { return Ok(false) };
-        let (user, room_id) = (&entry.sender_id, &entry.room_id);
-        if self.people.account_of(id).1.is_none() {
-            return Err(Denial::NotAllowed);
+    pub(crate) fn after(self, name: &str) -> Box<dyn Iterator<Item = &'a String> + 'a> {
+        let later = (Excluded(name), Unbounded);
+        match self {
+            Self::Records(all) => Box::new(all.range::<str, _>(later).map(|it| it.0)),
+            Self::Listed(all) => Box::new(all.range::<str, _>(later)),
         }
-        if remove {
-            self.marks.unfollow(user, room_id);
-            return Ok(true);
+    }
+
+    pub(crate) fn to_vec(self) -> Vec<String> {
+        self.iter().cloned().collect()
+    }
+}
+
+impl Rooms {
+    pub(crate) fn member(&self, user: &str, room_id: &str) -> Option<Member> {
+        match self.members.get(room_id) {
+            Some(members) => members.get(user).copied(),
+            None => old_lists::member(self.access.get(room_id)?, user),
         }
-        if !self.rights().is_reader(user, room_id) {
-            return Err(Denial::NotAllowed);
+    }
+
+    /// The members that this part knows by itself. See [`Rights::members`].
+    pub(crate) fn member_names(&self, room_id: &str) -> MemberNames<'_> {
+        let listed = || MemberNames::Listed(old_lists::invited(self, room_id));
+        self.members.get(room_id).map_or_else(listed, |it| MemberNames::Records(it))
+    }
+
+    pub(crate) fn records(
+        &self,
+        room_id: &str,
+    ) -> impl Iterator<Item = (&String, Member)> + use<'_> {
+        self.members.get(room_id).into_iter().flat_map(|it| it.iter()).map(|(user, it)| (user, *it))
+    }
+
+    /// The members of `room_id` with at least this `rank`.
+    pub(crate) fn with_rank(&self, room_id: &str, rank: Rank) -> Vec<String> {
+        let members = self.records(room_id).filter(|it| it.1.rank >= rank).map(|it| it.0);
+        members.chain(old_lists::invited(self, room_id)).cloned().collect()
+    }
+
+    /// The rooms in which `user` has at least this `rank`. Looks at all rooms.
+    pub(crate) fn rooms_of(&self, user: &str, rank: Rank) -> BTreeSet<String> {
+        let has_rank =
+            |room_id: &&String| self.member(user, room_id).is_some_and(|it| it.rank >= rank);
+        self.members.keys().chain(self.access.keys()).filter(has_rank).cloned().collect()
+    }
+
+    pub(crate) fn all_members(&self) -> &BTreeMap<String, Arc<Members>> {
+        &self.members
+    }
+
+    pub(crate) fn restore_members(&mut self, room_id: String, members: Arc<Members>) {
+        self.members.insert(room_id, members);
+    }
+
+    /// Writes or deletes the record of `user`. Returns whether that has changed more than a plain membership.
+    pub(super) fn set_member(&mut self, user: &str, room_id: &str, member: Option<Member>) -> bool {
+        let members = Arc::make_mut(self.members.entry(room_id.into()).or_default());
+        let former = members.remove(user);
+        members.extend(member.map(|it| (user.into(), it)));
+        if members.is_empty() {
+            self.members.remove(room_id);
         }
-        let was_there =
-            partners(room_id).is_some() || self.marks.read_until(user, room_id).is_some();
-        self.edit_marks().add_to_list(user, room_id, if was_there { 0 } else { seq });
-        self.marks.set_notify(user, room_id, notify).map(|()| true)
+        let is_news = former.unwrap_or_default() != member.unwrap_or_default();
+        self.changed.extend(is_news.then(|| room_id.into()));
+        is_news
+    }
+
+    /// Takes the rooms in which a role has changed since the last call.
+    pub(crate) fn take_changed(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.changed)
     }
 }

@@ -1,6 +1,6 @@
-//! The rooms: who has access to each, its title and topic, its moderators and its rules.
+//! The rooms: the members of each, who else has access, its title and topic, its moderators and its rules.
 //!
-//! Rights belong to a name. A guest's name can pass to another guest, and an account can be removed and made
+//! The rights of users who are no members belong to a name. A guest's name can pass to another guest, and an account can be removed and made
 //! again. So each right has the index of its entry, and counts only if the name has had the same owner since.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,6 +9,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use self::access::{Access, AccessLists};
+use self::members::Members;
 use self::removals::Removal;
 use self::rules::Verdicts;
 use crate::domain::Index;
@@ -17,8 +18,10 @@ use crate::domain::content::{Rule, Topic};
 pub(super) mod access;
 pub(super) mod invitations;
 pub(super) mod lasting;
-mod members;
+pub(crate) mod members;
+pub(super) mod membership;
 mod modes;
+pub(super) mod old_lists;
 pub(super) mod removals;
 mod rules;
 
@@ -30,6 +33,10 @@ pub(crate) struct Rooms {
     access: AccessLists,
     /// A snapshot shares them.
     rules: BTreeMap<String, Arc<RoomRules>>,
+    /// A snapshot shares them, too.
+    members: BTreeMap<String, Arc<Members>>,
+    /// The rooms in which the last entry has changed a role. No part of the replicated state.
+    changed: BTreeSet<String>,
 }
 
 /// The topic, the moderators and the rules of a room.
@@ -38,7 +45,7 @@ pub struct RoomRules {
     /// The topic, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic: Option<Topic>,
-    /// Each moderator, with the index of the entry that made the user one.
+    /// The moderators who are no members, such as guests, like the operators of a channel. Each has the index of the entry that made the user one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) moderators: BTreeMap<String, Index>,
     /// Whether only moderators may set the topic.

@@ -1,10 +1,11 @@
 //! JOIN_ROOM, TOPIC and MODE: the first moderator of a room, its topic and its rules.
 
-use std::collections::BTreeMap;
-
-use super::RoomRules;
+use super::membership::MemberChange;
+use super::{RoomRules, old_lists};
 use crate::domain::content::{Entrance, Mode, ModeChange, Topic, TopicChange};
+use crate::domain::ids::Name;
 use crate::domain::{Index, Message};
+use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{Denial, Effect, Noted, RoomEditor};
 
@@ -22,11 +23,12 @@ impl RoomEditor<'_> {
             return Effect::Refused(refusal);
         }
         if !self.rights().may_read(id, &entry.room_id) {
-            return Effect::Refused(Denial::NotAllowed);
+            return Effect::Refused(Denial::NO_READER);
         }
         let Ok(Entrance { unused_at, .. }) = entry.content.parse() else { return Effect::Nothing };
         // The rules of an earlier room do not count here, but the access list stays. Who may only read makes no room.
-        let unused_at = unused_at.filter(|_| self.rights().may_write(id, &entry.room_id));
+        let unused_at =
+            unused_at.filter(|_| self.rights().check_writers(id, &entry.room_id).is_ok());
         let Some(unused_at) = unused_at else { return Effect::Duplicate };
         let room_id = &entry.room_id;
         let is_new = self.rooms.rules(room_id).is_none_or(|rules| rules.made <= unused_at);
@@ -39,20 +41,22 @@ impl RoomEditor<'_> {
             let is_recent = |rules: &RoomRules| rules.made + RULES_KEPT > seq;
             self.rooms.rules.retain(|id, rules| messages.summary(id).is_some() || is_recent(rules));
         }
-        let moderators = BTreeMap::from([(entry.sender_id.clone(), seq)]);
+
         let removed =
             self.rooms.rules(room_id).map(|rules| rules.removed.clone()).unwrap_or_default();
-        let rules = RoomRules { moderators, made: seq, removed, ..RoomRules::default() };
+        let rules = RoomRules { made: seq, removed, ..RoomRules::default() };
         self.rooms.rules.insert(room_id.clone(), rules.into());
+        self.change_unrecorded(&entry.sender_id, room_id, MemberChange::Moderate(true));
         Effect::Duplicate
     }
 
     /// Returns whether that changed the topic.
-    pub(crate) fn set_topic(&mut self, entry: &Message, moderates: bool) -> Noted {
+    pub(crate) fn set_topic(&mut self, entry: &Message, id: &str) -> Noted {
+        self.rights().check_writing(id, &entry.sender_id, &entry.room_id)?;
         let Ok(change) = entry.content.parse::<TopicChange>() else { return Ok(false) };
         let rules = self.rooms.rules.get(&entry.room_id);
-        if rules.is_some_and(|rules| rules.has_fixed_topic) && !moderates {
-            return Err(Denial::NotAllowed);
+        if rules.is_some_and(|rules| rules.has_fixed_topic) {
+            self.rights().check_managing(id, &entry.room_id)?;
         }
         let known = rules.and_then(|rules| rules.topic.as_ref());
         if known.map_or("", |topic| &topic.text) == change.text {
@@ -66,34 +70,37 @@ impl RoomEditor<'_> {
         Ok(true)
     }
 
-    pub(crate) fn set_mode(&mut self, entry: &Message, moderates: bool, seq: Index) -> Noted {
+    /// Applies a MODE.
+    pub(crate) fn set_mode(&mut self, entry: &Message, id: &str) -> Noted {
+        old_lists::check_managing(self, entry, id)?;
         let Ok(Mode { change }) = entry.content.parse() else { return Ok(false) };
-        if !moderates {
-            return Err(Denial::NotAllowed);
-        }
         let room_id = &entry.room_id;
+        self.rights().check_managing(id, room_id)?;
         let mut rules = self.rights().present_rules(room_id);
-        let before = rules.clone();
-        match change {
-            ModeChange::Moderator(name) if self.people.owner_since(&name).is_none() => {
-                return Err(Denial::NoUser);
-            }
-            ModeChange::Moderator(name) => {
-                rules.moderators.entry(name.into()).or_insert(seq);
-            }
-            ModeChange::Member(name) => _ = rules.moderators.remove(&*name),
+        let (before, mut role) = (rules.clone(), None);
+        let is_unknown = |user: &Name| self.people.owner_since(user).is_none();
+        match &change {
+            ModeChange::Moderator(user) if is_unknown(user) => return Err(Denial::NoUser),
+            ModeChange::Moderator(user) => role = Some((user, true)),
+            ModeChange::Member(user) => role = Some((user, false)),
             ModeChange::OpenTopic => rules.has_fixed_topic = false,
             ModeChange::FixedTopic => rules.has_fixed_topic = true,
-            ModeChange::Rule(rule) => {
-                if rule.user().is_some_and(|user| self.people.owner_since(user).is_none()) {
-                    return Err(Denial::NoUser);
-                }
-                rules.add(rule, seq)?;
+            ModeChange::Rule(rule) if rule.user().is_some_and(is_unknown) => {
+                return Err(Denial::NoUser);
             }
-            ModeChange::NoRule(rule) => rules.remove(&rule),
+            ModeChange::Rule(rule) => rules.add(rule.clone(), self.now.index)?,
+            ModeChange::NoRule(rule) => rules.remove(rule),
         }
-        let is_news = rules != before;
+        let has_new_rules = rules != before;
         self.rooms.change_rules(room_id, |known| *known = rules);
-        Ok(is_news)
+        let role =
+            role.filter(|(user, wanted)| self.rights().is_moderator(user, room_id) != *wanted);
+        if let Some((user, moderates)) = role {
+            self.change_member(user, room_id, MemberChange::Moderate(moderates));
+        } else if has_new_rules {
+            self.trail.note(acts::of_mode(&change, room_id));
+            self.marks.note_access_changed(room_id);
+        }
+        Ok(has_new_rules || role.is_some())
     }
 }

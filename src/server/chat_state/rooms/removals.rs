@@ -6,9 +6,11 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::membership::MemberChange;
+use super::old_lists;
 use crate::domain::content::{Kick, Rule};
 use crate::domain::{Index, Message};
-use crate::server::chat_state::{Denial, Noted, Rights, RoomEditor};
+use crate::server::chat_state::{Noted, Rights, RoomEditor};
 
 /// The most removed users that are known of a room. The earliest one makes room for another.
 const REMOVED_MAX: usize = 100;
@@ -24,13 +26,18 @@ pub struct Removal {
 
 impl RoomEditor<'_> {
     /// Applies a KICK. False if it has no valid content.
-    pub(crate) fn remove_user(&mut self, entry: &Message, moderates: bool) -> Noted {
-        let seq = self.now.index;
-        if !moderates {
-            return Err(Denial::NotAllowed);
-        }
-        let Ok(Kick { user, .. }) = entry.content.parse() else { return Ok(false) };
-        self.end_membership(&user, &entry.room_id);
+    pub(crate) fn kick(&mut self, entry: &Message, id: &str) -> Noted {
+        old_lists::check_managing(self, entry, id)?;
+        self.rights().check_managing(id, &entry.room_id)?;
+        Ok(self.remove_user(entry))
+    }
+
+    /// The same, once it is allowed.
+    pub(crate) fn remove_user(&mut self, entry: &Message) -> bool {
+        let (Ok(Kick { user, .. }), seq) = (entry.content.parse(), self.now.index) else {
+            return false;
+        };
+        self.change_member(&user, &entry.room_id, MemberChange::End);
         self.rooms.change_rules(&entry.room_id, |rules| {
             rules.remove(&Rule::Invited(user.clone()));
             let removed = &mut rules.removed;
@@ -42,7 +49,7 @@ impl RoomEditor<'_> {
                 removed.remove(&user);
             }
         });
-        Ok(true)
+        true
     }
 }
 

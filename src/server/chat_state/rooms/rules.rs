@@ -184,7 +184,7 @@ impl Rights<'_> {
                 && self.people.is_still_owned(user, *since)
         });
         let moderates = self.people.account(user).is_some_and(|it| it.role >= Role::Moderator)
-            || self.moderators(room_id).any(|name| name == user);
+            || self.is_moderator(user, room_id);
         let is_let_in = (is_invited || !rules.bans(user) && rules.admits(user))
             && !rules.any(|rule| matches!(rule, Rule::Key(_)));
         (moderates || is_let_in) && (!rules.has(&Rule::Secret) || self.marks.follows(user, room_id))

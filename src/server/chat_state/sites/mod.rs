@@ -16,7 +16,7 @@
 //! |---|---|
 //! | [`directory`] | the records: what there is, and where its home is |
 //! | [`routing`], [`outbox`] | which entries need a home, and how they wait for it |
-//! | [`people`], [`rooms`] | make records from the state, and the state from records |
+//! | [`people`], [`rooms`], [`members`] | make records from the state, and the state from records |
 //! | [`rows`], [`mirror`] | the same for the history of a room |
 //! | [`references`] | the indexes and files that a message names |
 //! | [`standing`] | how a site joins, is removed, and returns from a backup |
@@ -38,6 +38,7 @@ use super::{Denial, Effect, Now, ReplicatedStorage};
 use crate::domain::{Entry, Index, Kind, Message};
 
 pub(crate) mod directory;
+mod members;
 mod mirror;
 pub(crate) mod outbox;
 mod people;
@@ -208,6 +209,9 @@ impl ReplicatedStorage {
             }
             None => self.route_own(entry, before_ms),
         };
+        for room_id in self.rooms.take_changed() {
+            self.publisher().publish_room(&room_id, None);
+        }
         for user in self.marks.take_moved() {
             self.publisher().publish_person(&user);
         }

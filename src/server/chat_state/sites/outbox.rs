@@ -19,6 +19,7 @@ use super::{Notice, Stamp};
 use crate::domain::content::membership::RoomChange;
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::{Entry, Kind, Message};
+use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
 use crate::server::chat_state::{Denial, Effect, Login, ReplicatedStorage, Sessions};
 use crate::server::planted::ChatFault;
@@ -286,10 +287,14 @@ impl ReplicatedStorage {
                 .then(|| entry.content.parse::<RoomChange>().ok())
                 .flatten()
                 .unwrap_or_default();
-            if change.leave {
-                self.marks.unfollow(&entry.sender_id, &subject.name);
+            if change.leave || entry.kind() == Kind::Follow {
+                self.edit_rooms().change_unrecorded(
+                    &entry.sender_id,
+                    &subject.name,
+                    MemberChange::Unfollow,
+                );
             } else if change.is_new || entry.kind() == Kind::Create {
-                self.edit_marks().list_as_read(&entry.sender_id, &subject.name);
+                self.edit_rooms().enter(&entry.sender_id, &subject.name);
             }
         }
         let entry = self.now.stamp(Message::clone(&entry));

@@ -26,7 +26,7 @@ pub(crate) struct Person {
     card: Card,
     pub(crate) photo: Option<FileCopy>,
     away: String,
-    rooms: BTreeSet<String>,
+    pub(super) rooms: BTreeSet<String>,
 }
 
 impl Files {
@@ -108,7 +108,8 @@ impl ReplicatedStorage {
         (account.role, account.is_restricted, account.is_disabled) =
             (person.role, person.is_restricted, person.is_disabled);
         account.display_name.clone_from(&person.display_name);
-        if former.as_ref() != Some(&account) {
+        let is_changed = former.as_ref() != Some(&account);
+        if is_changed {
             self.sites.tell_of_accounts();
         }
         let card = Card {
@@ -118,7 +119,10 @@ impl ReplicatedStorage {
         account.card = (card != Card::default()).then(|| Arc::new(card));
         match self.people.account_mut(name) {
             Ok(known) => *known = account,
-            Err(_) => self.edit_people().add_account(name, account),
+            Err(_) => self.edit_people().add_account(name, account, ""),
+        }
+        if is_changed {
+            self.edit_people().follow_rights(name);
         }
         self.marks.set_away(
             &Message::of(Kind::Away, name).with_content(&Away { text: person.away.clone() }),
@@ -126,8 +130,8 @@ impl ReplicatedStorage {
         self.rights()
             .public_rooms_of(name)
             .difference(&person.rooms)
-            .for_each(|it| self.marks.unfollow(name, it));
-        person.rooms.iter().for_each(|it| _ = self.edit_marks().list_as_read(name, it));
+            .for_each(|it| self.edit_rooms().copy_leaving(name, it));
+        person.rooms.iter().for_each(|it| self.edit_rooms().enter(name, it));
     }
 
     /// Each site erases its own copies, so that needs no link to the homes of the rooms.

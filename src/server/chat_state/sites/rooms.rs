@@ -4,6 +4,7 @@
 //! which not even an admin reads. It also stays closed until its first copy is complete.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +15,9 @@ use crate::domain::content::{Rule, Topic};
 use crate::domain::ids::partners;
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Kind, Message};
+use crate::server::chat_state::rooms::members::Rank;
+use crate::server::chat_state::rooms::membership::MemberChange;
+use crate::server::chat_state::rooms::old_lists;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{Access, Effect, ReplicatedStorage};
 
@@ -41,7 +45,10 @@ impl Audience {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Rules {
-    access: Option<Access>,
+    pub(super) access: Option<Access>,
+    /// The writers among the invited members. `None` from a site that has the [old lists](old_lists).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) writers: Option<BTreeSet<String>>,
     topic: Option<Topic>,
     has_fixed_topic: bool,
     moderators: BTreeSet<String>,
@@ -63,6 +70,15 @@ impl Rules {
 }
 
 impl Directory {
+    /// At the MIGRATE: drops what this server has only if it has run version 0.5 when a record came. All servers must go on alike.
+    pub(super) fn forget_writers(&mut self) {
+        for record in self.records.values_mut().filter(|it| matches!(it.value, Value::Rules(_))) {
+            if let Value::Rules(rules) = &mut Arc::make_mut(record).value {
+                rules.writers = None;
+            }
+        }
+    }
+
     pub(super) fn audience(&self, room_id: &str) -> Option<&Audience> {
         if let Value::Room(it) = self.value(&Class::Room.of(room_id))? { Some(it) } else { None }
     }
@@ -101,11 +117,17 @@ impl Publisher<'_> {
         causes.retain(|(_, it)| self.people.has_account(&it.sender_id));
         causes.drain(..causes.len().saturating_sub(CAUSES_MAX));
         let known = self.rights().present_rules(room_id);
+        let mut access = self.rooms.access().get(room_id).cloned();
+        for user in self.rooms.with_rank(room_id, Rank::Invited) {
+            access.get_or_insert_default().invited.insert(user);
+        }
+        let writers = BTreeSet::from_iter(self.rooms.with_rank(room_id, Rank::Writer));
         let rules = Rules {
-            access: self.rooms.access().get(room_id).cloned(),
+            access,
+            writers: self.now.is_migrated.then_some(writers),
             topic: known.topic,
             has_fixed_topic: known.has_fixed_topic,
-            moderators: known.moderators.into_keys().collect(),
+            moderators: self.rights().moderators(room_id).cloned().collect(),
             modes: known.rules.into_iter().map(|(rule, _)| rule).collect(),
             dropped,
             causes,
@@ -159,7 +181,7 @@ impl ReplicatedStorage {
                 .clone()
                 .iter()
                 .for_each(|it| self.marks.unfollow(it, room_id));
-            self.rooms.found_room(self.now, room_id, Access::created(BTreeSet::new(), true), None);
+            self.edit_rooms().found_room(room_id, Access::created(true), None);
             self.sites.notify(Notice::Rights(room_id.into()));
         }
     }
@@ -173,7 +195,7 @@ impl ReplicatedStorage {
             rules.causes.iter().filter(|(version, _)| former.is_some_and(|it| it < *version))
         {
             match cause.kind() {
-                Kind::Kick => _ = self.edit_rooms().remove_user(cause, true),
+                Kind::Kick => _ = self.edit_rooms().remove_user(cause),
                 Kind::Mode => {}
                 _ => continue,
             }
@@ -184,35 +206,29 @@ impl ReplicatedStorage {
 
     /// Makes the state agree with the rules of `room_id`, unless it is closed for its first copy.
     pub(crate) fn install_rules(&mut self, room_id: &str) {
-        let waits = self.rooms.group_members(room_id).is_some_and(BTreeSet::is_empty)
+        let waits = self.rooms.group_members(room_id).is_some_and(|it| it.len() == 0)
             && self.stamps().last_stamp(room_id) < self.sites.directory.end_of_first_copy(room_id);
         let Some(rules) = self.sites.directory.rules(room_id).filter(|_| !waits).cloned() else {
             return;
         };
-        let (new, old) = (
-            rules.access.clone().unwrap_or_default(),
-            self.rooms.set_access(room_id, rules.access),
-        );
-
-        for user in old.invited.difference(&new.invited) {
-            if new.is_private || self.people.is_restricted(user) {
-                self.marks.unfollow(user, room_id);
-            }
-        }
+        let was_private = self.rooms.is_private(room_id);
         let cause =
             rules.causes.last().map_or_else(|| Message::of(Kind::Invite, ""), |(_, it)| it.clone());
-        for user in new.invited.difference(&old.invited).filter(|_| !new.is_group) {
-            if self.people.has_account(user) {
-                self.edit_rooms().tell_invited(user, room_id, &cause);
-            }
+        if self.now.is_migrated {
+            self.edit_rooms().copy_members(room_id, &rules, &cause);
+        } else {
+            old_lists::copy_lists(&mut self.edit_rooms(), room_id, rules.access, &cause);
         }
         let seq = self.now.index;
         self.rooms.change_rules(room_id, |known| {
             (known.topic, known.has_fixed_topic) = (rules.topic, rules.has_fixed_topic);
-            known.moderators = rules.moderators.into_iter().map(|it| (it, seq)).collect();
+            known.moderators.clear();
             known.rules = rules.modes.into_iter().map(|it| (it, seq)).collect();
         });
-        if new.is_private != old.is_private {
+        for user in rules.moderators {
+            self.edit_rooms().change_unrecorded(&user, room_id, MemberChange::Moderate(true));
+        }
+        if self.rooms.is_private(room_id) != was_private {
             self.publisher().note_audience(room_id);
         }
         self.marks.note_access_changed(room_id);

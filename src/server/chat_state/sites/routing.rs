@@ -7,13 +7,14 @@ use super::views::{Publisher, Router};
 use crate::domain::content::home::TeamChange;
 use crate::domain::content::import::ImportItem;
 use crate::domain::content::membership::RoomChange;
-use crate::domain::content::{AccountContent, Entrance, Invite, Naming, Registration};
+use crate::domain::content::{AccountContent, Entrance, Follow, Invite, Naming, Registration};
 use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
 use crate::domain::raft_content::Erase;
 use crate::domain::{Entry, Index, Kind, Message};
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::people::accounts::logins::LoginEntry;
+use crate::server::chat_state::rooms::members::Member;
 use crate::server::chat_state::{Denial, Effect, Now, ReplicatedStorage, imports, members_of};
 
 pub(super) const ELSEWHERE: Denial =
@@ -91,10 +92,9 @@ impl Router<'_> {
     pub(crate) fn route_of(self, entry: &Message) -> Route {
         use Kind as T;
         let (room_id, content) = (&entry.room_id, &entry.content);
-        let is_public_for =
-            |user: &str| self.0.may_read("", room_id) && !self.0.people.is_restricted(user);
+        let is_public_for = |user: &str| !self.0.rights().needs_invitation(user, room_id);
         match entry.kind() {
-            // Public rooms have no list of members: each account has its list of rooms.
+            // Who has joined a public room stands in the record of that account.
             T::Invite
                 if let Ok(Invite { user, .. }) = content.parse()
                     && is_public_for(&user) =>
@@ -105,7 +105,13 @@ impl Router<'_> {
                 if content.parse().is_ok_and(|it: RoomChange| it.leave)
                     && is_public_for(&entry.sender_id) =>
             {
-                Route::Local
+                self.route_of_leaving(entry)
+            }
+            T::Follow
+                if content.parse().is_ok_and(|it: Follow| it.remove)
+                    && is_public_for(&entry.sender_id) =>
+            {
+                self.route_of_leaving(entry)
             }
             T::Create if room_id.is_empty() => match self.0.rooms.group_of(&members_of(entry)) {
                 Some(_) => Route::Local,
@@ -146,7 +152,9 @@ impl Router<'_> {
             T::Upload | T::CancelUpload | T::FileSynced | T::Team | T::Audit | T::Enrol => {
                 Route::Local
             }
-            T::Noop | T::Forget | T::Erase | T::Upgrade | T::Members | T::Site => Route::Local,
+            T::Noop | T::Forget | T::Erase | T::Upgrade | T::Migrate | T::Members | T::Site => {
+                Route::Local
+            }
             // Never appended.
             T::Heartbeat | T::Status | T::Discovery | T::Member | T::Users | T::History => {
                 Route::Local
@@ -164,6 +172,12 @@ impl Router<'_> {
             T::RequestVote | T::AppendEntries | T::InstallSnapshot => Route::Local,
             T::TimeoutNow | T::ReadIndex => Route::Local,
         }
+    }
+
+    /// The home of a public room must know when a member with a role leaves it.
+    fn route_of_leaving(self, Message { sender_id: user, room_id, .. }: &Message) -> Route {
+        let has_role = self.0.rooms.member(user, room_id).unwrap_or_default() != Member::default();
+        if has_role && self.0.now.is_migrated { self.to_room(room_id) } else { Route::Local }
     }
 
     pub(crate) fn to_room(self, room_id: &str) -> Route {
@@ -322,6 +336,10 @@ impl ReplicatedStorage {
             Kind::JoinRoom if founds_room => self.publisher().publish_room(room_id, None),
             Kind::Away | Kind::Profile | Kind::ClientJoin => {
                 self.publisher().publish_person(&entry.sender_id)
+            }
+            Kind::Migrate if effect == Effect::Noted => {
+                self.sites.directory.forget_writers();
+                self.publisher().publish_all();
             }
             Kind::Forget => self.publisher().publish_all(),
             Kind::Erase => match content.parse() {

@@ -19,6 +19,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::audit;
 use crate::domain::ids::partners;
 use crate::domain::{ClusterId, Index, Kind};
+use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::{Denial, ReplicatedStorage};
 
@@ -85,7 +86,12 @@ impl Publisher<'_> {
     pub(crate) fn found(&mut self, (own, site): (String, Site), mut rooms: Vec<String>) {
         self.sites.directory.own.clone_from(&own);
         self.publish(Class::Site.of(&own), Value::Site(Site { chat: site.cluster, ..site }));
-        let described = self.rooms.access().keys().chain(self.rooms.all_rules().keys());
+        let described = self
+            .rooms
+            .access()
+            .keys()
+            .chain(self.rooms.all_members().keys())
+            .chain(self.rooms.all_rules().keys());
         rooms.extend(
             self.messages
                 .history()
@@ -117,8 +123,7 @@ impl Publisher<'_> {
         if self.sites.publishes(subject) {
             self.begin(Standing::CatchingUp);
         }
-        let rooms = self.rooms.access().iter().filter(|(_, it)| it.invited.contains(&subject.name));
-        for room_id in rooms.map(|(room_id, _)| room_id.clone()).collect::<Vec<_>>() {
+        for room_id in self.rooms.rooms_of(&subject.name, Rank::Invited) {
             self.publish_room(&room_id, None);
         }
     }
@@ -185,12 +190,11 @@ impl ReplicatedStorage {
                 self.publisher().publish(own, Value::Site(site));
                 self.sites.unreachable.clear();
                 self.publisher().begin(Standing::CatchingUp);
-                self.trail.add_record(
-                    &self.people,
-                    self.now,
-                    audit::Record::new("resumed the links after a restore", "", ""),
-                    true,
-                );
+                self.trail.note_always(audit::Record::new(
+                    "resumed the links after a restore",
+                    "",
+                    "",
+                ));
             }
             (Turn::Resume(_), Standing::Linked | Standing::CatchingUp) => {}
             (Turn::CaughtUp, Standing::CatchingUp) => self.publisher().begin(Standing::Linked),
@@ -214,12 +218,11 @@ impl ReplicatedStorage {
             Some(own) if self.stamps().version(&subject) == 0 => {
                 let value = Value::Site(Site { chat: own.chat, since_ms: self.now.ms, ..site });
                 self.take_record(&subject, &Record { home: name.into(), version: 1, value }.into());
-                self.trail.add_record(
-                    &self.people,
-                    self.now,
-                    audit::Record::new(format!("linked the site {name}"), "", ""),
-                    true,
-                );
+                self.trail.note_always(audit::Record::new(
+                    format!("linked the site {name}"),
+                    "",
+                    "",
+                ));
                 return Ok(());
             }
             _ => "a site has or had this name; choose another one",
@@ -247,12 +250,7 @@ impl ReplicatedStorage {
             Record { home: own, version: NUMBER_MAX, value: Value::Removed { is_erased: false } };
         self.take_record(&subject, &record.into());
         self.publisher().begin(Standing::CatchingUp);
-        self.trail.add_record(
-            &self.people,
-            self.now,
-            audit::Record::new(format!("removed the site {name}"), "", ""),
-            true,
-        );
+        self.trail.note_always(audit::Record::new(format!("removed the site {name}"), "", ""));
         Ok(())
     }
 }

@@ -8,11 +8,15 @@ const USERS: [&str; 4] = ["ann", "bob", "cy", "dee"];
 const ROOMS: [&str; 3] = ["one", "two", "three"];
 
 /// Applies the next entry. A session has the name of its user.
-fn append(state: &mut ReplicatedStorage, (kind, user, room): (Kind, &str, &str), content: Value) {
+pub(super) fn append(
+    state: &mut ReplicatedStorage,
+    (kind, user, room): (Kind, &str, &str),
+    content: Value,
+) -> Effect {
     let seq = state.applied() + 1;
     let id = if kind == Kind::Noop { "blocks-4096".into() } else { format!("m{seq}") };
     let entry = Message::of(kind, user).with_id(id).in_room(room).with_content(&content);
-    state.apply_entry(&Message { seq: Some(seq), session: Some(user.into()), ..entry }.into());
+    state.apply_entry(&Message { seq: Some(seq), session: Some(user.into()), ..entry }.into())
 }
 
 fn random_state(rng: &mut fastrand::Rng) -> ReplicatedStorage {
@@ -20,7 +24,9 @@ fn random_state(rng: &mut fastrand::Rng) -> ReplicatedStorage {
     append(&mut state, (Kind::Noop, "n1", ""), json!({}));
     let login =
         Registration { authenticated: true, verifier: Some("v".into()), ..Registration::default() };
-    USERS.iter().for_each(|user| append(&mut state, (Kind::ClientJoin, user, ""), json!(login)));
+    USERS
+        .iter()
+        .for_each(|user| _ = append(&mut state, (Kind::ClientJoin, user, ""), json!(login)));
     for _ in 0..40 {
         let [user, other, third] = [(); 3].map(|()| USERS[rng.usize(..4)]);
         let room = ROOMS[rng.usize(..3)];
@@ -70,7 +76,11 @@ fn an_upgrade_gives_nobody_a_right_and_takes_none() {
         append(&mut new, (Kind::Upgrade, "", ""), json!({}));
         assert!(new.now.is_upgraded);
         for room in old.rooms.access().keys().map(String::as_str).chain(ROOMS) {
-            assert_eq!(old.rights().members(room), new.rights().members(room), "seed {seed}");
+            assert_eq!(
+                old.rights().members(room).to_vec(),
+                new.rights().members(room).to_vec(),
+                "seed {seed}"
+            );
             for user in USERS.into_iter().chain(["stranger"]) {
                 let could = could_read(&head, user, room);
                 assert_eq!(

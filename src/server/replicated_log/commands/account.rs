@@ -21,10 +21,10 @@ use crate::domain::timestamp::not_before;
 use crate::domain::webhook::{Listed, Webhook, WebhookStatus};
 use crate::domain::{Content, Entry, Kind, Message, RequestError, Secret};
 use crate::network::ConnId;
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::factor::proof_in;
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
-use crate::server::chat_state::{ReplicatedStorage, not_allowed};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
@@ -46,8 +46,8 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     let asked: AccountContent = parse(msg)?;
     let session = &core.author_of(request)?;
-    if !request.session.is_empty() && !engine.storage.may_request(session, &asked) {
-        return Err(not_allowed(msg.message_id.clone()).into());
+    if !request.session.is_empty() {
+        engine.storage.people.check_request(session, &asked).map_err(|it| it.of(msg))?;
     }
     if let AccountContent::List { after } = asked {
         // On a server that lags, the list would be old, and the admin's rights may have ended.

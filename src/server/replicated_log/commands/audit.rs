@@ -4,11 +4,10 @@ use super::account::operator_session;
 use super::presence::NOBODY;
 use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, Step};
 use crate::domain::content::audit::{AuditPage, AuditRequest, Record};
-use crate::domain::content::{AccountContent, MemberContent};
+use crate::domain::content::{MemberContent, Role};
 use crate::domain::request_checks::parse;
 use crate::domain::timestamp::not_before;
 use crate::domain::{Content, Index, Kind, Message};
-use crate::server::chat_state::not_allowed;
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
 
 /// The most records in one answer.
@@ -19,20 +18,18 @@ pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
     core.author_of(request)?;
-    if !session.is_empty()
-        && !engine.storage.may_request(session, &AccountContent::List { after: None })
-    {
-        return Err(not_allowed(msg.message_id.clone()).into());
+    if !session.is_empty() {
+        engine.storage.people.must_be(Role::Admin, session).map_err(|it| it.of(msg))?;
     }
     let AuditRequest { before, name } =
         if msg.content == Content::Empty { AuditRequest::default() } else { parse(msg)? };
     engine.must_be_current(&conn.to_string(), msg)?;
     let name = name.trim().trim_start_matches(['@', '#']).to_ascii_lowercase();
     let wanted = |it: &Record| name.is_empty() || [&it.by, &it.user, &it.room].contains(&&name);
-    let mut records =
-        engine.storage.trail.records(before.unwrap_or(Index::MAX), PAGE_RECORDS + 1, wanted);
-    let next = (records.len() > PAGE_RECORDS).then(|| records[PAGE_RECORDS - 1].index);
-    records.truncate(PAGE_RECORDS);
+    let trail = &engine.storage.trail;
+    let records = trail.records(before.unwrap_or(Index::MAX), PAGE_RECORDS, wanted);
+    let next =
+        records.last().map(|it| it.index).filter(|it| !trail.records(*it, 1, wanted).is_empty());
     core.charge_told(conn, PAGE_RECORDS, step);
     request.reply(core, &AuditPage { records, next });
     Ok(())
@@ -46,8 +43,7 @@ pub(crate) fn note_visit(
     step: &Step,
 ) {
     let Some(record) = engine.storage.trail.visit(
-        &engine.storage.people,
-        &engine.storage.rooms,
+        engine.storage.rights(),
         user,
         room_id,
         engine.clocks.corrected(step).wall_ms,

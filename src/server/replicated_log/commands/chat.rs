@@ -7,7 +7,7 @@ use crate::domain::mentions::HERE;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, RequestError};
 use crate::server::chat_state::Effect;
-use crate::server::chat_state::{ReplicatedStorage, not_allowed};
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
@@ -42,9 +42,10 @@ impl LogEngine {
             core.charge(conn, REQUEST_WORK, step);
             return Ok(());
         }
-        if !self.storage.may_speak(session, &entry.sender_id, room_id) {
-            return Err(not_allowed(message_id.into()).into());
-        }
+        self.storage
+            .rights()
+            .check_writing(session, &entry.sender_id, room_id)
+            .map_err(|it| it.of(&entry))?;
         if partners(room_id).is_some() {
             self.check_private(core, session, &entry)?;
         }

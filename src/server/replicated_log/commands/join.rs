@@ -114,7 +114,7 @@ impl LogEngine {
         let is_seen = online.is_some_and(|it| it.server.as_ref() == Some(&core.config.incarnation));
         let refusal = if let Some(Some(applied)) = own {
             let may_read = self.storage.may_read(session, room_id);
-            applied.refusal().or((!may_read).then_some(Denial::NotAllowed))
+            applied.refusal().or((!may_read).then_some(Denial::NO_READER))
         } else if own.is_some() || is_seen {
             if own.is_none() {
                 let is_used = is_used(&self.storage, core, room_id);
@@ -139,7 +139,7 @@ impl LogEngine {
             let refusal =
                 self.storage.rights().denial_of_join((session, user), room_id, key, members);
             let may_read = self.storage.may_read(session, room_id);
-            refusal.or((!may_read).then_some(Denial::NotAllowed))
+            refusal.or((!may_read).then_some(Denial::NO_READER))
         };
         let Some(refusal) = refusal else { return Ok(()) };
         self.own_entries.remove(&key);

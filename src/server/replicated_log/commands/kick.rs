@@ -5,7 +5,6 @@ use super::{
 };
 use crate::domain::content::Kick;
 use crate::domain::{Index, Kind, Message, RequestError};
-use crate::server::chat_state::not_allowed;
 use crate::server::core::Request;
 use crate::server::engine::CoreEvent;
 
@@ -16,14 +15,16 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let kick = request.parse(|it: &Kick| &it.reason, REASON_BYTES_MAX)?;
     let (message_id, room_id) = (request.msg.message_id.clone(), &request.msg.room_id);
     if !core.presence.has_other_session(&kick.user, room_id, "")
-        && !engine.storage.rights().members(room_id).contains(&*kick.user)
+        && !engine.storage.rights().members(room_id).contains(&kick.user)
     {
         let reason = format!("{} is not in {room_id}", kick.user);
         return Err(RequestError::UnknownUser { message_id, reason }.into());
     }
-    if !engine.storage.may_shut_out(request.session, &kick.user, room_id) {
-        return Err(not_allowed(message_id).into());
-    }
+    engine
+        .storage
+        .rights()
+        .check_removing(request.session, &kick.user, room_id)
+        .map_err(|it| it.of(request.msg))?;
     engine.change_room(core, request, &kick)
 }
 

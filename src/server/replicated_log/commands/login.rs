@@ -12,7 +12,7 @@ use crate::domain::content::{Position, Role};
 use crate::domain::request_checks::{check_id, parse};
 use crate::domain::{Kind, Message};
 use crate::server::chat_state::accounts::logins::LoginEntry;
-use crate::server::chat_state::{Denial, ReplicatedStorage, not_allowed};
+use crate::server::chat_state::{Denial, ReplicatedStorage};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::login::factor;
@@ -70,7 +70,7 @@ fn must_be_admin(storage: &ReplicatedStorage, core: &Core, request: Request) -> 
     if request.session.is_empty() || own.is_some_and(|(_, it, _)| it.role == Role::Admin) {
         return Ok(());
     }
-    Err(not_allowed(request.msg.message_id.clone()).into())
+    Err(Denial::needs(Role::Admin).of(request.msg).into())
 }
 
 fn show(storage: &ReplicatedStorage, core: &Core, request: Request, name: &str) -> Handled {

@@ -13,12 +13,12 @@ use super::pipeline::{Answer, Committed};
 use super::services::{files, push, search};
 use super::upkeep::retention;
 use super::{LogEngine, queries};
-use crate::domain::content::Release;
+use crate::domain::content::{Release, Role};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Entry, Kind, Message, RequestError};
 use crate::server::chat_state::rooms::RoomRules;
-use crate::server::chat_state::{Effect, ReplicatedStorage};
+use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::{Blocked, Core, Handled, Request};
@@ -154,7 +154,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Status | T::Discovery | T::Hello | T::Ack | T::Error | T::Sync => &PLAIN,
         T::Join | T::Members | T::Election | T::ElectionOk | T::Coordinator => &PLAIN,
         T::MetadataUpdate | T::RequestVote | T::AppendEntries | T::InstallSnapshot => &PLAIN,
-        T::TimeoutNow | T::ReadIndex | T::Update | T::Upgrade => &PLAIN,
+        T::TimeoutNow | T::ReadIndex | T::Update | T::Upgrade | T::Migrate => &PLAIN,
     }
 }
 
@@ -245,8 +245,7 @@ pub(super) fn must_have_account(
     if storage.is_logged_in(request.session, request.user) {
         return Ok(());
     }
-    let reason = "this needs an account".into();
-    Err(RequestError::NotAllowed { message_id: request.msg.message_id.clone(), reason })
+    Err(Denial::needs(Role::Guest).of(request.msg))
 }
 
 /// What users are told about an entry. `None` if it has changed nothing.

@@ -22,8 +22,8 @@ use crate::domain::content::{
 use crate::domain::ids::Name;
 use crate::domain::request_checks::check_id;
 use crate::domain::{Kind, Message, RequestError, TokenId};
+use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::AccountEntry;
-use crate::server::chat_state::not_allowed;
 use crate::server::chat_state::{Account, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::{Core, Handled, Request};
@@ -58,7 +58,7 @@ impl LogEngine {
     ) -> Handled {
         let Request { conn, session, msg, step, .. } = request;
         check_id(msg)?;
-        let refused = || not_allowed(msg.message_id.clone());
+        let refused = || Denial::needs(Role::Guest).of(msg);
         let (name, account, used) = self.storage.people.own_login(session).ok_or_else(refused)?;
         let device = match &asked {
             OwnLogin::Remember { device, .. } => device_name(device),
@@ -94,7 +94,7 @@ impl LogEngine {
                 AccountContent::Revoke { name, token: Some(id.to_string()) }
             }
             // The token of a bot must not make one that outlives it.
-            _ => return Err(refused().into()),
+            _ => return Err(Denial::PROGRAM_TOKEN.of(msg).into()),
         };
         core.may_write(session, &msg.message_id, step)?;
         let mut entry = Message::of(Kind::Account, "").with_content(&AccountEntry {

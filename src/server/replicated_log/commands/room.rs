@@ -7,7 +7,7 @@ use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::{Message, RequestError};
 use crate::input::name::readable;
-use crate::server::chat_state::{Denial, not_allowed};
+use crate::server::chat_state::Denial;
 use crate::server::core::Request;
 use crate::server::replicated_log::{is_used, keep_while_used};
 
@@ -45,7 +45,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         (false, ..) => {
             check_name(msg, "room name", &msg.room_id)?;
             let known = Some(msg.room_id.clone()).filter(|it| change.leave || exists(it));
-            known.ok_or_else(|| not_allowed(msg.message_id.clone()))?
+            known.ok_or_else(|| Denial::NO_READER.of(msg))?
         }
     };
     let most = core.config.limits.rooms_max;

@@ -4,7 +4,6 @@ use super::{Core, Handled, Handler, LogEngine, PLAIN, Step};
 use crate::domain::content::Typing;
 use crate::domain::request_checks::parse;
 use crate::domain::{Kind, Message};
-use crate::server::chat_state::not_allowed;
 use crate::server::core::Request;
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 
@@ -13,9 +12,7 @@ pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, user, msg, step } = request;
     engine.must_be_in(core, request)?;
-    if !engine.storage.may_speak(session, user, &msg.room_id) {
-        return Err(not_allowed(msg.message_id.clone()).into());
-    }
+    engine.storage.rights().check_writing(session, user, &msg.room_id).map_err(|it| it.of(msg))?;
     let notice = Message::of(Kind::Typing, user).in_room(&msg.room_id);
     let notice = notice.with_content(&parse::<Typing>(msg)?);
     step.cm.broadcast_to_all(&notice);

@@ -11,6 +11,7 @@ use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Core;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::queries::feeds::Feeds;
+use crate::server::replicated_log::queries::hints::end_forbidden_watches;
 use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
 
@@ -25,6 +26,7 @@ impl LogEngine {
             .map(|(session, client)| (session.clone(), client.conn, client.user.to_string()))
             .collect();
         self.logins.end_unseen_sessions(core, step);
+        end_forbidden_watches(&self.storage, core);
         for (session, conn, name) in clients {
             if self.storage.account(&name).is_none() {
                 end_former_owners(&self.storage, core, &name, step);

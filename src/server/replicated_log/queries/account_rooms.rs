@@ -11,12 +11,14 @@ use crate::domain::ids::{partner, partners};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
 use crate::server::chat_state::Overview;
+use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::Read;
-use crate::server::chat_state::{ReplicatedStorage, not_allowed};
+use crate::server::chat_state::{Denial, ReplicatedStorage};
 use crate::server::core::status::{first_page, rooms_after};
 use crate::server::engine::{Engine, Reader};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
+use crate::server::replicated_log::notices::send_messages;
 
 /// The most rooms of a page. Each may need a block of the history.
 const PAGE_ROOMS: usize = 100;
@@ -40,7 +42,7 @@ pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -
     {
         [&msg.room_id].into()
     } else {
-        return Err(not_allowed(msg.message_id.clone()).into());
+        return Err(Denial::NO_READER.of(msg).into());
     };
     let (names, has_more) = first_page(names.into_iter().filter(|it| **it > after), PAGE_ROOMS);
     // A vector first, so that all missing blocks are read at once.
@@ -54,7 +56,8 @@ pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -
         && !msg.room_id.is_empty()
         && partners(&msg.room_id).is_none()
     {
-        room.invited = storage.rooms.invited(&msg.room_id);
+        room.invited = storage.rooms.with_rank(&msg.room_id, Rank::Invited);
+        room.writing = storage.rooms.with_rank(&msg.room_id, Rank::Writer);
     }
     core.charge(conn, (1 + rooms.len() as u64) * COUNT_WORK, step);
     request.send(&request.answer(core, &RoomList { rooms, next }).in_room(&msg.room_id));
@@ -70,9 +73,7 @@ pub(crate) fn inbox(engine: &mut LogEngine, core: &mut Core, request: Request) -
     let sent = fill(&engine.storage, &items, has_more).and_then(|page| {
         let answer = request.answer(core, &page).to_frame();
         let all = page.items.iter().map(|item| (&*item.room_id, item.index));
-        engine
-            .listeners
-            .send_with_details(&engine.storage, request, &answer, all)
+        send_messages(engine, core, request, &answer, all)
             .map(|()| (page.items.len(), answer.len()))
     });
     let (count, bytes) = sent.map_err(|_| engine.blocks.wait(request))?;

@@ -30,13 +30,45 @@ type Hint = (Option<String>, Option<Arc<Card>>);
 pub(crate) struct Watching {
     /// For each watched user: the hint that its watchers have, and their connections.
     by_name: BTreeMap<String, (Hint, BTreeSet<ConnId>)>,
-    by_conn: BTreeMap<ConnId, Vec<String>>,
+    by_conn: BTreeMap<ConnId, Watcher>,
+}
+
+/// A connection that watches people.
+#[derive(Debug, Default)]
+struct Watcher {
+    user: String,
+    names: Vec<String>,
+    /// Those of them that it may not know, and so takes for offline.
+    hidden: BTreeSet<String>,
+}
+
+impl Watcher {
+    /// Asks again whom it may know. Returns the names for which that has changed.
+    fn check(&mut self, storage: &ReplicatedStorage) -> Vec<String> {
+        let mut hidden = BTreeSet::new();
+        if storage.people.is_restricted(&self.user) && !ChatFault::OpenPresence.is_planted() {
+            hidden.extend(
+                self.names
+                    .iter()
+                    .filter(|it| !storage.rights().may_know_user(&self.user, it))
+                    .cloned(),
+            );
+        }
+        std::mem::replace(&mut self.hidden, hidden)
+            .symmetric_difference(&self.hidden)
+            .cloned()
+            .collect()
+    }
+
+    fn add(&self, hints: &mut Hints, name: &str, hint: &Hint) {
+        add(hints, name, if self.hidden.contains(name) { Hint::default() } else { hint.clone() });
+    }
 }
 
 impl Watching {
     /// `conn` watches nobody any more.
     pub(crate) fn forget(&mut self, conn: ConnId) {
-        for name in self.by_conn.remove(&conn).unwrap_or_default() {
+        for name in self.by_conn.remove(&conn).unwrap_or_default().names {
             if self
                 .by_name
                 .get_mut(&name)
@@ -49,17 +81,26 @@ impl Watching {
 
     /// Tells each connection what has changed since the last call.
     pub(crate) fn tell_changes(&mut self, storage: &ReplicatedStorage, core: &Core, step: &Step) {
-        let mut news: BTreeMap<ConnId, Hints> = BTreeMap::new();
+        let mut news: BTreeMap<ConnId, BTreeSet<String>> = BTreeMap::new();
+        for (conn, watcher) in &mut self.by_conn {
+            watcher
+                .check(storage)
+                .into_iter()
+                .for_each(|it| _ = news.entry(*conn).or_default().insert(it));
+        }
         for (name, (told, conns)) in &mut self.by_name {
             let hint = hint_of(storage, core, name, step);
             if hint != *told {
-                conns
-                    .iter()
-                    .for_each(|conn| add(news.entry(*conn).or_default(), name, hint.clone()));
+                let allowed = conns.iter().filter(|it| !self.by_conn[it].hidden.contains(name));
+                allowed.for_each(|conn| _ = news.entry(*conn).or_default().insert(name.clone()));
                 *told = hint;
             }
         }
-        for (conn, hints) in news {
+        for (conn, names) in news {
+            let mut hints = Hints::default();
+            names
+                .iter()
+                .for_each(|it| self.by_conn[&conn].add(&mut hints, it, &self.by_name[it].0));
             let notice = Message::of(Kind::Presence, core.server_id.as_str()).with_content(&hints);
             step.cm.send_deferred(&[conn], &notice.to_frame());
         }
@@ -78,18 +119,19 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     watching.forget(conn);
     // Made-up names would cost time each second.
     let exists = |name: &str| storage.account(name).is_some() || core.presence.is_online(name);
-    let (known, offline): (Vec<_>, _) = names.into_iter().partition(|it| {
-        exists(it)
-            && (storage.rights().may_know_user(user, it) || ChatFault::OpenPresence.is_planted())
-    });
+    let (names, offline): (Vec<_>, _) = names.into_iter().partition(|it| exists(it));
+    let mut watcher = Watcher { user: user.into(), names, hidden: BTreeSet::new() };
+    watcher.check(storage);
     let mut hints = Hints { offline, ..Hints::default() };
-    for name in &known {
+    for name in &watcher.names {
         let first = || (hint_of(storage, core, name, step), BTreeSet::new());
         let (told, conns) = watching.by_name.entry(name.clone()).or_insert_with(first);
         conns.insert(conn);
-        add(&mut hints, name, told.clone());
+        watcher.add(&mut hints, name, told);
     }
-    watching.by_conn.insert(conn, known);
+    watching.by_conn.insert(conn, watcher);
+    // The order must not tell which names exist.
+    hints.offline.sort_unstable();
     request.reply(core, &hints);
     Ok(())
 }
@@ -110,5 +152,20 @@ fn add(hints: &mut Hints, name: &str, (away, card): Hint) {
     match away {
         Some(away) => _ = hints.online.insert(name.into(), away),
         None => hints.offline.push(name.into()),
+    }
+}
+
+/// After a change of members or roles: a client that watches people with USERS stops watching those that it may no longer know.
+pub(crate) fn end_forbidden_watches(storage: &ReplicatedStorage, core: &mut Core) {
+    let guests = core.presence.watchers.all().filter_map(|(session, names)| {
+        let user =
+            &storage.session(session).filter(|it| storage.people.is_restricted(&it.user))?.user;
+        Some((
+            session.clone(),
+            names.iter().filter(|it| storage.rights().may_know_user(user, it)).cloned().collect(),
+        ))
+    });
+    for (session, names) in guests.collect::<Vec<_>>() {
+        core.presence.watchers.watch(&session, names);
     }
 }

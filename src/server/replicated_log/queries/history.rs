@@ -11,6 +11,7 @@ use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::Blocked;
 use crate::server::planted::ChatFault;
+use crate::server::replicated_log::notices::send_messages;
 
 /// Maximum bytes of messages in one page of history, because others wait while it is made.
 pub(super) const PAGE_BYTES: usize = 32 * 1024;
@@ -68,9 +69,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     page.starts = start.filter(|start| asked.after.is_none() && start.until >= asked.since);
     let answer = request.answer(core, &page).in_room(&msg.room_id).to_frame();
     let all = indexes.iter().map(|seq| (&*msg.room_id, *seq));
-    engine
-        .listeners
-        .send_with_details(&engine.storage, request, &answer, all)
+    send_messages(engine, core, request, &answer, all)
         .map_err(|_| engine.wait_as_current(request))?;
     core.charge_bytes(conn, bytes.max(read).saturating_sub(PAGE_BYTES), step);
     // Reading deleted messages costs work as well, and so does decompressing old ones.

@@ -13,6 +13,7 @@ use crate::server::chat_state::store::Read;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 use crate::server::replicated_log::login::validity::token_time_ms;
+use crate::server::replicated_log::notices::send_messages;
 
 /// The most messages of a page. Each may be in a block of its own.
 const PAGE_MESSAGES: usize = 20;
@@ -69,7 +70,7 @@ pub(crate) fn marked(engine: &mut LogEngine, core: &mut Core, request: Request) 
     let sent = last_page(storage, all).and_then(|page| {
         let answer = request.answer(core, &page).in_room(&msg.room_id).to_frame();
         let shown = page.messages.iter().filter_map(|it| Some((&*it.room_id, it.seq?)));
-        engine.listeners.send_with_details(storage, request, &answer, shown)?;
+        send_messages(engine, core, request, &answer, shown)?;
         Ok((page.messages.len(), answer.len()))
     });
     let (count, bytes) = sent.map_err(|_| engine.blocks.wait(request))?;

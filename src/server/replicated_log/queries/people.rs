@@ -1,14 +1,13 @@
 //! PEOPLE and ROSTER: the accounts with their display names, and the members of a room. A guest cannot list all accounts.
 
 use std::collections::BTreeSet;
-use std::ops::Bound::{Excluded, Unbounded};
 
 use super::directory::matcher;
 use super::{Core, Engine, Handled, LogEngine, Reader, Request};
 use crate::domain::content::membership::Listing;
 use crate::domain::content::{People, PeopleRequest, Person, Role};
 use crate::domain::request_checks::{invalid, parse};
-use crate::server::chat_state::{Account, ReplicatedStorage, not_allowed};
+use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
 use crate::server::core::status::first_page;
 use crate::server::replicated_log::commands::must_have_account;
 
@@ -32,7 +31,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
                 storage.accounts_after(asked.after.as_deref().unwrap_or_default(), usize::MAX);
             page_of(storage, core, request, all, PAGE_PEOPLE)
         }
-        None => return Err(not_allowed(msg.message_id.clone()).into()),
+        None => return Err(Denial::needs(Role::Member).of(msg).into()),
     };
     core.charge_told(request.conn, page.people.len(), request.step);
     request.reply(core, &page);
@@ -56,19 +55,25 @@ pub(crate) fn roster(engine: &mut LogEngine, core: &mut Core, request: Request) 
         page_of(storage, core, request, all.filter(is_wanted), PAGE_MEMBERS)
     } else if !room_id.is_empty() && engine.may_know(core, Reader::Session(session), room_id) {
         let members = storage.rights().members(room_id);
-        let later = with_accounts(storage, members.range::<str, _>((Excluded(&*after), Unbounded)));
+        let later = with_accounts(storage, members.after(&after));
         let mut page = page_of(storage, core, request, later.filter(is_wanted), PAGE_MEMBERS);
         if after.is_empty() {
             let present =
                 core.presence.sessions_in(room_id).take(SESSIONS_SEARCHED).map(|it| &it.1.user);
             let guests: BTreeSet<_> =
-                present.filter(|it| !members.contains(*it) && matches(&[it])).collect();
+                present.filter(|it| !members.contains(it) && matches(&[it])).collect();
             page.guests = guests.into_iter().take(PAGE_MEMBERS).cloned().collect();
             page.moderators = storage.moderators(room_id).cloned().collect();
         }
         page
     } else {
-        return Err(not_allowed(msg.message_id.clone()).into());
+        return Err(if room_id.is_empty() {
+            Denial::needs(Role::Member)
+        } else {
+            Denial::NO_READER
+        }
+        .of(msg)
+        .into());
     };
     core.charge_told(conn, looked_at, step);
     request.send(&request.answer(core, &page).in_room(room_id));

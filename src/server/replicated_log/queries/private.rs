@@ -23,7 +23,7 @@ use crate::domain::ids::{partner, partners};
 use crate::domain::{Index, RequestError};
 use crate::network::ConnId;
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::{ReplicatedStorage, not_allowed};
+use crate::server::chat_state::{Denial, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::engine::{Engine, Reader};
 
@@ -97,7 +97,7 @@ impl LogEngine {
         }
         core.must_be_member(session, msg)?;
         let may_read = self.storage.may_read(session, &msg.room_id);
-        may_read.then_some(()).ok_or_else(|| not_allowed(msg.message_id.clone()))
+        may_read.then_some(()).ok_or_else(|| Denial::NO_READER.of(msg))
     }
 }
 

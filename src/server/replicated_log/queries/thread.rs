@@ -10,6 +10,7 @@ use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Index, Kind, RequestError};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{MessageStore, Read};
+use crate::server::replicated_log::notices::send_messages;
 
 /// The most messages of a page. Each may be in a block of its own.
 const PAGE_MESSAGES: usize = 50;
@@ -34,9 +35,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let replies = page.messages.iter().filter_map(|it| it.seq).filter(|seq| *seq != root);
     let all = iter::once(root).chain(replies).map(|seq| (&**room_id, seq));
     let answer = request.answer(core, &page).in_room(room_id).to_frame();
-    engine
-        .listeners
-        .send_with_details(&engine.storage, request, &answer, all)
+    send_messages(engine, core, request, &answer, all)
         .map_err(|_| engine.wait_as_current(request))?;
     core.charge(conn, (1 + page.messages.len() as u64) * UNPACK_WORK, step);
     core.charge_bytes(conn, answer.len(), step);

@@ -30,7 +30,7 @@ use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Handled, Request};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::LogEngine;
-use crate::server::replicated_log::commands::audit::note_visit;
+use crate::server::replicated_log::notices::send_messages;
 use crate::server::step::Step;
 
 /// The searches that are not answered yet.
@@ -128,12 +128,12 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let answer = Message::of(Kind::Search, core.server_id.as_str());
     let frame = answer.with_id(&msg.message_id).with_content(&page).to_frame();
     let all = page.messages.iter().map(|it| (&*it.room_id, it.seq.unwrap_or(0)));
-    if engine.listeners.send_with_details(&engine.storage, request, &frame, all).is_err() {
+    if send_messages(engine, core, request, &frame, all).is_err() {
         engine.services.search.pages.insert(conn, Some(page));
         return Err(engine.blocks.wait(request));
     }
     engine.services.search.pages.remove(&conn);
-    page.messages.iter().for_each(|it| note_visit(engine, core, (request.user, &it.room_id), step));
+
     core.charge_told(conn, page.messages.len(), step);
     core.charge_bytes(conn, frame.len(), step);
     Ok(())

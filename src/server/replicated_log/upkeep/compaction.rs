@@ -217,10 +217,11 @@ impl LogEngine {
 }
 
 /// A snapshot replaces the [UPGRADE](crate::server::chat_state::upgrade). So a record of that type follows it, which is no entry. It
-/// makes version 0.3 refuse the folder before it changes anything.
+/// makes an earlier version refuse the folder before it changes anything.
 fn mark_if_upgraded(storage: &ReplicatedStorage, step: &Step) {
     if storage.now.is_upgraded {
-        step.log.append(&Message::of(Kind::Upgrade, ""));
+        let kind = if storage.now.is_migrated { Kind::Migrate } else { Kind::Upgrade };
+        step.log.append(&Message::of(kind, ""));
     }
 }
 

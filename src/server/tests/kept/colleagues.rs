@@ -145,7 +145,12 @@ fn a_ring_refuses_each_type_and_keeps_the_connection() {
         cluster.say(&alice, Message::of(*kind, "").with_id("x").in_room("lobby"));
         let code = if matches!(
             kind,
-            Kind::Update | Kind::FileSynced | Kind::Upgrade | Kind::Enrol | Kind::Site
+            Kind::Update
+                | Kind::FileSynced
+                | Kind::Upgrade
+                | Kind::Migrate
+                | Kind::Enrol
+                | Kind::Site
         ) {
             "UNEXPECTED_TYPE"
         } else {

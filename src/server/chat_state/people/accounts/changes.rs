@@ -1,8 +1,12 @@
 //! ACCOUNT, and the login that sets a password: the entries that make and change accounts.
 
-use super::{Account, AccountEntry, KnownToken, Login, TOKENS_MAX};
+use super::{Account, AccountEntry, Login};
+use crate::domain::content::audit::Record;
 use crate::domain::content::{AccessChange, AccountContent, NewLogin, Registration, Role};
-use crate::domain::{Index, Message};
+use crate::domain::ids::Name;
+use crate::domain::{Index, Message, TokenId};
+use crate::server::chat_state::audit::acts;
+use crate::server::chat_state::rooms::old_lists;
 use crate::server::chat_state::{Denial, Effect, PeopleEditor};
 
 impl PeopleEditor<'_> {
@@ -18,6 +22,7 @@ impl PeopleEditor<'_> {
         let login = authenticated.then_some(Login { checked, token });
         let Some(verifier) = registration.verifier else { return Ok(login) };
         let now_ms = self.now.ms;
+        let is_invited = token.is_some();
         let token = token.filter(|id| !self.people.use_open_invitation(user, id));
         match (self.people.accounts.get_mut(user), token) {
             // With an invitation for many, or `--registration open`, the first password of a name creates its account.
@@ -27,7 +32,11 @@ impl PeopleEditor<'_> {
                 let login = login.map(|_| Login { checked: password_since, token });
                 let account = Account::new(seq, Role::default());
                 let account = Account { verifier: Some(verifier), password_since, ..account };
-                self.add_account(user, account);
+                self.add_account(
+                    user,
+                    account,
+                    if is_invited { " with an invitation link" } else { " by registering" },
+                );
                 self.edit_rooms().enter_default_rooms(user);
                 Ok(login)
             }
@@ -42,118 +51,138 @@ impl PeopleEditor<'_> {
 
     /// Applies an ACCOUNT entry. One without a sender is an operator's.
     pub(crate) fn manage(&mut self, entry: &Message) -> Effect {
-        let (Some(seq), Ok(AccountEntry { change, device, webhook, restricted })) =
-            (entry.seq, entry.content.parse())
-        else {
-            return Effect::Nothing;
-        };
+        let Ok(asked) = entry.content.parse::<AccountEntry>() else { return Effect::Nothing };
         let session = entry.session.as_deref().filter(|_| !entry.sender_id.is_empty());
-        if session.is_some_and(|session| !self.people.may_request(session, &change)) {
-            return Effect::Refused(Denial::NotAllowed);
+        if let Some(Err(denial)) = session.map(|it| self.people.check_request(it, &asked.change)) {
+            return Effect::Refused(denial);
         }
-        let changed = match change {
-            AccountContent::Access { room, change } => self
-                .edit_rooms()
-                .change_access(session, &room, change.clone())
-                .map(|()| match change {
-                    _ if !self.messages.has_teams() => {}
-                    AccessChange::Invite(user) => {
-                        self.edit_rooms().tell_invited(&user, &room, entry)
-                    }
-                    _ => self.marks.note_access_changed(&room),
-                }),
-            AccountContent::Add { ref name, .. } | AccountContent::Role { ref name, .. }
-                if self.now.is_upgraded && webhook.is_none() =>
-            {
-                self.change_account(change.clone(), device, seq)
-                    .and_then(|()| self.restrict(name, restricted))
+        let changed = match (&asked.change, &asked.webhook) {
+            (AccountContent::Access { room, change }, _) => {
+                let mut rooms = self.edit_rooms();
+                rooms.change_access(session, room, change).map(|()| match change {
+                    _ if !rooms.messages.has_teams() => {}
+                    AccessChange::Invite(user) => rooms.tell_invited(user, room, entry),
+                    _ => rooms.marks.note_access_changed(room),
+                })
             }
-            change => match webhook {
-                Some(webhook) => self.add_webhook(change, webhook, seq),
-                None => self.change_account(change, device, seq),
-            },
+            (AccountContent::Token { name, token }, Some(webhook)) => {
+                self.add_webhook(name, *token, webhook)
+            }
+            (_, Some(_)) => Err(Denial::NotAllowed),
+            (_, None) => self.change_account(asked, session.is_none()),
         };
         changed.map_or_else(Effect::Refused, |()| Effect::Managed)
     }
 
-    pub(crate) fn restrict(&mut self, name: &str, is_restricted: bool) -> Result<(), Denial> {
-        let account = self.people.account_mut(name)?;
-        account.is_restricted = is_restricted && account.role == Role::Guest;
-        self.edit_rooms().confine(name);
-        Ok(())
-    }
-
-    pub(crate) fn change_account(
-        &mut self,
-        change: AccountContent,
-        device: String,
-        seq: Index,
-    ) -> Result<(), Denial> {
-        let now_ms = self.now.ms;
-        match change {
-            AccountContent::Add { name, role, login } => match self.people.account(&*name) {
-                Some(account) if !account.was_made_with(&login) => Err(Denial::AccountExists),
-                Some(_) => Ok(()),
+    /// A server appends the logins and logouts of browsers as an operator would. They are not recorded.
+    fn change_account(&mut self, asked: AccountEntry, is_of_operator: bool) -> Result<(), Denial> {
+        use AccountContent as A;
+        let (seq, now_ms, restricts) =
+            (self.now.index, self.now.ms, asked.restricted && self.now.is_upgraded);
+        match asked.change {
+            A::Add { name, role, login } => match self.people.accounts.get_mut(&*name) {
+                Some(account) if !account.was_made_with(&login) => {
+                    return Err(Denial::AccountExists);
+                }
+                Some(account) => {
+                    account.is_restricted = restricts && account.role == Role::Guest;
+                    self.follow_role(&name);
+                }
                 None => {
                     let mut account = Account::new(seq, role);
                     account.set_login(&login, seq, now_ms);
-                    self.add_account(&name, account);
+                    account.is_restricted = restricts && role == Role::Guest;
+                    self.add_account(&name, account, "");
                     self.edit_rooms().enter_default_rooms(&name);
-                    Ok(())
+                    old_lists::confine(&mut self.edit_rooms(), &name);
                 }
             },
-            AccountContent::Reset { name, login } => {
-                self.people.account_mut(&name).map(|account| account.set_login(&login, seq, now_ms))
+            A::Reset { name, login } => {
+                self.people.account_mut(&name)?.set_login(&login, seq, now_ms);
+                self.note("reset the password of {user}", &name);
             }
-            AccountContent::Role { name, role } => {
-                self.people.account_mut(&name).map(|account| account.role = role)
-            }
-            AccountContent::Disable { name, disabled } => {
-                self.people.account_mut(&name).map(|account| {
-                    account.is_disabled = disabled;
-                    account.password_since = seq;
-                })
-            }
-            AccountContent::Remove { name } => self.remove_account(&name, seq).map(drop),
-            AccountContent::Erase { name } => self.erase_account(&name, seq),
-            AccountContent::Token { name, token } => {
+            A::Role { name, role } => {
                 let account = self.people.account_mut(&name)?;
-                if token.id.is_lasting() && !account.takes_password() {
-                    return Err(Denial::NotAllowed);
-                }
-                account.drop_expired(now_ms);
-                if account.tokens.len() >= TOKENS_MAX {
-                    return Err(Denial::TooManyTokens);
-                }
-                let renewed = account.tokens.remove(&token.id).filter(|_| device.is_empty());
-                let device = renewed.map_or(device, |known| known.device);
-                account.tokens.insert(
-                    token.id,
-                    KnownToken { device, ..KnownToken::new(token, false, now_ms) },
-                );
-                Ok(())
+                (account.role, account.is_restricted) = (role, restricts && role == Role::Guest);
+                let act = format!("gave {{user}} the role {}", acts::role_of(account));
+                self.note(&act, &name);
+                self.follow_role(&name);
             }
-            AccountContent::Revoke { name, token } => {
-                let rooms = self.people.rooms_of_webhooks(&name);
-                let tokens = &mut self.people.account_mut(&name)?.tokens;
-                let before = tokens.len();
-                let digits = token.unwrap_or_default();
-                tokens.retain(|id, _| !id.to_string().starts_with(&digits));
-                let is_revoked = tokens.len() < before;
-                self.leave_rooms_of_webhooks(&name, &rooms);
-                if is_revoked { Ok(()) } else { Err(Denial::NoToken) }
+            A::Disable { name, disabled } => {
+                let account = self.people.account_mut(&name)?;
+                (account.is_disabled, account.password_since) = (disabled, seq);
+                self.note(if disabled { "disabled {user}" } else { "enabled {user}" }, &name);
+                self.follow_rights(&name);
             }
-            AccountContent::Access { .. }
-            | AccountContent::List { .. }
-            | AccountContent::Listed { .. }
-            | AccountContent::Done => Ok(()),
+            A::Remove { name } => {
+                self.remove_account(&name, seq)?;
+                self.note("removed the account {user}", &name);
+            }
+            A::Erase { name } => {
+                self.erase_account(&name, seq)?;
+                self.trail.erase_from_trail(&name);
+                self.note("removed the account {user} with its messages", &name);
+            }
+            A::Token { name, token } => {
+                self.people.account_mut(&name)?.add_token(token, asked.device, now_ms)?;
+                if !is_of_operator || !token.id.is_lasting() {
+                    self.note("made a token for {user}", &name);
+                }
+            }
+            A::Revoke { name, token } => self.revoke(&name, token.as_deref(), is_of_operator)?,
+            A::Access { .. } | A::List { .. } | A::Listed { .. } | A::Done => {}
         }
+        Ok(())
     }
 
-    /// The free `name` belongs to `account` from now on, and no longer to a guest.
-    pub(crate) fn add_account(&mut self, name: &str, account: Account) {
+    /// Revokes the tokens of `name` whose ids begin with `digits`, or all.
+    fn revoke(
+        &mut self,
+        name: &Name,
+        digits: Option<&str>,
+        is_of_operator: bool,
+    ) -> Result<(), Denial> {
+        let rooms = self.people.rooms_of_webhooks(name);
+        let tokens = &mut self.people.account_mut(name)?.tokens;
+        let before = tokens.len();
+        tokens.retain(|id, _| !id.to_string().starts_with(digits.unwrap_or_default()));
+        if tokens.len() == before {
+            return Err(Denial::NoToken);
+        }
+        self.leave_rooms_of_webhooks(name, &rooms);
+        let is_lasting =
+            |it: &str| serde_json::from_value(it.into()).is_ok_and(TokenId::is_lasting);
+        match digits {
+            Some(digits) if is_of_operator && is_lasting(digits) => {}
+            Some(_) => self.note("revoked a token of {user}", name),
+            None => self.note("revoked all tokens of {user}", name),
+        }
+        Ok(())
+    }
+
+    /// The free `name` belongs to `account` from now on, and no longer to a guest. `how` ends its record.
+    pub(crate) fn add_account(&mut self, name: &str, account: Account, how: &str) {
+        self.note(&format!("added the account {{user}} as {}{how}", acts::role_of(&account)), name);
         self.marks.forget_notes(name);
         self.people.sessions.free_name(name);
         self.people.accounts.insert(name.into(), account);
+        self.people.index(name);
+    }
+
+    fn follow_role(&mut self, name: &str) {
+        self.follow_rights(name);
+        old_lists::confine(&mut self.edit_rooms(), name);
+    }
+
+    /// The account `name` has another role, or was disabled or removed: ends what has depended on its rights.
+    pub(crate) fn follow_rights(&mut self, name: &str) {
+        self.people.index(name);
+        self.people.end_invitations_of(name);
+        self.edit_rooms().follow_account(name);
+    }
+
+    /// Records an `act` that concerns the account `name`.
+    pub(crate) fn note(&mut self, act: &str, name: &str) {
+        self.trail.note(Record::new(act, name, ""));
     }
 }

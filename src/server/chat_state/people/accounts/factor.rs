@@ -126,8 +126,14 @@ impl PeopleEditor<'_> {
         let Some(account) = self.people.accounts.get_mut(user).filter(|_| replaces) else {
             return Ok(login);
         };
+        let act = if new.is_some() {
+            "set a second factor for {user}"
+        } else {
+            "removed the second factor of {user}"
+        };
         account.factor = new;
         account.end_logins(seq);
+        self.note(act, user);
         Ok(Some(Login { checked: seq, token: None }))
     }
 }

@@ -7,6 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Account, KnownToken};
+use crate::domain::content::audit::Record;
 use crate::domain::content::login::Passwords;
 use crate::domain::content::{NewToken, Role};
 use crate::domain::ids::Name;
@@ -162,10 +163,10 @@ impl People {
         id: TokenId,
         device: String,
     ) -> Result<Effect, Denial> {
-        let (name, account, used) = self.own_login(session).ok_or(Denial::NotAllowed)?;
+        let (name, account, used) = self.own_login(session).ok_or(Denial::needs(Role::Guest))?;
         // The token of a program must not make one that outlives it.
         if used.is_some_and(|it| !it.is_lasting() || account.source_of(it) == Some(Source::Owner)) {
-            return Err(Denial::NotAllowed);
+            return Err(Denial::PROGRAM_TOKEN);
         }
         let is_full = account.count_tokens(self.now.ms) >= super::TOKENS_MAX - 1;
         if is_full || account.surplus(Source::Owner).is_some() {
@@ -194,6 +195,12 @@ impl PeopleEditor<'_> {
             (Ok(LoginEntry::Require { name, required }), _) if is_admin => {
                 self.people.account_mut(&name).map(|account| {
                     account.needs_factor = required;
+                    let act = if required {
+                        "required a second factor of {user}"
+                    } else {
+                        "made the second factor of {user} optional"
+                    };
+                    self.trail.note(Record::new(act, &name, ""));
                     if account.linked.is_none() && !account.takes_password() {
                         account.end_logins(seq);
                     }
@@ -202,6 +209,7 @@ impl PeopleEditor<'_> {
             }
             (Ok(LoginEntry::Reset { name }), _) if is_admin => {
                 self.people.account_mut(&name).map(|account| {
+                    self.trail.note(Record::new("reset the second factor of {user}", &name, ""));
                     // The lost phone may be logged in.
                     if account.factor.take().is_some() {
                         account.end_logins(seq);
@@ -209,7 +217,7 @@ impl PeopleEditor<'_> {
                     Effect::Managed
                 })
             }
-            _ => Err(Denial::NotAllowed),
+            _ => Err(Denial::needs(Role::Admin)),
         };
         changed.unwrap_or_else(Effect::Refused)
     }
@@ -245,12 +253,14 @@ impl PeopleEditor<'_> {
     pub(crate) fn link(&mut self, signed: &SignedOn) -> Result<String, Denial> {
         let (SignedOn { identity, link, .. }, seq) = (signed, self.now.index);
         let name = link.as_ref().map_or(&identity.name, |(name, _)| name);
+        self.trail.act_as(self.people, name);
         if let Some((_, proof)) = link {
             self.people.account(name).ok_or(NO_LINK)?.check_link(*proof, self.now.ms)?;
+            self.note("linked {user} to the identity provider", name);
         } else if self.people.account(name).is_some() || self.people.is_erasing(name) {
             return Err(NAME_TAKEN);
         } else {
-            self.add_account(name, Account::new(seq, Role::Member));
+            self.add_account(name, Account::new(seq, Role::Member), " by signing on");
             self.edit_rooms().enter_default_rooms(name);
         }
         let account = self.people.account_mut(name)?;

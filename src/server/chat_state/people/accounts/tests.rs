@@ -97,6 +97,6 @@ fn an_admin_who_was_demoted_changes_nothing_more() {
     assert_eq!(adds(&mut storage, "eve"), Effect::Managed);
     let role = Role::Moderator;
     by_operator(&mut storage, &AccountContent::Role { name: "root".parse().unwrap(), role });
-    assert_eq!(adds(&mut storage, "mallory"), Effect::Refused(Denial::NotAllowed));
+    assert_eq!(adds(&mut storage, "mallory"), Effect::Refused(Denial::needs(Role::Admin)));
     assert_eq!(storage.count_accounts(), 2);
 }

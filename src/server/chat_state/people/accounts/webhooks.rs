@@ -1,14 +1,17 @@
 //! The [webhooks](crate::domain::webhook) of accounts.
 //!
-//! The account of a webhook is on the access list of the room for as long as the webhook exists. So it keeps posting if the room becomes
+//! The account of a webhook is a writer in the room for as long as the webhook exists. So it keeps posting if the room becomes
 //! private or read-only.
 
 use super::Account;
-use crate::domain::content::{AccessChange, AccountContent, Role};
+use crate::domain::TokenId;
+use crate::domain::content::audit::Record;
+use crate::domain::content::{NewToken, Role};
 use crate::domain::ids::Name;
 use crate::domain::webhook::Webhook;
-use crate::domain::{Index, TokenId};
 use crate::server::chat_state::people::People;
+use crate::server::chat_state::rooms::members::Rank;
+use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::{Denial, PeopleEditor};
 
 impl Account {
@@ -33,37 +36,34 @@ impl People {
 }
 
 impl PeopleEditor<'_> {
-    /// Applies `change`, which adds the token of `webhook`, as the entry `seq`.
-    pub(crate) fn add_webhook(
+    /// Adds `token` as that of `webhook` to the account `name`, which may be new.
+    pub(super) fn add_webhook(
         &mut self,
-        change: AccountContent,
-        webhook: Webhook,
-        seq: Index,
+        name: &str,
+        token: NewToken,
+        webhook: &Webhook,
     ) -> Result<(), Denial> {
-        let AccountContent::Token { name, token } = change.clone() else {
-            return Err(Denial::NotAllowed);
-        };
         if self.rooms.group_members(&webhook.room).is_some() {
-            return Err(Denial::NotAllowed);
+            return Err(Denial::FIXED_GROUP);
         }
-        match self.people.account(&*name) {
+        match self.people.account(name) {
             Some(account) if account.takes_webhooks() => {}
             Some(_) => return Err(Denial::AccountExists),
-            None => self.add_account(&name, Account::new(seq, Role::Member)),
+            None => self.add_account(name, Account::new(self.now.index, Role::Member), ""),
         }
-        self.change_account(change, String::new(), seq)?;
-        let room = webhook.room.clone();
-        let tokens = &mut self.people.account_mut(&name)?.tokens;
-        tokens.entry(token.id).and_modify(|known| known.webhook = Some(webhook));
-        self.edit_rooms().change_access(None, &room, AccessChange::Invite(name))
+        let account = self.people.account_mut(name)?;
+        account.add_token(token, String::new(), self.now.ms)?;
+        account.tokens.entry(token.id).and_modify(|known| known.webhook = Some(webhook.clone()));
+        self.trail.note(Record::new("made a webhook for {user} in {room}", name, &webhook.room));
+        self.edit_rooms().change_unrecorded(name, &webhook.room, MemberChange::Admit(Rank::Writer));
+        Ok(())
     }
 
-    /// Takes `name` off the access lists of those `former` rooms into which none of its webhooks posts any more.
+    /// Takes `name` out of those `former` rooms into which none of its webhooks posts any more.
     pub(crate) fn leave_rooms_of_webhooks(&mut self, name: &Name, former: &[Name]) {
         let rooms = self.people.rooms_of_webhooks(name);
         for room in former.iter().filter(|room| !rooms.contains(room)) {
-            let _ =
-                self.edit_rooms().change_access(None, room, AccessChange::Exclude(name.clone()));
+            self.edit_rooms().exclude(name, room);
         }
     }
 }

@@ -1,0 +1,80 @@
+//! The members of a room at the sites that copy it.
+//!
+//! A person joins a public room at its own site, whose record of the account lists the room. Everything that needs a moderator is decided at
+//! the room's home, whose [rules](Rules) list the invited members and the moderators. Sites of version 0.4 exchange the same lists.
+
+use super::Sites;
+use super::directory::{Class, Value};
+use super::rooms::Rules;
+use crate::domain::Message;
+use crate::server::chat_state::RoomEditor;
+use crate::server::chat_state::rooms::members::{Member, Members, Rank};
+use crate::server::chat_state::rooms::membership::MemberChange;
+use crate::server::chat_state::rooms::old_lists;
+
+impl Sites {
+    /// Whether this cluster decides the changes of `room_id`.
+    pub(crate) fn decides(&self, room_id: &str) -> bool {
+        self.is_empty() || self.publishes(&Class::Room.of(room_id))
+    }
+
+    /// Whether the record of the account `user` lists `room_id`.
+    fn has_joined(&self, user: &str, room_id: &str) -> bool {
+        let record = self.directory.value(&Class::Person.of(user));
+        matches!(record, Some(Value::Person(it)) if it.rooms.contains(room_id))
+    }
+}
+
+impl RoomEditor<'_> {
+    /// Makes the access list and the members of `room_id` agree with the `rules` of its home. `cause` has changed them last.
+    pub(super) fn copy_members(&mut self, room_id: &str, rules: &Rules, cause: &Message) {
+        let mut access = rules.access.clone();
+        let invited = access.as_mut().map(|it| std::mem::take(&mut it.invited)).unwrap_or_default();
+        let was_private = self.rooms.set_access(room_id, access).is_private;
+        let ranks = match &rules.writers {
+            None => old_lists::ranks(self.rights(), room_id, invited),
+            Some(writers) => {
+                let ranked = |user: String| {
+                    if writers.contains(&user) {
+                        (user, Rank::Writer)
+                    } else {
+                        (user, Rank::Invited)
+                    }
+                };
+                invited.into_iter().map(ranked).collect()
+            }
+        };
+        let former: Members =
+            self.rooms.records(room_id).map(|(user, it)| (user.clone(), it)).collect();
+        for (user, member) in former.iter().filter(|it| !ranks.contains_key(it.0)) {
+            let has_left = member.rank > Rank::Joined && !self.sites.has_joined(user, room_id);
+            if was_private || has_left || self.rights().needs_invitation(user, room_id) {
+                self.change_unrecorded(user, room_id, MemberChange::End);
+            } else if *member != Member::default() {
+                self.put_member(user, room_id, Some(Member::default()));
+            }
+        }
+        let is_group = self.rooms.group_members(room_id).is_some();
+        for (user, rank) in ranks {
+            self.put_member(&user, room_id, Some(Member { rank, moderates: false }));
+            if !former.contains_key(&user) && !is_group && self.people.has_account(&user) {
+                self.tell_invited(&user, room_id, cause);
+            }
+        }
+        if was_private && !self.rooms.is_private(room_id) {
+            // Their sites have learnt earlier that the room is public.
+            let (users, sites) = (self.people.accounts().keys(), self.sites);
+            let joined = users.filter(|it| sites.is_elsewhere(it) && sites.has_joined(it, room_id));
+            joined.for_each(|user| self.enter(user, room_id));
+        }
+    }
+
+    /// The record of `user` no longer lists the public room `room_id`. It may be older than an invitation.
+    pub(super) fn copy_leaving(&mut self, user: &str, room_id: &str) {
+        if self.rooms.member(user, room_id).is_some_and(|it| it.rank > Rank::Joined) {
+            self.marks.unfollow(user, room_id);
+        } else {
+            self.change_unrecorded(user, room_id, MemberChange::Unfollow);
+        }
+    }
+}
