@@ -115,7 +115,7 @@ impl Sender<'_> {
                 match self.upload(attachment, by)? {
                     Uploaded::As(file) => files.push(file),
                     Uploaded::LeftOut if part < texts.len() => {
-                        text.extend(["\n📎 ", &name_of(attachment)])
+                        text.extend(["\n📎 ", &name_of(attachment)]);
                     }
                     Uploaded::LeftOut => {}
                     Uploaded::Postponed => postponed.push(attachment),

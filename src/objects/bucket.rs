@@ -54,7 +54,7 @@ pub(crate) struct Bucket {
     credentials: Arc<CredentialsFile>,
     agent: Agent,
     timeout: Duration,
-    buffers: upload::Buffers,
+    buffers: Arc<upload::Buffers>,
 }
 
 /// A request without its method.
@@ -98,7 +98,7 @@ impl Bucket {
             credentials: CredentialsFile::open(store.credentials)?.into(),
             agent: http_client::config(&store.outbound).build().into(),
             timeout: store.outbound.timeout,
-            buffers: upload::Buffers::new(),
+            buffers: upload::Buffers::new().into(),
         })
     }
 

@@ -4,9 +4,9 @@
 
 use std::io::{self, ErrorKind, Read};
 
-use crossbeam_channel::{Receiver, Sender, bounded};
 use data_encoding::BASE64;
 use md5::{Digest, Md5};
+use parking_lot::{Condvar, Mutex};
 use rusty_s3::Method;
 
 use super::{Bucket, Request, answers};
@@ -22,20 +22,33 @@ const BUFFERS: usize = 4;
 /// Metadata that tells which upload has made an object.
 const MARK: &str = "x-amz-meta-upload";
 
-/// Bounds the memory of all uploads to a bucket: its channel has one message for each buffer that is in use.
-#[derive(Clone, Debug)]
-pub(super) struct Buffers(Sender<()>, Receiver<()>);
+/// Bounds the memory of all uploads to a bucket. The buffers are kept, because the allocator would keep a freed one for each thread.
+#[derive(Debug)]
+pub(super) struct Buffers {
+    /// A stack, so that uploads in a row use only one. A leaf in the order of locks.
+    free: Mutex<Vec<Vec<u8>>>,
+    returned: Condvar,
+}
 
 impl Buffers {
     pub(super) fn new() -> Self {
-        let (taken, returned) = bounded(BUFFERS);
-        Self(taken, returned)
+        Self { free: vec![Vec::new(); BUFFERS].into(), returned: Condvar::new() }
     }
 
-    /// Waits for its turn, and lends a buffer of `size` bytes to `body`.
+    /// Waits for a buffer, and lends `size` bytes of it to `body`.
     fn lend<T>(&self, size: u64, body: impl FnOnce(&mut [u8]) -> T) -> T {
-        let _turn = scopeguard::guard(self.0.send(()), |_| _ = self.1.recv());
-        body(&mut vec![0; size as usize])
+        let mut free = self.free.lock();
+        self.returned.wait_while(&mut free, |it| it.is_empty());
+        let taken = free.pop().unwrap_or_default();
+        drop(free);
+        let mut buffer = scopeguard::guard(taken, |mut it| {
+            it.clear();
+            self.free.lock().push(it);
+            self.returned.notify_one();
+        });
+        buffer.reserve_exact(size.max(PART_BYTES) as usize);
+        buffer.resize(size as usize, 0);
+        body(&mut buffer)
     }
 }
 
