@@ -22,6 +22,7 @@ use crate::domain::NodeId;
 use crate::domain::content::ClusterStatus;
 
 mod copies;
+pub(crate) mod owners;
 pub(crate) mod risks;
 mod servers;
 mod sign_on;
@@ -90,6 +91,7 @@ pub(crate) fn diagnose(answers: &[ServerAnswer]) -> Vec<Finding> {
     rest.extend(sites::findings(&said));
     rest.extend(copies::findings(&said));
     rest.extend(risks::findings(&said));
+    rest.extend(owners::findings(&said));
     rest.sort_by_key(|finding| std::cmp::Reverse(finding.weight));
     std::iter::once(verdict).chain(rest).collect()
 }

@@ -169,8 +169,14 @@ pub fn values(data: &[u8]) {
         assert!(token.reveal().parse() == Ok(token));
     }
     #[cfg(feature = "replicated-log")]
-    let _ =
-        crate::objects::generations::Generation::parse(crate::domain::ClusterId::default(), &text);
+    {
+        use crate::objects::generations::{Generation, Manifest, chats::Chats};
+        let _ = Generation::parse(crate::domain::ClusterId::default(), &text);
+        let _ = [1, 2].map(|format| Manifest::decode(data, ("", format), None));
+        let mut chats = Chats::default();
+        text.lines().for_each(|name| _ = chats.add(name));
+        chats.generations.keys().for_each(|id| assert!(!chats.replaced_by(*id).contains(id)));
+    }
     let _ = (crate::config::stores::Place::parse(&text), input::address::web_url(&text));
     let _ = crate::cli::interactive::marks::quiet_time(&text, &crate::cli::render::local(0));
     let _ = (input::duration(&text), text.parse::<RoomAge>(), input::name::server::<NodeId>(&text));

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   files/33-88a1…      with --files-at: the files that users share
+//!   owner               the cluster that they belong to
 //!   backups/…           with --backup-to: the generations of backups
 //! ```
 //!
@@ -22,6 +23,7 @@ pub(crate) mod bucket;
 pub(crate) mod folder;
 #[cfg(feature = "replicated-log")]
 pub(crate) mod generations;
+pub(crate) mod owner;
 
 /// What the names of shared files begin with.
 pub(crate) const FILES: &str = "files/";
@@ -55,6 +57,17 @@ pub(crate) trait Objects: Debug + Display + Send + Sync {
 /// The name of a shared file.
 pub(crate) fn name_of((number, hash): (Index, FileHash)) -> String {
     format!("{FILES}{number}-{hash}")
+}
+
+/// Whether `bucket` has any shared file.
+pub(crate) fn has_files(bucket: &dyn Objects) -> io::Result<bool> {
+    Ok(bucket.list(FILES)?.keys().any(|name| name.starts_with(|it: char| it.is_ascii_digit())))
+}
+
+/// Fails unless `place` takes an object. One that refuses deletions is still of use, and is reported when something has to go.
+pub(crate) fn try_writing(place: &dyn Objects) -> io::Result<()> {
+    const PROBE: &str = "roundtable-probe";
+    place.put(PROBE, 1, &mut io::repeat(0)).map(|()| _ = place.delete(PROBE))
 }
 
 /// What a server keeps outside its data folder.

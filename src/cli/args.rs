@@ -14,7 +14,7 @@ pub(crate) mod client;
 mod cluster;
 mod connect;
 pub(crate) mod examples;
-mod files;
+pub(crate) mod files;
 pub(crate) mod user;
 
 pub(crate) use client::ClientOptions;
@@ -84,6 +84,10 @@ pub(crate) enum Command {
     #[cfg(feature = "tls")]
     #[command(after_help = examples::INVITE_EXAMPLES)]
     Invite(super::invite::InviteArgs),
+    /// List the automatic backups, make one now, or try a restore
+    #[cfg(feature = "replicated-log")]
+    #[command(subcommand, disable_help_subcommand = true)]
+    Backups(super::backups::BackupsCommand),
     /// Copy the data folder of a server while it runs
     #[command(after_help = examples::BACKUP_EXAMPLES)]
     Backup(BackupArgs),
@@ -94,16 +98,21 @@ pub(crate) enum Command {
         #[command(flatten)]
         args: super::restore::RestoreArgs,
         #[command(flatten)]
-        bucket: crate::config::stores::BucketSettings,
+        source: files::SourceOptions,
     },
     /// Write an archive of the chat, or print all data of one account as JSON lines
     #[cfg(feature = "replicated-log")]
     Export(super::restore::ExportOptions),
-    /// Check that a data folder is as its server wrote it
+    /// Check that a data folder or a backup is as its server wrote it
     ///
     /// The server may be running. With the key of the cluster, changes on purpose are found too. Lines that are missing at the end are
     /// not: the other servers notice them when this one starts.
-    Verify(VerifyArgs),
+    Verify {
+        #[command(flatten)]
+        args: VerifyArgs,
+        #[command(flatten)]
+        source: files::SourceOptions,
+    },
     /// Create the secret key of a cluster
     #[command(after_help = examples::KEY_EXAMPLES)]
     #[command(subcommand_required = true, disable_help_subcommand = true)]

@@ -1,9 +1,12 @@
 //! `roundtable backup` copies a data folder while its server runs, and says how to restore it. `roundtable verify` checks one.
 
 use super::Outcome;
+use super::args::files::SourceOptions;
 use super::args::{BackupArgs, VerifyArgs};
 use super::output::say;
 use super::render::local;
+#[cfg(feature = "replicated-log")]
+use super::source::Source;
 use crate::config::key_file::given_key;
 use crate::error::StartError;
 #[cfg(feature = "replicated-log")]
@@ -19,6 +22,13 @@ type Replay = ();
 type Restorable = ();
 
 pub(super) fn run(args: &BackupArgs) -> Result<Outcome, StartError> {
+    if let Some(word @ ("list" | "try" | "take-over")) = args.from.to_str()
+        && !args.from.exists()
+    {
+        return Err(StartError::Usage(format!(
+            "there is no folder {word}; did you mean: roundtable backups {word}"
+        )));
+    }
     let backup =
         back_up::<Restorable>(&args.from, &args.to, given_key(args.key_file.as_deref())?.as_ref())?;
     say!("{} has {} verified records", args.to.display(), backup.records);
@@ -35,12 +45,24 @@ pub(super) fn run(args: &BackupArgs) -> Result<Outcome, StartError> {
     Ok(Outcome::Done)
 }
 
-pub(super) fn run_verify(args: &VerifyArgs) -> Result<Outcome, StartError> {
+pub(super) fn run_verify(
+    args: &VerifyArgs,
+    options: &SourceOptions,
+) -> Result<Outcome, StartError> {
     let key = given_key(args.key_file.as_deref())?;
-    let (verified, _) = verify::<Replay>(&args.folder, key.as_ref())?;
+    #[cfg(feature = "replicated-log")]
+    let source = Source::open(&args.folder, options, key.as_ref(), (None, None))?;
+    #[cfg(feature = "replicated-log")]
+    let folder = {
+        source.generation().inspect(|it| say!("checking {it}"));
+        source.folder()
+    };
+    #[cfg(not(feature = "replicated-log"))]
+    let folder = &args.folder;
+    let (verified, _) = verify::<Replay>(folder, key.as_ref())?;
     #[cfg(feature = "replicated-log")]
     if verified.cluster_id.is_some() || args.head.is_some() {
-        check_state(args, key.as_ref())?;
+        check_state(args, &source, key.as_ref())?;
     }
     let records = verified.records;
     if key.is_some() {
@@ -57,33 +79,21 @@ pub(super) fn run_verify(args: &VerifyArgs) -> Result<Outcome, StartError> {
 
 /// Checks the hash chain of the folder, and prints its head. Then checks the files of its messages.
 #[cfg(feature = "replicated-log")]
-fn check_state(args: &VerifyArgs, key: Option<&crate::domain::Key>) -> Result<(), StartError> {
+fn check_state(
+    args: &VerifyArgs,
+    source: &Source,
+    key: Option<&crate::domain::Key>,
+) -> Result<(), StartError> {
     let failed = |problem| StartError::Data { path: args.folder.clone(), problem, source: None };
     let check = |stored| {
         let (head, state) = offline::checked_state(&stored, args.head).map_err(failed)?;
         Ok((head, state.files.needed_files()))
     };
-    let (head, mut needed) = crate::storage::backup::with_stored(&args.folder, key, check)?;
+    let (head, needed) = crate::storage::backup::with_stored(source.folder(), key, check)?;
     if let Some(head) = head {
         say!("the hash chain is intact up to its head {head}");
     }
-    let files = Uploads::in_folder(&args.folder);
-    let remedy = "a server fetches it from the others when somebody downloads it; for a backup, back up to this folder again";
-    let all = needed.len();
-    if files.is_cache() {
-        needed.retain(|id, _| files.path_of(*id).exists());
-    }
-    files.require(&needed, |id| files.is_sound(id), remedy)?;
-    let count = needed.values().flatten().count();
-    if needed.len() < all {
-        say!(
-            "files that are intact here: {count}; left to the bucket, and not checked: {}",
-            all - needed.len()
-        );
-    } else if count > 0 {
-        say!("the files of all messages are intact: {count}");
-    }
-    Ok(())
+    source.check_files(needed)
 }
 
 pub(super) fn say_last(folder: &Verified) {

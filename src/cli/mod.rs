@@ -33,6 +33,8 @@ mod audit;
 #[cfg(all(feature = "tls", feature = "web"))]
 mod authority;
 mod backup;
+#[cfg(feature = "replicated-log")]
+mod backups;
 mod connect;
 mod editor;
 mod environment;
@@ -55,6 +57,8 @@ mod server;
 mod setup;
 #[cfg(feature = "sites")]
 mod site;
+#[cfg(feature = "replicated-log")]
+mod source;
 mod top;
 mod window;
 
@@ -237,12 +241,14 @@ pub(crate) fn execute(command: Command) -> Result<Outcome, StartError> {
         Command::Factor(options) => factor::run(options),
         Command::Backup(args) => backup::run(&args),
         #[cfg(feature = "replicated-log")]
-        Command::Restore { args, bucket } => restore::run(&args, &bucket),
+        Command::Backups(command) => backups::run(command),
+        #[cfg(feature = "replicated-log")]
+        Command::Restore { args, source } => restore::run(&args, &source),
         #[cfg(feature = "replicated-log")]
         Command::Export(args) => restore::run_export(&args),
         #[cfg(feature = "import")]
         Command::Import(args) => import::run(&args),
-        Command::Verify(args) => backup::run_verify(&args),
+        Command::Verify { args, source } => backup::run_verify(&args, &source),
         Command::Key { what: KeyCommand::Create { file } } => create_key(file.as_deref()),
         Command::Key { what: KeyCommand::Seal { data, key_file, old_key_file, old_key_lost } } => {
             let old = old_key_file.map(|path| given_key(Some(&path))).transpose()?.flatten();

@@ -1,30 +1,29 @@
 //! `roundtable restore` makes a new data folder from a backup. `roundtable export` prints what a data folder has about one account.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 
+use super::args::files::SourceOptions;
 use super::backup::say_last;
-use super::output::{json_line, say, show};
+use super::output::{json_line, note, say, show};
+use super::source::Source;
 use super::{Outcome, warn};
 pub use crate::compat::options::ExportArgs;
 use crate::config::key_file::given_key;
-use crate::config::stores::BucketSettings;
 use crate::domain::ids::Name;
-use crate::domain::{ClusterId, Key, Kind, NodeId};
+use crate::domain::{Key, Kind, NodeId};
 use crate::error::StartError;
 use crate::input::options::number;
 use crate::input::{name, trim};
-use crate::objects::{FILES, Objects, name_of};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::export::Exporter;
 use crate::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
-use crate::storage::uploads::{FileId, Uploads, id_of};
-use crate::storage::{Stored, verify};
+use crate::storage::uploads::Uploads;
+use crate::storage::{Stored, Verified, verify};
 
-mod generation;
-
-use generation::{Fetched, download};
+mod files;
 
 pub(crate) const RESTORE_EXAMPLES: &str = "\
 The new folder starts a new cluster.
@@ -41,7 +40,7 @@ pub struct RestoreArgs {
     pub from: PathBuf,
     /// The new data folder
     pub to: PathBuf,
-    /// Leave out what happened after this local time, such as '2026-12-22 14:30'
+    /// Leave out what happened after this time: a local one such as '2026-12-22 14:30', or one with an offset
     #[arg(long = "until", value_name = "TIME", value_parser = local_ms)]
     pub until_ms: Option<u64>,
     /// Leave out these entries, because the servers crash when they apply them; their log names the index
@@ -55,7 +54,7 @@ pub struct RestoreArgs {
 /// The options of `roundtable export`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ExportOptions {
-    /// Data folder of a server, which may be running, or a backup of it
+    /// Data folder of a server, which may be running, a backup of it, or the place in --backup-to
     pub(crate) folder: PathBuf,
     /// The account
     #[arg(value_parser = name::user, required_unless_present_any = ["all", "rooms"])]
@@ -79,11 +78,12 @@ pub(crate) struct ExportOptions {
     #[arg(long, value_name = "FOLDER")]
     pub(crate) files_to: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) bucket: BucketSettings,
+    pub(crate) source: SourceOptions,
 }
 
-pub(super) fn run(args: &RestoreArgs, bucket: &BucketSettings) -> Result<Outcome, StartError> {
-    if let Restored { node_id, cluster_id: Some(cluster_id), .. } = restore(args, bucket, None)? {
+pub(super) fn run(args: &RestoreArgs, options: &SourceOptions) -> Result<Outcome, StartError> {
+    let Restored { node_id, verified, .. } = restore(args, options, None)?;
+    if let Some(cluster_id) = verified.cluster_id {
         say!(
             "stop all servers of the old cluster; start the others with empty data folders, and add them: roundtable member add"
         );
@@ -95,88 +95,77 @@ pub(super) fn run(args: &RestoreArgs, bucket: &BucketSettings) -> Result<Outcome
 /// The settings with which a restored folder starts.
 pub(super) struct Restored {
     node_id: NodeId,
+    pub(super) verified: Verified,
     pub(super) cluster: String,
     pub(super) design: String,
-    pub(super) cluster_id: Option<ClusterId>,
 }
 
-/// Makes the new data folder. It belongs to the server `id`, or else to the one that made the backup.
+/// Makes the new data folder. It belongs to the `server` with this id and key, or else to the one that made the backup.
 pub(super) fn restore(
     args: &RestoreArgs,
-    bucket: &BucketSettings,
-    id: Option<NodeId>,
+    options: &SourceOptions,
+    server: Option<(NodeId, &Key)>,
 ) -> Result<Restored, StartError> {
     let key = given_key(args.key_file.as_deref())?;
-    let (files_at, fetched) = (bucket.files()?, Fetched::new(args, bucket, key.as_ref())?);
-    let from = fetched.as_ref().map_or(&*args.from, |it| it.folder.path());
-    let wanted = Wanted { until_ms: args.until_ms, skip: args.skip.clone() };
-    let (stored, log) = read(from, key.as_ref(), &wanted)?;
+    let source = Source::open(&args.from, options, key.as_ref(), (args.until_ms, Some(&args.to)))?;
+    source.generation().inspect(|it| say!("restoring {it}"));
+    let (id, new_key) = server.map_or((None, key.as_ref()), |(id, key)| (Some(id), Some(key)));
+    let undo = files::Undo::prepare(&args.to);
+    let restored = restore_log(args, &source, id, new_key)?;
+    let copy_files = || {
+        let log = log_in(&args.to, new_key)?;
+        if args.skip.is_empty() {
+            return files::restore(&source, &log.into_state().files.needed_files(), &args.to);
+        }
+        // Another entry may crash the state, too. The server erases the files that it does not need.
+        let (mut needed, present) = (log.named_files(), source.files().listed()?);
+        needed.extend(present.into_iter().filter(|id| id.0 <= log.last()).map(|id| (id, None)));
+        files::restore(&source, &needed, &args.to)
+    };
+    copy_files().map_err(|error| undo.after(&error))?;
+    say!("{} is a new data folder of {}", args.to.display(), restored.node_id);
+    say_last(&restored.verified);
+    Ok(restored)
+}
+
+/// Writes all but the shared files, with `key`.
+pub(super) fn restore_log(
+    args: &RestoreArgs,
+    source: &Source,
+    id: Option<NodeId>,
+    key: Option<&Key>,
+) -> Result<Restored, StartError> {
+    let (stored, log) =
+        source.read(&Wanted { until_ms: args.until_ms, skip: args.skip.clone() })?;
     // An entry that crashes the servers would crash this check, too.
     if args.skip.is_empty() {
         let failed = |problem| StartError::Data { path: args.from.clone(), problem, source: None };
         check_chain(&stored, None).map_err(failed)?;
     }
-    let (node_id, last) = (id.unwrap_or_else(|| stored.node_id.clone()), log.last());
+    let node_id = id.unwrap_or_else(|| stored.node_id.clone());
     let (cluster, design) = (stored.cluster.to_string(), stored.design.clone());
     let mut stored = Stored { node_id: node_id.clone(), ..log.replace_log_of(stored) };
     // The records of votes say whose log it is. No other server of the old cluster will count them.
     for vote in stored.records.iter_mut().filter(|it| it.kind() == Kind::RequestVote) {
         vote.sender_id = node_id.to_string();
     }
-    let restored = stored.write(&args.to, key.as_ref())?;
-    restore_files(args, key.as_ref(), last, fetched.as_ref(), files_at.as_deref())?;
-    say!("{} is a new data folder of {node_id}", args.to.display());
-    say_last(&restored);
-    Ok(Restored { node_id, cluster, design, cluster_id: restored.cluster_id })
+    let verified = stored.write(&args.to, key)?;
+    Ok(Restored { node_id, verified, cluster, design })
 }
 
-/// Copies the files that were uploaded up to the entry `last`. The server erases those that were deleted. A lost one is only a warning.
-fn restore_files(
-    args: &RestoreArgs,
-    key: Option<&Key>,
-    last: u64,
-    fetched: Option<&Fetched>,
-    bucket: Option<&dyn Objects>,
-) -> Result<(), StartError> {
-    let [source, files] = [&args.from, &args.to].map(|it| Uploads::in_folder(it));
-    let incomplete = |error: &dyn std::fmt::Display| {
-        let problem = format!("is incomplete, delete it: {error}");
-        StartError::Data { path: args.to.clone(), problem, source: None }
-    };
-    // Another entry may crash this.
-    let log = args.skip.is_empty().then(|| read(&args.to, key, &Wanted::default())).transpose()?;
-    let needed = log.map(|(_, log)| log.into_state().files.needed_files());
-    let mut sound = match fetched {
-        Some(fetched) => {
-            let wanted =
-                |id: &FileId| needed.as_ref().map_or(id.0 <= last, |it| it.contains_key(id));
-            fetched
-                .copy_files(&files, bucket, wanted)
-                .map_err(|it| incomplete(&it))?
-                .into_iter()
-                .collect()
-        }
-        None => source.copy_to(&files, |id| id.0 <= last).map_err(|it| incomplete(&it))?,
-    };
-    if let Some(bucket) = bucket {
-        sound.extend(
-            bucket.list(FILES).map_err(|it| incomplete(&it))?.keys().filter_map(|it| id_of(it)),
-        );
-    }
-    let remedy = "all else is restored; copy it from another backup, or delete its message";
-    if let Err(lost) =
-        source.require(&needed.unwrap_or_default(), |id| Ok(sound.contains(&id)), remedy)
-    {
-        warn(&lost.to_string());
-    }
-    Ok(())
+/// The log with which a server would start in the restored `folder`.
+pub(super) fn log_in(folder: &Path, key: Option<&Key>) -> Result<OfflineLog, StartError> {
+    let log = OfflineLog::read(&verify::<Stored>(folder, key)?.1, &Wanted::default());
+    let failed = |problem| StartError::Data { path: folder.into(), problem, source: None };
+    log.map_err(failed)
 }
 
 pub(super) fn run_export(args: &ExportOptions) -> Result<Outcome, StartError> {
     let key = given_key(args.key_file.as_deref())?;
-    let (_, log) = read(&args.folder, key.as_ref(), &Wanted::default())?;
-    let state = log.into_state();
-    let Some(name) = &args.name else { return export_archive(args, &state) };
+    let source = Source::open(&args.folder, &args.source, key.as_ref(), (None, None))?;
+    source.generation().inspect(|it| note!("exporting {it}"));
+    let state = source.read(&Wanted::default())?.1.into_state();
+    let Some(name) = &args.name else { return export_archive(args, &source, &state) };
     let is_known =
         state.fault().is_none() && state.export(name, |line| show!("{}", json_line(&line)));
     must_be_whole(&state, &args.folder)?;
@@ -189,40 +178,37 @@ pub(super) fn run_export(args: &ExportOptions) -> Result<Outcome, StartError> {
         );
     }
     if let Some(to) = &args.files_to {
-        let (source, own) = (Uploads::in_folder(&args.folder), Exporter(&state).files_of(name));
         // A relative path may have no parent to sync.
         let to = Uploads::at(std::path::absolute(to).unwrap_or_else(|_| to.clone()));
-        let sound = source.copy_to(&to, |id| own.contains_key(id))?;
-        let remedy = if source.is_cache() {
+        let remedy = if source.leaves_files_to_bucket() {
             "all else is exported; give this command the server's --files-at"
         } else {
             "all else is exported; export from another server, or from a backup"
         };
-        let bucket = args.bucket.files()?;
-        let fetch =
-            |id| bucket.as_deref().map_or(Ok(false), |it| download(it, &name_of(id), id, &to));
-        source.require(&own, |id| Ok(sound.contains(&id) || fetch(id)?), remedy)?;
+        let (own, mut sound) = (Exporter(&state).files_of(name), BTreeSet::new());
+        for id in own.keys() {
+            sound.extend(source.copy_file(*id, &to)?.then_some(*id));
+        }
+        source.require(&own, |id| Ok(sound.contains(&id)), remedy)?;
     }
     Ok(Outcome::Done)
 }
 
 #[cfg(feature = "import")]
-fn export_archive(args: &ExportOptions, state: &ReplicatedStorage) -> Result<Outcome, StartError> {
-    let (source, bucket) = (Uploads::in_folder(&args.folder), args.bucket.files()?);
-    super::archive::run(args, state, &|id| {
-        if source.is_sound(id)? {
-            return source.open(id).map(Some);
-        }
-        let Some(bucket) = bucket.as_deref() else { return Ok(None) };
-        // The open file outlives its folder.
-        let folder = tempfile::tempdir()?;
-        let copies = Uploads::in_folder(folder.path());
-        download(bucket, &name_of(id), id, &copies)?.then(|| copies.open(id)).transpose()
-    })
+fn export_archive(
+    args: &ExportOptions,
+    source: &Source,
+    state: &ReplicatedStorage,
+) -> Result<Outcome, StartError> {
+    super::archive::run(args, state, &|id| source.open_file(id))
 }
 
 #[cfg(not(feature = "import"))]
-fn export_archive(_: &ExportOptions, _: &ReplicatedStorage) -> Result<Outcome, StartError> {
+fn export_archive(
+    _: &ExportOptions,
+    _: &Source,
+    _: &ReplicatedStorage,
+) -> Result<Outcome, StartError> {
     Err(StartError::Usage("an archive needs a program with the cargo feature import".into()))
 }
 
@@ -237,23 +223,28 @@ pub(super) fn must_be_whole(state: &ReplicatedStorage, folder: &Path) -> Result<
     Ok(())
 }
 
-/// Reads the data folder at `path`, and the `wanted` part of its log.
-fn read(
-    path: &Path,
-    key: Option<&Key>,
-    wanted: &Wanted,
-) -> Result<(Stored, OfflineLog), StartError> {
-    let (_, stored) = verify::<Stored>(path, key)?;
-    let log = OfflineLog::read(&stored, wanted);
-    let log =
-        log.map_err(|problem| StartError::Data { path: path.into(), problem, source: None })?;
-    Ok((stored, log))
+/// Parses a time to milliseconds since 1970. Without an offset or a zone it is local.
+pub(super) fn local_ms(text: &str) -> Result<u64, String> {
+    let text = trim(text);
+    let local = || {
+        let time = text.parse::<jiff::civil::DateTime>().ok().filter(|_| !text.contains('['))?;
+        time.to_zoned(jiff::tz::TimeZone::system()).ok()
+    };
+    let zoned = || text.parse::<jiff::Zoned>().ok().or_else(local).map(|it| it.timestamp());
+    let time = text.parse::<jiff::Timestamp>().ok().or_else(zoned);
+    let ms = time.and_then(|time| time.as_millisecond().try_into().ok());
+    ms.ok_or_else(|| "give a time such as '2026-12-22 14:30' or 2026-12-22T14:30+01:00".into())
 }
 
-/// Parses a local time to milliseconds since 1970.
-pub(super) fn local_ms(text: &str) -> Result<u64, String> {
-    let time = trim(text).parse::<jiff::civil::DateTime>().ok();
-    let time = time.and_then(|time| time.to_zoned(jiff::tz::TimeZone::system()).ok());
-    let ms = time.and_then(|time| time.timestamp().as_millisecond().try_into().ok());
-    ms.ok_or_else(|| "give a time such as '2026-12-22 14:30'".into())
+#[cfg(test)]
+mod tests {
+    use super::local_ms;
+
+    #[test]
+    fn an_offset_counts_and_an_unknown_zone_is_refused() {
+        for text in ["1970-01-01T02:00:00+01:00", "1970-01-01 01:00Z", "1970-01-01 00:30-0030"] {
+            assert_eq!(local_ms(text), Ok(3_600_000), "{text}");
+        }
+        assert!(local_ms("2026-12-22 14:30[Nowhere/Else]").is_err());
+    }
 }

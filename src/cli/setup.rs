@@ -5,11 +5,12 @@
 
 #![expect(clippy::disallowed_methods, reason = "the shell reads the clock: waiting has a deadline")]
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use clap::Args;
 
+use super::args::files::{Choice, SourceOptions};
 use super::connect::Servers;
 use super::join_token::{JoinToken, LASTS, no_tls, quoted, random_token};
 use super::output::say;
@@ -36,6 +37,7 @@ use crate::visible::visible;
 
 mod home;
 mod machine;
+mod places;
 mod service;
 mod site;
 
@@ -65,12 +67,14 @@ pub(crate) struct InitArgs {
     /// Begin with the newest backup in this folder or bucket
     #[arg(long, value_name = "PLACE", requires = "key_file")]
     restore: Option<PathBuf>,
-    /// With --restore: leave out what happened after this local time
+    /// With --restore: leave out what happened after this time, which is local unless it has an offset
     #[arg(long, value_name = "TIME", value_parser = local_ms, requires = "restore")]
     until: Option<u64>,
     /// With --restore: file with the key of the backup
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
+    #[command(flatten)]
+    choice: Choice,
     #[command(flatten)]
     stores: StoreSettings,
     #[arg(skip)]
@@ -91,17 +95,23 @@ pub(crate) struct JoinArgs {
 }
 
 pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
+    if args.restore.is_none() && (args.choice.chat.is_some() || args.choice.generation.is_some()) {
+        return Err(StartError::Usage("--chat and --generation need --restore".into()));
+    }
     let mut home = Home::open(args.machine.dir.as_deref())?;
     // The variable of this flag may still name the key of another cluster.
     let of_backup =
         args.restore.as_ref().map(|_| given_key(args.key_file.as_deref())).transpose()?.flatten();
     let key = match (home.key()?, of_backup) {
-        (Some(own), Some(other)) if own != other => return Err(home.of_another_chat()),
+        (Some(own), Some(other)) if own != other => {
+            say!("The backup has another key than this machine. The machine keeps its own.");
+            own
+        }
         (own, other) => own.or(other).map_or_else(random_key, Ok)?,
     };
     if home.is_new() {
-        check_stores(&args.stores)?;
         let mut shared = args.given.read()?;
+        places::check(&args.stores, &shared, &home)?;
         if let Some(Place::Folder(path)) = &args.stores.backup_to {
             shared.insert("backup-to".into(), Setting::Value(path.display().to_string()));
         }
@@ -112,27 +122,8 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         }
         home.check()?;
     }
-    match &args.restore {
-        Some(_) if home.has_data() && home.get("recover").is_none() => {
-            let problem =
-                "has data, so nothing was restored; stop the server, and move it away first".into();
-            return Err(StartError::Data { path: home.data(), problem, source: None });
-        }
-        Some(from) if !home.has_data() => {
-            service::prepare_data(&home)?;
-            let what = RestoreArgs {
-                from: from.clone(),
-                to: home.data(),
-                until_ms: args.until,
-                skip: Vec::new(),
-                key_file: args.key_file.clone(),
-            };
-            let restored = restore(&what, &args.stores.bucket, Some(home.id()?))?;
-            home.set("cluster", &restored.cluster);
-            home.set("design", &restored.design);
-            home.set("recover", &restored.cluster_id.unwrap_or_default().to_string());
-        }
-        _ => {}
+    if let Some(from) = &args.restore {
+        restore_into(&mut home, from, args, &key)?;
     }
     let own = start(&home, &key)?;
     let status = settle(&mut home, &key, &own)?;
@@ -150,7 +141,36 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         );
     }
     invite_servers(&own, &key, &status)?;
-    Ok(conclude(&home, &own))
+    let outcome = conclude(&home, &own);
+    places::confirm(&home, &own).map(|()| outcome)
+}
+
+fn restore_into(
+    home: &mut Home,
+    from: &Path,
+    args: &InitArgs,
+    key: &Key,
+) -> Result<(), StartError> {
+    if home.has_data() {
+        let problem =
+            "has data, so nothing was restored; stop the server, and move it away first".into();
+        let refusal = StartError::Data { path: home.data(), problem, source: None };
+        return home.get("recover").map(drop).ok_or(refusal);
+    }
+    service::prepare_data(home)?;
+    let what = RestoreArgs {
+        from: from.into(),
+        to: home.data(),
+        until_ms: args.until,
+        skip: Vec::new(),
+        key_file: args.key_file.clone(),
+    };
+    let options = SourceOptions { choice: args.choice.clone(), bucket: args.stores.bucket.clone() };
+    let restored = restore(&what, &options, Some((home.id()?, key)))?;
+    home.set("cluster", &restored.cluster);
+    home.set("design", &restored.design);
+    home.set("recover", &restored.verified.cluster_id.unwrap_or_default().to_string());
+    Ok(())
 }
 
 /// Prints a command for each server that is lacking to three.
@@ -214,16 +234,8 @@ pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
     if tell_voters(&settle(&mut home, &key, &own)?) < 3 {
         say!("Join a third machine. For a new token: roundtable invite --server");
     }
-    Ok(conclude(&home, &own))
-}
-
-/// A mistake is cheapest before anything is written.
-fn check_stores(settings: &StoreSettings) -> Result<(), StartError> {
-    let stores = settings.open()?;
-    for store in stores.files.into_iter().chain(stores.backups.map(|it| it.to)) {
-        store.list("probe/").map_err(|error| StartError::Other(format!("{store}: {error}")))?;
-    }
-    Ok(())
+    let outcome = conclude(&home, &own);
+    places::confirm(&home, &own).map(|()| outcome)
 }
 
 /// Repeats `step` until it succeeds, is refused for good, or has failed for too long.

@@ -7,6 +7,7 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
 
 use super::options::{ClientArgs, UserArgs};
 use super::settings::Settings;
+use crate::cli::args::files::SourceOptions;
 use crate::cli::args::user::full_name;
 use crate::cli::args::{
     BackupArgs, Command, ConnectArgs, ExplainArgs, KeyCommand, MemberArgs, MemberCommand,
@@ -104,7 +105,7 @@ pub struct CommandLine<C> {
 pub struct More(Option<Command>);
 
 /// The commands that have further options.
-const GROWN: [&str; 6] = ["server", "client", "user", "export", "explain", "restore"];
+const GROWN: [&str; 7] = ["server", "client", "user", "export", "explain", "restore", "verify"];
 
 /// Adds to `command` the options that only its namesake below `parent` has.
 fn with_options(mut command: clap::Command, parent: &clap::Command) -> clap::Command {
@@ -194,14 +195,15 @@ impl Subcommand {
             (Self::Invite(it), _) => Command::Invite(it),
             (Self::Backup(it), _) => Command::Backup(it),
             #[cfg(feature = "replicated-log")]
-            (Self::Restore(args), Some(Command::Restore { bucket, .. })) => {
-                Command::Restore { args, bucket }
+            (Self::Restore(args), Some(Command::Restore { source, .. })) => {
+                Command::Restore { args, source }
             }
             #[cfg(feature = "replicated-log")]
-            (Self::Restore(args), _) => {
-                Command::Restore { args, bucket: crate::config::stores::BucketSettings::default() }
+            (Self::Restore(args), _) => Command::Restore { args, source: SourceOptions::default() },
+            (Self::Verify(args), Some(Command::Verify { source, .. })) => {
+                Command::Verify { args, source }
             }
-            (Self::Verify(it), _) => Command::Verify(it),
+            (Self::Verify(args), _) => Command::Verify { args, source: SourceOptions::default() },
             (Self::Key { what }, _) => Command::Key { what },
         }
     }

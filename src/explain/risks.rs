@@ -82,10 +82,12 @@ fn backup(status: &ClusterStatus) -> Option<Finding> {
         Some(fault) => format!("The backup of {node} has a fault: {fault}."),
         None => is_old.then(|| format!("{node} knows of {last}."))?,
     };
-    Some(Finding::trouble(
-        what,
-        "Check the place in --backup-to, and that all servers have this setting. They try again by themselves.",
-    ))
+    let remedy = if backup.has_loss {
+        "Check the place in --backup-to, and that its disk is mounted. If they are lost for good: roundtable backups now --accept-loss"
+    } else {
+        "Check the place in --backup-to, and that all servers have this setting. They try again by themselves, or at once with: roundtable backups now"
+    };
+    Some(Finding::trouble(what, remedy))
 }
 
 fn mixed_versions(said: &[&ClusterStatus]) -> Option<Finding> {

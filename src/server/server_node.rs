@@ -43,6 +43,7 @@ mod chats;
 mod clients;
 mod designs;
 mod inbound;
+mod orders;
 mod peers;
 pub(crate) mod recovery;
 mod status;

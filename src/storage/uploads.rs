@@ -25,6 +25,8 @@ mod copies;
 
 /// What the name of an unfinished file begins with.
 const PART: &str = "part-";
+/// An empty file in `in-bucket/`.
+const NEW_TO_BUCKET: &str = "not-owner";
 /// The size of one read, in bytes.
 const CHUNK_BYTES: usize = 64 * 1024;
 /// A file is synced after this many bytes. The sync of more would delay that of the log.
@@ -129,6 +131,26 @@ impl Uploads {
             (true, false) => fs::remove_dir_all(self.in_bucket().0),
             _ => Ok(()),
         }
+    }
+
+    /// Whether this data folder has come to a bucket that may be another cluster's. One of version 0.4 counts as its owner.
+    pub(crate) fn is_new_to_bucket(&self) -> io::Result<bool> {
+        Ok(!self.is_cache() || self.in_bucket().0.join(NEW_TO_BUCKET).try_exists()?)
+    }
+
+    pub(crate) fn set_new_to_bucket(&self, is_new: bool) -> io::Result<()> {
+        let mark = self.in_bucket().0.join(NEW_TO_BUCKET);
+        self.set_cache(true)?;
+        if is_new {
+            files::create(files::options().append(true).create(true), &mark).map(drop)
+        } else {
+            files::if_present(fs::remove_file(mark)).map(drop)
+        }
+    }
+
+    /// Whether the disk can afford copies of files that a bucket has: it has twice the space at which `explain` warns.
+    pub(crate) fn is_roomy(&self) -> bool {
+        self.space().is_none_or(|[free, size]| free > (size / 5).clamp(1 << 30, 20 << 30))
     }
 
     /// Creates an empty file with the name of `id`, unless there is one.

@@ -80,6 +80,7 @@ Example:
 pub(crate) const BACKUP_EXAMPLES: &str = "\
 Run it on the machine of the server. A second backup to the same folder copies only what is new.
 The copy is verified. It contains private messages: only its owner can read it.
+For the automatic backups of --backup-to, see: roundtable backups --help
 
 Example:
   roundtable backup data/n1 /backup/n1 --key-file cluster.key";

@@ -19,7 +19,7 @@ pub struct BackupArgs {
 /// The options of `roundtable verify`.
 #[derive(Args, Clone, Debug)]
 pub struct VerifyArgs {
-    /// Data folder of the server (its --data), or a backup of it
+    /// Data folder of the server (its --data), a backup of it, or the place in --backup-to
     pub folder: PathBuf,
     /// Also prove that it has the entries up to this head, which `status` or an earlier `verify` has printed
     #[cfg(feature = "replicated-log")]
@@ -28,6 +28,29 @@ pub struct VerifyArgs {
     /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
     #[arg(long, value_name = "FILE")]
     pub key_file: Option<PathBuf>,
+}
+
+// Which of the automatic backups in a place is meant. A doc comment would become the description of each command.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct Choice {
+    /// The chat whose backup to take, if the place has several; `roundtable backups list` shows them
+    #[arg(long, value_name = "ID")]
+    pub(crate) chat: Option<crate::domain::ClusterId>,
+    /// The backup to take, as `roundtable backups list` names it [default: the newest]
+    #[arg(long, value_name = "NAME")]
+    pub(crate) generation: Option<String>,
+    /// Go on if shared files in that backup are damaged, and leave them out
+    #[arg(long)]
+    pub(crate) skip_damaged_files: bool,
+}
+
+// How to reach and choose a backup.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct SourceOptions {
+    #[command(flatten)]
+    pub(crate) choice: Choice,
+    #[command(flatten)]
+    pub(crate) bucket: crate::config::stores::BucketSettings,
 }
 
 /// What `roundtable key` can do.

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::domain::ClusterId;
+
 /// See the module. Servers before version 0.4 send none of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Operation {
@@ -17,6 +19,12 @@ pub(crate) struct Operation {
     pub(crate) bucket: Option<BucketStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) backup: Option<BackupStatus>,
+    /// To whom the bucket for files belongs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) bucket_owner: Option<Ownership>,
+    /// The other clusters with this key that have backups in the same place.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) other_chats: Vec<ClusterId>,
 }
 
 impl Operation {
@@ -49,8 +57,11 @@ pub(crate) struct BackupStatus {
     /// Since when this server has had something to back up.
     pub(crate) since_ms: u64,
     pub(crate) every_ms: u64,
-    /// What went wrong in the last attempt.
+    /// What is wrong with the backups.
     pub(crate) fault: Option<String>,
+    /// Whether generations have vanished or were damaged, which no further attempt mends.
+    #[serde(default)]
+    pub(crate) has_loss: bool,
 }
 
 impl BackupStatus {
@@ -58,4 +69,51 @@ impl BackupStatus {
     pub(crate) fn age_ms(&self, now_ms: u64) -> u64 {
         now_ms.saturating_sub(self.last_ms.unwrap_or(self.since_ms))
     }
+}
+
+/// The cluster that writes and deletes in a bucket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Ownership {
+    Own,
+    Other(ClusterId),
+    /// Another one, which has left no id.
+    Unnamed,
+}
+
+/// STATUS, as an operator's request for work outside the log. The first request begins the work, and repeats ask for its progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Order {
+    /// Random.
+    pub(crate) id: u32,
+    pub(crate) task: Task,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Task {
+    /// Write one small object to each place.
+    TryWriting,
+    BackUp {
+        accepts_loss: bool,
+    },
+    TakeOver {
+        from: Option<ClusterId>,
+    },
+}
+
+/// The answer to an [`Order`]. A server before version 0.5 sends its status instead.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Ordered {
+    pub(crate) progress: Option<Progress>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Progress {
+    Working,
+    Done(String),
+    /// It is no work for this server.
+    Skipped(String),
+    Failed(String),
 }

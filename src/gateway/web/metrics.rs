@@ -159,7 +159,7 @@ impl Page {
             );
             self.gauge(
                 "backup_failing",
-                "Whether the last attempt had a fault.",
+                "Whether the backups have a fault.",
                 u8::from(backup.fault.is_some()),
             );
         }

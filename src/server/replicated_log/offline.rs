@@ -8,7 +8,7 @@
 //!
 //! The last entries of a log may not be committed. They count here, as they do after `--recover`.
 
-use crate::domain::content::MembersContent;
+use crate::domain::content::{FileSynced, MembersContent};
 use crate::domain::{
     ChainHead, ClusterName, Entry, Incarnation, Index, Kind, Message, NodeId, timestamp,
 };
@@ -263,6 +263,15 @@ impl OfflineLog {
     /// The index of the last entry.
     pub(crate) fn last(&self) -> Index {
         self.state.applied() + self.entries.len() as Index
+    }
+
+    /// The files of the snapshot, and those that were synced later, without their messages. It applies no entry.
+    pub(crate) fn named_files(&self) -> NeededFiles {
+        let synced = self.entries.iter().filter(|it| it.kind() == Kind::FileSynced);
+        let synced = synced.filter_map(|it| it.content.parse::<FileSynced>().ok());
+        let ids =
+            self.state.files.needed_files().into_keys().chain(synced.map(|it| (it.file, it.hash)));
+        ids.map(|id| (id, None)).collect()
     }
 
     /// The contents of a data folder that has this log instead of the one in `stored`.

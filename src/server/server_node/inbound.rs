@@ -91,7 +91,10 @@ impl ServerNode {
             Kind::Hello if !trusted => return Err(RequestError::KeyNeeded.into()),
             Kind::Hello => self.handle_hello(request)?,
             Kind::ClientJoin => return self.handle_client_join(request),
-            Kind::Status => self.answer_status(request, reader)?,
+            Kind::Status => match msg.content.parse() {
+                Ok(order) => self.answer_order(request, order)?,
+                Err(_) => self.answer_status(request, reader)?,
+            },
             Kind::Audit
             | Kind::Enrol
             | Kind::Member

@@ -35,6 +35,7 @@ mod bucket;
 mod cache;
 mod checks;
 mod keeper;
+mod orders;
 
 use cache::Cache;
 use checks::Checks;
@@ -73,13 +74,25 @@ pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> io::Result<()> {
     let free_bytes = folder.free_bytes();
     shell.tell_files(|files| files.serve(free_bytes, wake));
     let stores = shell.node.lock().core.limits.files.stores.clone();
-    if let Err(error) = folder.set_cache(stores.files.is_some()) {
+    // With `--recover`, the folder of the bucket's owner becomes that of another cluster.
+    let recovers = shell.node.lock().core.config.recover.is_some();
+    let was_in_use = || !folder.in_bucket().list().is_ok_and(|it| it.is_empty());
+    let noted = if stores.files.is_some() && (!folder.is_cache() || recovers && was_in_use()) {
+        folder.set_new_to_bucket(true)
+    } else {
+        folder.set_cache(stores.files.is_some())
+    };
+    if let Err(error) = noted {
         log::warn!("cannot note whether files are in a bucket: {error}");
     }
     let cache = stores.files.map(|bucket| Cache::new(bucket, stores.cache_bytes, folder.clone()));
     let kept = shell.uploads.get_or_init(|| Kept(folder, Checks::default(), cache));
     if kept.2.is_some() {
         spawn(shell, "bucket", |files| files.cache.into_iter().for_each(|it| files.tend(it)))?;
+    }
+    if kept.2.is_some() || stores.backups.is_some() {
+        let plan = stores.backups.clone();
+        spawn(shell, "orders", move |files| files.take_orders(plan.as_ref()))?;
     }
     let data = data.to_path_buf();
     backups::remove_copy(&data);
@@ -144,7 +157,8 @@ impl Files for FileService<'_> {
         }
         let unstored = |error| (503, format!("The file was not stored: {error}."));
         let _held = self.hold(file);
-        self.cache.map_or(Ok(()), |it| it.prepare_upload(file, size)).map_err(unstored)?;
+        let prepare = |it: &Cache| it.prepare_upload(self.cluster(), file, size);
+        self.cache.map_or(Ok(()), prepare).map_err(unstored)?;
         let full = || (507, "The server's disk is full.".to_string());
         if size > self.folder.free_bytes() {
             return Err(full());
@@ -156,13 +170,15 @@ impl Files for FileService<'_> {
                 ErrorKind::InvalidData => differs(),
                 _ => unstored(error),
             })?;
-        self.cache.map_or(Ok(()), |it| it.put((file, hash))).map_err(|error| {
-            if known.is_some_and(|(_, first)| first.is_none()) {
-                // No server has reported it, and the cache could not evict it.
-                let _ = self.folder.remove((file, hash));
-            }
-            unstored(error)
-        })?;
+        self.cache.filter(|it| it.is_own()).map_or(Ok(()), |it| it.put((file, hash))).map_err(
+            |error| {
+                if known.is_some_and(|(_, first)| first.is_none()) {
+                    // No server has reported it, and the cache could not evict it.
+                    let _ = self.folder.remove((file, hash));
+                }
+                unstored(error)
+            },
+        )?;
         self.report((file, hash));
         let stored = self.wait_for(MAJORITY_WAIT, |engine| match engine.storage.files.file(file) {
             None => Some(Err(gone())),
@@ -273,7 +289,7 @@ impl FileService<'_> {
         if self.folder.open(id).and_then(|it| it.take(12).read_to_end(&mut first)).is_err() {
             return;
         }
-        let in_bucket = self.cache.is_some_and(|it| it.is_stored(id));
+        let in_bucket = self.cache.is_some_and(|it| it.is_own() && it.is_stored(id));
         self.shell.step(|node: &mut ServerNode, step| {
             let Some((engine, core)) = node.parts::<LogEngine>() else { return };
             let (media, node) = (media_of(&first).map(String::from), core.server_id.clone());

@@ -21,18 +21,24 @@ impl Uploads {
     ) -> Result<BTreeSet<FileId>, StartError> {
         let mut sound = BTreeSet::new();
         for id in self.listed()?.union(&to.listed()?).copied().filter(wanted) {
-            let copy = || -> io::Result<_> {
-                let mut file = self.open(id)?;
-                to.write(id.0, (file.metadata()?.len(), Some(id.1)), &mut file)
-            };
-            match (!to.is_sound(id).map_err(|error| to.unreadable(id, error))?).then(copy) {
-                None | Some(Ok(_)) => _ = sound.insert(id),
-                Some(Err(_))
-                    if !self.is_sound(id).map_err(|error| self.unreadable(id, error))? => {}
-                Some(Err(error)) => return Err(unusable(&to.0, "write", error)),
-            }
+            sound.extend(self.copy_one(id, to)?.then_some(id));
         }
         Ok(sound)
+    }
+
+    /// The same for the file `id`. Returns whether it is sound in `to` then.
+    pub(crate) fn copy_one(&self, id: FileId, to: &Self) -> Result<bool, StartError> {
+        let copy = || -> io::Result<_> {
+            let mut file = self.open(id)?;
+            to.write(id.0, (file.metadata()?.len(), Some(id.1)), &mut file)
+        };
+        match (!to.is_sound(id).map_err(|error| to.unreadable(id, error))?).then(copy) {
+            None | Some(Ok(_)) => Ok(true),
+            Some(Err(_)) if !self.is_sound(id).map_err(|error| self.unreadable(id, error))? => {
+                Ok(false)
+            }
+            Some(Err(error)) => Err(unusable(&to.0, "write", error)),
+        }
     }
 
     /// Removes from this backup what neither its `source` has, nor its state needs.
@@ -74,7 +80,7 @@ impl Uploads {
         StartError::Data { path: self.path_of(id), problem, source: Some(error) }
     }
 
-    fn listed(&self) -> Result<BTreeSet<FileId>, StartError> {
+    pub(crate) fn listed(&self) -> Result<BTreeSet<FileId>, StartError> {
         self.list().map_err(|error| unusable(&self.0, "list", error))
     }
 }

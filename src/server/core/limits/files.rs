@@ -1,5 +1,7 @@
 //! The limits of the files that users share.
 
+use crate::domain::content::operation::{Order, Progress};
+
 /// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct FileLimits {
@@ -9,4 +11,6 @@ pub(crate) struct FileLimits {
     pub(crate) quota: u64,
     /// Where the threads keep files and backups, besides the data folder.
     pub(crate) stores: crate::objects::Stores,
+    /// What operators have asked these threads to do, the oldest first.
+    pub(crate) orders: Vec<(Order, Progress)>,
 }

@@ -1,189 +1,266 @@
-//! The thread `backup`: adds a [generation](crate::objects::generations) when the newest one is too old, or has another key.
+//! The thread `backup`: adds a [generation](crate::objects::generations) when one is due, removes old ones, and reports what is wrong.
 //!
-//! The place of the backups is the only record of them, so neither a restart nor a new leader changes the schedule. The leader writes to a
-//! bucket. A folder may be on any machine, so each server looks after its own, and a lock keeps apart those that share one.
+//! The schedule and most faults follow from what the place has, so neither a restart nor a new leader changes them. The [ledger] has the
+//! rest. The leader writes to a bucket. A folder may be on any machine, so each server looks after its own, and a lock keeps apart those
+//! that share one.
 
-use std::collections::BTreeSet;
-use std::fs::{self, File, TryLockError};
+use std::fs::{File, TryLockError};
 use std::io;
 use std::path::Path;
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
-use super::{APPLY_WAIT, FileService, LOOK_EVERY, LogEngine};
+use super::FileService;
+use super::orders::{ORDER_INTERVAL, SURVEY_INTERVAL, now_ms};
+use crate::domain::ClusterId;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::operation::BackupStatus;
-use crate::domain::{ClusterId, Key, Kind, Message};
-use crate::objects::folder::Folder;
-use crate::objects::generations::Generation;
-use crate::objects::{BackupPlan, Objects, name_of};
-use crate::server::replicated_log::offline::Restorable;
-use crate::storage::backup::copy_folder;
-use crate::storage::files::if_present;
-use crate::storage::uploads::Uploads;
+use crate::domain::content::operation::{BackupStatus, Progress, Task};
+use crate::objects::BackupPlan;
+use crate::objects::generations::survey::{Condition, Survey};
+use crate::objects::generations::{Backups, FORMAT, Generation};
 
-/// The verified copy of the log and the history, in the data folder, while it is being stored.
-const COPY: &str = "backup.part";
+mod ledger;
+mod writer;
+
+use ledger::Ledger;
+pub(super) use writer::remove_copy;
+
 /// The longest time between two looks at the place.
 const LOOK_INTERVAL: Duration = Duration::from_secs(60);
-/// After a failure it rests this many times as long as the attempt has taken.
-const REST_FACTOR: u32 = 10;
+/// The rest after a first fault. It doubles with each further one, up to the time between two looks.
+const FIRST_RETRY: Duration = Duration::from_secs(2);
+/// The names of generations have whole seconds.
+const SECOND: Duration = Duration::from_secs(1);
 
-/// Removes the copy in the folder `data`, which has texts that may be deleted later.
-pub(super) fn remove_copy(data: &Path) {
-    if let Err(error) = if_present(fs::remove_dir_all(data.join(COPY))) {
-        log::warn!("cannot remove {COPY} from the data folder: {error}");
-    }
+/// What the thread knows.
+struct Schedule<'a> {
+    server: &'a FileService<'a>,
+    plan: &'a BackupPlan,
+    data: &'a Path,
+    backups: Backups,
+    cluster: ClusterId,
+    since_ms: u64,
+    ledger: Ledger,
+    survey: Survey,
+    surveyed: Option<Instant>,
+    /// Whether all that is outdated in the survey was removed.
+    is_pruned: bool,
 }
 
-fn now_ms() -> u64 {
-    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
+fn is_backup(task: &Task) -> bool {
+    matches!(task, Task::BackUp { .. })
 }
 
 impl FileService<'_> {
     /// The body of `backup`.
     pub(super) fn back_up_regularly(&self, plan: &BackupPlan, data: &Path) {
-        let every_ms = plan.every.as_millis().min(NUMBER_MAX.into()) as u64;
-        let mut status = BackupStatus { every_ms, since_ms: now_ms(), ..BackupStatus::default() };
-        let (mut rest, mut lacking) = (Duration::from_secs(1), 0);
-        while self.shell.threads.wait(rest) {
-            let Some(cluster) = self.cluster_to_back_up() else {
-                status.since_ms = now_ms();
-                continue;
-            };
-            let begin = Instant::now();
-            let done = self.back_up_if_due(plan, (cluster, data), &mut status);
-            remove_copy(data);
-            rest = (plan.every / 4).min(LOOK_INTERVAL);
-            let fault = match done {
-                Ok(count) => {
-                    lacking = count.unwrap_or(lacking);
-                    (lacking > 0).then(|| format!("it lacks {lacking} of the shared files"))
-                }
-                Err(error) => {
-                    rest = (begin.elapsed() * REST_FACTOR).clamp(rest, plan.every);
-                    Some(error.to_string())
-                }
-            };
-            if let Some(new) = fault.as_ref().filter(|_| fault != status.fault) {
-                log::warn!("the backup to {} has a fault: {new}", plan.to);
+        let schedule = |cluster| Schedule {
+            server: self,
+            plan,
+            data,
+            backups: self.backups_in(plan),
+            cluster,
+            since_ms: now_ms(),
+            ledger: Ledger::read(data, format!("{cluster} in {}", plan.to)),
+            survey: Survey::new(),
+            surveyed: None,
+            is_pruned: false,
+        };
+        // A restart must not hide a fault.
+        self.cluster().map(schedule).filter(|it| it.ledger.fault.is_some()).inspect(Schedule::tell);
+        while self.shell.threads.wait(SECOND) {
+            let order = self.next_order(is_backup);
+            // After a disaster, an empty chat must not become the newest backup.
+            let is_used = self.look(|engine, core| {
+                let state = &engine.storage;
+                core.is_ready() && (state.count_accounts() > 0 || state.rooms().next().is_some())
+            });
+            if let Some(cluster) = self.cluster().filter(|_| is_used) {
+                return schedule(cluster).run();
             }
-            status.fault = fault;
-            self.tell_backup(&status);
+            if let Some(order) = order {
+                let reason = "it is not ready, or the chat has no account and no message yet";
+                self.answer(order, Progress::Skipped(reason.into()));
+            }
+        }
+    }
+}
+
+impl Schedule<'_> {
+    fn run(mut self) {
+        let (threads, interval) =
+            (&self.server.shell.threads, (self.plan.every / 4).min(LOOK_INTERVAL));
+        let (mut look_at, mut retry, mut saved) =
+            (Instant::now(), FIRST_RETRY, self.ledger.clone());
+        let mut ordered = None;
+        while threads.wait(ORDER_INTERVAL) {
+            if ordered.is_none()
+                && let Some(order) = self.server.next_order(is_backup)
+            {
+                if order.task == (Task::BackUp { accepts_loss: true }) {
+                    self.ledger.accept_loss(now_ms());
+                }
+                ordered = Some((order, now_ms()));
+                (look_at, self.surveyed) = (Instant::now() + SECOND, None);
+            }
+            if Instant::now() < look_at {
+                continue;
+            }
+            let (begin, done) = (Instant::now(), self.look(ordered.map(|it| it.1)));
+            self.note_fault(done.as_ref().err());
+            if self.ledger != saved {
+                match self.ledger.write(self.data) {
+                    Ok(()) => saved = self.ledger.clone(),
+                    Err(error) => log::warn!("cannot note the state of the backups: {error}"),
+                }
+            }
+            self.tell();
+            let mut rest = interval;
+            if self.ledger.fault.is_some() {
+                rest = retry.min(interval).max(begin.elapsed().min(SURVEY_INTERVAL));
+                retry = (2 * retry).min(LOOK_INTERVAL);
+            } else {
+                retry = FIRST_RETRY;
+            }
+            match (ordered, done.unwrap_or_else(|error| Progress::Failed(error.to_string()))) {
+                (Some(_), Progress::Working) => rest = SECOND,
+                (Some((order, _)), progress) => {
+                    self.server.answer(order, progress);
+                    ordered = None;
+                }
+                (None, _) => {}
+            }
+            look_at = Instant::now() + rest;
         }
     }
 
-    fn tell_backup(&self, status: &BackupStatus) {
-        self.shell.node.lock().core.limits.operation.backup = Some(status.clone());
+    fn every_ms(&self) -> u64 {
+        self.plan.every.as_millis().min(NUMBER_MAX.into()) as u64
     }
 
-    /// `None` while the server starts, and while the chat is empty: after a disaster, that must not become the newest backup.
-    fn cluster_to_back_up(&self) -> Option<ClusterId> {
-        self.look(|engine, core| {
-            let is_used =
-                engine.storage.count_accounts() > 0 || engine.storage.rooms().next().is_some();
-            engine.log.cluster_id().filter(|_| is_used && core.is_ready())
+    fn tell(&self) {
+        let Ledger { last_ms, fault, .. } = self.ledger.clone();
+        let (since_ms, every_ms, has_loss) =
+            (self.since_ms, self.every_ms(), self.loss().is_some());
+        let status = BackupStatus { last_ms, since_ms, every_ms, fault, has_loss };
+        self.server.shell.node.lock().core.limits.operation.backup = Some(status);
+    }
+
+    /// Does what is due. An operator may have ordered a generation at `ordered_ms`.
+    fn look(&mut self, ordered_ms: Option<u64>) -> io::Result<Progress> {
+        let lock = self.plan.to.lock_file()?;
+        let is_taken =
+            matches!(lock.as_ref().map(File::try_lock), Some(Err(TryLockError::WouldBlock)));
+        self.survey()?;
+        self.tell();
+        if !self.server.is_in_charge(self.plan) {
+            return Ok(Progress::Skipped("it does not lead, or does not vote".into()));
+        }
+        // The time comes first: the generation has all that was committed by then.
+        let new = self.backups.begin(self.cluster, now_ms());
+        if is_taken || self.survey.contains_key(&new) {
+            return Ok(Progress::Working);
+        }
+        if self.is_due(ordered_ms) {
+            if !self.server.catches_up() {
+                return Ok(Progress::Failed("it has not caught up with the leader".into()));
+            }
+            self.add(&new)?;
+        }
+        let progress = match self.usable().next() {
+            Some((newest, it)) if it.is_whole() => {
+                Progress::Done(format!("the backup {newest} is complete in {}", self.plan.to))
+            }
+            _ => Progress::Failed(self.lack().or_else(|| self.loss()).unwrap_or_default()),
+        };
+        if !self.is_pruned && self.server.is_in_charge(self.plan) {
+            self.backups.prune(&self.survey, self.plan.keep, now_ms()).map_err(|error| {
+                io::Error::other(format!("it was written, but old generations stay: {error}"))
+            })?;
+            self.survey()?;
+            self.is_pruned = true;
+        }
+        Ok(progress)
+    }
+
+    /// Lists the generations. Their parts are compared only after a change, and now and then.
+    fn survey(&mut self) -> io::Result<()> {
+        let listed = self.backups.of_cluster(self.cluster)?;
+        if !self.survey.keys().eq(&listed)
+            || self.surveyed.is_none_or(|at| at.elapsed() >= SURVEY_INTERVAL)
+        {
+            self.survey = self.backups.survey(&listed)?;
+            (self.surveyed, self.is_pruned) = (Some(Instant::now()), false);
+        }
+        // Another server may keep fewer.
+        let keep = self.survey.values().filter_map(|it| it.keep).fold(self.plan.keep, usize::min);
+        self.ledger.see(listed.iter().map(Generation::ms).collect(), keep);
+        let last_ms = self.usable().find(|it| it.1.is_whole()).map(|it| it.0.ms());
+        let newest_ms = self.usable().next().map(|it| it.0.ms());
+        self.ledger.last_ms = last_ms;
+        self.ledger.failure.take_if(|(ms, _)| newest_ms >= Some(*ms));
+        Ok(())
+    }
+
+    /// The generations with this server's key, the newest first. One from the future had a wrong clock, and must not put off the next.
+    fn usable(&self) -> impl Iterator<Item = (&Generation, &Condition)> {
+        let latest_ms = now_ms() + self.every_ms().min(LOOK_INTERVAL.as_millis() as u64);
+        let all = self.survey.iter().rev();
+        all.filter(move |(it, _)| self.backups.has_key_of(it) && it.ms() <= latest_ms)
+    }
+
+    fn is_due(&self, ordered_ms: Option<u64>) -> bool {
+        let Some((newest, condition)) = self.usable().next() else { return true };
+        now_ms() >= newest.ms() + self.every_ms()
+            || ordered_ms.is_some_and(|ms| !(ms..=now_ms()).contains(&newest.ms()))
+            || self.ledger.failure.is_some()
+            || newest.format < FORMAT
+            || condition.damage.is_some()
+            || condition.lacks.iter().any(|number| self.server.is_mended(*number))
+    }
+
+    fn add(&mut self, new: &Generation) -> io::Result<()> {
+        let written = self.server.write_generation((self.plan, &self.backups), new, self.data);
+        remove_copy(self.data);
+        if let Err(error) = &written
+            && self.server.is_in_charge(self.plan)
+        {
+            self.ledger.failure = Some((new.ms(), error.to_string()));
+        }
+        written?;
+        self.ledger.failure = None;
+        self.survey()?;
+        let unlisted = || io::Error::other("the place does not list what was written");
+        if self.survey.get(new).ok_or_else(unlisted)?.is_whole() {
+            log::info!("the backup {new} is complete in {}", self.plan.to);
+        }
+        Ok(())
+    }
+
+    fn lack(&self) -> Option<String> {
+        let (newest, condition) = self.usable().next()?;
+        let count = condition.lacks.len();
+        (count > 0).then(|| format!("the generation {newest} lacks {count} of the shared files"))
+    }
+
+    /// What has happened to generations after they were written.
+    fn loss(&self) -> Option<String> {
+        if let count @ 1.. = self.ledger.vanished.len() {
+            return Some(format!("{count} of its generations vanished from their place"));
+        }
+        let mut recent = self.survey.iter().filter(|it| it.0.ms() > self.ledger.accepted_ms);
+        recent.find_map(|(name, it)| {
+            Some(format!("in the generation {name}, {}", it.damage.as_ref()?))
         })
     }
 
-    /// Whether this server writes to the place now. One that is cut off would replace backups with older data.
-    fn is_in_charge(&self, plan: &BackupPlan) -> bool {
-        !self.shell.threads.is_stopped()
-            && self.look(|engine, core| {
-                engine.log.voters().contains(&core.server_id)
-                    && engine
-                        .log
-                        .leader()
-                        .is_some_and(|it| it == core.server_id || !plan.to.is_shared())
-            })
-    }
-
-    /// Whether this server soon has all that is committed now. One that returns after days must not pass old data off as new.
-    fn catches_up(&self) -> bool {
-        let (question, deadline) = (Message::of(Kind::Status, ""), Instant::now() + APPLY_WAIT);
-        while Instant::now() < deadline && self.shell.threads.wait(LOOK_EVERY) {
-            let is_current = self.shell.step(|node, _| {
-                node.parts::<LogEngine>()
-                    .is_some_and(|it| it.0.must_be_current("backup", &question).is_ok())
-            });
-            if is_current {
-                return true;
-            }
+    fn note_fault(&mut self, error: Option<&io::Error>) {
+        let failure = error.map(io::Error::to_string);
+        let failure = failure.or_else(|| self.ledger.failure.clone().map(|it| it.1));
+        let faults = [failure, self.lack(), self.loss()].into_iter().flatten();
+        let fault = faults.reduce(|all, next| format!("{all}; {next}"));
+        if let Some(new) = fault.as_ref().filter(|_| fault != self.ledger.fault) {
+            log::warn!("the backup to {} has a fault: {new}", self.plan.to);
         }
-        false
-    }
-
-    /// If there is a new generation, returns how many files it is known to lack.
-    fn back_up_if_due(
-        &self,
-        plan: &BackupPlan,
-        (cluster, data): (ClusterId, &Path),
-        status: &mut BackupStatus,
-    ) -> io::Result<Option<usize>> {
-        let lock = plan.to.lock_file()?;
-        let is_free =
-            !matches!(lock.as_ref().map(File::try_lock), Some(Err(TryLockError::WouldBlock)));
-        let (key, now_ms) = (self.look(|_, core| core.config.key.clone()), now_ms());
-        // One from the future had a wrong clock, and must not put off the next.
-        let counts =
-            |it: &Generation| it.has_key(key.as_ref()) && it.ms() <= now_ms + status.every_ms;
-        let last_ms =
-            Generation::of_cluster(&*plan.to, cluster)?.into_iter().rfind(counts).map(|it| it.ms());
-        let is_news = std::mem::replace(&mut status.last_ms, last_ms) != last_ms;
-        self.tell_backup(status);
-        if last_ms.is_some_and(|ms| now_ms < ms + status.every_ms)
-            || !is_free
-            || !self.is_in_charge(plan)
-            || !self.catches_up()
-        {
-            return Ok(is_news.then_some(0));
-        }
-        let generation = Generation::new(cluster, now_ms, key.as_ref());
-        let lacking = self.write_generation(plan, &generation, data, key.as_ref())?;
-        status.last_ms = Some(generation.ms());
-        log::info!("the backup {generation} is complete in {}", plan.to);
-        if self.is_in_charge(plan) {
-            generation.prune(&*plan.to, plan.keep)?;
-        }
-        Ok(Some(lacking))
-    }
-
-    /// Returns the number of files that no server and no earlier generation has.
-    fn write_generation(
-        &self,
-        plan: &BackupPlan,
-        generation: &Generation,
-        data: &Path,
-        key: Option<&Key>,
-    ) -> io::Result<usize> {
-        let (own, copy) = (Folder(data.into()), data.join(COPY));
-        let bytes: u64 = own.list("log/")?.values().chain(own.list("history/")?.values()).sum();
-        if bytes > Uploads::at(data.into()).free_bytes() {
-            return Err(io::Error::other(
-                "the server's disk has no room for a copy of its history",
-            ));
-        }
-        // STATUS is public, and this error may quote the log.
-        let (_, needed) = copy_folder::<Restorable>(data, &copy, key, false).map_err(|error| {
-            log::warn!("cannot copy the data folder: {error}");
-            io::Error::other("the data folder cannot be copied; the server's log says why")
-        })?;
-        let (stored, mut files, mut lacking) =
-            (plan.to.list(&generation.path(""))?, BTreeSet::new(), 0);
-        for (id, message) in needed {
-            if !stored.contains_key(&name_of(id)) {
-                if !self.is_in_charge(plan) {
-                    return Err(io::Error::other("a change of leader has interrupted it"));
-                }
-                let _held = self.hold(id.0);
-                if !self.mend(id) {
-                    lacking += usize::from(message.is_some());
-                    continue;
-                }
-                let mut file = self.folder.open(id)?;
-                plan.to.put(&generation.path(&name_of(id)), file.metadata()?.len(), &mut file)?;
-            }
-            files.insert(id);
-        }
-        generation.write(&*plan.to, &copy, files).map(|()| lacking)
+        self.ledger.fault = fault;
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! It copies to the bucket what only this disk has. That moves the files of a running cluster, and replaces objects that were lost.
 //!
-//! Promise: an object is deleted only if this server has known it as a file of its own state, and a committed entry has dropped it. So a
-//! new, empty cluster with the same `--files-at` deletes nothing.
+//! Promise: an object is deleted only if this cluster owns the bucket, this server has known it as a file of its own state, and a committed
+//! entry has dropped it.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -17,7 +17,7 @@ use crate::storage::uploads::FileId;
 
 /// How often all objects are listed, to find lost ones.
 const LIST_INTERVAL: Duration = Duration::from_secs(3600);
-/// How often an idle server asks whether the store is there.
+/// How often an idle server asks whether the store is there, and whose the bucket is.
 const PROBE_INTERVAL: Duration = Duration::from_secs(30);
 /// The most files that one round evicts.
 const EVICTED_MAX: usize = 4096;
@@ -48,6 +48,7 @@ impl FileService<'_> {
                 _ => {}
             }
             rounds.status.fault = fault;
+            self.tell_owner(cache);
             self.tell_bucket(&rounds);
         }
     }
@@ -56,15 +57,21 @@ impl FileService<'_> {
         self.shell.node.lock().core.limits.operation.bucket = Some(rounds.status.clone());
     }
 
+    pub(super) fn tell_owner(&self, cache: &Cache) {
+        let mut node = self.shell.node.lock();
+        node.core.limits.operation.bucket_owner = cache.ownership();
+    }
+
     /// Returns how long to rest.
     fn round(&self, cache: &Cache, rounds: &mut Rounds) -> io::Result<Duration> {
         if rounds.listed.is_none_or(|at| at.elapsed() >= LIST_INTERVAL) {
             cache.list()?;
             rounds.listed = Some(Instant::now());
         }
+        let Some(cluster) = self.cluster() else { return Ok(LOOK_INTERVAL) };
         if cache.fault().is_some() || rounds.probed.is_none_or(|at| at.elapsed() >= PROBE_INTERVAL)
         {
-            cache.probe()?;
+            cache.check_owner(cluster)?;
             rounds.probed = Some(Instant::now());
             rounds.absent.clear();
         }
@@ -74,16 +81,21 @@ impl FileService<'_> {
         });
         let (marked, (wanted, unknown)) = (marks.list()?, self.wanted());
         let rest = (begin.elapsed() * REST_FACTOR).clamp(LOOK_INTERVAL, SWEEP_INTERVAL);
-        self.folder.set_cache(true)?;
+        self.folder.set_new_to_bucket(!cache.is_own())?;
         wanted.difference(&marked).try_for_each(|id| marks.touch(*id))?;
         self.move_files(cache, &wanted, rounds)?;
         cache.evict(EVICTED_MAX)?;
+        let mut due = Vec::new();
         for id in
             marked.difference(&wanted).filter(|id| id.0 <= applied && !unknown.contains(&id.0))
         {
             if marks.mark_gone(*id)?.elapsed().unwrap_or_default() >= 2 * period {
-                cache.delete(*id)?;
+                due.push(*id);
             }
+        }
+        // Another cluster may have taken the bucket over since the last probe.
+        if !due.is_empty() && cache.is_own() && cache.check_owner(cluster)? {
+            due.into_iter().try_for_each(|id| cache.delete(id))?;
         }
         cache.probe_writing().map(|()| rest)
     }
@@ -98,6 +110,7 @@ impl FileService<'_> {
         let unstored = wanted.iter().copied().filter(|id| !cache.is_stored(*id));
         let (mut here, mut elsewhere): (Vec<_>, Vec<_>) =
             unstored.partition(|id| self.folder.path_of(*id).exists());
+        here.retain(|_| cache.is_own());
         // Each server begins with other files.
         fastrand::Rng::new().shuffle(&mut here);
         while let Some(id) = here.pop().filter(|_| !self.shell.threads.is_stopped()) {
@@ -113,10 +126,11 @@ impl FileService<'_> {
         let mut missing = 0;
         for id in elsewhere {
             if rounds.absent.contains(&id) || cache.look_up(id)?.is_none() {
-                // The next round moves the file of another site to the bucket.
-                let is_copy = self.look(|engine, _| {
-                    engine.storage.files.file(id.0).is_some_and(|it| it.source.is_some())
-                });
+                // The next round moves the file of another site to the bucket. What the bucket of another cluster lacks is on every disk.
+                let is_copy = !cache.is_own()
+                    || self.look(|engine, _| {
+                        engine.storage.files.file(id.0).is_some_and(|it| it.source.is_some())
+                    });
                 missing += u64::from(!(rounds.absent.insert(id) && is_copy && self.fetch(id)));
             }
         }

@@ -1,7 +1,8 @@
 //! The folder of files as a cache of the bucket.
 //!
 //! Promise: a file leaves the disk only just after the store has confirmed that it has it. So the cache exceeds its size by the files that
-//! are being transferred, and by those that have not moved yet.
+//! are being transferred, and by those that have not moved yet. If the bucket is [another cluster's](ownership), that may delete any
+//! file, so files leave only a disk that is getting full.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
@@ -10,10 +11,13 @@ use std::time::SystemTime;
 
 use parking_lot::Mutex;
 
-use crate::domain::Index;
+use crate::domain::content::operation::Ownership;
+use crate::domain::{ClusterId, Index};
 use crate::objects::{FILES, Objects, name_of};
 use crate::storage::files::{find, if_present};
 use crate::storage::uploads::{FileId, Uploads, id_of};
+
+mod ownership;
 
 /// An object that no file can be.
 const PROBE: &str = "files/probe";
@@ -23,7 +27,7 @@ const EVICTED_MAX: usize = 32;
 /// See the module.
 #[derive(Debug)]
 pub(super) struct Cache {
-    bucket: Arc<dyn Objects>,
+    pub(super) bucket: Arc<dyn Objects>,
     /// `None` if it keeps all files.
     pub(super) bytes_max: Option<u64>,
     folder: Uploads,
@@ -33,6 +37,7 @@ pub(super) struct Cache {
 
 #[derive(Debug, Default)]
 struct State {
+    ownership: Option<Ownership>,
     /// The files that are known to be in the bucket.
     stored: BTreeSet<FileId>,
     /// Those whose object has other bytes.
@@ -93,14 +98,9 @@ impl Cache {
         self.state.lock().outage.clone().map_or(Ok(()), |reason| Err(io::Error::other(reason)))
     }
 
-    /// Finds out whether the store answers.
-    pub(super) fn probe(&self) -> io::Result<()> {
-        self.noted(self.bucket.size(PROBE)).map(drop)
-    }
-
     /// After a failed write, finds out whether the store takes objects again. There may be no upload for days.
     pub(super) fn probe_writing(&self) -> io::Result<()> {
-        if self.state.lock().refusal.is_some() {
+        if self.is_own() && self.state.lock().refusal.is_some() {
             self.bucket.put(PROBE, 1, &mut io::repeat(0))?;
             self.bucket.delete(PROBE)?;
             self.state.lock().refusal = None;
@@ -132,9 +132,17 @@ impl Cache {
     }
 
     /// Fails within seconds if the store is down. Otherwise makes room for the held file `number`.
-    pub(super) fn prepare_upload(&self, number: Index, size: u64) -> io::Result<()> {
+    pub(super) fn prepare_upload(
+        &self,
+        cluster: Option<ClusterId>,
+        number: Index,
+        size: u64,
+    ) -> io::Result<()> {
         self.must_be_up()?;
-        self.probe()?;
+        match cluster {
+            Some(own) if !self.is_own() => _ = self.check_owner(own)?,
+            _ => _ = self.noted(self.bucket.size(PROBE))?,
+        }
         self.reserve(number, size)
     }
 
@@ -194,7 +202,8 @@ impl Cache {
 
     /// Removes at `most` this number of files, the least recently used first, until the cache has its size.
     pub(super) fn evict(&self, most: usize) -> io::Result<()> {
-        let Some(bytes_max) = self.bytes_max else { return Ok(()) };
+        let may_evict = || self.is_own() || !self.folder.is_roomy();
+        let Some(bytes_max) = self.bytes_max.filter(|_| may_evict()) else { return Ok(()) };
         let mut present = Vec::new();
         for id in self.folder.list()? {
             present.extend(
@@ -203,7 +212,7 @@ impl Cache {
         }
         let mut bytes = self.state.lock().rank(&mut present);
         for (_, id, size) in present.into_iter().take(most) {
-            if bytes <= bytes_max {
+            if bytes <= bytes_max || !may_evict() {
                 break;
             }
             let is_held = || self.state.lock().uses.get(&id.0).is_some_and(|it| it.holders > 0);

@@ -1,0 +1,216 @@
+//! `roundtable backups`: an operator's commands for the automatic backups.
+
+#![expect(clippy::disallowed_methods, reason = "it waits for the servers")]
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use super::args::ConnectArgs;
+use super::args::files::SourceOptions;
+use super::backup::say_last;
+use super::connect::{Servers, named_cluster};
+use super::explain::ask_everyone;
+use super::output::{say, show};
+use super::render::columns;
+use super::restore::{RestoreArgs, local_ms, log_in, restore_log};
+use super::source::choice::{chats_in, local_time};
+use super::source::{Source, private_folder};
+use super::{Outcome, warn};
+use crate::client::AskError;
+use crate::client::status_query::ask;
+use crate::config::key_file::given_key;
+use crate::config::stores::{BucketSettings, Place};
+use crate::domain::content::operation::{Order, Ordered, Progress, Task};
+use crate::domain::{ClusterId, Kind, Message};
+use crate::error::StartError;
+use crate::input::quantity::size_text;
+use crate::objects::generations::Backups;
+use crate::visible::{visible, visible_lines};
+
+const ASK_EVERY: Duration = Duration::from_millis(250);
+/// For how long a server with an order may not answer. The work itself has no limit.
+const SILENCE_MAX: Duration = Duration::from_secs(15);
+
+/// What `roundtable backups` can do.
+#[derive(Clone, Debug, clap::Subcommand)]
+pub(crate) enum BackupsCommand {
+    /// Show the backups in a place, and whether each has all its parts
+    List {
+        /// The folder or bucket in --backup-to
+        #[arg(value_parser = Place::parse)]
+        place: Place,
+        /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
+        #[arg(long, value_name = "FILE")]
+        key_file: Option<PathBuf>,
+        #[command(flatten)]
+        bucket: BucketSettings,
+    },
+    /// Let the servers make a backup, and wait until it is complete
+    Now {
+        /// Stop warning of earlier backups that have vanished or are damaged
+        #[arg(long)]
+        accept_loss: bool,
+        #[command(flatten)]
+        connect: ConnectArgs,
+    },
+    /// Restore a backup to a temporary folder, and report what came back. Changes nothing, and starts no server
+    Try {
+        /// The folder or bucket in --backup-to
+        place: PathBuf,
+        /// Leave out what happened after this time, which is local unless it has an offset
+        #[arg(long, value_name = "TIME", value_parser = local_ms)]
+        until: Option<u64>,
+        /// File with the cluster key, if there is one. Or set `ROUNDTABLE_KEY`
+        #[arg(long, value_name = "FILE")]
+        key_file: Option<PathBuf>,
+        #[command(flatten)]
+        source: SourceOptions,
+    },
+    /// Declare that another chat is gone for good: this one gets its bucket, and later deletes its backups
+    TakeOver {
+        /// The id of the chat that is gone, as `roundtable explain` names it
+        chat: Option<ClusterId>,
+        #[command(flatten)]
+        connect: ConnectArgs,
+    },
+}
+
+pub(super) fn run(command: BackupsCommand) -> Result<Outcome, StartError> {
+    match command {
+        BackupsCommand::List { place, key_file, bucket } => {
+            list(&Backups::new(bucket.open(&place)?, given_key(key_file.as_deref())?.as_ref()))
+        }
+        BackupsCommand::Now { accept_loss, connect } => {
+            order_all(&connect, Task::BackUp { accepts_loss: accept_loss })
+        }
+        BackupsCommand::Try { place: from, until: until_ms, key_file, source } => {
+            let folder = private_folder(None)
+                .map_err(|it| StartError::Other(format!("cannot make a temporary folder: {it}")))?;
+            let to = folder.path().into();
+            try_restore(&RestoreArgs { from, to, until_ms, skip: Vec::new(), key_file }, &source)
+        }
+        BackupsCommand::TakeOver { chat, connect } => {
+            order_all(&connect, Task::TakeOver { from: chat })
+        }
+    }
+    .map(|()| Outcome::Done)
+}
+
+fn list(backups: &Backups) -> Result<(), StartError> {
+    let chats = chats_in(backups)?;
+    let failed = |error| StartError::Other(format!("cannot read {}: {error}", backups.store));
+    let mut rows =
+        vec![["CHAT", "GENERATION", "LOCAL TIME", "SIZE", "FILES", "STATE"].map(String::from)];
+    for (id, listed) in &chats.generations {
+        for (generation, it) in backups.survey(listed).map_err(failed)? {
+            let mut state = vec![match (it.damage, it.lacks.len()) {
+                (Some(damage), _) => damage,
+                (None, 0) if generation.format == 1 => {
+                    "of version 0.4: not encrypted, may lack files".into()
+                }
+                (None, 0) => "complete".into(),
+                (None, count) => format!("lacks {count} of the shared files"),
+            }];
+            state.extend(
+                (!backups.has_key_of(&generation)).then(|| "needs another --key-file".into()),
+            );
+            state.extend(chats.successor(*id).map(|new| format!("taken over by {new}")));
+            let (name, time) = (generation.to_string(), local_time(&generation));
+            rows.push([
+                id.to_string(),
+                name,
+                time,
+                size_text(it.bytes),
+                it.files.to_string(),
+                state.join("; "),
+            ]);
+        }
+    }
+    show!("{}", visible_lines(&columns(&rows)));
+    Ok(())
+}
+
+/// Shared files are read one at a time, and not kept, so the disk needs no room for all of them.
+fn try_restore(args: &RestoreArgs, options: &SourceOptions) -> Result<(), StartError> {
+    let key = given_key(args.key_file.as_deref())?;
+    let source = Source::open(&args.from, options, key.as_ref(), (args.until_ms, None))?;
+    source.generation().inspect(|it| say!("trying {it}"));
+    let restored = restore_log(args, &source, None, key.as_ref())?;
+    let state = log_in(&args.to, key.as_ref())?.into_state();
+    let messages: u64 = state.rooms().map(|room| state.count_after(room, 0)).sum();
+    state.fault().map_or(Ok(()), |fault| Err(StartError::Other(fault)))?;
+    say!("accounts: {}", state.count_accounts());
+    say!("rooms and conversations with messages: {}", state.rooms().count());
+    say!("messages: {messages}");
+    say_last(&restored.verified);
+    source.check_files(state.files.needed_files())?;
+    say!("this backup can be restored; the trial has changed nothing");
+    Ok(())
+}
+
+/// Gives `task` to each server of the cluster. It succeeds if one has done it, and none has failed.
+fn order_all(connect: &ConnectArgs, task: Task) -> Result<(), StartError> {
+    let Servers { addresses, tls } = Servers::find(connect)?;
+    let mut found = std::collections::BTreeMap::new();
+    for answer in ask_everyone(addresses, tls.as_ref()) {
+        match answer.status {
+            Ok(it) if named_cluster(connect).is_some_and(|name| name != it.cluster) => {
+                return Err(StartError::Other(format!(
+                    "{} is in the cluster {}",
+                    it.node, it.cluster
+                )));
+            }
+            Ok(it) => _ = found.insert((it.cluster_id, it.node), answer.address),
+            Err(error) => warn(&format!("{} is left out: {error}", answer.address)),
+        }
+    }
+    let mut ids = found.keys().filter_map(|it| it.0);
+    if ids.next().is_some_and(|first| ids.any(|id| id != first)) {
+        return Err(StartError::Other(
+            "these servers belong to different chats; see: roundtable explain".into(),
+        ));
+    }
+    let servers = Servers { addresses: found.values().cloned().collect(), tls };
+    let (mut is_done, mut failed, mut skipped) = (false, Vec::new(), Vec::new());
+    for ((_, node), progress) in found.keys().zip(order(&servers, task)) {
+        match progress {
+            Progress::Done(text) => {
+                say!("{node}: {}", visible(&text));
+                is_done = true;
+            }
+            Progress::Failed(reason) => failed.push(format!("{node}: {reason}")),
+            Progress::Skipped(reason) => skipped.push(format!("{node}: {reason}")),
+            Progress::Working => {}
+        }
+    }
+    Err(StartError::Other(match (&failed[..], &skipped[..]) {
+        ([], _) if is_done => return Ok(()),
+        ([], []) => "no server answers".into(),
+        ([], _) => format!("nothing was done ({})", skipped.join("; ")),
+        _ => failed.join("; "),
+    }))
+}
+
+/// Gives `task` to all `servers` at once, and returns how it has ended on each.
+pub(super) fn order(servers: &Servers, task: Task) -> Vec<Progress> {
+    let order = Order { id: fastrand::Rng::new().u32(..), task };
+    let question = Message::of(Kind::Status, "").with_id("order").with_content(&order);
+    let mut all = vec![(Progress::Working, Instant::now()); servers.addresses.len()];
+    loop {
+        let each = all.iter_mut().zip(&servers.addresses);
+        for ((progress, heard), address) in each.filter(|it| it.0.0 == Progress::Working) {
+            *progress = match ask(address, &question, servers.tls.as_ref()) {
+                Ok(Ordered { progress: Some(progress) }) => progress,
+                Ok(_) => Progress::Skipped("it needs version 0.5 for this".into()),
+                Err(AskError::Refused(it)) if !it.retryable => Progress::Failed(it.reason),
+                Err(_) if heard.elapsed() < SILENCE_MAX => continue,
+                Err(error) => Progress::Failed(format!("it no longer answers: {error}")),
+            };
+            *heard = Instant::now();
+        }
+        if all.iter().all(|it| it.0 != Progress::Working) {
+            return all.into_iter().map(|it| it.0).collect();
+        }
+        std::thread::sleep(ASK_EVERY);
+    }
+}

@@ -1,0 +1,118 @@
+//! Checks the places for files and backups: before anything is set up, and again through the running server.
+
+use std::path::Path;
+
+use super::Home;
+use crate::cli::backups::order;
+use crate::cli::connect::Servers;
+use crate::cli::output::say;
+use crate::cli::warn;
+use crate::client::fetch_status;
+use crate::config::stores::{Place, StoreSettings};
+use crate::domain::content::enrolment::{Setting, Shared};
+use crate::domain::content::operation::{Progress, Task};
+use crate::error::StartError;
+use crate::explain::owners;
+use crate::objects::{Objects, has_files, owner, try_writing};
+use crate::visible::visible_lines;
+
+/// The package's service does not see these folders, or loses their contents when it stops.
+const NOT_FOR_SERVICE: [&str; 6] = ["/home", "/root", "/run", "/dev", "/tmp", "/var/tmp"];
+
+/// Why `typed` is probably not meant as a local folder.
+fn doubt_about(typed: &str, has_store: bool) -> Option<&'static str> {
+    let first = typed.split('/').next().unwrap_or_default();
+    if first.starts_with(['~', '$']) {
+        Some("no shell has expanded it; give the full path")
+    } else if first.contains([':', '\\']) || typed.starts_with("//") {
+        Some("it looks like another machine; mount its folder here, or give s3://BUCKET/PREFIX")
+    } else if has_store && !["", ".", ".."].contains(&first) {
+        Some("a bucket begins with s3://, and a folder with / or ./")
+    } else {
+        None
+    }
+}
+
+fn fault_of(folder: &Path, home: &Home) -> Option<&'static str> {
+    if folder.starts_with(home.data()) {
+        Some("it is in the data folder, and would be lost with it")
+    } else if home.is_package && NOT_FOR_SERVICE.iter().any(|it| folder.starts_with(it)) {
+        Some("the service cannot keep files there; take a folder such as /var/backups/roundtable")
+    } else {
+        None
+    }
+}
+
+/// A mistake is cheapest before the settings are written. `typed` has them as they were given.
+pub(super) fn check(
+    settings: &StoreSettings,
+    typed: &Shared,
+    home: &Home,
+) -> Result<(), StartError> {
+    if let Some(Place::Folder(folder)) = &settings.backup_to
+        && let Some(Setting::Value(text)) = typed.get("backup-to")
+        && let Some(fault) =
+            doubt_about(text, typed.contains_key("s3-endpoint")).or_else(|| fault_of(folder, home))
+    {
+        return Err(StartError::Usage(format!("--backup-to {text}: {fault}")));
+    }
+    let stores = settings.open()?;
+    let failed = |place: &dyn Objects, error| StartError::Other(format!("{place}: {error}"));
+    if let Some(bucket) = stores.files.as_deref() {
+        let check = || {
+            let is_free = !has_files(bucket)? && owner::read(bucket)?.is_none();
+            if is_free { try_writing(bucket) } else { Ok(()) }
+        };
+        check().map_err(|it| failed(bucket, it))?;
+    }
+    if let Some(place) = stores.backups.as_ref().map(|it| &*it.to) {
+        place.list("probe/").map_err(|it| failed(place, it))?;
+        // Root would make folders that the service cannot enter.
+        if place.is_shared() || !home.is_package {
+            try_writing(place).map_err(|it| failed(place, it))?;
+        }
+    }
+    Ok(())
+}
+
+/// Waits until the server has written to its places, and says whose they are. A later start only warns: it must work while a store is down.
+pub(super) fn confirm(home: &Home, own: &Servers) -> Result<(), StartError> {
+    if home.get("backup-to").or_else(|| home.get("files-at")).is_none() {
+        return Ok(());
+    }
+    match order(own, Task::TryWriting).remove(0) {
+        Progress::Done(text) => say!("{}", visible_lines(&text)),
+        Progress::Failed(fault) | Progress::Skipped(fault) => {
+            let problem = format!(
+                "the server runs, but has not written to its place for backups or files: {fault}; mend that or the settings, and restart it"
+            );
+            if home.is_new() {
+                return Err(StartError::Other(problem));
+            }
+            warn(&problem);
+        }
+        Progress::Working => {}
+    }
+    for finding in owners::findings(&[&own.ask(|address, tls| fetch_status(address, "", tls))?]) {
+        say!("\n{}\n{}", finding.what, finding.remedy.unwrap_or_default());
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::doubt_about;
+
+    #[test]
+    fn what_is_probably_no_local_folder_is_doubted() {
+        for typed in
+            ["nas:/chat", "me@nas:chat", "s3:/chat", "~/a", "$HOME/a", r"\\nas\a", "//nas/a"]
+        {
+            assert!(doubt_about(typed, false).is_some(), "{typed}");
+        }
+        for typed in ["/mnt/nas:1/~", "./nas:chat", "../chat"] {
+            assert_eq!(doubt_about(typed, true), None, "{typed}");
+        }
+        assert_eq!([false, true].map(|it| doubt_about("chat/team", it).is_some()), [false, true]);
+    }
+}

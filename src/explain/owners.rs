@@ -1,0 +1,33 @@
+//! Findings about places that this chat shares with another one, as after a restore. The chat works meanwhile, so they are notes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Finding;
+use crate::domain::content::ClusterStatus;
+use crate::domain::content::operation::Ownership;
+
+const OWNS_BUCKET: &str = "It owns the bucket for files, so this chat only reads there, deletes nothing, and keeps new files on its disks.";
+const HAS_BACKUPS: &str =
+    "Its backups in the place of --backup-to stay, and a restore will ask which chat you mean.";
+
+/// One finding for each other chat.
+pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
+    let mut others: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
+    for operation in said.iter().map(|it| &it.operation) {
+        let mut add = |id, what| _ = others.entry(id).or_default().insert(what);
+        match operation.bucket_owner {
+            Some(Ownership::Other(id)) => add(Some(id), OWNS_BUCKET),
+            Some(Ownership::Unnamed) => add(None, OWNS_BUCKET),
+            Some(Ownership::Own) | None => {}
+        }
+        operation.other_chats.iter().for_each(|id| add(Some(*id), HAS_BACKUPS));
+    }
+    let findings = others.into_iter().map(|(id, what)| {
+        let id = id.map(|id| format!(" {id}")).unwrap_or_default();
+        Finding::note(
+            format!("This chat shares a place with another chat{id}. {}", Vec::from_iter(what).join(" ")),
+            &format!("Only if that chat is gone for good, and never in a trial: roundtable backups take-over{id}"),
+        )
+    });
+    findings.collect()
+}

@@ -1,0 +1,76 @@
+//! The chats that have backups in one place. Each restore founds a cluster with a new id, which counts as another chat until the
+//! operator lets it replace the former one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use super::{Backups, Generation, path_in};
+use crate::domain::ClusterId;
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct Chats {
+    pub(crate) generations: BTreeMap<ClusterId, BTreeSet<Generation>>,
+    /// For each cluster that is gone: since when, in milliseconds since 1970, and the one that replaces it.
+    gone: BTreeMap<ClusterId, (u64, ClusterId)>,
+}
+
+impl Chats {
+    /// Takes the `name` of an object below `backups/`.
+    pub(crate) fn add(&mut self, name: &str) -> Option<()> {
+        let (cluster, rest) = name.split_once('/')?;
+        let cluster = cluster.parse().ok()?;
+        if let Some(name) = rest.strip_prefix("done/") {
+            let generation = Generation::parse(cluster, name)?;
+            self.generations.entry(cluster).or_default().insert(generation);
+        } else {
+            let (old, ms) = rest.strip_prefix("replaces/")?.split_once('_')?;
+            let said = (ms.parse().ok()?, cluster);
+            let last = self.gone.entry(old.parse().ok()?).or_insert(said);
+            *last = said.max(*last);
+        }
+        Some(())
+    }
+
+    /// The cluster that replaces `old`. If that has made a backup since, or has replaced its successor in turn, it was not gone.
+    pub(crate) fn successor(&self, old: ClusterId) -> Option<ClusterId> {
+        let (ms, new) = *self.gone.get(&old)?;
+        let has_backed_up = self.generations.get(&old).into_iter().flatten().any(|it| it.ms() > ms);
+        let has_returned = self.gone.get(&new).is_some_and(|it| it.1 == old && it.0 >= ms);
+        (!has_backed_up && !has_returned).then_some(new)
+    }
+
+    /// The clusters that `own` replaces, and then those that these had replaced.
+    pub(crate) fn replaced_by(&self, own: ClusterId) -> Vec<ClusterId> {
+        let (mut line, mut at) = (vec![own], 0);
+        while let Some(&new) = line.get(at) {
+            line.extend(
+                self.gone.keys().filter(|it| **it != own && self.successor(**it) == Some(new)),
+            );
+            at += 1;
+        }
+        line.split_off(1)
+    }
+
+    /// The chats that a restore with the key of `backups` could mean.
+    pub(crate) fn candidates(&self, backups: &Backups) -> Vec<ClusterId> {
+        let has_key = |id: &ClusterId| self.generations[id].iter().any(|it| backups.has_key_of(it));
+        let all: Vec<_> = self.generations.keys().copied().filter(has_key).collect();
+        let replaced: Vec<_> = all.iter().flat_map(|id| self.replaced_by(*id)).collect();
+        let current: Vec<_> = all.iter().copied().filter(|id| !replaced.contains(id)).collect();
+        if current.is_empty() { all } else { current }
+    }
+}
+
+impl Backups {
+    pub(crate) fn chats(&self) -> io::Result<Chats> {
+        let mut chats = Chats::default();
+        self.store.list("backups/")?.keys().for_each(|name| _ = chats.add(name));
+        Ok(chats)
+    }
+
+    /// Records that the cluster `own` replaces `old` from `now_ms` on.
+    pub(crate) fn replace(&self, own: ClusterId, old: ClusterId, now_ms: u64) -> io::Result<()> {
+        self.store.put(&path_in(own, &format!("replaces/{old}_{now_ms}")), 1, &mut &b"\n"[..])
+    }
+}

@@ -1,0 +1,128 @@
+//! The condition of a cluster's generations, and which of them stay.
+//!
+//! Promise: only whole generations push out a whole one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, ErrorKind};
+
+use super::{Backups, Generation, Manifest, incomplete, path_in};
+use crate::domain::{ClusterId, Index};
+
+/// What a manifest and the list of objects say about a generation. Only a restore reads all bytes.
+#[derive(Debug, Default)]
+pub(crate) struct Condition {
+    pub(crate) bytes: u64,
+    pub(crate) files: usize,
+    pub(crate) lacks: BTreeSet<Index>,
+    pub(crate) keep: Option<usize>,
+    /// Why it cannot be restored as it was written.
+    pub(crate) damage: Option<String>,
+}
+
+pub(crate) type Survey = BTreeMap<Generation, Condition>;
+
+impl Condition {
+    fn new(of: &Generation, manifest: Manifest, stored: &BTreeMap<String, u64>) -> Self {
+        let mut bytes = 0_u64;
+        let lost = of.parts(&manifest).find(|(name, size)| {
+            let found = stored.get(name).filter(|found| size.is_none_or(|it| it == **found));
+            found.inspect(|size| bytes = bytes.saturating_add(**size)).is_none()
+        });
+        let damage = lost.map(|(name, _)| incomplete(&of.path(&name)).to_string());
+        let Manifest { holds, lacks, keep, .. } = manifest;
+        Self { bytes, files: holds.len(), lacks, keep, damage }
+    }
+
+    pub(crate) fn is_whole(&self) -> bool {
+        self.lacks.is_empty() && self.damage.is_none()
+    }
+}
+
+/// The generations that `keep` newer ones push out. One that is later than `now_ms` had a wrong clock, and does not count.
+fn outdated(survey: &Survey, keep: usize, now_ms: u64) -> BTreeSet<&Generation> {
+    let (mut newer, mut newer_whole, mut outdated) = (0, 0, BTreeSet::new());
+    for (generation, condition) in survey.iter().rev().filter(|it| it.0.ms() <= now_ms) {
+        if newer_whole >= keep || newer >= keep && !condition.is_whole() {
+            outdated.insert(generation);
+        }
+        newer += usize::from(condition.damage.is_none());
+        newer_whole += usize::from(condition.is_whole());
+    }
+    outdated
+}
+
+impl Backups {
+    /// Looks at the `listed` generations of one cluster. Leaves out those that were removed meanwhile.
+    pub(crate) fn survey(&self, listed: &BTreeSet<Generation>) -> io::Result<Survey> {
+        let mut survey = Survey::new();
+        let Some(first) = listed.first() else { return Ok(survey) };
+        // In this order: if a manifest is still there after this list, none of its parts was pruned before.
+        let stored = self.store.list(&first.path(""))?;
+        for generation in listed {
+            let condition = match self.manifest(generation) {
+                Ok(manifest) => Condition::new(generation, manifest, &stored),
+                Err(error) => match error.kind() {
+                    ErrorKind::NotFound => continue,
+                    ErrorKind::InvalidData | ErrorKind::Unsupported => {
+                        Condition { damage: Some(error.to_string()), ..Condition::default() }
+                    }
+                    _ => return Err(error),
+                },
+            };
+            survey.insert(generation.clone(), condition);
+        }
+        Ok(survey)
+    }
+
+    /// Removes the outdated generations of a `survey`, and all that no remaining one needs.
+    pub(crate) fn prune(&self, survey: &Survey, keep: usize, now_ms: u64) -> io::Result<()> {
+        let Some(newest) = survey.keys().rfind(|it| it.ms() <= now_ms) else { return Ok(()) };
+        for old in outdated(survey, keep, now_ms).iter().filter(|it| it.format <= super::FORMAT) {
+            self.store.delete(&old.manifest_path())?;
+        }
+        let mut unused = self.remove_unfinished(newest)?;
+        unused.retain(|name, _| name.starts_with("files/") || name.starts_with("done/.tmp"));
+        for generation in self.of_cluster(newest.cluster)? {
+            match self.manifest(&generation) {
+                Ok(manifest) => unused.retain(|name, _| !manifest.holds.contains_key(name)),
+                // It may need any file.
+                Err(error) if error.kind() == ErrorKind::InvalidData => unused.clear(),
+                Err(error) => return Err(error),
+            }
+        }
+        unused.keys().try_for_each(|name| self.store.delete(&newest.path(name)))?;
+        if survey.values().filter(|it| it.is_whole()).count() >= keep {
+            self.remove_replaced(newest.cluster)?;
+        }
+        Ok(())
+    }
+
+    /// Removes the data of the generations before `next` that have no manifest. Returns the objects that its cluster had.
+    pub(crate) fn remove_unfinished(&self, next: &Generation) -> io::Result<BTreeMap<String, u64>> {
+        let stored = self.store.list(&next.path(""))?;
+        let is_unfinished = |name: &&String| match name.split('/').collect::<Vec<_>>()[..] {
+            ["data", of, ..] => {
+                !stored.contains_key(&format!("done/{of}"))
+                    && Generation::parse(next.cluster, of).is_some_and(|it| it < *next)
+            }
+            _ => false,
+        };
+        stored.keys().filter(is_unfinished).try_for_each(|it| self.store.delete(&next.path(it)))?;
+        Ok(stored)
+    }
+
+    /// Removes the backups of the clusters that `own` replaces.
+    fn remove_replaced(&self, own: ClusterId) -> io::Result<()> {
+        if self.store.list(&path_in(own, "replaces/"))?.is_empty() {
+            return Ok(());
+        }
+        // The earliest first, because only its successor names it.
+        for old in self.chats()?.replaced_by(own).into_iter().rev() {
+            for folder in ["done/", ""].map(|it| path_in(old, it)) {
+                let mut names = self.store.list(&folder)?.into_keys();
+                names.try_for_each(|name| self.store.delete(&format!("{folder}{name}")))?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,23 @@
+//! The object `owner` beside `files/`: the id of the one cluster that writes and deletes there.
+
+use std::io::{self, Read};
+
+use super::Objects;
+use crate::domain::ClusterId;
+
+const OWNER: &str = "owner";
+/// How much of it is read, in bytes.
+const BYTES_MAX: u64 = 64;
+
+/// `None` in a new bucket, and in one that only version 0.4 has used.
+pub(crate) fn read(bucket: &dyn Objects) -> io::Result<Option<ClusterId>> {
+    let Some(size) = bucket.size(OWNER)? else { return Ok(None) };
+    let mut bytes = Vec::new();
+    bucket.get(OWNER, size)?.take(BYTES_MAX).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).trim().parse().ok())
+}
+
+pub(crate) fn write(bucket: &dyn Objects, owner: ClusterId) -> io::Result<()> {
+    let line = format!("{owner}\n");
+    bucket.put(OWNER, line.len() as u64, &mut line.as_bytes())
+}

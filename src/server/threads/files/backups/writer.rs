@@ -1,0 +1,120 @@
+//! Writes one generation from a running server.
+
+use std::path::Path;
+use std::time::Instant;
+use std::{fs, io};
+
+use super::super::{APPLY_WAIT, FileService, LOOK_EVERY, LogEngine};
+use crate::domain::{Index, Kind, Message};
+use crate::objects::folder::Folder;
+use crate::objects::generations::{Backups, Generation, Manifest};
+use crate::objects::{BackupPlan, Objects};
+use crate::server::replicated_log::offline::Restorable;
+use crate::storage::backup::{NeededFiles, copy_folder};
+use crate::storage::files::if_present;
+use crate::storage::uploads::Uploads;
+
+/// The verified copy of the log and the history, in the data folder, while it is being stored.
+const COPY: &str = "backup.part";
+
+/// Removes the copy in the folder `data`, which has texts that may be deleted later.
+pub(in super::super) fn remove_copy(data: &Path) {
+    if let Err(error) = if_present(fs::remove_dir_all(data.join(COPY))) {
+        log::warn!("cannot remove {COPY} from the data folder: {error}");
+    }
+}
+
+impl FileService<'_> {
+    /// Whether this server writes to the place now. One that is cut off would replace backups with older data.
+    pub(super) fn is_in_charge(&self, plan: &BackupPlan) -> bool {
+        !self.shell.threads.is_stopped()
+            && self.look(|engine, core| {
+                engine.log.voters().contains(&core.server_id)
+                    && engine
+                        .log
+                        .leader()
+                        .is_some_and(|it| it == core.server_id || !plan.to.is_shared())
+            })
+    }
+
+    /// Whether this server soon has all that is committed now. One that returns after days must not pass old data off as new.
+    pub(super) fn catches_up(&self) -> bool {
+        let (question, deadline) = (Message::of(Kind::Status, ""), Instant::now() + APPLY_WAIT);
+        while Instant::now() < deadline && self.shell.threads.wait(LOOK_EVERY) {
+            let is_current = self.shell.step(|node, _| {
+                node.parts::<LogEngine>()
+                    .is_some_and(|it| it.0.must_be_current("backup", &question).is_ok())
+            });
+            if is_current {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Whether a new generation would no longer lack the file `number`.
+    pub(super) fn is_mended(&self, number: Index) -> bool {
+        let _held = self.hold(number);
+        let hash = self.look(|engine, _| engine.storage.files.file(number)?.hash);
+        hash.is_none_or(|hash| self.mend((number, hash)))
+    }
+
+    /// Leaves a copy in the folder `data`, for [`remove_copy`].
+    pub(super) fn write_generation(
+        &self,
+        (plan, backups): (&BackupPlan, &Backups),
+        new: &Generation,
+        data: &Path,
+    ) -> io::Result<()> {
+        let mut files = self.copy_data(data)?;
+        // `restore --until` needs the deleted files that wait for their erasure.
+        for id in self.folder.list()?.into_iter().chain(self.folder.in_bucket().list()?) {
+            files.entry(id).or_default();
+        }
+        // Failed attempts must not fill the place. If it refuses deletions, pruning reports that.
+        let stored = backups.remove_unfinished(new).or_else(|_| plan.to.list(&new.path("")))?;
+        let mut manifest = Manifest::default();
+        manifest.keep = Some(plan.keep);
+        for (id, message) in files {
+            if !self.is_in_charge(plan) {
+                return Err(io::Error::other("a change of leader has interrupted it"));
+            }
+            let (name, _held) = (backups.name_of(new, id), self.hold(id.0));
+            let size_in_use = self.look(|engine, _| {
+                let known = engine.storage.files.file(id.0)?;
+                (known.hash == Some(id.1) && known.waiting().is_none()).then_some(known.size)
+            });
+            let is_whole = |found: &u64| size_in_use.is_none_or(|size| Backups::fits(*found, size));
+            let mut size = stored.get(&name).copied().filter(is_whole);
+            if size.is_none()
+                && self.mend(id)
+                && let Some(mut file) = if_present(self.folder.open(id))?
+            {
+                size = Some(backups.put(&new.path(&name), file.metadata()?.len(), &mut file)?);
+            }
+            if size.is_some() {
+                manifest.holds.insert(name, size);
+            } else if message.is_some() || size_in_use.is_some() {
+                manifest.lacks.insert(id.0);
+            }
+        }
+        backups.finish(new, &data.join(COPY), manifest)
+    }
+
+    /// Copies and verifies the log and the history.
+    fn copy_data(&self, data: &Path) -> io::Result<NeededFiles> {
+        let (own, key) = (Folder(data.into()), self.look(|_, core| core.config.key.clone()));
+        let bytes: u64 = own.list("log/")?.values().chain(own.list("history/")?.values()).sum();
+        if bytes > Uploads::at(data.into()).free_bytes() {
+            return Err(io::Error::other(
+                "the server's disk has no room for a copy of its history",
+            ));
+        }
+        let copied = copy_folder::<Restorable>(data, &data.join(COPY), key.as_ref(), false);
+        // STATUS is public, and this error may quote the log.
+        copied.map(|(_, needed)| needed).map_err(|error| {
+            log::warn!("cannot copy the data folder: {error}");
+            io::Error::other("the data folder cannot be copied; the server's log says why")
+        })
+    }
+}
