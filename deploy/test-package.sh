@@ -135,7 +135,7 @@ say "the key changes, and the next backup is restored"
 has_backup() { operate status --format json | grep '"backup":{"last_ms":[0-9]'; }
 documented 4 cluster | follow /root/roundtable-admin
 wait_until "a backup has the new key" has_backup
-{ documented 1 backups && documented 2 backups; } | follow /root
+{ documented 3 backups && documented 4 backups; } | follow /root
 wait_until "all is well" operate explain --check
 on host3 roundtable export /var/lib/roundtable alice --key-file /etc/roundtable/cluster.key | grep -c 'after the failure'
 operate audit
