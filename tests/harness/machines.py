@@ -38,6 +38,14 @@ class Machine:
     def operate(self, *words, code=0):
         return run(*words, "--connect", self.address, "--key-file", self.key, code=code)
 
+    def begin(self, *words):
+        """Starts an operator's command, and does not wait for it."""
+        return subprocess.Popen([PROGRAM, *words, "--connect", self.address, "--key-file", self.key], env=ENV, stdout=subprocess.DEVNULL)
+
+    def back_up(self, *flags):
+        """The name of the new generation."""
+        return re.search(r"the backup (\S+) is complete", self.operate("backups", "now", *flags).stdout)[1]
+
     def pid(self):
         return int((self.folder / "server.pid").read_text())
 
