@@ -10,6 +10,7 @@ NODES = 5
 LABORATORY = cargo run --release --quiet --locked --package roundtable-lab
 
 .PHONY: demo classroom elections compare compare-ack sim year planted soak torture files-torture bucket-torture fuzz
+.PHONY: backup-torture backup-bench
 
 ##@ For teachers
 
@@ -55,6 +56,16 @@ files-torture: build ## upload files for ten minutes while servers are killed an
 
 bucket-torture: build ## pass 1 GiB of files through caches of 100 MiB while servers are killed (weed)
 	LONG=1 $(OPERATION) -k a_gib
+
+backup-torture: ## restore 20 backups through a store that fails one request in ten, and kill a server at each request (weed, minio)
+	cargo build --locked --workspace
+	$(PYTHON) tests.operation.flaky_store seaweed 20
+	$(PYTHON) tests.operation.flaky_store minio 3
+	LONG=1 $(OPERATION) -k kill_at_each_request
+
+backup-bench: ## measure backups and restores of 100 and 1,000 MiB; BINARY=PATH takes a program that is built already (weed)
+	$(if $(BINARY),,cargo build --locked --release)
+	PROGRAM='$(or $(BINARY),$(or $(CARGO_TARGET_DIR),target)/release/roundtable)' $(PYTHON) tests.operation.bench_backups
 
 fuzz: ## feed made-up input to each part that reads bytes, for FOR=60s; needs: cargo install cargo-fuzz
 	@for target in $$(cargo fuzz list); do \

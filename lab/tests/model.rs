@@ -106,7 +106,9 @@ mod real {
     #[test]
     #[ignore = "make model-torture-test"]
     fn the_servers_agree_with_the_model() {
-        expect("--on raft,torture --seeds 14,2 --shrink 0", 0, "torture: 2 of 2");
+        let stories = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/backups");
+        let flags = format!("--on raft,torture --seeds 14,2 --shrink 0 --stories {stories}");
+        expect(&flags, 0, "torture: 2 of 2");
     }
 
     #[test]

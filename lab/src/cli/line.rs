@@ -17,7 +17,7 @@ use crate::model::command::ModelArgs;
 #[derive(Debug)]
 pub(super) enum Line {
     Listed(Box<Listed>),
-    Model(ModelArgs),
+    Model(Box<ModelArgs>),
 }
 
 /// One of the commands that the public enum lists.
@@ -50,7 +50,7 @@ impl CommandFactory for Line {
 impl FromArgMatches for Line {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         if let Some(model) = matches.subcommand_matches("model") {
-            return ModelArgs::from_arg_matches(model).map(Self::Model);
+            return Box::from_arg_matches(model).map(Self::Model);
         }
         let classroom = matches.subcommand_matches("classroom");
         let bench = matches.subcommand_matches("bench");

@@ -46,6 +46,9 @@ pub(crate) struct ModelArgs {
     /// Play only this saved story
     #[arg(long, value_name = "FILE", conflicts_with_all = ["on", "seed", "seeds"])]
     story: Option<PathBuf>,
+    /// Also play the saved stories in this folder
+    #[arg(long, value_name = "FOLDER", conflicts_with = "story")]
+    stories: Option<PathBuf>,
     /// Do not avoid these expected failures
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     #[arg(value_parser = PossibleValuesParser::new(KNOWN.iter().map(|it| it.name).chain(["all"])))]
@@ -72,6 +75,9 @@ pub(crate) struct ModelArgs {
     /// Where to save the story of each failure
     #[arg(long, value_name = "FOLDER", default_value = "target/model")]
     into: PathBuf,
+    /// On torture: a flag for an object store of your own with the bucket `chat`, in place of SeaweedFS; may be repeated
+    #[arg(long, value_name = "FLAG")]
+    store_flag: Vec<String>,
     /// A fault on purpose in the servers; needs a build with the feature planted-faults
     #[arg(long, value_name = "NAME")]
     plant: Option<String>,
@@ -85,7 +91,8 @@ pub(crate) fn run(args: &ModelArgs) -> Result<Outcome, StartError> {
     }
     let _ = env_logger::try_init_from_env(env_logger::Env::new().default_filter_or("off"));
     let flags = args.plant.iter().map(|it| format!("--plant={it}")).collect();
-    let runner = Runner { bucket: None, flags, stop: interrupted()? };
+    let runner =
+        Runner { bucket: None, own_store: args.store_flag.clone(), flags, stop: interrupted()? };
     let mut batch = Batch { args, runner, tally: Tally::new(args.on.iter().copied()) };
     let holds = match &args.story {
         Some(path) => batch.replay(path),
@@ -136,6 +143,9 @@ impl Batch<'_> {
             }
             say!("{stage}: {good} of {seeds} histories agree with the model.");
             holds &= good == seeds;
+        }
+        for story in args.stories.as_ref().map(fs::read_dir).transpose()?.into_iter().flatten() {
+            holds &= self.replay(&story?.path())?;
         }
         // The faults of one cluster are avoided on every stage.
         let is_played = |stage: Stage| stage == Stage::Raft || args.on.contains(&stage);

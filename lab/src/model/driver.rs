@@ -82,4 +82,7 @@ pub(crate) trait Machines {
 
     /// Like [`Event::BeginTrial`], but the restored chat shares nothing with the real one.
     fn restore_apart(&mut self) -> Checked;
+
+    /// What `backups try` prints.
+    fn try_restore(&mut self) -> Checked<String>;
 }

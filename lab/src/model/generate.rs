@@ -62,7 +62,7 @@ impl Sort {
                 (1, true)
             }
             Self::Deed(Verb::Archive | Verb::Disable | Verb::SetRole)
-            | Self::Event(E::RollBack) => (2, true),
+            | Self::Event(E::RollBack | E::TakeOver) => (2, true),
             _ => (4, true),
         }
     }
@@ -214,6 +214,8 @@ impl Generator {
             EventKind::StoreFails => Event::StoreFails(*rng.choice(StoreRequest::VARIANTS)?),
             EventKind::BeginTrial => Event::BeginTrial,
             EventKind::EndTrial => Event::EndTrial,
+            EventKind::TryRestore => Event::TryRestore,
+            EventKind::TakeOver => Event::TakeOver,
             EventKind::Move => Event::Move,
         })
     }

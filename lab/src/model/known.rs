@@ -8,10 +8,9 @@ mod list;
 
 use super::chat::Chat;
 use super::chat::deed::Deed;
-use super::chat::rules::Verdict;
-use super::play::{Ending, Run};
+use super::play::Run;
 use super::situation::Situation;
-use super::story::{Action, Event, StoreRequest, Story};
+use super::story::{Action, Event, Story};
 pub(super) use list::KNOWN;
 
 #[derive(Debug)]
@@ -44,45 +43,24 @@ impl Known {
 /// An action that is about to be played, and all that is known then.
 pub(super) struct Moment<'a> {
     situation: &'a Situation,
-    past: &'a [(Action, Ending)],
     who: &'a str,
     deed: Option<&'a Deed>,
     event: Option<&'a Event>,
     chat: &'a Chat,
-    after: Chat,
 }
 
 impl<'a> Moment<'a> {
-    pub(super) fn new(
-        situation: &'a Situation,
-        past: &'a [(Action, Ending)],
-        action: &'a Action,
-    ) -> Self {
-        let (chat, mut after) = (&situation.chat, situation.chat.clone());
+    pub(super) fn new(situation: &'a Situation, action: &'a Action) -> Self {
         let (who, deed, event) = match action {
             Action::Deed(who, deed) => (&**who, Some(deed), None),
             Action::Event(event) => ("", None, Some(event)),
         };
-        deed.filter(|it| chat.allows(who, it) != Verdict::Refused)
-            .into_iter()
-            .for_each(|it| after.apply(who, it));
-        Self { situation, past, who, deed, event, chat, after }
+        Self { situation, who, deed, event, chat: &situation.chat }
     }
 
     /// The room or conversation of the deed.
     fn place(&self) -> &str {
         self.deed.and_then(|it| it.place(self.chat)).map_or("", String::as_str)
-    }
-
-    /// The requests that the store may still refuse.
-    fn refusals(&self) -> impl Iterator<Item = StoreRequest> {
-        let played = self.past.iter().rev().filter(|it| it.1 != Ending::Avoided).map(|it| &it.0);
-        played.take_while(|it| !matches!(it, Action::Event(Event::BackUp(_)))).filter_map(|it| {
-            match it {
-                Action::Event(Event::StoreFails(request)) => Some(*request),
-                _ => None,
-            }
-        })
     }
 }
 

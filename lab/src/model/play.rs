@@ -84,7 +84,7 @@ impl Player {
         if !makes_sense {
             return Ok(());
         }
-        let moment = Moment::new(&self.situation, &self.lines, action);
+        let moment = Moment::new(&self.situation, action);
         if avoided.iter().any(|it| (it.follows)(&moment)) {
             self.lines.push((action.clone(), Ending::Avoided));
             return Ok(());

@@ -10,11 +10,13 @@ use super::play::{Ending, Run, play};
 use super::story::{Stage, Story};
 use crate::sim::Simulation;
 use crate::testkit::process::{PORT_IS_TAKEN, STARTS_MAX};
-use crate::torture::team::{Bucket, Team};
+use crate::torture::team::{Bucket, Store, Team};
 
 pub(super) struct Runner {
     /// Started for the first history that needs it.
     pub(super) bucket: Option<Bucket>,
+    /// The flags of a store that takes its place, if any.
+    pub(super) own_store: Vec<String>,
     /// Further flags of real servers.
     pub(super) flags: Vec<String>,
     pub(super) stop: Receiver<()>,
@@ -25,12 +27,13 @@ impl Runner {
         if story.stage != Stage::Torture {
             return Ok(Box::new(Simulation::new(story.stage, story.seed)));
         }
-        let bucket = self.bucket.take().map_or_else(|| Bucket::start(&self.stop), Ok)?;
-        Ok(Box::new(Team::start(
-            self.bucket.insert(bucket),
-            self.flags.clone(),
-            self.stop.clone(),
-        )?))
+        let store = if self.own_store.is_empty() {
+            let bucket = self.bucket.take().map_or_else(|| Bucket::start(&self.stop), Ok)?;
+            self.bucket.insert(bucket).behind_relay()?
+        } else {
+            Store::with_flags(self.own_store.clone())
+        };
+        Ok(Box::new(Team::start(store, self.flags.clone(), self.stop.clone())?))
     }
 
     /// An error means that the history could not be played. If another program has taken a port, it begins again with new ones.

@@ -32,9 +32,12 @@ impl EventKind {
             | Self::Resume
             | Self::RemoveSite
             | Self::LoseSite => stage == Stage::Sites,
-            Self::StoreFails | Self::BeginTrial | Self::EndTrial | Self::Move => {
-                stage == Stage::Torture
-            }
+            Self::StoreFails
+            | Self::BeginTrial
+            | Self::EndTrial
+            | Self::TryRestore
+            | Self::TakeOver
+            | Self::Move => stage == Stage::Torture,
         }
     }
 }
@@ -102,7 +105,7 @@ impl Situation {
             Event::LoseSite(site, next) => {
                 are_two(site, next) && !self.has_more_alone(*site, &Chat::default())
             }
-            Event::BeginTrial => !self.backups.is_empty(),
+            Event::BeginTrial | Event::TryRestore | Event::TakeOver => !self.backups.is_empty(),
             Event::StoreFails(_) | Event::Move => true,
         };
         is_possible && EventKind::from(event).happens_on(self.stage)
@@ -150,11 +153,16 @@ impl Situation {
                 self.original = Some(std::mem::replace(&mut self.chat, self.backups[&0].clone()));
             }
             Event::EndTrial => self.chat = self.original.take().unwrap_or_default(),
+            Event::TakeOver => self.chat = self.backups.remove(&0).unwrap_or_default(),
             Event::Move => {
                 self.chat.export_and_import();
                 self.backups.clear();
             }
-            Event::Reconnect(_) | Event::Strike(..) | Event::Wait | Event::StoreFails(_) => {}
+            Event::Reconnect(_)
+            | Event::Strike(..)
+            | Event::Wait
+            | Event::StoreFails(_)
+            | Event::TryRestore => {}
         }
     }
 

@@ -101,11 +101,15 @@ pub(crate) enum Event {
     /// The site and its successor.
     RemoveSite(Site, Site),
     LoseSite(Site, Site),
-    /// The store refuses the next requests of this kind, as many as there are servers.
+    /// Of the next three requests of this kind, the store refuses one, cuts one and stalls one.
     StoreFails(StoreRequest),
     /// The last backup is restored beside the chat, with its flags. The next deeds happen there.
     BeginTrial,
     EndTrial,
+    /// `backups try` reports what the last backup has.
+    TryRestore,
+    /// All servers are lost. New ones are restored from the last backup, and take over the bucket.
+    TakeOver,
     /// The team goes on in a new cluster, which has imported an export.
     Move,
 }
@@ -187,9 +191,11 @@ impl fmt::Display for Action {
                 write!(f, "s{site} is removed, and s{next} takes over")
             }
             Event::LoseSite(site, next) => write!(f, "s{site} is lost, and s{next} takes over"),
-            Event::StoreFails(request) => write!(f, "the store will refuse {SERVERS} {request}s"),
+            Event::StoreFails(request) => write!(f, "the store will fail three {request}s"),
             Event::BeginTrial => write!(f, "the backup is tried beside the chat, and there:"),
             Event::EndTrial => write!(f, "the trial ends"),
+            Event::TryRestore => write!(f, "the backup is tried with one command"),
+            Event::TakeOver => write!(f, "the chat is lost, and its restored backup takes over"),
             Event::Move => write!(f, "the chat is exported, and imported into a new cluster"),
         }
     }

@@ -1,7 +1,7 @@
 //! Plays the histories of the [model](crate::model) on real processes, for what needs threads and disks.
 //!
 //! ```text
-//!   sessions, HTTP API ──▶ three servers with a key ──▶ relay, which refuses some requests ──▶ SeaweedFS
+//!   sessions, HTTP API ──▶ three servers with a key ──▶ relay, which fails some requests ──▶ SeaweedFS
 //!                          a restored server beside them ──┘
 //! ```
 
@@ -20,7 +20,7 @@ use crate::bench::links::socket::Socket;
 use crate::model::chat::{Chat, Place, Site};
 use crate::model::driver::{CANNOT_RUN, Checked, Conn, Driver, Finding, Machines, Ms};
 use crate::model::story::Event;
-pub(crate) use bucket::Bucket;
+pub(crate) use bucket::{Bucket, Store};
 use operator::Operator;
 
 /// How long a request of the API is repeated. A server leaves a store alone for some seconds after it has failed.
@@ -77,8 +77,8 @@ pub(crate) struct Team {
 
 impl Team {
     /// Starts three servers with these further `flags`.
-    pub(crate) fn start(bucket: &Bucket, flags: Vec<String>, stop: Receiver<()>) -> Checked<Self> {
-        let operator = Operator::start(bucket, flags, stop.clone())?;
+    pub(crate) fn start(store: Store, flags: Vec<String>, stop: Receiver<()>) -> Checked<Self> {
+        let operator = Operator::start(store, flags, stop.clone())?;
         Ok(Self {
             operator,
             wires: BTreeMap::new(),
@@ -183,6 +183,10 @@ impl Machines for Team {
     }
 
     fn restore_apart(&mut self) -> Checked {
-        self.operator.restore(false)
+        self.operator.begin_trial(false)
+    }
+
+    fn try_restore(&mut self) -> Checked<String> {
+        self.operator.try_restore()
     }
 }

@@ -8,8 +8,16 @@ use crate::domain::ids::Name;
 use crate::error::StartError;
 
 /// What the flags begin with that each site sets for itself: its addresses, its bucket and its backups.
-const OF_SITE: [&str; 7] =
-    ["chat-url", "web-host", "trusted-proxy", "files-", "file-cache", "backup-", "s3-"];
+const OF_SITE: [&str; 8] = [
+    "chat-url",
+    "web-host",
+    "trusted-proxy",
+    "http-proxy",
+    "files-",
+    "file-cache",
+    "backup-",
+    "s3-",
+];
 
 /// Refuses `name` before the token is used up. `status` is that of the token's cluster.
 pub(super) fn check(name: &Name, status: &ClusterStatus, is_new: bool) -> Result<(), StartError> {

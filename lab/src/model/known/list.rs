@@ -3,7 +3,7 @@
 use super::Known;
 use crate::model::chat::Chat;
 use crate::model::chat::deed::Deed;
-use crate::model::story::{Event, StoreRequest};
+use crate::model::story::Event;
 
 macro_rules! known {
     ($name:literal, $kind:literal, $follows:expr) => {
@@ -50,23 +50,5 @@ pub(crate) const KNOWN: &[Known] = &[
     known!("sites_late_kick_hides_member", "roster is wrong", |it| {
         matches!(it.deed, Some(Deed::Kick(room, _)) if !it.chat.is_private(room))
             && !it.situation.is_whole()
-    }),
-    // ---- Backups
-    // After one refused read of each server, a backup is complete without its files.
-    known!("backup_skips_files_after_503", "a file is lost in the restored backup", |it| {
-        matches!(it.event, Some(Event::BackUp(_)))
-            && it.refusals().any(|request| request == StoreRequest::Read)
-    }),
-    // A restore, like an export, does not repeat a request.
-    known!("restore_ends_at_one_503", "restore fails", |it| {
-        matches!(it.event, Some(Event::BeginTrial | Event::Move)) && it.refusals().next().is_some()
-    }),
-    // A trial and the real chat delete each other's files in their bucket.
-    known!("drill_deletes_real_file", "a file is lost after the trial", |it| {
-        let loses_file = |before: &Chat, after: &Chat| {
-            before.messages.iter().any(|(at, it)| it.has_file && !after.messages.contains_key(at))
-        };
-        it.event == Some(&Event::BeginTrial) && loses_file(&it.situation.backups[&0], it.chat)
-            || it.situation.original.is_some() && loses_file(it.chat, &it.after)
     }),
 ];

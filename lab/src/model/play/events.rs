@@ -94,6 +94,8 @@ impl Player {
                     .try_for_each(|name| self.clients.give_token(name, 0))?;
                 return self.enter_other_cluster("after the import");
             }
+            Event::TryRestore => return self.try_restore(),
+            Event::TakeOver => return self.enter_other_cluster("after the take-over"),
             Event::BeginTrial => return self.enter_other_cluster("in the trial"),
             Event::EndTrial => return self.enter_other_cluster("after the trial"),
         }
@@ -124,6 +126,28 @@ impl Player {
         self.clients.driver.perform(&Event::EndTrial)?;
         self.clients.begin_anew(0, &self.situation.chat);
         self.settle(false)
+    }
+
+    fn try_restore(&mut self) -> Checked {
+        let Some(machines) = self.clients.driver.machines() else { return Ok(()) };
+        let (backup, report) = (&self.situation.backups[&0], machines.try_restore()?);
+        let files = backup.messages.values().filter(|it| it.has_file).count();
+        let counts = [
+            ("accounts: ", backup.people.len()),
+            ("messages: ", backup.messages.len()),
+            ("the files of all messages are intact: ", files),
+        ];
+        for (label, count) in counts {
+            if report.lines().find_map(|it| it.strip_prefix(label)).unwrap_or("0")
+                != count.to_string()
+            {
+                return Err(Finding::new(
+                    "a trial reports wrongly",
+                    format!("not {label}{count}, but {report}"),
+                ));
+            }
+        }
+        Ok(())
     }
 
     fn enter_other_cluster(&mut self, which: &str) -> Checked {

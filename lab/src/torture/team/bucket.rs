@@ -12,6 +12,7 @@ use crossbeam_channel::Receiver;
 use serde_json::json;
 use tempfile::TempDir;
 
+use super::relay::Relay;
 use super::{http_client, pause};
 use crate::model::driver::{CANNOT_RUN, Checked, Finding};
 use crate::testkit::process::free_address;
@@ -20,9 +21,23 @@ const START_LIMIT: Duration = Duration::from_secs(120);
 const FLAGS: &str = "server -ip=127.0.0.1 -ip.bind=127.0.0.1 -s3.ip.bind=127.0.0.1 -master.telemetry=false -s3.port.iceberg=0 \
     -dir=. -s3 -s3.config=s3.json -master.volumeSizeLimitMB=64 -volume.max=30 -filer.localSocket=filer.sock -s3.localSocket=s3.sock";
 
+/// How the servers of one history reach their store.
+pub(crate) struct Store {
+    pub(super) flags: Vec<String>,
+    pub(super) relay: Option<Relay>,
+}
+
+impl Store {
+    pub(crate) fn with_flags(mut flags: Vec<String>) -> Self {
+        // So that a stall costs little time.
+        flags.push("--http-timeout-ms=1000".into());
+        Self { flags, relay: None }
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Bucket {
-    pub(super) address: SocketAddr,
+    address: SocketAddr,
     process: Child,
     folder: TempDir,
 }
@@ -76,7 +91,16 @@ impl Bucket {
         Ok(bucket)
     }
 
-    pub(super) fn credentials(&self) -> PathBuf {
+    pub(crate) fn behind_relay(&self) -> Checked<Store> {
+        let relay = Relay::start(self.address)?;
+        let flags = vec![
+            format!("--s3-endpoint=http://{}", relay.address),
+            format!("--s3-credentials={}", self.credentials().display()),
+        ];
+        Ok(Store { relay: Some(relay), ..Store::with_flags(flags) })
+    }
+
+    fn credentials(&self) -> PathBuf {
         self.folder.path().join("s3.txt")
     }
 }

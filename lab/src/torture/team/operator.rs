@@ -1,6 +1,7 @@
 //! Runs the servers of a history and the commands of its operator, as the manual describes them.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{env, fs, io};
@@ -12,19 +13,18 @@ use roundtable::network::tls::ClientTls;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use super::relay::Relay;
-use super::{Bucket, pause};
+use super::{Store, pause};
 use crate::model::driver::{CANNOT_RUN, Checked, Finding};
 use crate::model::story::{Event, Mishap, SERVERS};
 use crate::testkit::process::{self, Server};
 
+mod backups;
+
 const WAIT_LIMIT: Duration = Duration::from_secs(90);
 /// Deleted files leave the bucket within seconds.
 const SERVER_FLAGS: &str = "--design raft --guests no --file-cache 1 --erase-within 4s";
-/// How long a trial is left running, in milliseconds: twice the time within which it erases.
-const TRIAL_MS: u64 = 8000;
 
-/// Servers, and the place of their files.
+/// Servers, and the place of their files and backups.
 #[derive(Default)]
 struct Cluster {
     servers: Vec<Server>,
@@ -38,11 +38,10 @@ pub(super) struct Operator {
     original: Option<Cluster>,
     pub(super) tls: ClientTls,
     key_flag: String,
-    store_flags: [String; 2],
+    store: Store,
     server_flags: Vec<String>,
     clusters: usize,
     stop: Receiver<()>,
-    relay: Relay,
     folder: TempDir,
 }
 
@@ -51,16 +50,21 @@ fn spawn(server: &mut Server, flags: &[&str]) -> io::Result<()> {
     server.spawn(server.command().args(flags), log)
 }
 
+fn cached_files(server: &Server) -> impl Iterator<Item = PathBuf> {
+    let all = fs::read_dir(server.data.join("files")).into_iter().flatten().flatten();
+    all.filter(|it| {
+        it.file_name().to_string_lossy().starts_with(|first: char| first.is_ascii_digit())
+    })
+    .map(|it| it.path())
+}
+
 impl Operator {
     pub(super) fn start(
-        bucket: &Bucket,
+        store: Store,
         server_flags: Vec<String>,
         stop: Receiver<()>,
     ) -> Checked<Self> {
-        let (folder, relay) = (
-            tempfile::Builder::new().prefix("roundtable-").tempdir()?,
-            Relay::start(bucket.address)?,
-        );
+        let folder = tempfile::Builder::new().prefix("roundtable-").tempdir()?;
         let file = folder.path().join("cluster.key");
         let key =
             create_key(&file).and_then(|()| given_key(Some(&file))).map_err(io::Error::other)?;
@@ -69,18 +73,14 @@ impl Operator {
             original: None,
             tls: ClientTls::with_key(&key.expect("the file has one"))?,
             key_flag: format!("--key-file={}", file.display()),
-            store_flags: [
-                format!("--s3-endpoint=http://{}", relay.address),
-                format!("--s3-credentials={}", bucket.credentials().display()),
-            ],
+            store,
             server_flags,
             clusters: 0,
             stop,
-            relay,
             folder,
         };
         operator.cluster = operator.prepare(SERVERS, None)?;
-        operator.restart(&[]).map(|()| operator)
+        operator.restart().map(|()| operator)
     }
 
     /// A cluster that is not started yet. Its files are at `place`, or at a new one.
@@ -96,9 +96,10 @@ impl Operator {
         fs::create_dir(&folder)?;
         let addresses: Vec<_> =
             (0..size).map(|_| process::free_address()).collect::<io::Result<_>>()?;
-        let own = [self.key_flag.clone(), format!("--files-at={place}")];
+        let own =
+            [self.key_flag.clone(), format!("--files-at={place}"), format!("--backup-to={place}")];
         let mut flags =
-            [&process::peers(&addresses)[..], &own, &self.store_flags, &self.server_flags].concat();
+            [&process::peers(&addresses)[..], &own, &self.store.flags, &self.server_flags].concat();
         flags.extend(SERVER_FLAGS.split(' ').map(String::from));
         let program = env::current_exe()?;
         let server = |(number, address)| {
@@ -113,17 +114,12 @@ impl Operator {
         Ok(Cluster { servers: (1..).zip(addresses).map(server).collect(), place })
     }
 
-    /// Kills the servers, and starts them with these further `flags`. Their caches are emptied, as time would do.
-    fn restart(&mut self, flags: &[&str]) -> Checked {
+    /// Kills the servers, and starts them again. Their caches are emptied, as time would do.
+    fn restart(&mut self) -> Checked {
         self.cluster.servers.iter_mut().for_each(Server::kill);
         for server in &mut self.cluster.servers {
-            let cached = fs::read_dir(server.data.join("files")).into_iter().flatten().flatten();
-            for file in cached.filter(|it| {
-                it.file_name().to_string_lossy().starts_with(|first: char| first.is_ascii_digit())
-            }) {
-                fs::remove_file(file.path())?;
-            }
-            spawn(server, flags)?;
+            cached_files(server).try_for_each(fs::remove_file)?;
+            spawn(server, &[])?;
         }
         self.wait("no leader", Self::has_leader)
     }
@@ -183,8 +179,13 @@ impl Operator {
 
     /// The same with the flags for the cluster's files.
     fn run_with_files(&self, words: &[&str]) -> Checked<String> {
-        let [endpoint, credentials] = &self.store_flags;
-        self.run(&[words, &["--files-at", &self.cluster.place, endpoint, credentials]].concat())
+        let store: Vec<_> = self.store.flags.iter().map(String::as_str).collect();
+        self.run(&[words, &["--files-at", &self.cluster.place], &store].concat())
+    }
+
+    /// The same with the address of the first server.
+    fn operate(&self, words: &[&str]) -> Checked {
+        self.run(&[words, &["--connect", &self.address(0).to_string()]].concat()).map(drop)
     }
 
     pub(super) fn export(&self, words: &[&str]) -> Checked<String> {
@@ -203,16 +204,17 @@ impl Operator {
 
     pub(super) fn perform(&mut self, event: &Event) -> Checked {
         match event {
-            Event::Strike(_, Mishap::PowerCut, _) => self.restart(&[])?,
+            Event::Strike(_, Mishap::PowerCut, _) => self.restart()?,
             Event::Strike(_, mishap, number) => {
                 let server = &mut self.cluster.servers[usize::from(*number) % SERVERS];
                 server.send(if *mishap == Mishap::Stop { Signal::TERM } else { Signal::KILL });
                 server.wait();
                 spawn(server, &[])?;
             }
-            Event::StoreFails(request) => self.relay.refusals.lock().extend([*request; SERVERS]),
-            Event::BackUp(_) => self.back_up()?,
-            Event::BeginTrial => self.restore(true)?,
+            Event::StoreFails(request) => self.store.relay.iter().for_each(|it| it.fail(*request)),
+            Event::BackUp(_) => self.operate(&["backups", "now"])?,
+            Event::BeginTrial => self.begin_trial(true)?,
+            Event::TakeOver => self.take_over()?,
             Event::EndTrial => self.end_trial()?,
             Event::Move => self.move_out()?,
             _ => {}
@@ -220,58 +222,11 @@ impl Operator {
         Ok(())
     }
 
-    /// Turns automatic backups on until one is reported as complete. Nobody acts meanwhile, so the model knows its content.
-    fn back_up(&mut self) -> Checked {
-        self.restart(&["--backup-every=4s", &format!("--backup-to={}", self.cluster.place)])?;
-        self.wait("no backup", |it| {
-            it.cluster.servers.iter().any(|server| server.log().contains(" is complete in "))
-        })?;
-        // What is judged next is the backup, and not the restore.
-        self.relay.refusals.lock().clear();
-        self.restart(&[])
-    }
-
-    /// Restores the last backup as one server beside the real chat.
-    pub(super) fn restore(&mut self, shares_files: bool) -> Checked {
-        let backups = self.cluster.place.clone();
-        let trial = self.prepare(1, shares_files.then(|| backups.clone()))?;
-        self.original = Some(std::mem::replace(&mut self.cluster, trial));
-        let advice = self.run_with_files(&[
-            "restore",
-            &backups,
-            &self.cluster.servers[0].data.to_string_lossy(),
-        ])?;
-        let value_of = |flag: &str| {
-            let value = advice
-                .lines()
-                .filter(|it| it.contains("--recover"))
-                .flat_map(str::split_whitespace)
-                .skip_while(|it| *it != flag)
-                .nth(1);
-            let value = value.ok_or_else(|| {
-                Finding::new(CANNOT_RUN, format!("restore names no {flag}: {advice}"))
-            });
-            value.map(|it| it.trim_matches(|end: char| end.is_ascii_punctuation()))
-        };
-        self.cluster.servers[0].id = value_of("start")?.into();
-        spawn(&mut self.cluster.servers[0], &["--recover", value_of("--recover")?])?;
-        self.wait("no leader", Self::has_leader)
-    }
-
-    fn end_trial(&mut self) -> Checked {
-        let original = self.original.take().expect("a trial has begun");
-        let shares_files = original.place == self.cluster.place;
-        pause(&self.stop, if shares_files { TRIAL_MS } else { 0 })?;
-        self.cluster = original;
-        if shares_files { self.restart(&[]) } else { Ok(()) }
-    }
-
     fn move_out(&mut self) -> Checked {
         let archive = format!("{}.zip", self.clusters);
         self.export(&["--all", "--to", &archive])?;
         self.cluster = self.prepare(SERVERS, None)?;
-        self.restart(&[])?;
-        self.run(&["import", "roundtable", &archive, "--connect", &self.address(0).to_string()])
-            .map(drop)
+        self.restart()?;
+        self.operate(&["import", "roundtable", &archive])
     }
 }

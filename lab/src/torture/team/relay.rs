@@ -1,4 +1,4 @@
-//! Passes requests on to an object store, and answers chosen ones with the 503 by which S3 asks for a repeat.
+//! Passes requests on to an object store, and refuses, cuts or stalls chosen ones.
 //!
 //! The servers send a request only after the previous answer, so each begins a read. That spares the relay a parser of HTTP.
 
@@ -14,12 +14,19 @@ use crate::model::story::StoreRequest;
 
 const REFUSAL: &str = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 36\r\n\r\n<Error><Code>SlowDown</Code></Error>";
 
-/// The next request of each of these kinds is refused.
-type Refusals = Arc<Mutex<Vec<StoreRequest>>>;
+#[derive(Clone, Copy)]
+enum Fault {
+    Refuse,
+    Cut,
+    Stall,
+}
+
+/// What happens to the next request of each of these kinds.
+type Faults = Arc<Mutex<Vec<(StoreRequest, Fault)>>>;
 
 pub(super) struct Relay {
     pub(super) address: SocketAddr,
-    pub(super) refusals: Refusals,
+    faults: Faults,
     threads: Arc<Threads>,
 }
 
@@ -28,18 +35,25 @@ impl Relay {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let relay = Self {
             address: listener.local_addr()?,
-            refusals: Arc::default(),
+            faults: Arc::default(),
             threads: Threads::new("relay").into(),
         };
-        let (threads, refusals) = (relay.threads.clone(), relay.refusals.clone());
+        let (threads, faults) = (relay.threads.clone(), relay.faults.clone());
         relay.threads.spawn("accept", move || {
             for client in listener.incoming().take_while(|_| !threads.is_stopped()).flatten() {
-                let refusals = refusals.clone();
+                let faults = faults.clone();
                 // A connection that fails is one more fault of the store.
-                let _ = threads.spawn("requests", move || _ = serve(&client, store, &refusals));
+                let _ = threads.spawn("requests", move || _ = serve(&client, store, &faults));
             }
         })?;
         Ok(relay)
+    }
+
+    /// Lets the next three requests of this `kind` fail. They do not add up: a store that fails for long is down.
+    pub(super) fn fail(&self, kind: StoreRequest) {
+        let mut faults = self.faults.lock();
+        faults.retain(|it| it.0 != kind);
+        faults.extend([Fault::Refuse, Fault::Cut, Fault::Stall].map(|it| (kind, it)));
     }
 }
 
@@ -66,7 +80,7 @@ fn kind_of(bytes: &[u8]) -> Option<StoreRequest> {
     }
 }
 
-fn serve(mut client: &TcpStream, store: SocketAddr, refusals: &Refusals) -> io::Result<()> {
+fn serve(mut client: &TcpStream, store: SocketAddr, faults: &Faults) -> io::Result<()> {
     let mut store = &TcpStream::connect(store)?;
     client.set_nodelay(true).and(store.set_nodelay(true))?;
     std::thread::scope(|scope| {
@@ -74,20 +88,24 @@ fn serve(mut client: &TcpStream, store: SocketAddr, refusals: &Refusals) -> io::
             let _ = io::copy(&mut store, &mut client);
             client.shutdown(Shutdown::Write)
         });
-        forward(client, store, refusals).and(store.shutdown(Shutdown::Both))
+        forward(client, store, faults).and(store.shutdown(Shutdown::Both))
     })
 }
 
-fn forward(mut client: &TcpStream, mut store: &TcpStream, refusals: &Refusals) -> io::Result<()> {
+fn forward(mut client: &TcpStream, mut store: &TcpStream, faults: &Faults) -> io::Result<()> {
     let mut buffer = vec![0; 64 << 10];
     while let count @ 1.. = client.read(&mut buffer)? {
         let kind = kind_of(&buffer[..count]);
-        let is_refused = refusals.lock().extract_if(.., |it| Some(*it) == kind).next().is_some();
-        if is_refused {
-            client.write_all(REFUSAL.as_bytes())?;
+        let fault = faults.lock().extract_if(.., |it| Some(it.0) == kind).next();
+        match fault.map(|it| it.1) {
+            None => store.write_all(&buffer[..count])?,
+            Some(Fault::Cut) => return store.write_all(&buffer[..count - 1]),
+            Some(Fault::Refuse) => client.write_all(REFUSAL.as_bytes())?,
+            Some(Fault::Stall) => {}
+        }
+        if fault.is_some() {
             return io::copy(&mut client, &mut io::sink()).map(drop);
         }
-        store.write_all(&buffer[..count])?;
     }
     Ok(())
 }
