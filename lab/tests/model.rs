@@ -74,7 +74,15 @@ mod simulated {
     #[test]
     #[ignore = "make model-test"]
     fn the_servers_agree_with_the_model() {
-        expect("--on sequencer,sites --seeds 8 --shrink 40", 0, "sites: 8 of 8");
+        expect("--on sequencer,sites --seeds 8 --shrink 40", 0, "sites: 8 of 8"); }
+
+    #[test]
+    #[ignore = "make model-test"]
+    fn the_saved_stories_of_rights_pass() {
+        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/rights");
+        for story in folder.read_dir().unwrap() {
+            expect(&format!("--story {}", story.unwrap().path().display()), 0, "agree");
+        }
     }
 
     #[test]

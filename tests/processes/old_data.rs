@@ -283,6 +283,17 @@ fn snapshot_version_6_opens_whole() {
 }
 
 #[test]
+fn snapshot_version_8_opens_whole() {
+    let sample = Sample::unpack("snapshot-8-raft");
+    output_of(&["verify", &sample.path("data")]);
+    let server = sample.check("data", &[]);
+    let login = json!({"password": sample.expected["accounts"][0]["password"]});
+    let mut bob = OldClient::join(server.address, "bob", login).0;
+    let room = &bob.ask("ROOMS", "board", json!({}))["rooms"][0];
+    assert_eq!(json!([room["invited"], room["writing"], room["moderates"]]), json!([["ann", "bob"], ["ann"], true]));
+}
+
+#[test]
 fn snapshot_version_7_opens_whole() {
     let sample = Sample::unpack("snapshot-7-raft");
     output_of(&["verify", &sample.path("data")]);

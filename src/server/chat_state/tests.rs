@@ -387,7 +387,7 @@ fn a_damaged_snapshot_is_refused_by_its_line() {
     let error = ReplicatedStorage::from_snapshot(later.as_bytes()).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "line 1 of the snapshot: version 9; this program reads up to 7; fetch it again"
+        "line 1 of the snapshot: version 9; this program reads up to 8; fetch it again"
     );
 }
 

@@ -83,12 +83,8 @@ impl RoomEditor<'_> {
 
     /// Makes `user` one of the [moderators who are no members](RoomRules::moderators), or ends that.
     pub(super) fn set_operator(&mut self, user: &str, room_id: &str, moderates: bool) {
-        let (was, seq) = (self.rights().is_operator(user, room_id), self.now.index);
-        self.rooms.change_rules(room_id, |rules| match moderates {
-            true if was => {}
-            true => _ = rules.moderators.insert(user.into(), seq),
-            false => _ = rules.moderators.remove(user),
-        });
+        let seq = self.now.index;
+self.rooms.change_rules(room_id, |rules| { rules.moderators.remove(user); rules.moderators.extend(moderates.then(|| (user.into(), seq))); });
     }
 
     fn end_membership(&mut self, user: &str, room_id: &str) {
