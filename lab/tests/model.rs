@@ -74,7 +74,8 @@ mod simulated {
     #[test]
     #[ignore = "make model-test"]
     fn the_servers_agree_with_the_model() {
-        expect("--on sequencer,sites --seeds 8 --shrink 40", 0, "sites: 8 of 8"); }
+        expect("--on sequencer,sites --seeds 8 --shrink 40", 0, "sites: 8 of 8");
+    }
 
     #[test]
     #[ignore = "make model-test"]

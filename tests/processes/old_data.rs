@@ -290,7 +290,10 @@ fn snapshot_version_8_opens_whole() {
     let login = json!({"password": sample.expected["accounts"][0]["password"]});
     let mut bob = OldClient::join(server.address, "bob", login).0;
     let room = &bob.ask("ROOMS", "board", json!({}))["rooms"][0];
-    assert_eq!(json!([room["invited"], room["writing"], room["moderates"]]), json!([["ann", "bob"], ["ann"], true]));
+    assert_eq!(
+        json!([room["invited"], room["writing"], room["moderates"]]),
+        json!([["ann", "bob"], ["ann"], true])
+    );
 }
 
 #[test]

@@ -87,62 +87,50 @@ impl ReplicatedStorage {
             }
             T::Forget | T::Erase => self.edit_messages().drop_messages(entry, seq),
             T::Account => self.edit_people().manage(entry),
-            T::Login => self.once(entry, seq, |it, id| it.edit_people().change_login(entry, id)),
+            T::Login => self.once(entry, |it, id| it.edit_people().change_login(entry, id)),
             T::Chat => self.say(entry, seq, id?),
             T::Delete => id.map(|id| {
-                self.once_for_key(entry, seq, |it| it.edit_messages().delete(entry, seq, id))
+                self.once_for_key(entry, |it| it.edit_messages().delete(entry, seq, id))
             })?,
             T::ClientJoin => self.edit_people().register(entry, seq, id?, before_ms),
             T::JoinRoom => self.edit_rooms().make_room(entry, seq, id?),
             T::Rename => self.edit_people().rename(entry, seq, id?),
-            T::Topic => self.note(entry, id?, |it, id| {
-                let is_news = it.edit_rooms().set_topic(entry, id)?;
-                if is_news {
-                    it.edit_messages().tell_topic(entry);
-                }
-                Ok(is_news)
-            }),
+            T::Topic => self.note(entry, id?, |it, id| it.set_topic(entry, id)),
             T::Mode => self.note(entry, id?, |it, id| it.edit_rooms().set_mode(entry, id)),
             T::Kick => self.note(entry, id?, |it, id| it.edit_rooms().kick(entry, id)),
             T::Away => self.note(entry, id?, |it, _| Ok(it.marks.set_away(entry))),
             T::Read => self.note(entry, id?, |it, _| Ok(it.edit_marks().set_read(entry))),
-            T::Edit => self.of_user(entry, seq, |it, id| it.edit_messages().edit(entry, seq, id)),
-            T::React => self.of_user(entry, seq, |it, id| it.edit_messages().react(entry, seq, id)),
-            T::ReadThread => self.of_user(entry, seq, |it, _| Ok(it.marks.read_thread(entry))),
-            T::Follow => self.of_user(entry, seq, |it, id| it.edit_rooms().follow(entry, seq, id)),
-            T::Create => self.of_user(entry, seq, |it, id| it.edit_rooms().create(entry, id)),
-            T::Invite => self.of_user(entry, seq, |it, id| it.edit_rooms().invite(entry, id)),
-            T::Room => self.of_user(entry, seq, |it, id| it.edit_rooms().change_room(entry, id)),
-            T::Pin => {
-                self.of_account(entry, seq, |it, entry, id| it.edit_messages().pin(entry, id))
-            }
-            T::Mark => self.of_account(entry, seq, |it, entry, _| it.edit_marks().mark(entry)),
-            T::Profile => {
-                self.of_account(entry, seq, |it, entry, _| it.edit_people().change_card(entry))
-            }
-            T::Team => {
-                self.of_account(entry, seq, |it, entry, id| it.edit_people().change_team(entry, id))
-            }
+            T::Edit => self.of_user(entry, |it, id| it.edit_messages().edit(entry, seq, id)),
+            T::React => self.of_user(entry, |it, id| it.edit_messages().react(entry, seq, id)),
+            T::ReadThread => self.of_user(entry, |it, _| Ok(it.marks.read_thread(entry))),
+            T::Follow => self.of_user(entry, |it, id| it.edit_rooms().follow(entry, seq, id)),
+            T::Create => self.of_user(entry, |it, id| it.edit_rooms().create(entry, id)),
+            T::Invite => self.of_user(entry, |it, id| it.edit_rooms().invite(entry, id)),
+            T::Room => self.of_user(entry, |it, id| it.edit_rooms().change_room(entry, id)),
+            T::Pin => self.of_account(entry, |it, id| it.edit_messages().pin(entry, id)),
+            T::Mark => self.of_account(entry, |it, _| it.edit_marks().mark(entry)),
+            T::Profile => self.of_account(entry, |it, _| it.edit_people().change_card(entry)),
+            T::Team => self.of_account(entry, |it, id| it.edit_people().change_team(entry, id)),
             T::Upload => {
-                self.of_user(entry, seq, |it, _| it.files.reserve(&it.people, it.now, entry, seq))
+                self.of_user(entry, |it, _| it.files.reserve(&it.people, it.now, entry, seq))
             }
             T::CancelUpload => {
-                self.of_user(entry, seq, |it, _| it.files.cancel_upload(&it.people, entry))
+                self.of_user(entry, |it, _| it.files.cancel_upload(&it.people, entry))
             }
             T::FileSynced => {
-                self.of_operator(entry, seq, |it| noted(Ok(it.files.note_synced(it.now, entry))))
+                self.of_operator(entry, |it| noted(Ok(it.files.note_synced(it.now, entry))))
             }
-            T::Audit => self.of_operator(entry, seq, |it| it.trail.note_record(entry)),
-            T::Enrol => self
-                .of_operator(entry, seq, |it| it.join_tokens.enrol(&mut it.trail, it.now, entry)),
-            T::Import => self.of_operator(entry, seq, |it| it.import(entry, seq)),
+            T::Audit => self.of_operator(entry, |it| it.trail.note_record(entry)),
+            T::Enrol => {
+                self.of_operator(entry, |it| it.join_tokens.enrol(&mut it.trail, it.now, entry))
+            }
+            T::Import => self.of_operator(entry, |it| it.import(entry, seq)),
             T::Person => {
-                self.once(entry, seq, |it, id| noted(it.edit_people().set_display_name(entry, id)))
+                self.once(entry, |it, id| noted(it.edit_people().set_display_name(entry, id)))
             }
-            T::Push => self.once(entry, seq, |it, id| {
-                noted(it.pushes.apply_push(&it.people, it.now, entry, id))
-            }),
-            T::Upgrade | T::Migrate => self.once(entry, seq, |it, _| it.upgrade(entry.kind())),
+            T::Push => self
+                .once(entry, |it, id| noted(it.pushes.apply_push(&it.people, it.now, entry, id))),
+            T::Upgrade | T::Migrate => self.once(entry, |it, _| it.upgrade(entry.kind())),
             // Entries about who is online, the members of the cluster, and other sites.
             T::ClientLeave | T::LeaveRoom | T::Members | T::Site => return None,
             // Requests and notices that are never appended.
@@ -162,11 +150,10 @@ impl ReplicatedStorage {
     pub(crate) fn once(
         &mut self,
         entry: &Message,
-        seq: Index,
         change: impl FnOnce(&mut Self, Option<&str>) -> Effect,
     ) -> Effect {
         let id = entry.session.as_deref().filter(|_| !entry.sender_id.is_empty());
-        self.once_for_key(entry, seq, |it| {
+        self.once_for_key(entry, |it| {
             if let Some(applied) = id.and_then(|id| it.people.unless_new(entry, id)) {
                 return applied;
             }
@@ -181,12 +168,11 @@ impl ReplicatedStorage {
         })
     }
 
-    /// Lets `apply` make the change `entry` at `seq`, unless its key is used. A change without an effect uses its key, too: its repeat
+    /// Lets `apply` make the change `entry`, unless its key is used. A change without an effect uses its key, too: its repeat
     /// could have one.
     pub(crate) fn once_for_key(
         &mut self,
         entry: &Message,
-        seq: Index,
         apply: impl FnOnce(&mut Self) -> Effect,
     ) -> Effect {
         if !self.now.is_upgraded {
@@ -195,7 +181,7 @@ impl ReplicatedStorage {
         self.people.unless_new_key(entry).unwrap_or_else(|| {
             let applied = apply(self);
             if applied.refusal().is_none() {
-                self.people.remember_key(entry, seq);
+                self.people.remember_key(entry, self.now.index);
             }
             applied
         })
@@ -205,24 +191,20 @@ impl ReplicatedStorage {
     pub(crate) fn of_user(
         &mut self,
         entry: &Message,
-        seq: Index,
         change: impl FnOnce(&mut Self, &str) -> Noted,
     ) -> Effect {
-        self.once(entry, seq, |it, id| {
-            noted(id.map_or(Err(Denial::NotAllowed), |id| change(it, id)))
-        })
+        self.once(entry, |it, id| noted(id.map_or(Err(Denial::NotAllowed), |id| change(it, id))))
     }
 
     /// Like [`of_user`](Self::of_user), for an entry that needs an account and the [upgrade].
     pub(crate) fn of_account(
         &mut self,
         entry: &Message,
-        seq: Index,
-        change: fn(&mut Self, &Message, &str) -> Noted,
+        change: impl FnOnce(&mut Self, &str) -> Noted,
     ) -> Effect {
-        self.of_user(entry, seq, |it, id| {
+        self.of_user(entry, |it, id| {
             let is_allowed = it.now.is_upgraded && it.people.account_of(id).1.is_some();
-            if is_allowed { change(it, entry, id) } else { Err(Denial::NotAllowed) }
+            if is_allowed { change(it, id) } else { Err(Denial::NotAllowed) }
         })
     }
 
@@ -230,10 +212,9 @@ impl ReplicatedStorage {
     pub(crate) fn of_operator(
         &mut self,
         entry: &Message,
-        seq: Index,
         change: impl FnOnce(&mut Self) -> Effect,
     ) -> Effect {
-        self.once(entry, seq, |it, id| {
+        self.once(entry, |it, id| {
             id.map_or_else(|| change(it), |_| Effect::Refused(Denial::NotAllowed))
         })
     }
@@ -246,6 +227,15 @@ impl ReplicatedStorage {
         change: impl FnOnce(&mut Self, &str) -> Noted,
     ) -> Effect {
         noted(self.people.fault_of_sender(id, entry).map_or_else(|| change(self, id), Err))
+    }
+
+    /// Applies a TOPIC, of which the room's history tells.
+    fn set_topic(&mut self, entry: &Entry, id: &str) -> Noted {
+        let is_news = self.edit_rooms().set_topic(entry, id)?;
+        if is_news {
+            self.edit_messages().tell_topic(entry);
+        }
+        Ok(is_news)
     }
 
     /// Applies the CHAT at `seq` of the session `id`, unless it is a repeat.

@@ -95,7 +95,7 @@ impl Archivist<'_> {
             moderators: self
                 .0
                 .moderators(id)
-                .filter(|it| self.0.people.has_account(*it))
+                .filter(|it| self.0.people.has_account(it))
                 .cloned()
                 .collect(),
             rules: Vec::from_iter(kept.collect::<BTreeSet<_>>()),

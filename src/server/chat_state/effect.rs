@@ -160,9 +160,7 @@ impl Denial {
             Self::NotFound => E::NotFound { message_id, target: target() },
             Self::NotYours => E::NotYours { message_id, target: target() },
             Self::NoMessage(index) => E::NotFound { message_id, target: index.to_string() },
-            Self::NotSender => {
-                E::NotAllowed { message_id, reason: "only its sender edits a message".into() }
-            }
+            Self::NotSender => Self::NO_SENDER.to_error(id, entry),
             Self::KeyInUse => no_change(KEY_IN_USE),
             Self::TooManyReactions => limit(format!(
                 "a message takes {EMOJI_MAX} different emoji, and {REACTIONS_MAX} reactions"

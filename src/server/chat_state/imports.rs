@@ -126,7 +126,7 @@ impl Imports {
         if let Some((known, _)) = self.people.get(&source) {
             return if **known == *name { Ok(false) } else { Err(Denial::NameInUse) };
         }
-        let since = match editor.people.account(&*name) {
+        let since = match editor.people.account(&name) {
             Some(account) if exists => account.since,
             None if !exists && !editor.people.is_erasing(&name) => {
                 let mut account = Account::new(seq, role);

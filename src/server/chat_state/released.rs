@@ -136,7 +136,7 @@ impl ReplicatedStorage {
 
     /// The client of `session`, which keeps no positions, has received messages until the log time `until`.
     pub fn note_received(&mut self, session: &str, until: Option<u64>) {
-        self.edit_marks().note_received(session, until)
+        self.edit_marks().note_received(session, until);
     }
 
     /// Passes `write` one JSON object for the account `name`, for its notes, for each of its sessions, for each room in which it has

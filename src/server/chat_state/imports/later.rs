@@ -41,7 +41,7 @@ impl Imports {
         };
         match limit {
             Limit::Disabled => {
-                (account.is_disabled, account.password_since) = (true, editor.now.index)
+                (account.is_disabled, account.password_since) = (true, editor.now.index);
             }
             Limit::Restricted => (account.role, account.is_restricted) = (Role::Guest, true),
         }

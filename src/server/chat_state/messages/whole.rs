@@ -251,7 +251,7 @@ impl MessageStorage {
         self.rooms.values().flat_map(Room::senders)
     }
 
-    /// Returns the same messages with other names. WhichRooms that get the same name are merged in order.
+    /// Returns the same messages with other names. Rooms that get the same name are merged in order.
     pub(in super::super) fn renamed(
         &self,
         mut user: impl FnMut(&str) -> Name,

@@ -71,7 +71,7 @@ impl RoomEditor<'_> {
         if is_private {
             self.drop_uninvited(room_id);
             maker.iter().for_each(|it| {
-                self.change_unrecorded(it, room_id, MemberChange::Admit(Rank::Writer))
+                self.change_unrecorded(it, room_id, MemberChange::Admit(Rank::Writer));
             });
         }
         maker
@@ -91,7 +91,9 @@ impl RoomEditor<'_> {
                 .check_managing(id, room_id)
                 .and_then(|()| rights.check_removing(id, &user, room_id))?,
             (true, false) => {
-                rights.check_managing(id, room_id).and_then(|()| rights.must_be_invitable(&user))?
+                rights
+                    .check_managing(id, room_id)
+                    .and_then(|()| rights.must_be_invitable(&user))?;
             }
             (false, true) => return Err(Denial::NO_INVITATIONS),
             (false, false) => {}

@@ -84,7 +84,10 @@ impl RoomEditor<'_> {
     /// Makes `user` one of the [moderators who are no members](RoomRules::moderators), or ends that.
     pub(super) fn set_operator(&mut self, user: &str, room_id: &str, moderates: bool) {
         let seq = self.now.index;
-self.rooms.change_rules(room_id, |rules| { rules.moderators.remove(user); rules.moderators.extend(moderates.then(|| (user.into(), seq))); });
+        self.rooms.change_rules(room_id, |rules| {
+            rules.moderators.remove(user);
+            rules.moderators.extend(moderates.then(|| (user.into(), seq)));
+        });
     }
 
     fn end_membership(&mut self, user: &str, room_id: &str) {

@@ -43,7 +43,7 @@ pub(super) fn change_lists(
         MemberChange::Follow(since) => _ = editor.edit_marks().add_to_list(user, room_id, since),
         MemberChange::Unfollow => editor.marks.unfollow(user, room_id),
         MemberChange::Admit(_) => {
-            _ = lists.entry(room_id.into()).or_default().invited.insert(user.into())
+            _ = lists.entry(room_id.into()).or_default().invited.insert(user.into());
         }
         MemberChange::Exclude => _ = lists.get_mut(room_id).map(|it| it.invited.remove(user)),
         MemberChange::End => {

@@ -264,7 +264,7 @@ impl ReplicatedStorage {
         match &record.value {
             Value::Granted | Value::Site(_) => {}
             Value::Removed { .. } if subject.class == Class::Site => {
-                self.publisher().note_removed_site(name)
+                self.publisher().note_removed_site(name);
             }
             Value::Removed { is_erased } => self.remove_person(name, *is_erased),
             Value::Person(person) => self.install_person(name, person),

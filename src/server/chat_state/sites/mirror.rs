@@ -41,7 +41,7 @@ impl Mirror<'_> {
         match msg.kind() {
             Kind::Chat => {
                 files.iter().for_each(|it| {
-                    self.files.give_file(it, Owner::Message(msg.room_id.clone(), seq))
+                    self.files.give_file(it, Owner::Message(msg.room_id.clone(), seq));
                 });
                 let details =
                     Details { files: FileCopy::named(files).cloned().collect(), ..details };
@@ -208,7 +208,7 @@ impl ReplicatedStorage {
                 self.mirror().mirror_change(&said, cause, (marks, text), details);
             }
             (Body::Deleted, Some(_)) => {
-                self.mirror().mirror_deletion(room_id, row.target, &details)
+                self.mirror().mirror_deletion(room_id, row.target, &details);
             }
             (Body::Dropped, _) | (_, None) => _ = self.sites.untold.subjects.insert(subject),
         }

@@ -297,7 +297,16 @@ impl ReplicatedStorage {
                 self.edit_rooms().enter(&entry.sender_id, &subject.name);
             }
         }
-        let entry = self.now.stamp(Message::clone(&entry));
+        // Sites do not send the cause. This one has the same rules, and mostly finds it.
+        let cause = session_of(&entry)
+            .filter(|_| refusal == Some(Denial::NotAllowed) && subject.class == Class::Room)
+            .and_then(|id| match entry.kind() {
+                Kind::Mode | Kind::Kick | Kind::Invite | Kind::Room => {
+                    self.rights().check_managing(id, &subject.name).err()
+                }
+                _ => self.rights().check_writing(id, &entry.sender_id, &subject.name).err(),
+            });
+        let (entry, refusal) = (self.now.stamp(Message::clone(&entry)), cause.or(refusal));
         self.sites.notify(Notice::Finished(
             number,
             entry,

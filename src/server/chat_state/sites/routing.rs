@@ -32,6 +32,14 @@ pub(crate) enum Route {
     Refused(Denial),
 }
 
+/// Whether the sender of `entry`, a ROOM or a FOLLOW, leaves its room.
+fn leaves(entry: &Message) -> bool {
+    match entry.kind() {
+        Kind::Room => entry.content.parse().is_ok_and(|it: RoomChange| it.leave),
+        _ => entry.content.parse().is_ok_and(|it: Follow| it.remove),
+    }
+}
+
 impl Sites {
     /// Where the search for the name of a new group begins. Two sites that make the same group must claim the same name.
     pub(crate) fn first_group_number(&self, now: Now, entry: &Message) -> Index {
@@ -101,26 +109,10 @@ impl Router<'_> {
             {
                 self.to_person(&user)
             }
-            T::Room
-                if content.parse().is_ok_and(|it: RoomChange| it.leave)
-                    && is_public_for(&entry.sender_id) =>
-            {
+            T::Room | T::Follow if leaves(entry) && is_public_for(&entry.sender_id) => {
                 self.route_of_leaving(entry)
             }
-            T::Follow
-                if content.parse().is_ok_and(|it: Follow| it.remove)
-                    && is_public_for(&entry.sender_id) =>
-            {
-                self.route_of_leaving(entry)
-            }
-            T::Create if room_id.is_empty() => match self.0.rooms.group_of(&members_of(entry)) {
-                Some(_) => Route::Local,
-                None => self
-                    .0
-                    .rights()
-                    .free_group_name(&self.0.sites, self.0.now, entry)
-                    .map_or(Route::Local, |it| self.to_room(&it)),
-            },
+            T::Create if room_id.is_empty() => self.route_of_group(entry),
             T::Chat | T::Delete | T::Edit | T::React | T::Pin => self.to_room(room_id),
             T::Topic | T::Mode | T::Kick | T::Create | T::Invite | T::Room => self.to_room(room_id),
             T::Team if let Ok(TeamChange::Name { .. }) = content.parse() => {
@@ -172,6 +164,14 @@ impl Router<'_> {
             T::RequestVote | T::AppendEntries | T::InstallSnapshot => Route::Local,
             T::TimeoutNow | T::ReadIndex => Route::Local,
         }
+    }
+
+    fn route_of_group(self, entry: &Message) -> Route {
+        if self.0.rooms.group_of(&members_of(entry)).is_some() {
+            return Route::Local;
+        }
+        let name = self.0.rights().free_group_name(&self.0.sites, self.0.now, entry);
+        name.map_or(Route::Local, |it| self.to_room(&it))
     }
 
     /// The home of a public room must know when a member with a role leaves it.
@@ -335,7 +335,7 @@ impl ReplicatedStorage {
         match entry.kind() {
             Kind::JoinRoom if founds_room => self.publisher().publish_room(room_id, None),
             Kind::Away | Kind::Profile | Kind::ClientJoin => {
-                self.publisher().publish_person(&entry.sender_id)
+                self.publisher().publish_person(&entry.sender_id);
             }
             Kind::Migrate if effect == Effect::Noted => {
                 self.sites.directory.forget_writers();

@@ -130,7 +130,7 @@ impl Publisher<'_> {
 
     /// Changes the standing, and begins an epoch.
     pub(crate) fn begin(&mut self, standing: Standing) {
-        let sites = &mut self.sites;
+        let sites = &mut *self.sites;
         let known = sites
             .cursors
             .values()

@@ -164,7 +164,12 @@ fn a_restricted_guest_knows_only_its_rooms_and_their_people() {
 fn a_restricted_guest_hears_of_people_only_while_it_shares_a_room() {
     let mut team = Team::new();
     let ([alice, bob, _], eve) = (&team.users.clone(), &team.newcomer("eve"));
-    team.done(alice, "ACCOUNT", "", json!({"kind": "role", "name": "eve", "role": "guest", "restricted": true}));
+    team.done(
+        alice,
+        "ACCOUNT",
+        "",
+        json!({"kind": "role", "name": "eve", "role": "guest", "restricted": true}),
+    );
     team.done(bob, "ROOM", "", json!({"title": "support"}));
     team.done(bob, "INVITE", "support", json!({"user": "eve"}));
     assert_eq!(team.done(bob, "ROOMS", "support", json!({}))["rooms"][0]["restricted"], 1);
@@ -173,7 +178,7 @@ fn a_restricted_guest_hears_of_people_only_while_it_shares_a_room() {
     for (remove, place) in [(false, "office"), (true, "lawyer"), (false, "beach")] {
         team.done(bob, "INVITE", "support", json!({"user": "eve", "remove": remove}));
         team.done(bob, "AWAY", "", json!({"text": place}));
-        team.cluster.advance(std::time::Duration::from_secs(3));
+        team.cluster.advance(3000);
         let told = json!(team.take(eve)).to_string();
         assert_eq!(told.contains(place), !remove, "{told}");
     }
@@ -186,13 +191,17 @@ fn an_admin_who_reads_a_private_room_is_recorded_and_not_notified() {
     team.done(bob, "ROOM", "", json!({"title": "council", "private": true}));
     team.done(bob, "JOIN_ROOM", "council", json!({}));
     let index = team.say(bob, "council", "our demands");
-    let visits = |team: &mut Team| column(&team.done(alice, "AUDIT", "", json!({"name": "council"}))["records"], "by");
+    let visits = |team: &mut Team| {
+        column(&team.done(alice, "AUDIT", "", json!({"name": "council"}))["records"], "by")
+    };
     assert_eq!(team.done(alice, "ROOMS", "council", json!({}))["rooms"][0]["as_admin"], true);
     team.done(alice, "MARK", "council", json!({"mark": "saved", "index": index}));
     assert_eq!(visits(&mut team), json!([]));
     team.done(alice, "MARKED", "", json!({}));
     assert_eq!(visits(&mut team), json!(["alice"]));
-    ["JOIN_ROOM", "FOLLOW"].into_iter().for_each(|kind| _ = team.done(alice, kind, "council", json!({})));
+    ["JOIN_ROOM", "FOLLOW"]
+        .into_iter()
+        .for_each(|kind| _ = team.done(alice, kind, "council", json!({})));
     team.say(bob, "council", "not a word to @alice");
     assert_eq!(team.done(alice, "INBOX", "", json!({}))["items"], json!([]));
     assert_eq!(team.roster(bob, "council"), json!(["bob"]));
