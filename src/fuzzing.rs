@@ -211,6 +211,7 @@ pub fn sharing(data: &[u8]) {
     use crate::domain::ticket::{PREFIX, Ticket};
 
     let (text, key) = (String::from_utf8_lossy(data), Key::new([7; 32]));
+    crate::domain::shown_names::check(&text);
     for name in crate::domain::mentions::mentions(&text) {
         let shown = crate::domain::formatting::unformatted(&text).to_ascii_lowercase();
         assert!(shown.contains(&format!("@{name}")) || !text.is_ascii(), "{name}");

@@ -20,6 +20,7 @@ use crate::domain::Index;
 use crate::domain::content::archive::{
     ArchivedFile, ArchivedMessage, FORMAT, MANIFEST, MESSAGES, Manifest, PEOPLE, ROOMS,
 };
+use crate::domain::content::resolve::Prefer;
 use crate::domain::ids::partners;
 use crate::error::StartError;
 use crate::server::chat_state::ReplicatedStorage;
@@ -45,14 +46,7 @@ pub(super) fn run(
     }
     let (mut rooms, mut people) = (archivist.room_ids(), archivist.accounts());
     if !args.all {
-        let find = |typed: &String| {
-            let name = typed.trim().trim_start_matches('#').to_lowercase();
-            let found = rooms
-                .get(&name)
-                .or_else(|| state.rooms.room_with_title(&name))
-                .filter(|_| !name.is_empty());
-            found.cloned().ok_or_else(|| StartError::Other(format!("there is no room {typed:?}")))
-        };
+        let find = |typed: &String| find_room(state, &rooms, typed);
         (rooms, people) = (args.rooms.iter().map(find).collect::<Result<_, _>>()?, BTreeSet::new());
     }
     let failed =
@@ -74,6 +68,25 @@ pub(super) fn run(
             "it lacks {count} of the files; export from another server or from a backup, or give the server's --files-at"
         ))),
     }
+}
+
+/// The one of `rooms` that `typed` means. An archive is handed out, so a name that fits two rooms is refused.
+fn find_room(
+    state: &ReplicatedStorage,
+    rooms: &BTreeSet<String>,
+    typed: &str,
+) -> Result<String, StartError> {
+    let described = |id: &String| format!("{id} with the title {:?}", state.rooms.about(id).title);
+    Err(StartError::Other(
+        match &state.rooms.named(typed, Prefer::Neither, |id| rooms.contains(id))[..] {
+            [id] => return Ok(id.clone()),
+            [] => format!("there is no room {typed:?}"),
+            several => {
+                let both = several.iter().map(described).collect::<Vec<_>>().join(", or ");
+                format!("{typed:?} can mean {both}; give a name or a title that only one room has")
+            }
+        },
+    ))
 }
 
 /// What an archive has.

@@ -150,9 +150,14 @@ impl Command {
             Self::User(it) => {
                 it.is_restricted = user::is_restricted(given);
                 if let AccountCommand::Add { options, .. } = &mut it.what {
-                    options.typed = typed("name");
+                    (options.typed, options.typed_room) = (typed("name"), typed("webhook"));
+                } else if it.what.account().is_some() {
+                    it.typed = typed("name");
                 }
             }
+            #[cfg(feature = "replicated-log")]
+            Self::Export(it) => it.typed = typed("name"),
+            Self::Factor(it) => it.typed = typed("name"),
             _ => {}
         }
         Ok(command)

@@ -15,9 +15,12 @@ pub(crate) struct FactorOptions {
     /// require, optional or reset
     #[arg(value_parser = choice::<Change>(), hide_possible_values = true)]
     change: Change,
-    /// The user name
+    /// The user name, or the display name
     #[arg(value_parser = name::user)]
     name: Name,
+    /// That as it was typed.
+    #[arg(skip)]
+    pub(super) typed: String,
     #[command(flatten)]
     connect: ConnectArgs,
 }
@@ -30,13 +33,14 @@ enum Change {
 }
 
 pub(super) fn run(options: FactorOptions) -> Result<Outcome, StartError> {
-    let FactorOptions { change, name, connect } = options;
+    let FactorOptions { change, mut name, typed, connect } = options;
+    let (servers, mut operator) = (Servers::find(&connect)?, operator(&connect));
+    super::names::find_account(&mut name, &typed, &servers)?;
     let request = match change {
         Change::Require => LoginRequest::Require { name, required: true },
         Change::Optional => LoginRequest::Require { name, required: false },
         Change::Reset => LoginRequest::Reset { name },
     };
-    let (servers, mut operator) = (Servers::find(&connect)?, operator(&connect));
     let answer = servers.ask(|address, tls| operator.change_login(address, &request, tls));
     answer.map(|_| Outcome::Done).map_err(|error| failure(&error, &operator, "user list"))
 }

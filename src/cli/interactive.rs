@@ -212,6 +212,7 @@ impl TerminalClient {
             }
             return Ok(true);
         };
+        let argument = &*self.with_user_names(word, argument)?;
         let room = || if argument.is_empty() { here() } else { self.find_room(argument) };
         match (word, argument) {
             ("rooms", "") => {
@@ -221,7 +222,7 @@ impl TerminalClient {
             ("join", "") => return Err("no room given; use /join ROOM".into()),
             ("join", _) => {
                 let room = room()?;
-self.client.spell_next_join(name::spelling(argument, &room));
+                self.client.spell_next_join(name::spelling(argument, &room));
                 self.enter(&room, None);
             }
             ("leave", _) => {
@@ -304,7 +305,13 @@ self.client.spell_next_join(name::spelling(argument, &room));
         }
         let utc_offset_min = Some(now().offset().seconds() / 60);
         *self.more.lock() = None;
-        self.client.search(SearchRequest { query: query.into(), before: None, utc_offset_min });
+        let query = query.into();
+        self.client.search(SearchRequest {
+            query,
+            utc_offset_min,
+            typed: true,
+            ..SearchRequest::default()
+        });
         Ok(())
     }
 

@@ -47,6 +47,7 @@ pub(crate) mod invite;
 pub(crate) mod join_token;
 mod laboratory;
 pub(crate) mod markdown;
+mod names;
 mod page_link;
 mod password;
 #[cfg(feature = "replicated-log")]
@@ -76,6 +77,7 @@ use signal_hook::iterator::Signals;
 pub use crate::compat::commands::{dispatch, dispatch_with, run};
 use crate::config::key_file::given_key;
 use crate::config::{self, key_file};
+use crate::domain::content::resolve::Prefer;
 use crate::error::StartError;
 use crate::logging;
 use crate::storage::{OldKey, change_key};
@@ -267,10 +269,15 @@ fn create_key(file: Option<&Path>) -> Result<Outcome, StartError> {
     Ok(Outcome::Done)
 }
 
-fn client(args: ClientOptions) -> Result<Outcome, StartError> {
+fn client(mut args: ClientOptions) -> Result<Outcome, StartError> {
     logging::init_quiet();
     let is_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
     let client = connect::client(&args, is_terminal)?;
+    names::find_first_room(
+        &client,
+        &mut args,
+        if is_terminal { Prefer::Title } else { Prefer::Id },
+    )?;
     if is_terminal && !args.one_message {
         interactive::chat(client.into(), &args)
     } else {

@@ -59,6 +59,9 @@ pub(crate) struct ExportOptions {
     /// The account
     #[arg(value_parser = name::user, required_unless_present_any = ["all", "rooms"])]
     pub(crate) name: Option<Name>,
+    /// That as it was typed: it may be a display name.
+    #[arg(skip)]
+    pub(crate) typed: String,
     /// Write a zip archive of the whole chat, also of private rooms and conversations
     #[arg(long, conflicts_with_all = ["name", "rooms", "files_to"])]
     pub(crate) all: bool,
@@ -166,6 +169,7 @@ pub(super) fn run_export(args: &ExportOptions) -> Result<Outcome, StartError> {
     source.generation().inspect(|it| note!("exporting {it}"));
     let state = source.read(&Wanted::default())?.1.into_state();
     let Some(name) = &args.name else { return export_archive(args, &source, &state) };
+    let name = &super::names::account_in(&state, name, &args.typed)?;
     let is_known =
         state.fault().is_none() && state.export(name, |line| show!("{}", json_line(&line)));
     must_be_whole(&state, &args.folder)?;

@@ -18,11 +18,12 @@ use super::connect::{Servers, failure, operator};
 use super::output::{json_line, note, show};
 use super::page_link::page_at;
 use super::render::{columns, local};
-use super::{Outcome, page_link, text_of, warn};
+use super::{Outcome, names, page_link, text_of, warn};
 use crate::client::status_query::{list_accounts, set_display_name};
 use crate::client::{AskError, ChatClient, fetch_status};
 pub use crate::compat::options::run_user as run;
 use crate::domain::Token;
+use crate::domain::content::resolve::Sought;
 use crate::domain::content::{
     AccountContent, AccountStatus, Naming, NewLogin, NewToken, TokenStatus,
 };
@@ -78,6 +79,7 @@ fn link_of(
 /// Executes the command.
 pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
     let (servers, mut what) = (Servers::find(&args.connect)?, args.what);
+    find_names(&mut what, &args.typed, &servers)?;
     let naming = match &mut what {
         AccountCommand::List => {
             let Listed { accounts, webhooks, restricted, logins, .. } = accounts(&servers)?;
@@ -134,6 +136,22 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         show!("{}\n", token.reveal());
     }
     Ok(Outcome::Done)
+}
+
+/// Replaces a title or the display name `typed` in `what` by its id.
+fn find_names(
+    what: &mut AccountCommand<AddOptions>,
+    typed: &str,
+    servers: &Servers,
+) -> Result<(), StartError> {
+    match what {
+        AccountCommand::Add {
+            options: AddOptions { webhook: Some(room), typed_room, .. }, ..
+        } => names::find(room, Sought::Room, typed_room, servers),
+        // A second `remove Bob` must not go on to another Bob.
+        AccountCommand::Remove { .. } if new_user(typed).is_ok() => Ok(()),
+        _ => what.account().map_or(Ok(()), |name| names::find_account(name, typed, servers)),
+    }
 }
 
 /// Gives the account `name` a new invitation in place of its password, and returns the link. `page` is found out once, if it is not given.

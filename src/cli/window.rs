@@ -19,7 +19,6 @@ use super::command;
 use super::render::{Style, counted, day, event_line, is_mention, local, message_line, plain};
 use crate::client::{Change, ClientEvent, Delivery, Question};
 use crate::domain::ids::partners;
-use crate::domain::mentions::known_mentions;
 use crate::domain::{ChatText, Message};
 use crate::visible::visible;
 use account::Account;
@@ -169,7 +168,6 @@ impl Window {
         match event {
             ClientEvent::Delivered(delivery) => return self.deliver(delivery),
             ClientEvent::Notice(it, _) => return self.lines_of_notice(it).unwrap_or_default(),
-            ClientEvent::Answer(_, it) if self.awaited.takes(it) => return String::new(),
             ClientEvent::Answer(answer, _) => {
                 let lines = self.lines_of_answer((**answer).clone());
                 return lines.unwrap_or_else(|error| self.remark(&refusal(error)));
@@ -280,7 +278,7 @@ impl Window {
     /// Whether `delivery` calls for the user. In a muted room only `@name` does.
     fn is_mentioned(&self, delivery: &Delivery) -> bool {
         let text = ChatText::parse(&delivery.text).text;
-        let named = known_mentions(text, |name| name == self.username);
+        let named = self.people.mentions_of(&self.username, text);
         if self.account.is_muted(&delivery.room) {
             return named.contains(&self.username);
         }

@@ -3,7 +3,6 @@
 use serde::de::DeserializeOwned;
 
 use super::event::{ClientEvent, Delivery};
-use crate::domain::content::membership::Listing;
 use crate::domain::content::{
     Create, ErrorContent, FilePath, Follow, HistoryPage, InboxPage, InboxRequest, People,
     PeopleRequest, RoomList, ThreadRequest, Update,
@@ -33,7 +32,7 @@ pub(crate) type Reply<T> = Result<T, ErrorContent>;
 pub(crate) enum Answer {
     People(PeopleRequest, Reply<People>),
     Rooms(Reply<RoomList>),
-    Directory(Listing, Reply<RoomList>),
+    Directory(Reply<RoomList>),
     /// A page of the members of this room.
     Roster(String, Reply<People>),
     Inbox(InboxRequest, Reply<InboxPage>),
@@ -47,6 +46,8 @@ pub(crate) enum Answer {
     Created(Option<Create>, Reply<String>),
     /// Where to upload or download a file.
     Path(Reply<FilePath>),
+    /// The caller has waited for the reply, and has it.
+    Awaited,
     /// A request of another type.
     Done(Kind, Reply<()>),
 }
@@ -77,7 +78,7 @@ impl ClientEvent {
         let answer = match request.kind() {
             Kind::People => Answer::People(content(&request), reply.map(content)),
             Kind::Rooms => Answer::Rooms(reply.map(content)),
-            Kind::Directory => Answer::Directory(content(&request), reply.map(content)),
+            Kind::Directory => Answer::Directory(reply.map(content)),
             Kind::Roster => Answer::Roster(room, reply.map(content)),
             Kind::Inbox => Answer::Inbox(content(&request), reply.map(content)),
             Kind::Thread => Answer::Thread(room, content(&request), reply.map(content)),

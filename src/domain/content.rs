@@ -38,6 +38,7 @@ pub(crate) mod membership;
 pub(crate) mod operation;
 mod people;
 mod push;
+pub(crate) mod resolve;
 mod revision;
 mod room;
 mod rule;

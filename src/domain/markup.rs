@@ -10,7 +10,7 @@
 mod atoms;
 mod marks;
 
-pub(crate) use atoms::{Atom, AtomKind, atoms};
+pub(crate) use atoms::{Atom, AtomKind, atoms, atoms_with};
 pub(crate) use marks::{Role, marks};
 #[cfg(feature = "web")]
 pub(crate) use marks::{Sides, is_in_word, is_words};

@@ -8,9 +8,11 @@
 #[cfg(feature = "replicated-log")]
 pub(crate) mod old;
 
+use std::cell::RefCell;
+
 use super::formatting::unformatted;
 use super::ids::Name;
-use super::markup::atoms;
+use super::markup::atoms_with;
 
 /// Mentions the accounts that follow the room.
 pub const CHANNEL: &str = "channel";
@@ -24,28 +26,54 @@ const NAMES_MAX: usize = 200;
 
 /// The names after an `@` in `text`, each once, in small letters. The caller knows which of them have an account.
 pub fn mentions(text: &str) -> Vec<String> {
-    find(text, |name| (Name::is_valid(name), false))
+    find(text, |name| (Name::is_valid(name), false), |_| None)
 }
 
 /// The names in `text` that are [`CHANNEL`], [`HERE`], or of which `is_known` says so. Each `@` means at most one.
+#[cfg(any(test, feature = "replicated-log"))]
 pub(crate) fn known_mentions(text: &str, is_known: impl Fn(&str) -> bool) -> Vec<String> {
-    find(text, |name| [[CHANNEL, HERE].contains(&name) || is_known(name); 2].into())
+    shown_mentions(text, is_known, |_| None)
+}
+
+/// The bytes of the display name that a text begins with, and its user unless several have it.
+type Shown<'a> = Option<(usize, Option<&'a String>)>;
+
+/// The user names that `text` mentions, also by the display names that `shown` finds after an `@`.
+pub(crate) fn shown_mentions<'a>(
+    text: &str,
+    is_known: impl Fn(&str) -> bool,
+    shown: impl Fn(&str) -> Shown<'a>,
+) -> Vec<String> {
+    find(text, |name| [[CHANNEL, HERE].contains(&name) || is_known(name); 2].into(), shown)
 }
 
 /// `judge` tells whether a name counts, and whether it rules out a shorter one after the same `@`.
-fn find(text: &str, judge: impl Fn(&str) -> (bool, bool)) -> Vec<String> {
-    let mut names = Vec::<String>::new();
+fn find<'a>(
+    text: &str,
+    judge: impl Fn(&str) -> (bool, bool),
+    shown: impl Fn(&str) -> Shown<'a>,
+) -> Vec<String> {
+    let names = RefCell::new(Vec::<String>::new());
+    let add = |name: &str| {
+        let mut names = names.borrow_mut();
+        if names.len() < NAMES_MAX && !names.iter().any(|it| it == name) {
+            names.push(name.into());
+        }
+    };
     let text = &text[..text.floor_char_boundary(TEXT_BYTES_MAX)];
     if text.contains('@') || text.contains('＠') {
-        atoms(&unformatted(text), |name| {
+        let is_known = |name: &str| {
             let (counts, is_final) = judge(name);
-            if counts && names.len() < NAMES_MAX && !names.iter().any(|it| it == name) {
-                names.push(name.into());
-            }
+            counts.then(|| add(name));
             is_final
+        };
+        atoms_with(&unformatted(text), is_known, |rest| {
+            let (bytes, user) = shown(rest)?;
+            user.into_iter().for_each(|user| add(user));
+            Some(bytes)
         });
     }
-    names
+    names.into_inner()
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ pub(crate) mod keyed_id;
 pub(crate) mod markup;
 pub mod mentions;
 pub mod message;
+pub(crate) mod shown_names;
 
 pub mod content;
 mod entry;

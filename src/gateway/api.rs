@@ -43,6 +43,7 @@ mod inbox;
 mod jwt;
 mod marks;
 mod messages;
+mod names;
 mod positions;
 mod reading;
 mod rooms;
@@ -64,6 +65,9 @@ pub(crate) trait Server {
 
     /// The account that has `token`, as far as this server has applied the log.
     fn owner_of(&self, token: TokenId) -> Option<String>;
+
+    /// Whether a room has the id `room`, as far as this server has applied the log.
+    fn has_room(&self, room: &str) -> bool;
 
     /// A secret value that is the same for all JWTs of the account `name`.
     fn salt_of(&self, name: &str) -> Option<TokenId>;
@@ -238,7 +242,7 @@ pub(crate) fn play(data: &[u8]) {
         let taken = super::web::body::next_chunk(data, is_first).map_or(0, |(_, taken)| taken);
         assert!(taken <= data.len());
     }
-    let _ = (call::form_value(&text, "q"), call::room_of(&text, "bot"));
+    let _ = (call::form_value(&text, "q"), names::id_in(&text, "bot"));
     let _ = (hooks::text_of(data), rooms::parse_change(data));
     let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
     if let Ok(positions) = positions::Positions::parse(&text) {

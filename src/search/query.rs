@@ -13,6 +13,7 @@ use jiff::civil::Date;
 use jiff::tz::Offset;
 
 use super::words::{Word, words};
+use crate::domain::content::resolve::Sought;
 use crate::domain::ids::{Name, conversation};
 use crate::domain::{ChatText, Message};
 
@@ -87,9 +88,23 @@ pub(crate) struct Query {
     pub(crate) before_ms: Option<u64>,
 }
 
+/// The ids of the rooms or people that a name means.
+type Resolver<'a> = &'a dyn Fn(Sought, &str) -> Vec<String>;
+
 impl Query {
-    /// Parses the `text` of `user`, whose clock is `utc_offset_min` minutes ahead of UTC.
+    /// The query in a chat without titles and display names.
+    #[cfg(any(test, fuzzing))]
     pub(crate) fn parse(text: &str, user: &str, utc_offset_min: i32) -> Result<Self, QueryFault> {
+        Self::resolve(text, user, utc_offset_min, &|_, _| Vec::new())
+    }
+
+    /// Parses the `text` of `user`, whose clock is `utc_offset_min` minutes ahead of UTC.
+    pub(crate) fn resolve(
+        text: &str,
+        user: &str,
+        utc_offset_min: i32,
+        ids_of: Resolver,
+    ) -> Result<Self, QueryFault> {
         if text.chars().count() > CHARS_MAX {
             return Err(QueryFault::TooLong);
         }
@@ -99,15 +114,20 @@ impl Query {
             .ok_or(QueryFault::NoTimeZone)?;
         let mut query = Self::default();
         // Phones type curly quotes. A quote that is not closed reaches to the end.
-        for (number, part) in text.split(['"', '“', '”', '„']).enumerate() {
-            if number % 2 == 1 {
-                query.add_phrase(part, false);
-                continue;
-            }
+        let mut parts = text.split(['"', '“', '”', '„']);
+        while let Some(part) = parts.next() {
             for term in part.split_whitespace() {
-                if query.add_filter(&term.to_ascii_lowercase(), user, offset).is_none() {
+                if query.add_filter(&term.to_ascii_lowercase(), user, offset, ids_of).is_none() {
                     query.add_phrase(term, true);
                 }
+            }
+            let quoted = parts.next().unwrap_or_default();
+            let key =
+                part.rsplit(char::is_whitespace).next().unwrap_or_default().to_ascii_lowercase();
+            let is_name = ["from:", "from:@", "@", "in:", "in:#", "in:@", "#"].contains(&&*key);
+            let term = key + &quoted.to_ascii_lowercase();
+            if !is_name || query.add_filter(&term, user, offset, ids_of).is_none() {
+                query.add_phrase(quoted, false);
             }
         }
         let words: usize = query.phrases.iter().map(|phrase| phrase.words.len()).sum();
@@ -126,23 +146,34 @@ impl Query {
     }
 
     /// Returns `None` if `term` is no filter.
-    fn add_filter(&mut self, term: &str, user: &str, offset: Offset) -> Option<()> {
+    fn add_filter(
+        &mut self,
+        term: &str,
+        user: &str,
+        offset: Offset,
+        ids_of: Resolver,
+    ) -> Option<()> {
         let (key, value) = match term.as_bytes().first()? {
             b'@' => ("from", term),
             b'#' => ("in", term),
             _ => term.split_once(':')?,
         };
-        let name = |sign| {
+        let ids = |of, sign| {
             let name = value.strip_prefix(sign).unwrap_or(value);
-            Name::is_valid(name).then(|| name.to_string())
+            // Guests and removed accounts have messages, too.
+            let found = Some(ids_of(of, name)).filter(|ids| !ids.is_empty());
+            found.or_else(|| Name::is_valid(name).then(|| vec![name.to_string()]))
         };
         match key {
             "from" | "in" | "has" | "after" | "before" if matches!(value, "" | "@" | "#") => {}
             "has" => self.has.push(HAS.into_iter().find(|it| *it == value.trim_end_matches('s'))?),
             "from" if value == "me" && Name::is_valid(user) => self.senders.push(user.into()),
-            "from" => self.senders.push(name('@')?),
-            "in" if value.starts_with('@') => self.rooms.push(conversation(user, &name('@')?)),
-            "in" => self.rooms.push(name('#')?),
+            "from" => self.senders.extend(ids(Sought::Person, '@')?),
+            "in" if value.starts_with('@') => {
+                self.rooms
+                    .extend(ids(Sought::Person, '@')?.iter().map(|it| conversation(user, it)));
+            }
+            "in" => self.rooms.extend(ids(Sought::Room, '#')?),
             "after" => self.since_ms = Some(start_of_day(value, offset)?),
             "before" => self.before_ms = Some(start_of_day(value, offset)?),
             _ => return None,

@@ -1,7 +1,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::domain::mentions::mentions;
+use crate::domain::mentions::{mentions, shown_mentions};
 
 struct Team;
 
@@ -144,14 +144,18 @@ fn with_plain_text(words: &str) -> [Value; 4] {
 
 #[test]
 fn plain_text_of_a_webhook_mentions_nobody() {
-    let pieces: Vec<_> =
-        "@|@|＠|\\|\x02|/|channel|bob|<!here>|<@bob>|`|```| |\n|-|.|\0|://".split('|').collect();
+    let pieces: Vec<_> = "@|@|＠|\\|\x02|/|channel|bob|李雷|<!here>|<@bob>|`|```| |\n|-|.|\0|://"
+        .split('|')
+        .collect();
     let mut rng = fastrand::Rng::with_seed(1);
     for _ in 0..2000 {
         let words: String =
             (0..rng.usize(..9)).map(|_| pieces[rng.usize(..pieces.len())]).collect();
         for payload in with_plain_text(&words) {
-            assert_eq!(mentions(&of_webhook(&payload)), [""; 0], "{payload}");
+            let (text, li) = (of_webhook(&payload), "li".to_string());
+            assert_eq!(mentions(&text), [""; 0], "{payload}");
+            let shown = |rest: &str| rest.starts_with("李雷").then_some(("李雷".len(), Some(&li)));
+            assert_eq!(shown_mentions(&text, |_| true, shown), [""; 0], "{payload}");
         }
     }
 }

@@ -3,11 +3,13 @@
 //! An `@` of plain text that would be a mention gets a backslash. Whether it would be one depends on what surrounds it, also in other
 //! fields. So it is marked first, and the whole text decides.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::{Names, markdown};
 use crate::domain::formatting::unformatted;
-use crate::domain::markup::{AtomKind, atoms};
+use crate::domain::markup::{AtomKind, atoms, atoms_with};
 
 /// Marks an `@` of plain text. Unicode reserves this code point for the internal use of programs.
 const MARK: &str = "\u{fdd0}";
@@ -31,12 +33,14 @@ pub(crate) fn of_webhook(payload: &Value) -> String {
     // A code of formatting could hide a name here, and not from those who read it. Removing one can form another.
     let marked = unformatted(&marked).replace('\x1b', "");
     let text = marked.replace(MARK, "@");
-    let names = atoms(&text, |_| true).into_iter().filter(|it| it.kind == AtomKind::Name);
-    let starts: Vec<usize> = names.map(|it| it.whole.start).collect();
+    // Any word may be a display name.
+    let names = atoms(&text, |_| true).into_iter().chain(atoms_with(&text, |_| true, |_| Some(0)));
+    let starts: BTreeSet<usize> =
+        names.filter(|it| it.kind == AtomKind::Name).map(|it| it.whole.start).collect();
     let (mut out, mut at) = (String::new(), 0);
     for part in marked.split(MARK) {
         at += part.len();
-        out.extend([part, if starts.binary_search(&at).is_ok() { "\\@" } else { "@" }]);
+        out.extend([part, if starts.contains(&at) { "\\@" } else { "@" }]);
         at += 1;
     }
     out.pop();

@@ -135,6 +135,8 @@ fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content
         "Invite" => rewrite::<content::Invite>(content),
         "Push" => rewrite::<content::Push>(content),
         "RoomChange" => rewrite::<content::membership::RoomChange>(content),
+        "Resolve" => rewrite::<content::resolve::Resolve>(content),
+        "Resolved" => rewrite::<content::resolve::Resolved>(content),
         "Listing" => rewrite::<content::membership::Listing>(content),
         "Watched" => rewrite::<content::membership::Watched>(content),
         "Hints" => rewrite::<content::membership::Hints>(content),

@@ -30,7 +30,7 @@ pub(crate) fn room(text: &str) -> Result<Name, NameFault> {
     name::room(text).inspect(|name| warn_if_converted(text, name))
 }
 
-fn warn_if_converted(text: &str, name: &Name) {
+pub(crate) fn warn_if_converted(text: &str, name: &Name) {
     if name::is_converted(text, name) {
         warn(&format!("{text:?} is called {name}"));
     }
@@ -45,8 +45,8 @@ pub(crate) struct ClientOptions {
     /// Your name, unique in the cluster [default: login name and terminal number]
     #[arg(long, default_value_t = default_name(), hide_default_value = true, value_parser = user)]
     pub(crate) name: Name,
-    /// Room to join
-    #[arg(long, default_value = "lobby", value_parser = room)]
+    /// Room to join, by its name or title
+    #[arg(long, default_value = "lobby", value_parser = name::room)]
     pub(crate) room: Name,
     /// Number of earlier messages to show first [default: 50]
     #[arg(long, value_name = "N", value_parser = number::<u32>(0))]

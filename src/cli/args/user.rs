@@ -35,6 +35,9 @@ pub(crate) struct UserOptions {
     /// Whether the role was given as [`RESTRICTED`].
     #[arg(skip)]
     pub(crate) is_restricted: bool,
+    /// The [account](AccountCommand::account) as it was typed.
+    #[arg(skip)]
+    pub(crate) typed: String,
 }
 
 /// What people call the role `guest` with the flag that restricts it.
@@ -74,7 +77,7 @@ pub(crate) enum AccountCommand<A: Args> {
     },
     /// Replace a password, and end the sessions that used it
     Passwd {
-        /// The user name
+        /// The user name, or the display name
         #[arg(value_parser = name::user)]
         name: Name,
         /// Print an invitation with which the user chooses a password
@@ -83,7 +86,7 @@ pub(crate) enum AccountCommand<A: Args> {
     },
     /// Change what an account may do
     Role {
-        /// The user name
+        /// The user name, or the display name
         #[arg(value_parser = name::user)]
         name: Name,
         /// restricted, guest, member, moderator or admin
@@ -92,19 +95,19 @@ pub(crate) enum AccountCommand<A: Args> {
     },
     /// Refuse logins, and end all sessions
     Disable {
-        /// The user name
+        /// The user name, or the display name
         #[arg(value_parser = name::user)]
         name: Name,
     },
     /// Allow logins again
     Enable {
-        /// The user name
+        /// The user name, or the display name
         #[arg(value_parser = name::user)]
         name: Name,
     },
     /// Delete an account, and end its sessions
     Remove {
-        /// The user name
+        /// The user name, or the display name
         #[arg(value_parser = name::user)]
         name: Name,
         /// Also delete its messages and reactions, even if the account was removed earlier
@@ -113,7 +116,7 @@ pub(crate) enum AccountCommand<A: Args> {
     },
     /// Print a new token that logs in like the password, for a bot
     Token {
-        /// The user name
+        /// The user name, or the display name
         #[arg(value_parser = name::user)]
         name: Name,
         /// How long it is valid, such as 12h, 30d or 6mo [default: until it is revoked]
@@ -122,12 +125,28 @@ pub(crate) enum AccountCommand<A: Args> {
     },
     /// Delete tokens, and end the sessions that used them
     Revoke {
-        /// The user name
+        /// The user name, or the display name
         #[arg(value_parser = name::user)]
         name: Name,
         /// The first digits of the token in the list [default: all tokens]
         token: Option<String>,
     },
+}
+
+impl<A: Args> AccountCommand<A> {
+    /// The existing account that it changes.
+    pub(crate) fn account(&mut self) -> Option<&mut Name> {
+        match self {
+            Self::List | Self::Add { .. } => None,
+            Self::Passwd { name, .. }
+            | Self::Role { name, .. }
+            | Self::Disable { name }
+            | Self::Enable { name }
+            | Self::Remove { name, .. }
+            | Self::Token { name, .. }
+            | Self::Revoke { name, .. } => Some(name),
+        }
+    }
 }
 
 /// The options of `user add` that the chat lacks.
@@ -147,6 +166,9 @@ pub(crate) struct AddOptions {
     #[arg(long, value_name = "ROOM", value_parser = name::room)]
     #[arg(conflicts_with_all = ["invite", "bot", "role"])]
     pub(crate) webhook: Option<Name>,
+    /// ROOM as it was typed.
+    #[arg(skip)]
+    pub(crate) typed_room: String,
     /// NAME as it was typed.
     #[arg(skip)]
     pub(crate) typed: String,

@@ -14,6 +14,21 @@ use crate::input::name::{self, new_user};
 const CREATE_LIMIT: Duration = Duration::from_secs(15);
 
 impl TerminalClient {
+    /// The `argument` of the command `word`, with user names in place of display names.
+    pub(super) fn with_user_names(&self, word: &str, argument: &str) -> Result<String, String> {
+        let one = |words: &str| self.window.lock().with_user_name(words.trim());
+        let list = |words: &str| words.split(',').map(one).collect::<Result<Vec<_>, _>>();
+        Ok(match (word, argument.split_once(' ')) {
+            ("msg" | "invite" | "uninvite" | "kick" | "op" | "deop", _) => one(argument)?,
+            ("group", _) => list(argument)?.join(" "),
+            ("private", Some((room, rest))) => format!("{room} {}", list(rest)?.join(" ")),
+            ("access" | "user", Some((what, rest))) if !["add", "remove"].contains(&what) => {
+                format!("{what} {}", one(rest)?)
+            }
+            _ => argument.into(),
+        })
+    }
+
     pub(super) fn name(&self, text: &str) -> Result<(), String> {
         if text.is_empty() {
             return Err("no name given; use /name TEXT, or /name -delete".into());

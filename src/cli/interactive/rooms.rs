@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::TerminalClient;
 use crate::cli::window::{Window, refusal};
 use crate::client::answer::Reply;
-use crate::domain::content::RoomList;
-use crate::domain::content::membership::{Listing, RoomChange};
+use crate::domain::content::membership::RoomChange;
+use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::{Kind, Message};
 use crate::input::name;
 
@@ -23,31 +23,31 @@ impl TerminalClient {
         window.room().map(String::from)
     }
 
-    /// The room with the name `typed`, or else the one with that title, or else the name for a new one.
+    /// The room with the title `typed`, or else with that id. Only a guest makes a room by naming it.
     pub(super) fn find_room(&self, typed: &str) -> Result<String, String> {
         let named =
             name::room(typed).map(String::from).map_err(|fault| format!("the room name {fault}"));
-        let wanted = typed.trim_start_matches('#').to_lowercase();
-        let window = self.window.lock();
-        if !window.has_account() || window.has_room(&wanted) || wanted.is_empty() {
+        let (wanted, window) = (typed.trim_start_matches('#'), self.window.lock());
+        // The user can change rooms without a server.
+        if let Some(own) = window.own_room(wanted) {
+            return Ok(own);
+        }
+        if !window.has_notices() || wanted.is_empty() {
             return named;
         }
         drop(window);
-        let (mut titled, mut next) = (None, Some(String::new()));
-        while let Some(after) = next {
-            let asked = Listing { query: wanted.clone(), after };
-            let answer =
-                self.await_answer(Message::of(Kind::Directory, "").with_content(&asked))?;
-            // An older server has no titles.
-            let page: RoomList =
-                answer.ok().and_then(|it| it.content.parse().ok()).unwrap_or_default();
-            if page.rooms.iter().any(|it| it.room_id == wanted) {
-                return named;
-            }
-            titled = titled.or(page.rooms.into_iter().find(|it| it.title.to_lowercase() == wanted));
-            next = page.next;
+        // An older server knows only ids.
+        let Ok(answer) = self.await_answer(Resolve::one(Sought::Room, wanted, Prefer::Title))?
+        else {
+            return named;
+        };
+        match answer.content.parse::<Resolved>().unwrap_or_default().only(wanted)? {
+            Some(room) => Ok(room),
+            None if self.window.lock().has_account() => Err(format!(
+                "you can see no room {wanted:?}; /rooms lists them, and /room new {wanted} makes one"
+            )),
+            None => named,
         }
-        titled.map_or(named, |room| Ok(room.room_id))
     }
 
     /// `/room`.
@@ -81,16 +81,8 @@ impl TerminalClient {
     }
 
     fn await_answer(&self, request: Message) -> Result<Reply<Message>, String> {
-        self.window.lock().awaited.request = Some(request.clone());
-        self.request(request)?;
-        let mut window = self.window.lock();
-        let waits = |window: &mut Window| window.awaited.reply.is_none();
-        self.changed.wait_while_for(&mut window, waits, ANSWER_LIMIT);
-        window.awaited.request = None;
-        window
-            .awaited
-            .reply
-            .take()
-            .ok_or_else(|| "no server has answered yet; /why tells more".into())
+        let reply = self.client.exchange(request, ANSWER_LIMIT);
+        let reply = reply.map_err(|error| format!("not sent: {error}"))?;
+        reply.ok_or_else(|| "no server has answered yet; /why tells more".into())
     }
 }

@@ -13,6 +13,7 @@ use crate::domain::content::{
     RoomList, StatusRequest,
 };
 use crate::domain::ids::{partner, partners};
+use crate::domain::shown_names::key_of;
 use crate::domain::{Index, Kind, Message};
 
 /// The most rooms that are joined in the background. Mentions in the others are shown, too.
@@ -113,9 +114,11 @@ impl Window {
         self.account.rooms.is_some()
     }
 
-    /// Whether `room` is one of the user's.
-    pub(in crate::cli) fn has_room(&self, room: &str) -> bool {
-        self.account.room(room).is_some() || self.rooms.iter().any(|it| it == room)
+    /// The only one of the user's rooms that is shown as `title`.
+    pub(in crate::cli) fn own_room(&self, title: &str) -> Option<String> {
+        let own = self.account.rooms.iter().flat_map(BTreeMap::keys).chain(&self.rooms);
+        let mut fitting = own.filter(|it| key_of(&self.title(it)) == key_of(title));
+        fitting.next().filter(|first| fitting.all(|it| it == *first)).cloned()
     }
 
     /// Opens the room to start in, if that is still due. An account that is no member of it starts in a default room.
@@ -272,7 +275,7 @@ impl Window {
         plain(&match self.others_in(room).as_deref() {
             Some([other]) if partners(room).is_some() => format!("/msg {other}"),
             Some(others @ [_, _, ..]) => format!("/group {}", others.join(" ")),
-            _ => format!("/join {room}"),
+            _ => format!("/join {}", self.title(room)),
         })
     }
 

@@ -6,7 +6,10 @@ use super::listing::{Listing, Progress};
 use super::{NAMES_MAX, Window};
 use crate::cli::args::user::RESTRICTED;
 use crate::cli::render::{columns, plain};
+use crate::domain::content::resolve::only;
 use crate::domain::content::{People, PeopleRequest, Person};
+use crate::domain::mentions::{CHANNEL, HERE, shown_mentions};
+use crate::domain::shown_names::ShownNames;
 use crate::domain::{Kind, Message};
 
 /// The most names in one request.
@@ -18,8 +21,7 @@ pub(super) struct Directory {
     met: BTreeSet<String>,
     /// The display name of each account; empty if it has none.
     accounts: BTreeMap<String, String>,
-    /// For each display name in small letters: how many accounts have it.
-    bearers: BTreeMap<String, usize>,
+    shown: ShownNames,
     pub(super) listing: Listing<Person>,
     /// For a guest, who may not list the accounts: the names that are still to be asked for.
     unasked: Option<Vec<String>>,
@@ -45,8 +47,8 @@ impl Directory {
             return plain(user);
         };
         let small = display.to_lowercase();
-        let is_user = self.met.contains(&small) || self.accounts.contains_key(&small);
-        let is_shared = self.bearers.get(&small) > Some(&1) || is_user && small != user;
+        let is_shared =
+            self.shown.bearers(display).count() > 1 || self.is_user(&small) && small != user;
         if is_shared || display.contains(['(', ':']) {
             return plain(&format!("{display} ({user})"));
         }
@@ -55,10 +57,22 @@ impl Directory {
 
     fn learn(&mut self, people: Vec<Person>) {
         self.accounts.extend(people.into_iter().map(|it| (it.name, it.display_name)));
-        self.bearers.clear();
-        for display in self.accounts.values() {
-            *self.bearers.entry(display.to_lowercase()).or_default() += 1;
-        }
+        self.shown = ShownNames::of(&self.accounts);
+    }
+
+    fn is_user(&self, name: &str) -> bool {
+        self.met.contains(name) || self.accounts.contains_key(name)
+    }
+
+    /// The mentions in `text` that call for `user`.
+    pub(super) fn mentions_of(&self, user: &str, text: &str) -> Vec<String> {
+        let is_user = |name: &str| name == user || self.is_user(name);
+        let mut names = shown_mentions(text, is_user, |rest| {
+            let name = self.shown.leading(rest, is_user)?;
+            Some((name.len(), self.shown.bearers(name).find(|it| *it == user)))
+        });
+        names.retain(|name| [user, CHANNEL, HERE].contains(&name.as_str()));
+        names
     }
 
     /// The requests that are due.
@@ -74,6 +88,19 @@ fn request(names: Option<Vec<String>>, after: Option<String>) -> Message {
 }
 
 impl Window {
+    /// `words` with the user name in place of a display name at their start. Anybody can choose a display name, so it never takes a text
+    /// that may be meant for a user name.
+    pub(in crate::cli) fn with_user_name(&self, words: &str) -> Result<String, String> {
+        let (people, bare) = (&self.people, words.trim_start_matches('@'));
+        let Some(name) = people.shown.leading(bare, |it| people.is_user(it)) else {
+            return Ok(words.into());
+        };
+        let (rest, first) = (&bare[name.len()..], name.split(' ').next().map(str::to_lowercase));
+        let rival = first.filter(|it| rest.starts_with(' ') && people.is_user(it));
+        let users: BTreeSet<_> = people.shown.bearers(name).cloned().chain(rival).collect();
+        Ok(only(name, Vec::from_iter(users))?.unwrap_or_default() + rest)
+    }
+
     /// Handles the answer to `asked`. The error is the reason of a refusal.
     pub(super) fn on_people(
         &mut self,

@@ -2,7 +2,7 @@
 
 use super::typing::Pace;
 use super::{Errand, Window};
-use crate::client::answer::{Answer, Exchange, Notice, Reply};
+use crate::client::answer::{Answer, Notice};
 use crate::domain::content::{ErrorContent, FilePath, Follow, Notify};
 use crate::domain::{Kind, Message};
 
@@ -23,24 +23,8 @@ pub(in crate::cli) struct Awaited {
     pub(in crate::cli) created: Option<Result<String, String>>,
     /// The answer to the last UPLOAD or DOWNLOAD.
     pub(in crate::cli) path: Option<Result<FilePath, String>>,
-    /// A request whose reply a command handles itself, and that reply.
-    pub(in crate::cli) request: Option<Message>,
-    pub(in crate::cli) reply: Option<Reply<Message>>,
     /// The room to start in, until the account's list shows whether there is a better one.
     pub(in crate::cli) first_room: Option<String>,
-}
-
-impl Awaited {
-    /// Keeps the reply, and returns true, if a command waits for it.
-    pub(super) fn takes(&mut self, (request, reply): &Exchange) -> bool {
-        let is_same =
-            |it: &mut Message| it.kind() == request.kind() && it.content == request.content;
-        let is_awaited = self.request.take_if(is_same).is_some();
-        if is_awaited {
-            self.reply = Some(reply.clone());
-        }
-        is_awaited
-    }
 }
 
 impl Window {
@@ -106,9 +90,7 @@ impl Window {
         Ok(match answer {
             Answer::People(asked, page) => self.on_people(asked, page.map_err(refusal)),
             Answer::Rooms(page) => self.on_rooms(page.ok()),
-            // A command has stopped waiting for it.
-            Answer::Directory(asked, _) if !asked.query.is_empty() => String::new(),
-            Answer::Directory(_, page) => self.on_directory(page.ok()),
+            Answer::Directory(page) => self.on_directory(page.ok()),
             Answer::Roster(room, page) => self.on_roster(&room, page.unwrap_or_default()),
             Answer::Inbox(asked, page) => self.on_inbox(asked, page.map_err(refusal)),
             Answer::Thread(room, asked, page) => self.on_thread(&room, asked, page?),
@@ -133,7 +115,7 @@ impl Window {
             // Joining and leaving have worked, although older servers keep no list.
             Answer::Followed(.., Err(error)) if TOO_OLD.contains(&&*error.code) => String::new(),
             // Markers are sent without a command, and the next ones replace them.
-            Answer::Done(Kind::Read | Kind::ReadThread, _) => String::new(),
+            Answer::Done(Kind::Read | Kind::ReadThread, _) | Answer::Awaited => String::new(),
             Answer::Done(
                 Kind::Invite | Kind::Person | Kind::Room | Kind::Mark | Kind::Profile,
                 Ok(()),

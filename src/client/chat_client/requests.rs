@@ -1,6 +1,10 @@
 //! Notices, and requests that are made as messages: edits, reactions, threads and others.
 
+use std::time::Duration;
+
 use super::{ChatClient, SendError};
+use crate::client::answer::Reply;
+use crate::client::shared::State;
 use crate::domain::content::AccountContent;
 use crate::domain::{Kind, Message};
 
@@ -21,6 +25,25 @@ impl ChatClient {
     /// Sends `request`, such as an EDIT, a THREAD or another type that ACK answers, and returns its id. It is repeated after a lost connection and
     /// applied once, like a message, but the outbox does not keep it. After [`accept`](Self::accept), its answer is [`News::Answer`](crate::client::News::Answer).
     pub fn request(&self, request: Message) -> Result<String, SendError> {
+        self.submit(request, false)
+    }
+
+    /// Sends `request`, and waits for its reply. `None` after `limit`; an event brings a later one. For one caller at a time.
+    pub(crate) fn exchange(
+        &self,
+        request: Message,
+        limit: Duration,
+    ) -> Result<Option<Reply<Message>>, SendError> {
+        self.submit(request, true)?;
+        let waits = |state: &mut State| {
+            matches!(state.session.awaited(), Some((_, None))) && !self.inner.is_over(state)
+        };
+        let mut state = self.inner.state.lock();
+        self.inner.settled.wait_while_for(&mut state, waits, limit);
+        Ok(state.session.awaited().take().and_then(|(_, reply)| reply))
+    }
+
+    fn submit(&self, request: Message, is_awaited: bool) -> Result<String, SendError> {
         let bytes = request.serialize().len() + ENVELOPE_BYTES_MAX;
         let bytes_max = self.inner.settings.frame_bytes_max;
         if bytes > bytes_max {
@@ -35,6 +58,9 @@ impl ChatClient {
         self.inner.step(|session| {
             let step;
             (id, step) = session.send_request(request);
+            if is_awaited {
+                *session.awaited() = Some((id.clone(), None));
+            }
             step
         });
         Ok(id)

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use serde::Serialize;
 
 use super::{Effects, Session};
+use crate::client::answer::{Answer, Reply};
 use crate::client::event::ClientEvent;
 use crate::domain::content::{Accepts, ClientJoin, ErrorContent};
 use crate::domain::{Kind, Message};
@@ -21,6 +22,8 @@ pub(super) struct Requests {
     pub(super) accepts: Option<Vec<Kind>>,
     /// The requests, oldest first, and whether each was sent on the current connection.
     unanswered: VecDeque<(Message, bool)>,
+    /// The id of the request for which a caller waits, and its reply once that has come.
+    awaited: Option<(String, Option<Reply<Message>>)>,
 }
 
 impl Requests {
@@ -56,7 +59,12 @@ impl Requests {
             kind if [Kind::Ack, self.unanswered[at].0.kind()].contains(&kind) => Ok(msg.clone()),
             _ => return None,
         };
-        Some(ClientEvent::of_answer(self.unanswered.remove(at)?.0, reply))
+        let (request, _) = self.unanswered.remove(at)?;
+        if let Some((_, kept)) = self.awaited.as_mut().filter(|it| it.0 == msg.message_id) {
+            *kept = Some(reply.clone());
+            return Some(ClientEvent::Answer(Answer::Awaited.into(), (request, reply).into()));
+        }
+        Some(ClientEvent::of_answer(request, reply))
     }
 }
 
@@ -97,6 +105,11 @@ impl Session {
             return (id, Effects::tell([ClientEvent::of_answer(request, Err(error))]));
         }
         (id, Effects::send(self.due_requests()))
+    }
+
+    /// The id of the request whose reply is kept for its caller, and that reply.
+    pub(crate) fn awaited(&mut self) -> &mut Option<(String, Option<Reply<Message>>)> {
+        &mut self.passed.awaited
     }
 
     /// The requests without an answer, oldest first.

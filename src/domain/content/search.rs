@@ -16,6 +16,12 @@ pub struct SearchRequest {
     /// How far the user's clock is ahead of UTC, in minutes, for the dates in the query. Default: 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub utc_offset_min: Option<i32>,
+    /// Whether a person has typed the query. Then `in:` means a title rather than an id.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) typed: bool,
+    /// Whether to leave out the private rooms that the user may read only as an admin.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) as_member: bool,
 }
 
 /// SEARCH, the answer.

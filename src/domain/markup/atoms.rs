@@ -5,6 +5,8 @@
 
 use std::ops::Range;
 
+use crate::domain::shown_names::is_initial;
+
 const FENCE: &str = "```";
 /// The longest address of a link.
 const ADDRESS_BYTES_MAX: usize = 8192;
@@ -35,7 +37,16 @@ pub(crate) struct Atom {
 }
 
 /// The atoms of `text`, in order. `is_known` is asked for the names that an `@` may mean, in small letters, until it accepts one.
-pub(crate) fn atoms(text: &str, mut is_known: impl FnMut(&str) -> bool) -> Vec<Atom> {
+pub(crate) fn atoms(text: &str, is_known: impl FnMut(&str) -> bool) -> Vec<Atom> {
+    atoms_with(text, is_known, |_| None)
+}
+
+/// The same with display names. `shown` is asked first: it gets the text after an `@`, and returns the bytes of the name there.
+pub(crate) fn atoms_with(
+    text: &str,
+    mut is_known: impl FnMut(&str) -> bool,
+    mut shown: impl FnMut(&str) -> Option<usize>,
+) -> Vec<Atom> {
     let (mut atoms, mut links_left) = (Vec::<Atom>::new(), LINKS_MAX);
     for (at, first) in text.char_indices() {
         let done = atoms.last().map_or(0, |last| last.whole.end);
@@ -49,7 +60,11 @@ pub(crate) fn atoms(text: &str, mut is_known: impl FnMut(&str) -> bool) -> Vec<A
         let found = match first {
             '`' => code(rest),
             '[' => link(rest, &mut links_left),
-            '@' | '＠' => name(before, rest, |it| is_escaped || is_known(it))
+            '@' | '＠' if is_escaped => name(before, rest, |_| true)
+                .or_else(|| display_name(before, rest, |_| Some(0)))
+                .map(|bytes| whole(AtomKind::Name, bytes)),
+            '@' | '＠' => display_name(before, rest, &mut shown)
+                .or_else(|| name(before, rest, &mut is_known))
                 .map(|bytes| whole(AtomKind::Name, bytes)),
             'h' | 'H' | 'm' | 'M' | 'w' | 'W' => {
                 address(before, rest).map(|bytes| whole(AtomKind::Address, bytes))
@@ -136,10 +151,31 @@ fn is_latin(c: char) -> bool {
     narrow(c).is_ascii_alphanumeric() || matches!(c, '\u{c0}'..='\u{24f}' | '\u{300}'..='\u{36f}')
 }
 
+/// What follows the `@` that `text` begins with. Keyboards that write from the right put a mark of direction there.
+fn after_sign(text: &str) -> Option<&str> {
+    Some(text.strip_prefix(['@', '＠'])?.trim_start_matches(['\u{200e}', '\u{200f}']))
+}
+
+/// Whether `text` ends with a word that is no mention.
+fn ends_in_word(text: &str) -> bool {
+    text.trim_end_matches('_').ends_with(is_latin)
+        && !text.trim_end_matches(is_in_name).ends_with(['@', '＠'])
+}
+
+/// The bytes of the mention that `text` begins with, if `shown` finds a display name there.
+fn display_name(
+    before: &str,
+    text: &str,
+    shown: impl FnOnce(&str) -> Option<usize>,
+) -> Option<usize> {
+    let typed = after_sign(text).filter(|it| it.starts_with(is_initial))?;
+    let is_apart = !before.ends_with('/') && !ends_in_word(before);
+    Some(text.len() - typed.len() + is_apart.then(|| shown(typed))??)
+}
+
 /// The bytes of the mention that `text` begins with, unless it is a part of a word, an address or a path.
 fn name(before: &str, text: &str, mut is_known: impl FnMut(&str) -> bool) -> Option<usize> {
-    // Keyboards that write from the right put a mark of direction after the sign.
-    let typed = text.strip_prefix(['@', '＠'])?.trim_start_matches(['\u{200e}', '\u{200f}']);
+    let typed = after_sign(text)?;
     let after = typed.trim_start_matches(is_in_name);
     let name: String = typed[..typed.len() - after.len()].chars().map(narrow).collect();
     let is_small = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
@@ -149,11 +185,14 @@ fn name(before: &str, text: &str, mut is_known: impl FnMut(&str) -> bool) -> Opt
     let is_path = before.strip_suffix('/').is_some_and(|folder| {
         goes_on(after, '/') || folder.trim_end_matches(is_in_name).ends_with(['.', '/', '~'])
     });
-    let follows_word = before.trim_end_matches('_').ends_with(is_latin)
-        && !before.trim_end_matches(is_in_name).ends_with(['@', '＠']);
     let is_name =
         name.len() <= NAME_CHARS_MAX && name.starts_with(|c: char| c.is_ascii_lowercase());
-    if !is_name || is_path || follows_word || after.starts_with(is_latin) || goes_on(host, '.') {
+    if !is_name
+        || is_path
+        || ends_in_word(before)
+        || after.starts_with(is_latin)
+        || goes_on(host, '.')
+    {
         return None;
     }
     // Its end may be a mark, as in `_@bob_`, or a dash.

@@ -168,6 +168,8 @@ pub enum Kind {
     Site,
     /// An entry of the log: the entries after it follow the rules of version 0.5.
     Migrate,
+    /// A client or an operator asks which rooms or people some names mean, and the answer.
+    Resolve,
 }
 
 /// The greatest [effort](Rules::effort) of the entries that one step applies: about three milliseconds.
@@ -279,7 +281,7 @@ impl Kind {
             T::Search => Rules { feature: "search", ..QUESTION },
             T::Thread | T::Rooms | T::Inbox | T::People | T::Typing => QUESTION.since(3),
             // Only the server that is asked has to know these.
-            T::Directory | T::Roster | T::Presence | T::Resume => QUESTION.since(3),
+            T::Directory | T::Roster | T::Presence | T::Resume | T::Resolve => QUESTION.since(3),
             T::Stats => Rules { feature: "statistics", ..QUESTION },
 
             T::Delete => {

@@ -7,7 +7,6 @@ use percent_encoding::percent_decode_str;
 use super::ApiError;
 use super::bot::{Bot, Client};
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::ids::{Name, conversation};
 use crate::domain::{Index, Token};
 use crate::gateway::web::body::Body;
 use crate::gateway::web::request::{Head, Length};
@@ -122,19 +121,4 @@ pub(super) fn form_value(form: &str, name: &str) -> Result<Option<String>, ApiEr
 pub(super) fn number_of(name: &str, text: &str) -> Result<Index, ApiError> {
     let number = text.parse().ok().filter(|number| *number < NUMBER_MAX && !text.starts_with('+'));
     number.ok_or_else(|| ApiError::invalid(format!("{name} must be a whole number below 2^53")))
-}
-
-/// The name of a room or a user in `text`.
-pub(super) fn name_of(text: &str) -> Result<String, ApiError> {
-    let name = text.to_ascii_lowercase();
-    let reason = "a name has 1 to 32 characters of a-z 0-9 - _, the first one a letter";
-    if Name::is_valid(&name) { Ok(name) } else { Err(ApiError::new("INVALID_NAME", reason)) }
-}
-
-/// The room that `text` means to `user`: `lobby`, or a conversation as `@bob` or `bob+ci`.
-pub(super) fn room_of(text: &str, user: &str) -> Result<String, ApiError> {
-    match text.strip_prefix('@').map(|other| (user, other)).or_else(|| text.split_once('+')) {
-        Some((one, other)) => Ok(conversation(&name_of(one)?, &name_of(other)?)),
-        None => name_of(text),
-    }
 }

@@ -17,7 +17,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::bot::{Bot, new_id};
-use super::call::{Call, name_of};
+use super::call::Call;
 use super::inbox::Details;
 use super::positions::{LogSince, Positions};
 use super::{Answer, ApiError, view};
@@ -149,13 +149,13 @@ pub(super) fn follow(call: &mut Call) -> Result<Answer, ApiError> {
     let last = last.or(call.text("after")?);
     let mut bot = call.bot()?;
     let last = last.map(|id| Positions::parse(&id)).transpose()?;
-    let rooms = listed.split(',').filter(|_| !listed.is_empty()).map(name_of);
-    let rooms: Vec<String> = rooms.collect::<Result<_, _>>()?;
-    if rooms.len() > ROOMS_MAX {
+    let rooms = listed.split(',').filter(|_| !listed.is_empty());
+    if rooms.clone().count() > ROOMS_MAX {
         return Err(ApiError::invalid(format!("a stream has at most {ROOMS_MAX} rooms")));
     }
     // What can be refused with a status is checked in the session of a seat, before the answer begins.
     let now = bot.log_in()?;
+    let rooms: Vec<String> = rooms.map(|room| bot.room(room)).collect::<Result<_, _>>()?;
     rooms.iter().try_for_each(|room| bot.must_know(room))?;
     bot.catch_up()?;
     let last = last.unwrap_or(Positions { others: now, ..Positions::default() });

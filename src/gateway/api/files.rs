@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read, Seek};
 
 use super::bot::{Bot, content_of};
-use super::call::{Call, must_be_single, number_of, room_of, unread};
+use super::call::{Call, must_be_single, number_of, unread};
 use super::messages::{content, created};
 use super::{Answer, ApiError};
 use crate::domain::content::{FileNumber, FilePath, Upload};
@@ -49,7 +49,7 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let mut bot = call.client.bot(token)?;
     must_be_single(&media_type)?;
     let name = name.ok_or_else(|| ApiError::invalid("the parameter name is missing"))?;
-    let (room, most) = (room_of(room, &bot.name)?, bot.client.facts().file_bytes_max);
+    let (room, most) = (bot.place(room)?, bot.client.facts().file_bytes_max);
     bot.must_know(&room)?;
     let (mut spooled, size) = match call.head.length {
         Length::Absent => (None, 0),

@@ -1,7 +1,7 @@
 //! Pins, saved messages, and the status of the token's account.
 
 use super::bot::content_of;
-use super::call::{Call, number_of, room_of};
+use super::call::{Call, number_of};
 use super::messages::{Change, draft_of};
 use super::{Answer, ApiError, json};
 use crate::domain::content::home::{CardChange, Mark, Marking, Pin};
@@ -12,7 +12,7 @@ use crate::domain::{Kind, Message};
 pub(super) fn list(call: &mut Call, room: Option<&str>) -> Result<Answer, ApiError> {
     let asked = InboxRequest { before: call.number("before")? };
     let mut bot = call.bot()?;
-    let room = room.map(|room| room_of(room, &bot.name)).transpose()?.unwrap_or_default();
+    let room = room.map(|room| bot.place(room)).transpose()?.unwrap_or_default();
     bot.catch_up()?;
     let page: HistoryPage =
         content_of(&bot.ask(Message::of(Kind::Marked, "").in_room(room).with_content(&asked))?)?;
@@ -29,7 +29,7 @@ pub(super) fn set(call: &mut Call, room: &str, id: &str, what: &str) -> Result<A
             Message::of(Kind::Mark, "").with_content(&Mark { mark: Marking::Saved, index, remove })
         }
     };
-    let request = request.in_room(room_of(room, &bot.name)?);
+    let request = request.in_room(bot.place(room)?);
     change.make(&mut bot, request, "")
 }
 

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::bot::{Bot, new_id};
-use super::call::{Call, decoded, must_be_single, number_of, room_of};
+use super::call::{Call, decoded, must_be_single, number_of};
 use super::{Answer, ApiError, json};
 use crate::domain::content::{Deletion, Edit, React, emoji_of};
 use crate::domain::keyed_id::{KEY_IN_USE, KeyedId};
@@ -113,7 +113,7 @@ impl Bot<'_, '_> {
 pub(super) fn post(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let (key, thread) = (call.key()?, call.number("thread")?);
     let (mut bot, draft) = draft_of(call)?;
-    let room = room_of(room, &bot.name)?;
+    let room = bot.place(room)?;
     let content = match draft.thread.or(thread) {
         Some(root) if draft.in_room => {
             let tags = &format!("+draft/reply={root};{}", ChatText::IN_ROOM);
@@ -168,7 +168,7 @@ impl<'a> Change<'a> {
 pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
     let change = Change::of(call)?;
     let (mut bot, Draft { text, .. }) = draft_of(call)?;
-    let request = Message::of(Kind::Edit, "").in_room(room_of(room, &bot.name)?);
+    let request = Message::of(Kind::Edit, "").in_room(bot.place(room)?);
     let edit = Edit { index: number_of("id", id)?, text };
     change.make(&mut bot, request.with_content(&edit), &edit.text)
 }
@@ -176,7 +176,7 @@ pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiE
 pub(super) fn delete(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
     let change = Change::of(call)?;
     let mut bot = call.bot()?;
-    let room = room_of(room, &bot.name)?;
+    let room = bot.place(room)?;
     let index = number_of("id", id)?;
     let (target, is_of_other) = match bot.message(&room, index) {
         // If this is a repeat, the server knows its key. Otherwise it finds no message either.
@@ -206,7 +206,7 @@ pub(super) fn react(
     let unknown = || ApiError::new("UNKNOWN_EMOJI", "there is no such emoji");
     let react =
         React { index: number_of("id", id)?, emoji: known.ok_or_else(unknown)?.into(), remove };
-    let request = Message::of(Kind::React, "").in_room(room_of(room, &bot.name)?);
+    let request = Message::of(Kind::React, "").in_room(bot.place(room)?);
     change.make(&mut bot, request.with_content(&react), "")
 }
 

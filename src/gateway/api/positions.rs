@@ -15,7 +15,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use super::ApiError;
-use super::call::{name_of, number_of};
+use super::call::number_of;
+use super::names::name_of;
 use crate::domain::{ClusterId, Index};
 
 /// A server's log, compared with the log time at which a reader has left.

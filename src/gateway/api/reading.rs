@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use serde_json::{Value, json};
 
 use super::bot::{Bot, content_of};
-use super::call::{Call, number_of, room_of};
+use super::call::{Call, number_of};
 use super::{Answer, ApiError, json, view};
 use crate::domain::content::{
     HistoryPage, HistoryRequest, SearchPage, SearchRequest, ThreadRequest,
@@ -62,7 +62,8 @@ impl Bot<'_, '_> {
 
 pub(super) fn message(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
     let mut bot = call.bot()?;
-    let msg = bot.message(&room_of(room, &bot.name)?, number_of("id", id)?)?;
+    let room = bot.place(room)?;
+    let msg = bot.message(&room, number_of("id", id)?)?;
     Ok(json(200, &bot.view(&msg)).into())
 }
 
@@ -74,7 +75,7 @@ pub(super) fn history(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     if !(1..=LIMIT_MAX).contains(&limit) {
         return Err(ApiError::invalid(format!("limit must be from 1 to {LIMIT_MAX}")));
     }
-    let (room, limit, goes_back) = (room_of(room, &bot.name)?, limit as usize, after.is_none());
+    let (room, limit, goes_back) = (bot.place(room)?, limit as usize, after.is_none());
     // One more message shows whether there is another page.
     let last = goes_back.then_some(limit as u32 + 1);
     let mut asked = HistoryRequest { since: 0, after, before, last };
@@ -100,7 +101,7 @@ pub(super) fn history(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
 pub(super) fn thread(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
     let after = call.number("after")?;
     let mut bot = call.bot()?;
-    let request = Message::of(Kind::Thread, "").in_room(room_of(room, &bot.name)?);
+    let request = Message::of(Kind::Thread, "").in_room(bot.place(room)?);
     let asked = ThreadRequest { index: number_of("id", id)?, after };
     let page: HistoryPage = content_of(&bot.ask(request.with_content(&asked))?)?;
     Ok(json(200, &bot.list(&page.messages, page.next)).into())
@@ -110,7 +111,7 @@ pub(super) fn search(call: &mut Call) -> Result<Answer, ApiError> {
     let (query, before) = (call.text("q")?, call.number("before")?);
     let mut bot = call.bot()?;
     let query = query.ok_or_else(|| ApiError::invalid("the parameter q is missing"))?;
-    let asked = SearchRequest { query, before, utc_offset_min: None };
+    let asked = SearchRequest { query, before, ..SearchRequest::default() };
     let page: SearchPage =
         content_of(&bot.ask(Message::of(Kind::Search, "").with_content(&asked))?)?;
     let mut answer = bot.list(&page.messages, page.next);

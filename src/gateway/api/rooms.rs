@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::bot::{Bot, content_of, new_id};
-use super::call::{Call, must_be_single, name_of};
+use super::call::{Call, must_be_single};
 use super::messages::Change;
 use super::{Answer, ApiError, json};
 use crate::domain::content::membership::{Listing, RoomChange};
@@ -98,14 +98,14 @@ pub(super) fn make(call: &mut Call) -> Result<Answer, ApiError> {
 pub(super) fn change(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let change = Change::of(call)?;
     let (mut bot, wanted) = change_of(call)?;
-    let request = Message::of(Kind::Room, "").in_room(name_of(room)?).with_content(&wanted);
+    let request = Message::of(Kind::Room, "").in_room(bot.room(room)?).with_content(&wanted);
     change.make(&mut bot, request, &json!(wanted).to_string())
 }
 
 pub(super) fn leave(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let change = Change::of(call)?;
     let mut bot = call.bot()?;
-    let request = Message::of(Kind::Room, "").in_room(name_of(room)?);
+    let request = Message::of(Kind::Room, "").in_room(bot.room(room)?);
     change.make(
         &mut bot,
         request.with_content(&RoomChange { leave: true, ..RoomChange::default() }),
@@ -116,7 +116,7 @@ pub(super) fn leave(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
 pub(super) fn members(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let asked = Listing { after: call.text("after")?.unwrap_or_default(), ..Listing::default() };
     let mut bot = call.bot()?;
-    let request = Message::of(Kind::Roster, "").in_room(name_of(room)?).with_content(&asked);
+    let request = Message::of(Kind::Roster, "").in_room(bot.room(room)?).with_content(&asked);
     bot.catch_up()?;
     let People { people, next, .. } = content_of(&bot.ask(request)?)?;
     let members =

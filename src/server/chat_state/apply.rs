@@ -138,7 +138,7 @@ impl ReplicatedStorage {
             T::Users | T::History | T::Search | T::Stats | T::Thread | T::Rooms => return None,
             T::Marked | T::Home => return None,
             T::Inbox | T::People | T::Download | T::Typing | T::Update => return None,
-            T::Directory | T::Roster | T::Presence | T::Resume => return None,
+            T::Directory | T::Roster | T::Presence | T::Resume | T::Resolve => return None,
             // Links, elections and replication.
             T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => return None,
             T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => return None,

@@ -52,6 +52,7 @@ pub(crate) mod people;
 pub(crate) mod push;
 mod refusals;
 mod released;
+mod resolver;
 pub(crate) mod rights;
 pub mod rooms;
 #[cfg(feature = "sites")]

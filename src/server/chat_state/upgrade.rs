@@ -32,7 +32,9 @@ impl Overview<'_> {
         let Now { is_upgraded, is_migrated, .. } = self.0.now;
         let changes_members = matches!(entry.kind(), Kind::Follow | Kind::Create | Kind::Invite)
             || entry.kind() == Kind::Kick && self.0.count_accounts() > 0;
-        !is_migrated && (is_upgraded || changes_members || self.needs_upgrade(entry))
+        let has_names =
+            || entry.kind() == Kind::Chat && self.0.people.mentions_by_display_name(entry);
+        !is_migrated && (is_upgraded || changes_members || has_names() || self.needs_upgrade(entry))
     }
 
     /// Whether an UPGRADE should precede `entry`.

@@ -101,6 +101,7 @@ impl ServerNode {
             | Kind::Account
             | Kind::Login
             | Kind::Person
+            | Kind::Resolve
             | Kind::Import
             | Kind::Site => {
                 return self.engine.request(&mut self.core, request);

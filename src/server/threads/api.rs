@@ -62,6 +62,10 @@ impl Server for ApiLink<'_> {
         }
     }
 
+    fn has_room(&self, room: &str) -> bool {
+        self.shell.step_in_turn(self.conn, |node, _| node.engine.has_room(&node.core, room))
+    }
+
     fn salt_of(&self, name: &str) -> Option<TokenId> {
         self.shell.step_in_turn(self.conn, |node, _| {
             Some(node.log_engine()?.storage.account(name)?.linked.as_ref()?.salt)

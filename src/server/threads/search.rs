@@ -136,9 +136,7 @@ impl Search {
         let is_over = move || begin.elapsed() > SEARCH_TIME;
         let mut is_whole = current.is_some();
         let mut load = |room_id: &str, seq| {
-            self.load(&job.session, room_id, seq)
-                .inspect_err(|_| is_whole = false)
-                .unwrap_or(Loaded::Gone)
+            self.load(job, room_id, seq).inspect_err(|_| is_whole = false).unwrap_or(Loaded::Gone)
         };
         let mut attempt = || reader.search(&job.query, range.clone(), is_over, &mut load);
         // A single failed read looks like damage.
@@ -152,11 +150,12 @@ impl Search {
         }
     }
 
-    /// The message at the index `seq` of `room_id`, if `session` may find it.
-    fn load(&self, session: &str, room_id: &str, seq: Index) -> Read<Loaded> {
+    /// The message at the index `seq` of `room_id`, if `job` may find it.
+    fn load(&self, job: &SearchJob, room_id: &str, seq: Index) -> Read<Loaded> {
         self.read(|engine, core| {
-            if seq <= engine.readable_after(core, session, room_id)
-                && !ChatFault::OpenSearch.is_planted()
+            if job.skips(engine, room_id)
+                || seq <= engine.readable_after(core, &job.session, room_id)
+                    && !ChatFault::OpenSearch.is_planted()
             {
                 return Ok(Loaded::Closed);
             }

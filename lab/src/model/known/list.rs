@@ -17,12 +17,6 @@ macro_rules! known {
 }
 
 pub(crate) const KNOWN: &[Known] = &[
-    // ---- Members and names
-    // A message to the title of a renamed room makes a second, public room.
-    known!("title_makes_public_twin", "directory shows too much", |it| matches!(
-        it.deed,
-        Some(Deed::PostByTitle(..))
-    )),
     // ---- Sites
     // An orderly removal abandons what only that site stores.
     known!("sites_remove_loses_private_rooms", "history shows too little", |it| {

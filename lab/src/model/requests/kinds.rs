@@ -61,7 +61,7 @@ const TABLE: &[(&[Kind], Cover)] = &[
     (&[K::Login, K::Team], Left("the model's people log in with tokens, and not by sign-on, second factor or a link for many")),
     (&[K::Enrol], Left("it admits a machine, and changes nothing for people; `make operation-test` sends it")),
     (&[K::History, K::Search, K::Stats, K::Users, K::Thread, K::Rooms, K::Inbox, K::Directory, K::Roster], NoChange),
-    (&[K::Presence, K::Resume, K::People, K::Marked, K::Home, K::Download, K::Status], NoChange),
+    (&[K::Presence, K::Resume, K::People, K::Marked, K::Home, K::Download, K::Status, K::Resolve], NoChange),
     (&[K::Ack, K::Error, K::Update, K::Typing, K::Heartbeat, K::Discovery, K::Hello], NoChange),
     (&[K::Election, K::ElectionOk, K::Coordinator, K::Sync, K::MetadataUpdate], NoChange),
     (&[K::RequestVote, K::AppendEntries, K::InstallSnapshot, K::TimeoutNow, K::ReadIndex], NoChange),

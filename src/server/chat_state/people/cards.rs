@@ -54,6 +54,7 @@ impl PeopleEditor<'_> {
         }
         let known = &mut self.people.accounts.get_mut(user).ok_or(Denial::NoAccount)?.display_name;
         let is_news = std::mem::replace(known, display_name) != *known;
+        self.people.index(user);
         if is_news && user != entry.sender_id {
             self.note("changed the profile of {user}", user);
         }

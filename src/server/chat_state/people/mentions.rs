@@ -1,13 +1,37 @@
 //! Which accounts a message mentions.
 
 use super::People;
-use crate::domain::mentions::{CHANNEL, HERE, known_mentions, old};
+use crate::domain::mentions::{CHANNEL, HERE, known_mentions, old, shown_mentions};
 use crate::domain::{ChatText, Message};
 
 impl People {
     /// The accounts that the CHAT `msg` mentions, and [`CHANNEL`] and [`HERE`].
     pub(crate) fn mentioned_in(&self, msg: &Message) -> Vec<String> {
-        self.mentions_by_rules(ChatText::parse(msg.content.text()).text, self.now.is_upgraded)
+        let text = ChatText::parse(msg.content.text()).text;
+        if self.now.is_migrated {
+            self.mentions_by_any_name(text)
+        } else {
+            self.mentions_by_rules(text, self.now.is_upgraded)
+        }
+    }
+
+    /// A display name that several accounts have mentions none of them.
+    fn mentions_by_any_name(&self, text: &str) -> Vec<String> {
+        shown_mentions(
+            text,
+            |name| self.has_account(name),
+            |rest| {
+                let (name, users) = self.shown_at(rest)?;
+                Some((name.len(), (users.len() == 1).then(|| users[0])))
+            },
+        )
+    }
+
+    /// Whether version 0.4, which knows only user names, finds other mentions in the CHAT `msg`.
+    pub(crate) fn mentions_by_display_name(&self, msg: &Message) -> bool {
+        let text = ChatText::parse(msg.content.text()).text;
+        !self.accounts.is_empty()
+            && self.mentions_by_any_name(text) != self.mentions_by_rules(text, true)
     }
 
     pub(crate) fn mentions_by_rules(&self, text: &str, is_upgraded: bool) -> Vec<String> {

@@ -7,6 +7,7 @@ use self::former::RemovedAccounts;
 use self::organisation::Team;
 use self::sessions::{SavedSession, Session, Sessions};
 use super::Now;
+use crate::domain::shown_names::ShownNames;
 
 pub mod accounts;
 pub(crate) mod cards;
@@ -28,6 +29,8 @@ pub(crate) struct People {
     team: Team,
     /// An index of `accounts`: the disabled and the restricted ones.
     limited: BTreeSet<String>,
+    /// Another one: their display names.
+    shown: ShownNames,
     /// Each question about a login depends on it, because tokens expire.
     now: Now,
 }
@@ -42,15 +45,21 @@ impl People {
     ) -> Self {
         let limited =
             accounts.iter().filter(|it| it.1.is_limited()).map(|it| it.0.clone()).collect();
-        Self { accounts, sessions: Sessions::default(), removed, team, limited, now }
+        let shown = ShownNames::of(accounts.iter().map(|(name, it)| (name, &it.display_name)));
+        Self { accounts, sessions: Sessions::default(), removed, team, limited, shown, now }
     }
 
     pub(super) fn limited(&self) -> &BTreeSet<String> {
         &self.limited
     }
 
+    pub(super) fn shown(&self) -> &ShownNames {
+        &self.shown
+    }
+
     /// The account `name` was added, changed or removed.
     fn index(&mut self, name: &str) {
+        self.shown.set(name, self.accounts.get(name).map_or("", |it| &it.display_name));
         self.limited.remove(name);
         self.limited
             .extend(self.account(name).is_some_and(Account::is_limited).then(|| name.into()));

@@ -159,6 +159,7 @@ impl RoomEditor<'_> {
         if matches!(change, AccessChange::Invite(user) if !self.people.has_account(user)) {
             return Err(Denial::NoAccount);
         }
+        self.check_id(room_id)?;
         self.trail.note(acts::of_access(change, room_id));
         let (access, as_writer) =
             (self.rooms.access_mut(room_id), MemberChange::Admit(Rank::Writer));

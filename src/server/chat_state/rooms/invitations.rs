@@ -50,6 +50,7 @@ impl RoomEditor<'_> {
             // The others see it with its first message.
             self.enter(&entry.sender_id, &room_id);
         } else if self.rights().is_unused(&entry.room_id) {
+            self.check_id(&entry.room_id)?;
             self.found_room(&entry.room_id, Access::created(false), Some(&entry.sender_id));
             let others = members.iter().filter(|it| **it != entry.sender_id);
             others.for_each(|user| self.change_member(user, &entry.room_id, ADMIT));

@@ -39,17 +39,6 @@ impl Rooms {
             About { title: String::new(), description: String::new(), is_default: false };
         self.access.get(room_id).map_or(&NOTHING, |access| &access.about)
     }
-
-    /// The room with `title`, in any case.
-    pub(crate) fn room_with_title(&self, title: &str) -> Option<&String> {
-        let is_same = |known: &str| {
-            known
-                .chars()
-                .flat_map(char::to_lowercase)
-                .eq(title.chars().flat_map(char::to_lowercase))
-        };
-        self.access.iter().find(|(_, it)| is_same(&it.about.title)).map(|(room_id, _)| room_id)
-    }
 }
 
 impl RoomEditor<'_> {
@@ -70,6 +59,7 @@ impl RoomEditor<'_> {
             self.change_unrecorded(user, room_id, MemberChange::End);
             return Ok(true);
         }
+        change.title.iter().try_for_each(|title| self.check_title(room_id, title))?;
         let closes = change.private == Some(true) && !access.is_private;
         access.is_private = change.private.unwrap_or(access.is_private);
         access.writers = match (change.archived, access.writers) {

@@ -26,6 +26,11 @@ impl RoomEditor<'_> {
             return Effect::Refused(Denial::NO_READER);
         }
         let Ok(Entrance { unused_at, .. }) = entry.content.parse() else { return Effect::Nothing };
+        if unused_at.is_some()
+            && let Err(denial) = self.check_id(&entry.room_id)
+        {
+            return Effect::Refused(denial);
+        }
         // The rules of an earlier room do not count here, but the access list stays. Who may only read makes no room.
         let unused_at =
             unused_at.filter(|_| self.rights().check_writers(id, &entry.room_id).is_ok());

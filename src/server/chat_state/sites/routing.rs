@@ -154,9 +154,13 @@ impl Router<'_> {
             T::Search | T::Stats | T::Thread | T::Rooms | T::Marked | T::Home | T::Inbox => {
                 Route::Local
             }
-            T::People | T::Download | T::Typing | T::Update | T::Directory | T::Roster => {
-                Route::Local
-            }
+            T::People
+            | T::Download
+            | T::Typing
+            | T::Update
+            | T::Directory
+            | T::Roster
+            | T::Resolve => Route::Local,
             T::Presence | T::Resume | T::Hello | T::Ack | T::Error | T::Join | T::Sync => {
                 Route::Local
             }

@@ -31,6 +31,7 @@ use crate::server::core::status::first_page;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::login::password::is_verifier;
+use crate::server::replicated_log::queries::names;
 use crate::server::replicated_log::upkeep::erasure::why_not_erase;
 use crate::server::step::Step;
 
@@ -69,6 +70,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     if let Some(webhook) = &webhook {
         check_webhook(&engine.storage, &engine.log, core, msg, &asked, webhook)?;
+        names::must_be_no_title(engine, core, request, &webhook.room)?;
+    }
+    if let AccountContent::Access { room, .. } = &asked {
+        names::must_be_no_title(engine, core, request, room)?;
     }
     // Others at the same address can use up the allowance. That must not stop an admin, or the closing of a room.
     if let AccountContent::Access { change: AccessChange::Invite(_), .. } = asked {

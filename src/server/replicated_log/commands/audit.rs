@@ -4,11 +4,13 @@ use super::account::operator_session;
 use super::presence::NOBODY;
 use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, Step};
 use crate::domain::content::audit::{AuditPage, AuditRequest, Record};
+use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::{MemberContent, Role};
 use crate::domain::request_checks::parse;
 use crate::domain::timestamp::not_before;
 use crate::domain::{Content, Index, Kind, Message};
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
+use crate::server::replicated_log::queries::names::meaning;
 
 /// The most records in one answer.
 const PAGE_RECORDS: usize = 100;
@@ -24,8 +26,17 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let AuditRequest { before, name } =
         if msg.content == Content::Empty { AuditRequest::default() } else { parse(msg)? };
     engine.must_be_current(&conn.to_string(), msg)?;
+    let [rooms, users] = [Sought::Room, Sought::Person]
+        .map(|of| meaning(engine, core, request, (of, &name), Prefer::Neither).ids);
+    // The trail outlasts rooms and accounts.
     let name = name.trim().trim_start_matches(['@', '#']).to_ascii_lowercase();
-    let wanted = |it: &Record| name.is_empty() || [&it.by, &it.user, &it.room].contains(&&name);
+    let wanted = |it: &Record| {
+        name.is_empty()
+            || [&it.by, &it.user, &it.room].contains(&&name)
+            || rooms.contains(&it.room)
+            || users.contains(&it.by)
+            || users.contains(&it.user)
+    };
     let trail = &engine.storage.trail;
     let records = trail.records(before.unwrap_or(Index::MAX), PAGE_RECORDS, wanted);
     let next =

@@ -7,6 +7,7 @@ use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::server::chat_state::{Denial, members_of};
 use crate::server::core::Request;
 use crate::server::replicated_log::is_used;
+use crate::server::replicated_log::queries::names;
 
 /// The most members of a group, and the most first members of a private room.
 const MEMBERS_MAX: usize = 50;
@@ -36,6 +37,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     if is_new && !is_group {
         check_name(msg, "room name", &msg.room_id)?;
+        names::must_be_no_title(engine, core, request, &msg.room_id)?;
         if is_used(&engine.storage, core, &msg.room_id) {
             return Err(Denial::RoomExists.to_error(&msg.message_id, msg).into());
         }

@@ -19,6 +19,7 @@ use crate::server::core::clients::HISTORY_DEFAULT;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::is_used;
+use crate::server::replicated_log::queries::names;
 use crate::server::replicated_log::queries::replay::OrderedReplay;
 
 pub(super) const HANDLER: Handler = Handler { answer: resume, ..presence::HANDLER };
@@ -117,6 +118,7 @@ impl LogEngine {
             applied.refusal().or((!may_read).then_some(Denial::NO_READER))
         } else if own.is_some() || is_seen {
             if own.is_none() {
+                names::must_be_no_title(self, core, request, room_id)?;
                 let is_used = is_used(&self.storage, core, room_id);
                 let unused_at = (!is_used).then_some(self.storage.applied());
                 // A longer key opens no room, and would only fill the log.

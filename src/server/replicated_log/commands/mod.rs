@@ -139,6 +139,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Home => &Handler { request: queries::home::request, ..PLAIN },
         T::People => &Handler { request: queries::people::request, ..PLAIN },
         T::Directory => &Handler { request: queries::directory::request, ..PLAIN },
+        T::Resolve => &Handler { request: queries::names::request, ..PLAIN },
         T::Roster => &Handler { request: queries::people::roster, ..PLAIN },
         T::Presence => &Handler { request: queries::hints::request, ..PLAIN },
         T::Resume => &Handler { request: queries::resume::request, ..PLAIN },

@@ -3,13 +3,13 @@
 use super::person::one_line;
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, invite, must_have_account};
 use crate::domain::content::membership::RoomChange;
-use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::{Message, RequestError};
 use crate::input::name::readable;
 use crate::server::chat_state::Denial;
 use crate::server::core::Request;
-use crate::server::replicated_log::{is_used, keep_while_used};
+use crate::server::replicated_log::keep_while_used;
+use crate::server::replicated_log::queries::names;
 
 /// The longest title, in bytes.
 const TITLE_BYTES_MAX: usize = 200;
@@ -24,23 +24,20 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     must_have_account(storage, request)?;
     let change = checked_change(msg)?;
     let title = change.title.as_deref().filter(|title| !title.is_empty());
-    let exists =
-        |room_id: &str| is_used(storage, core, room_id) || !storage.rights().is_unused(room_id);
-    // A room without a title is shown by its name.
-    let namesake = title.and_then(|title| {
-        let name = Some(title.to_lowercase()).filter(|it| {
-            Name::is_valid(it) && exists(it) && storage.rooms.about(it).title.is_empty()
-        });
-        storage.rooms.room_with_title(title).cloned().or(name)
-    });
+    let exists = |room_id: &str| names::exists(engine, core, room_id);
+    let namesake =
+        change.title.as_ref().and_then(|it| storage.rooms.namesake(&msg.room_id, it, exists));
     let is_repeat = storage.contains(request.session, &msg.message_id)
         || storage.people.find_keyed(&request.entry(&change), 0).is_some();
     let room_id = match (change.is_new, namesake, title) {
         (true, Some(made), _) if is_repeat => made,
-        (_, Some(other), _) if other != msg.room_id => {
+        // Only its readers may learn which title a room has.
+        (_, Some(_), _) if change.is_new || storage.may_read(request.session, &msg.room_id) => {
             return Err(Denial::RoomExists.to_error(&msg.message_id, msg).into());
         }
-        (true, _, Some(title)) => free_name(title, exists),
+        (true, _, Some(title)) => {
+            free_name(title, |id| exists(id) || storage.rooms.mistaken_for(id).is_some())
+        }
         (true, _, None) => return Err(invalid(msg, "a new room needs a title").into()),
         (false, ..) => {
             check_name(msg, "room name", &msg.room_id)?;

@@ -17,6 +17,7 @@ pub(super) mod feeds;
 pub(super) mod hints;
 pub(super) mod history;
 pub(super) mod home;
+pub(super) mod names;
 pub(super) mod people;
 mod private;
 pub(super) mod replay;

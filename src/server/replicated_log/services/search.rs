@@ -18,6 +18,7 @@ use std::sync::Arc;
 
 use crossbeam_channel::Sender;
 
+use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::{SearchPage, SearchRequest};
 use crate::domain::request_checks::{invalid, parse};
 use crate::domain::{Index, Kind, Message};
@@ -31,6 +32,7 @@ use crate::server::core::{Blocked, Core, Handled, Request};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::notices::send_messages;
+use crate::server::replicated_log::queries::names;
 use crate::server::step::Step;
 
 /// The searches that are not answered yet.
@@ -52,8 +54,17 @@ pub(crate) struct SearchJob {
     owner: (Option<Arc<str>>, Option<IpAddr>),
     pub(crate) session: String,
     pub(crate) query: Query,
+    /// The user, if the search leaves out what that one reads only as an admin.
+    member: Option<String>,
     /// The indexes that the dates and the previous page leave. They are all applied.
     pub(crate) range: Range<Index>,
+}
+
+impl SearchJob {
+    /// Whether the client has asked not to search `room_id`.
+    pub(crate) fn skips(&self, engine: &LogEngine, room_id: &str) -> bool {
+        self.member.as_ref().is_some_and(|it| engine.storage.rights().reads_as_admin(it, room_id))
+    }
 }
 
 impl Searches {
@@ -142,7 +153,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
 /// Queues the search of `request`. Returns its page instead if nothing can match.
 fn begin_search(
     engine: &mut LogEngine,
-    core: &Core,
+    core: &mut Core,
     request: Request,
 ) -> Handled<Option<SearchPage>> {
     let Request { conn, session, user, msg, .. } = request;
@@ -150,9 +161,12 @@ fn begin_search(
         return Err(core.unsupported(msg, "search index on this server").into());
     };
     let asked: SearchRequest = parse(msg)?;
-    let mut query = Query::parse(&asked.query, user, asked.utc_offset_min.unwrap_or(0))
-        .map_err(|fault| invalid(msg, &fault.to_string()))?;
     engine.must_be_current(session, msg)?;
+    names::charge(engine, core, request, Sought::Room, asked.query.matches([':', '#']).count());
+    let prefer = if asked.typed { Prefer::Title } else { Prefer::Id };
+    let ids_of = |of, name: &str| names::meaning(engine, core, request, (of, name), prefer).ids;
+    let mut query = Query::resolve(&asked.query, user, asked.utc_offset_min.unwrap_or(0), &ids_of)
+        .map_err(|fault| invalid(msg, &fault.to_string()))?;
     // The time of a search must not tell whether a closed room exists, or has a word.
     let names_rooms = !query.rooms.is_empty();
     query.rooms.retain(|room_id| engine.readable_after(core, session, room_id) < Index::MAX);
@@ -172,7 +186,9 @@ fn begin_search(
         None => (None, Some(source_of(known.addr.ip()))),
     });
     let (owner, session) = (owner.unwrap_or_default(), session.into());
-    engine.services.search.queue.push_back(SearchJob { conn, owner, session, query, range });
+    let member = asked.as_member.then(|| user.into());
+    let job = SearchJob { conn, owner, session, query, member, range };
+    engine.services.search.queue.push_back(job);
     engine.services.search.pages.insert(conn, None);
     // If the channel is full, the thread will look at the queue anyway.
     let _ = wake.try_send(());

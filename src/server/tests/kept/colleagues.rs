@@ -6,6 +6,7 @@ mod import;
 mod lasting;
 mod messages;
 mod moving;
+mod names;
 mod people;
 mod push;
 mod rooms;

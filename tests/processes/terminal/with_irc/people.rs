@@ -132,6 +132,19 @@ fn rooms_have_titles_and_members_and_a_newcomer_starts_in_a_default_room() {
     bob.shows("* you joined plany");
     bob.types("/who all\r");
     bob.shows("* members of all: alice\r\n");
+    bob.types("/join enginering\r");
+    bob.shows("* you can see no room \"enginering\"");
+    done(&cluster, 0, &["add", "Carol de Vries", "--user-name", "vries", "--bot"], "");
+    bob.types("/people\r");
+    bob.shows("Carol de Vries");
+    bob.types("/invite carol de Vries\r");
+    bob.shows("* done");
+    bob.types("/room new Plany\r");
+    bob.shows("* you joined plany-2");
+    bob.types("/who plany\r");
+    bob.shows(": bob\r\n");
+    bob.types("/who Next year\r");
+    bob.shows("* members of Next year: alice, bob, vries");
 }
 
 #[test]

@@ -271,6 +271,7 @@ impl PeopleEditor<'_> {
         account.linked = Some(Linked { subject, salt: signed.token, until_ms: 0 }.into());
         if account.display_name.is_empty() {
             account.display_name.clone_from(&identity.display_name);
+            self.people.index(name);
         }
         Ok(name.to_string())
     }

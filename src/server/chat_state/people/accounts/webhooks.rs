@@ -46,6 +46,7 @@ impl PeopleEditor<'_> {
         if self.rooms.group_members(&webhook.room).is_some() {
             return Err(Denial::FIXED_GROUP);
         }
+        self.edit_rooms().check_id(&webhook.room)?;
         match self.people.account(name) {
             Some(account) if account.takes_webhooks() => {}
             Some(_) => return Err(Denial::AccountExists),

@@ -1,0 +1,77 @@
+//! RESOLVE: which rooms or people some texts mean.
+
+use serde::{Deserialize, Serialize};
+
+use super::is_zero;
+use crate::domain::{Kind, Message};
+
+/// What a text names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Sought {
+    Room,
+    Person,
+    /// The text follows an `@`, and may begin with a display name.
+    Mention,
+}
+
+/// What counts if a text is the title of one room and the id of another.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Prefer {
+    /// For what a person types.
+    #[default]
+    Title,
+    /// For what a program sends.
+    Id,
+    /// Both rooms fit.
+    Neither,
+}
+
+/// RESOLVE from a client or an operator.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Resolve {
+    pub(crate) of: Sought,
+    pub(crate) names: Vec<String>,
+    #[serde(default)]
+    pub(crate) prefer: Prefer,
+}
+
+impl Resolve {
+    /// The request for one `name`.
+    pub(crate) fn one(of: Sought, name: &str, prefer: Prefer) -> Message {
+        Message::of(Kind::Resolve, "").with_content(&Self { of, names: vec![name.into()], prefer })
+    }
+}
+
+/// RESOLVE, the answer.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Resolved {
+    /// One for each name.
+    pub(crate) found: Vec<Meaning>,
+}
+
+impl Resolved {
+    /// The [only] id in the answer about one `name`.
+    pub(crate) fn only(mut self, name: &str) -> Result<Option<String>, String> {
+        only(name, self.found.pop().unwrap_or_default().ids)
+    }
+}
+
+/// What one text means.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Meaning {
+    /// The ids of the rooms that fit, or the user names.
+    pub(crate) ids: Vec<String>,
+    /// The length of a mention, in code points.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) chars: u64,
+}
+
+/// The one of `ids`, if there is any. If `name` fits several, the error lists them.
+pub(crate) fn only(name: &str, mut ids: Vec<String>) -> Result<Option<String>, String> {
+    if ids.len() > 1 {
+        return Err(format!("{name:?} can mean {}; give one of these", ids.join(" or ")));
+    }
+    Ok(ids.pop())
+}

@@ -1,0 +1,51 @@
+//! The rooms and people in a path. An id counts first, and then a title or a display name.
+
+use super::ApiError;
+use super::bot::{Bot, content_of};
+use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
+use crate::domain::ids::{Name, conversation, partner};
+
+impl Bot<'_, '_> {
+    /// The room that `text` means, which may not exist yet.
+    pub(super) fn room(&mut self, text: &str) -> Result<String, ApiError> {
+        match name_of(text) {
+            Ok(id) if self.client.server.has_room(&id) => Ok(id),
+            id => self.resolve(Sought::Room, text)?.map_or(id, Ok),
+        }
+    }
+
+    /// The same, or a conversation.
+    pub(super) fn place(&mut self, text: &str) -> Result<String, ApiError> {
+        let (id, own) = (id_in(text, &self.name), self.name.clone());
+        let found = match (&id, text.strip_prefix('@')) {
+            (Ok(id), _) if partner(id, &own).is_some() || self.client.server.has_room(id) => None,
+            (_, Some(other)) => {
+                self.resolve(Sought::Person, other)?.map(|it| conversation(&own, &it))
+            }
+            _ => self.resolve(Sought::Room, text)?,
+        };
+        found.map_or(id, Ok)
+    }
+
+    fn resolve(&mut self, of: Sought, text: &str) -> Result<Option<String>, ApiError> {
+        // The name may just have been given at another server.
+        self.catch_up()?;
+        let found: Resolved = content_of(&self.ask(Resolve::one(of, text, Prefer::Id))?)?;
+        found.only(text).map_err(|reason| ApiError::new("INVALID_NAME", reason))
+    }
+}
+
+/// The id of a room, or the user name, in `text`.
+pub(super) fn name_of(text: &str) -> Result<String, ApiError> {
+    let name = text.to_ascii_lowercase();
+    let reason = "this is no known title, and a name has 1 to 32 characters of a-z 0-9 - _, the first one a letter";
+    if Name::is_valid(&name) { Ok(name) } else { Err(ApiError::new("INVALID_NAME", reason)) }
+}
+
+/// The id that `text` spells for `user`: `lobby`, or a conversation as `@bob` or `bob+ci`.
+pub(super) fn id_in(text: &str, user: &str) -> Result<String, ApiError> {
+    match text.strip_prefix('@').map(|other| (user, other)).or_else(|| text.split_once('+')) {
+        Some((one, other)) => Ok(conversation(&name_of(one)?, &name_of(other)?)),
+        None => name_of(text),
+    }
+}

@@ -1,0 +1,125 @@
+//! Which room or account a name means. Every way into the chat asks here.
+//!
+//! A room has an id and is shown by its title, and an account has a user name and is shown by its display name. `docs/use/names.md` has
+//! the rules. Price: a name of a room is compared with all titles, which `--rooms-max` limits. Display names have an index.
+
+use unicode_normalization::UnicodeNormalization as _;
+
+use super::rooms::Rooms;
+use super::{Denial, People, RoomEditor};
+use crate::domain::content::resolve::Prefer;
+use crate::domain::ids::Name;
+use crate::domain::shown_names::key_of;
+
+/// `typed` without its `sign`, in the form in which titles and display names are stored.
+fn bare(typed: &str, sign: char) -> String {
+    let words: Vec<_> = typed.trim().trim_start_matches(sign).split_whitespace().collect();
+    words.join(" ").nfc().collect()
+}
+
+impl Rooms {
+    /// The rooms that `typed` means, among those that `are_known`: that exist, and of which the asker may know.
+    pub(crate) fn named(
+        &self,
+        typed: &str,
+        prefer: Prefer,
+        are_known: impl Fn(&str) -> bool,
+    ) -> Vec<String> {
+        let name = bare(typed, '#');
+        let mut shown = self.shown_as(&name, &are_known);
+        // A room of version 0.1 is also found by the name that it had then.
+        let ids = [name.to_ascii_lowercase(), Name::of_old(&name).into()];
+        let Some(id) = ids.into_iter().find(|id| are_known(id)) else { return shown };
+        match prefer {
+            Prefer::Title if !shown.is_empty() && !shown.contains(&id) => shown,
+            Prefer::Title | Prefer::Id => vec![id],
+            Prefer::Neither => {
+                shown.extend((!shown.contains(&id)).then_some(id));
+                shown
+            }
+        }
+    }
+
+    /// The rooms that `exist` and are shown as `title`. One without a title is shown by its id.
+    fn shown_as(&self, title: &str, exist: impl Fn(&str) -> bool) -> Vec<String> {
+        let key = key_of(title);
+        let titled = self.titles().filter(|(_, it)| key_of(it) == key).map(|(id, _)| id);
+        let untitled =
+            Some(&key).filter(|id| Name::is_valid(id) && self.about(id).title.is_empty());
+        titled.chain(untitled).filter(|id| exist(id)).cloned().collect()
+    }
+
+    fn titles(&self) -> impl Iterator<Item = (&String, &String)> {
+        self.access().iter().map(|(id, it)| (id, &it.about.title)).filter(|it| !it.1.is_empty())
+    }
+
+    /// Another room among those that `exist`, which `room_id` would look like if it got `title`.
+    pub(crate) fn namesake(
+        &self,
+        room_id: &str,
+        title: &str,
+        exist: impl Fn(&str) -> bool,
+    ) -> Option<String> {
+        // Rooms of earlier versions may share a title, and can keep it.
+        if self.about(room_id).title == title {
+            return None;
+        }
+        let shown = if title.is_empty() { room_id } else { title };
+        self.shown_as(shown, exist).into_iter().find(|other| other != room_id)
+    }
+
+    /// The room whose title a client has taken for the id `room_id`. Older clients convert a title that is no valid id.
+    pub(crate) fn mistaken_for(&self, room_id: &str) -> Option<&String> {
+        let has_checksum = room_id.rsplit_once('-').is_some_and(|(_, end)| end.len() == 8);
+        let fits = |title: &str| {
+            key_of(title) == room_id || has_checksum && *Name::of_old(title) == *room_id
+        };
+        self.titles().find(|(_, title)| fits(title)).map(|(id, _)| id)
+    }
+}
+
+/// Each server checks names before it forwards a request. These checks decide between the requests of two servers.
+impl RoomEditor<'_> {
+    fn has_room(&self, room_id: &str) -> bool {
+        !self.rights().is_unused(room_id) || self.rights().is_lasting(room_id)
+    }
+
+    /// Refuses to make `room_id` if that is the title of another room.
+    pub(super) fn check_id(&self, room_id: &str) -> Result<(), Denial> {
+        let is_twin = self.now.is_migrated
+            && !self.has_room(room_id)
+            && self.rooms.mistaken_for(room_id).is_some();
+        if is_twin { Err(Denial::NO_READER) } else { Ok(()) }
+    }
+
+    /// Refuses to give `room_id` the `title` of another room.
+    pub(super) fn check_title(&self, room_id: &str, title: &str) -> Result<(), Denial> {
+        let is_twin = self.now.is_migrated
+            && self.rooms.namesake(room_id, title, |it| self.has_room(it)).is_some();
+        if is_twin { Err(Denial::RoomExists) } else { Ok(()) }
+    }
+}
+
+impl People {
+    /// The accounts that `typed` means. Anybody can choose any display name, so a user name counts first.
+    pub(crate) fn named(&self, typed: &str) -> Vec<String> {
+        let name = bare(typed, '@');
+        match Name::of_old(&name) {
+            user if self.has_account(&user) => vec![user.into()],
+            _ => self.shown_as(&name).into_iter().cloned().collect(),
+        }
+    }
+
+    /// The display name with which `text` begins, after an `@`, and the accounts that have it.
+    pub(crate) fn shown_at<'a>(&self, text: &'a str) -> Option<(&'a str, Vec<&String>)> {
+        let name = self.shown().leading(text, |it| self.has_account(it))?;
+        Some((name, self.shown_as(name)))
+    }
+
+    /// The accounts with the display name `name`. Disabled ones count only if there is no other.
+    fn shown_as(&self, name: &str) -> Vec<&String> {
+        let is_disabled = |user: &&String| self.account(user).is_some_and(|it| it.is_disabled);
+        let (disabled, others): (Vec<_>, _) = self.shown().bearers(name).partition(is_disabled);
+        if others.is_empty() { disabled } else { others }
+    }
+}
