@@ -32,6 +32,11 @@ def agree(page):
     page.click(".question .danger")
 
 
+def use_menu(page, name):
+    page.click("#room-menu")
+    page.click(f".menu [name={name}]")
+
+
 def open_row(page, text):
     page.type(".sheet .bar input", text)
     page.click(".sheet .rows:not([aria-busy]) button")
@@ -152,34 +157,23 @@ class Dialogs(Case):
         bob = self.client("bob", PASSWORD)
         page.go(self.servers.url() + "#plans")
         page.say("a secret")
-        page.click(ADMIN)
-        page.click(".sheet nav [name=rooms]")
-        page.wait_for(".sheet .rows", "#lobby")
-        open_row(page, "plans")
-        fill(page, "readers", readers="private")
+        use_menu(page, "private")
         agree(page)
-        outcome(page, "readers", "saved")
+        page.wait_for("#title.locked")
         self.assertRaises(AssertionError, bob.ask, "JOIN_ROOM", room_id="plans")
-        fill(page, "invite", user="nobody")
-        outcome(page, "invite", "no account")
-        fill(page, "invite", user="bob")
-        outcome(page, "invite", "is invited")
+        page.type("#field", "/invite nobody" + ENTER)
+        page.wait_for("#notice", "no account")
+        page.type("#field", "/invite bob" + ENTER)
+        page.wait_for("#notice", "You invited")
         bob.ask("JOIN_ROOM", room_id="plans")
         self.assertEqual([item["reason"] for item in bob.ask("INBOX")["content"]["items"]], ["invitation"])
-        fill(page, "writers", writers="archived")
+        use_menu(page, "archive")
         agree(page)
-        outcome(page, "writers", "saved")
+        page.wait_for("#no-writing", "archived")
         self.assertRaises(AssertionError, bob.say, "too late", "plans")
-
-        page.click(".sheet [title=Back]")
-        page.wait_for(".sheet .rows", "#plans")
-        open_row(page, "plans")
-        page.wait_for(".sheet .invited", "@bob")
-        self.assertEqual(page.js("return [...document.querySelectorAll('.sheet select')].map((one) => one.value)"), ["private", "archived"])
-        page.screenshot("room")
-        page.click(".sheet .invited li:last-child button")
+        page.click("#members-panel [data-name=bob] .remove")
         agree(page)
-        outcome(page, "exclude", "Removed")
+        page.until("bob is removed", lambda: not page.shows("#members-panel [data-name=bob]"))
         self.assertRaises(AssertionError, lambda: self.client("bob", PASSWORD, ["plans"]))
 
     def test_a_user_ends_a_login_and_changes_the_password(self):

@@ -1,6 +1,6 @@
 """Rooms with members in the page: the directory, the menu, newcomers, restricted guests, and what a login and a move ask for."""
 
-from tests.browser.test_parts import agree, fill, open_row, outcome
+from tests.browser.test_parts import agree, fill, open_row, outcome, use_menu
 from tests.harness.browser import ENTER, PASSWORD, Case
 from tests.harness.servers import Client
 
@@ -16,11 +16,6 @@ RECORD = """
             super.send(text);
         }
     }"""
-
-
-def use_menu(page, name):
-    page.click("#room-menu")
-    page.click(f".menu [name={name}]")
 
 
 class Rooms(Case):
@@ -138,7 +133,7 @@ class Rooms(Case):
         page.wait_for("#title.locked")
         use_menu(page, "archive")
         agree(page)
-        page.wait_for("#archived")
+        page.wait_for("#no-writing", "archived")
         self.assertFalse(page.shows("#field"))
         page.screenshot("archived")
         page.click("#rooms a[href='#general']")

@@ -4,8 +4,7 @@ import os
 import unittest
 
 from tests.browser.test_failover import TeamCase
-from tests.browser.test_parts import fill, open_row, outcome
-from tests.browser.test_rooms import use_menu
+from tests.browser.test_parts import fill, open_row, outcome, use_menu
 from tests.harness.browser import (
     CONTROL,
     ENTER,
@@ -283,8 +282,11 @@ class WorkingDay(TeamCase):
         enter(li, "lobby")
         li.click("#show-members")
         li.picture("members")
-        li.js("const choice = document.querySelector('#notify'); choice.value = 'nothing'; choice.dispatchEvent(new Event('change'))")
         li.type("#field", ESCAPE)
+        li.click("#room-menu")
+        li.wait_for(".menu select")
+        li.js("const choice = document.querySelector('.menu select'); choice.value = 'nothing'; choice.dispatchEvent(new Event('change'))")
+        li.type(".menu button", ESCAPE)
         enter(li, "design")
         expect_label(li, "lobby", "lobby, muted")
         enter(anna, "lobby")
@@ -310,7 +312,8 @@ class WorkingDay(TeamCase):
         jose.type("[name=again]", PASSWORD + "!" + ENTER)
         jose.wait_for("[name=password] .outcome", "is changed")
         jose.click("dialog.sheet [title=Close]")
-        jose.wait_for("#show-admin")
+        jose.click("#room-menu")
+        jose.type(".menu [name=writers]", ESCAPE)
 
     def compare(self):
         anna, jose, li = self.pages
@@ -356,7 +359,7 @@ class WorkingDay(TeamCase):
         self.assertEqual(li.js("return [...new FormData(document.forms.hours).values()]"), ["all", "Asia/Shanghai", "22:00", "06:30"])
         li.click(".sheet [title=Close]")
         li.click("#show-saved")
-        li.click(".marked button")
+        li.click(".marked .jump")
         use(li, "please look", "unread")
         expect_label(li, "design", "design, 1 unread")
         enter(li, "lobby")
@@ -401,13 +404,10 @@ class WorkingDay(TeamCase):
         in_menu(li, "#me")
         confirm(li, "end-login")
         li.wait_for("form[name=end-login] .outcome", "Logged out")
-        anna.click("#show-admin")
-        anna.click("dialog [name=rooms]")
-        anna.click("dialog .rows button")
-        anna.type("select[name=writers]", "Archived")
-        confirm(anna, "writers")
-        anna.wait_for("form[name=writers] .outcome", "saved")
-        anna.click("dialog.sheet [title=Close]")
+        enter(anna, "design")
+        use_menu(anna, "archive")
+        anna.click(".question .danger")
+        anna.wait_for("#no-writing", "archived")
         for page, name, action in ((li, "@li", "disable"), (jose, "@jose", "reset")):
             open_account(anna, name)
             confirm(anna, action)

@@ -22,6 +22,7 @@ import { linkIn, takeLink } from "./messages/jump.js";
 import { Members } from "./model/members.js";
 import { ofUser } from "./model/memory.js";
 import { changeUnsent } from "./messages/messaging.js";
+import { roomNames, shownNames } from "./model/names.js";
 import * as go from "./shell/navigation.js";
 import { say, warn } from "./shell/notice.js";
 import { onNotificationClick } from "./shell/offline.js";
@@ -102,7 +103,7 @@ function stop(goesOn) {
   for (const part of [chat.roster, chat.members, inbox]) part.refresher.stop();
   cancelCatchUp();
   titles.clear();
-  people.forget();
+  for (const known of [people, roomNames, shownNames]) known.forget();
   forgetHome();
   if (!goesOn) for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
   composer.close();
@@ -261,8 +262,7 @@ $("leave").onclick = () => {
   if (!chat.session) endPush();
 };
 $("invite").onclick = go.showInvitation;
-$("notify").onchange = () => chat.roster.setNotify(chat.present, $("notify").value);
-$("leave-room").onclick = go.leaveRoom;
+$("visit").onclick = () => chat.roster.release(chat.present);
 $("to-end").onclick = go.toEnd;
 $("show-rooms").onclick = () => showPanel("rooms");
 $("show-members").onclick = () => {

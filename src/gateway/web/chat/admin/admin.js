@@ -1,4 +1,4 @@
-// The dialog for admins and moderators: the lists of people, rooms and webhooks. The servers check each request.
+// The dialog for admins: people, the team, webhooks and the audit trail. The servers check each request.
 
 import { auditView } from "./admin_audit.js";
 import { home } from "../model/home.js";
@@ -6,10 +6,9 @@ import { chat } from "../model/state.js";
 import { paged, rowOf, searchField } from "../widgets/paged.js";
 import { teamView } from "./admin_team.js";
 import { invitationView, personView } from "./admin_people.js";
-import { roomView } from "./admin_rooms.js";
 import { webhooksView } from "./admin_webhooks.js";
 import { Sheet, button, hint } from "../widgets/dialog.js";
-import { isArchived, labelOf, titles } from "../model/directory.js";
+import { labelOf, titles } from "../model/directory.js";
 import { element } from "../widgets/dom.js";
 import { isName } from "../text/text.js";
 
@@ -21,12 +20,9 @@ import { isName } from "../text/text.js";
 // The user finds the other rows by typing.
 const ROWS_MAX = 100;
 
-/** @param {{ask: import("../widgets/dialog.js").Ask, me: string, role: string, room?: string}} page With a `room`, it begins there. */
-export function showAdministration({ ask, me, role, room }) {
-  const admin = new Administration(ask, me, role === "admin");
-  if (room) admin.showRoom(room);
-  else if (admin.isAdmin) admin.showPeople();
-  else admin.showRooms();
+/** @param {{ask: import("../widgets/dialog.js").Ask, me: string}} page */
+export function showAdministration({ ask, me }) {
+  new Administration(ask, me).showPeople();
 }
 
 export class Administration {
@@ -35,10 +31,9 @@ export class Administration {
   /**
    * @param {import("../widgets/dialog.js").Ask} ask
    * @param {string} me
-   * @param {boolean} isAdmin
    */
-  constructor(ask, me, isAdmin) {
-    Object.assign(this, { ask, me, isAdmin });
+  constructor(ask, me) {
+    Object.assign(this, { ask, me });
   }
 
   /** @returns {Promise<object[]>} The `field` of all pages of an answer. */
@@ -100,7 +95,7 @@ export class Administration {
       // Servers of version 0.3 cannot search.
       if (!chat.session.hasMembers) {
         const rows = (await this.accounts()).map((one) => this.#rowOf({ ...one, state: stateOf(one) }));
-        return [this.#tabs("People"), ...filtered("Find a person", () => rows, invite)];
+        return [this.#tabs("People"), ...filtered("Find a person", rows, invite)];
       }
       const field = searchField("Find a person");
       const list = await paged("Nothing found.", (after) => this.#pageOfPeople(field.value, after), field);
@@ -110,23 +105,6 @@ export class Administration {
 
   showTeam() {
     this.sheet.show("Administration", async () => [this.#tabs("Team"), ...(await teamView(this))]);
-  }
-
-  showRooms() {
-    this.sheet.show("Administration", async () => {
-      const rooms = await this.rooms();
-      const noteOf = (room) => [room.title && room.room_id, room.default && "default", room.private && "private", isArchived(room) && "archived"];
-      const row = (name, note) => ({ title: `#${labelOf(name)}`, note, open: () => this.showRoom(name) });
-      const known = [...rooms].map(([name, room]) => row(name, noteOf(room).filter(Boolean).join(" · ")));
-      // A room can get its settings before anybody enters it.
-      const rows = (typed) => [...known, ...(isName(typed) && !rooms.has(typed) ? [row(typed, "Not in this list")] : [])];
-      return [this.#tabs("Rooms"), ...filtered("Find a room", rows)];
-    });
-  }
-
-  /** @param {string} name */
-  showRoom(name) {
-    this.sheet.show(`#${labelOf(name)}`, () => roomView(this, name), () => this.showRooms());
   }
 
   showWebhooks() {
@@ -139,9 +117,9 @@ export class Administration {
 
   #tabs(current) {
     const tab = (name, show) => Object.assign(button(name, show, ""), { name: name.toLowerCase(), ariaCurrent: name === current ? "page" : null });
-    const tabs = [tab("People", () => this.showPeople()), tab("Rooms", () => this.showRooms()), tab("Webhooks", () => this.showWebhooks())];
-    if (home.isKept) tabs.splice(2, 0, tab("Team", () => this.showTeam()));
-    return element("nav", { hidden: !this.isAdmin }, ...tabs, tab("Audit", () => this.showAudit()));
+    const tabs = [tab("People", () => this.showPeople()), tab("Webhooks", () => this.showWebhooks())];
+    if (home.isKept) tabs.splice(1, 0, tab("Team", () => this.showTeam()));
+    return element("nav", {}, ...tabs, tab("Audit", () => this.showAudit()));
   }
 }
 
@@ -163,17 +141,17 @@ function stateOf({ disabled, login, has_password: hasPassword, tokens = [] }) {
 /**
  * A search field, and the rows that have its text.
  * @param {string} label
- * @param {(typed: string) => Row[]} rowsFor
+ * @param {Row[]} rows
  * @param {Node[]} beside
  */
-function filtered(label, rowsFor, ...beside) {
+function filtered(label, rows, ...beside) {
   const plain = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
   const field = searchField(label);
   const list = element("ul", { className: "rows" });
   const rest = Object.assign(hint(""), { role: "status" });
   field.oninput = () => {
-    const typed = plain(field.value.trim()).replace(/^#/, "");
-    const found = rowsFor(typed).filter(({ title, note }) => plain(`${title} ${note}`).includes(typed));
+    const typed = plain(field.value.trim());
+    const found = rows.filter(({ title, note }) => plain(`${title} ${note}`).includes(typed));
     list.replaceChildren(...found.slice(0, ROWS_MAX).map((one) => element("li", {}, rowOf(one))));
     if (found.length > ROWS_MAX) rest.textContent = `${found.length - ROWS_MAX} more. Type to find them.`;
     else rest.textContent = found.length === 0 ? "Nothing found." : "";

@@ -27,8 +27,8 @@ function linkForm(admin) {
 export async function teamView(admin) {
   const { team, invitations = {} } = await ask("HOME");
   const name = element("input", { name: "team", dir: "auto", autocomplete: "off", maxLength: 100, value: team, placeholder: "Roundtable" });
-  const rows = Object.entries(invitations).map(([id, { expires_ms: end, uses, used }]) => {
-    const about = element("p", {}, `Used by ${used} of ${uses}`, element("small", {}, `Until ${shortTime(end)}`));
+  const rows = Object.entries(invitations).map(([id, { expires_ms: end, uses, used, by }]) => {
+    const about = element("p", {}, `Used by ${used} of ${uses}`, element("small", {}, `Until ${shortTime(end)}${by ? ` · made by @${by}` : ""}`));
     return element("li", {}, form({ name: "revoke", verb: "Revoke" }, [about], async () => {
       if (await confirmed("Revoke this link? Those who have used it keep their accounts.", "Revoke")) await ask("TEAM", { kind: "revoke", id }).then(() => admin.showTeam());
       return undefined;

@@ -5,6 +5,7 @@ import { confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js"
 import { labelOf } from "../model/directory.js";
 import { element } from "../widgets/dom.js";
 import { newWebhook } from "../session/errands.js";
+import { resolve } from "../model/names.js";
 import { isName } from "../text/text.js";
 
 /** @typedef {import("./admin.js").Administration} Administration */
@@ -23,12 +24,16 @@ export async function webhooksView(admin) {
 function addForm(admin, rooms) {
   const field = (name, placeholder) => element("input", { name, placeholder, autocomplete: "off", autocapitalize: "none", spellcheck: false, required: true });
   const [sender, target] = [field("sender", "alerts"), field("room", "ops")];
-  const names = element("datalist", { id: "webhook-rooms" }, ...[...rooms].map(([value, { title = "" }]) => element("option", { value }, title)));
+  const names = element("datalist", { id: "webhook-rooms" }, ...[...rooms.keys()].map((id) => element("option", { value: labelOf(id) })));
   target.setAttribute("list", names.id);
   const fields = [labelled("User name of the sender", sender), labelled("Room", target), names];
   return form({ name: "webhook", verb: "Make the webhook", className: "primary" }, fields, async () => {
-    const [name, room] = [sender, target].map(({ value }) => value.trim().replace(/^[@#]/, "").toLowerCase());
-    if (![name, room].every(isName)) throw new Error("A name has up to 32 of the characters a-z, 0-9, - and _, and begins with a letter.");
+    const [name, typed] = [sender, target].map(({ value }) => value.trim().replace(/^[@#]/, "").toLowerCase());
+    const [{ ids } = { ids: [...rooms.keys()].filter((id) => labelOf(id).toLowerCase() === typed) }] = await resolve("room", [typed]);
+    if (ids.length > 1) throw new Error(`Several rooms have this title. Give one of the names ${ids.join(", ")}.`);
+    const [room = typed] = ids;
+    if (!isName(room)) throw new Error("No room has this title.");
+    if (!isName(name)) throw new Error("A name has up to 32 of the characters a-z, 0-9, - and _, and begins with a letter.");
     const made = await newWebhook();
     if (!made) throw new Error("Webhooks need a page with https. `roundtable user add NAME --webhook ROOM` makes them, too.");
     try {

@@ -22,7 +22,7 @@ export function sizeText(bytes) {
 
 /** @param {HTMLElement} button of a picture */
 async function view(button) {
-  const all = [...button.closest(".scroller").querySelectorAll(".picture")];
+  const all = [...button.closest(".scroller, .quotation").querySelectorAll(".picture")];
   (await import("./viewer.js")).showPictures(all.map((one) => fileOf.get(one)), all.indexOf(button));
 }
 

@@ -1,5 +1,6 @@
 // The commands that a message can begin with. They work as in the terminal client, which has more: src/cli/command.rs.
 
+import { people } from "../model/people.js";
 import { isName } from "../text/text.js";
 
 // What the user does, in the form that IRC uses.
@@ -33,6 +34,19 @@ export function actionOf(text) {
   return reaction ? `reacted: ${reaction}` : "sent something that only some IRC clients show";
 }
 
+/**
+ * The user that `words` begin with, and the rest. Anybody can choose a display name, so it never takes a text that is meant for a user name.
+ * @param {string} words @returns {{user: string, more: string, rivals?: string[]}}
+ */
+function addressed(words) {
+  const [, first = "", more = ""] = /^(\S*)\s*([^]*)$/.exec(words);
+  const user = first.toLowerCase();
+  const { names, rest } = people.leading(words);
+  if (names.length === 0 || (isName(user) && rest === more)) return { user, more };
+  const fitting = [...new Set(rest && people.accounts.has(user) ? [user, ...names] : names)];
+  return { user: fitting[0], more: rest, rivals: fitting.length > 1 ? fitting : undefined };
+}
+
 // Reads a message. Returns {text} to send, {to, text} for a private message, {type, content} for a change,
 // {wish, user} for something that the page does, or {wrong} with a hint.
 export function parse(line) {
@@ -40,9 +54,9 @@ export function parse(line) {
   const [, word, rest = ""] = /^\/([a-z]+)(?:\s+([^]*))?$/.exec(line) ?? [];
   // Only before what would be a command is the first slash an escape.
   if (!word) return { text: line.replace(/^\/(?=\/[a-z]+(\s|$))/, "") };
-  const [, name = "", more = ""] = /^(\S*)\s*([^]*)$/.exec(rest);
-  const user = name.replace(/^@/, "").toLowerCase();
-  const ofUser = (made) => (isName(user) ? made : { wrong: `/${word} needs the name of a user.` });
+  const { user, more, rivals } = addressed(rest.replace(/^@/, ""));
+  const wrong = rivals ? `That can mean @${rivals.join(" or @")}. Give only the user name.` : `/${word} needs the name of a user.`;
+  const ofUser = (made) => (isName(user) && !rivals ? made : { wrong });
   switch (word) {
     case "me":
       return rest ? { text: action(rest) } : { wrong: "/me needs a text." };

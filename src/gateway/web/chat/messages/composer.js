@@ -9,6 +9,7 @@ import { keepForUser, ofUser, pairs } from "../model/memory.js";
 import { people } from "../model/people.js";
 import { chat } from "../model/state.js";
 import { suggest } from "../widgets/suggestions.js";
+import { folded } from "../text/text.js";
 import { Uploads } from "../files/uploads.js";
 
 const LINES_MAX = 12;
@@ -18,21 +19,31 @@ const EVERYBODY = [
   { text: "@channel ", label: "@channel", note: "everybody who has this room" },
 ];
 
-// The users whom the text before the cursor begins to mention. Those in the room come first.
+// A mention, or the user of a command: up to four words.
+const NAMING = /(?:(?<![a-zA-Z0-9])[@＠]|(?<=^\/(?:msg|invite|kick|op|deop) )(?=\S))((?:[\p{L}\p{M}\p{N}_.'’-]+(?: (?!$)|$)){0,4})$/u;
+
+// The last search for the first word of a name.
+let searched = {};
+
+// The users whom the text before the cursor begins to name. Those in the room come first.
 async function userNames(before) {
-  const typed = /(?:^|[^a-zA-Z0-9])[@＠]([\p{L}\p{M}\p{N}_-]*)$/u.exec(before)?.[1].toLowerCase();
-  if (typed === undefined) return undefined;
+  const [whole, words] = NAMING.exec(before) ?? [];
+  if (whole === undefined) return undefined;
+  const typed = words.toLowerCase();
   const { me, isConversation } = chat.present;
   const members = new Set([...chat.present.members, ...chat.members.of(chat.present)]);
-  await people.search(typed);
-  const found = people.find(typed);
-  const all = isConversation ? [] : EVERYBODY.filter(({ label }) => label.startsWith(`@${typed}`));
+  // After the first word, most texts go on with something else than a name. Then the servers are not asked at each key.
+  const [first] = typed.split(" ");
+  if (first === typed || searched.first !== first) searched = { first, hasMore: people.search(first) };
+  if ((await searched.hasMore) && first !== typed) await people.search(typed);
+  const found = people.find(typed).filter((one) => !typed.includes(" ") || folded(one.display_name ?? "").includes(folded(typed)));
+  const all = isConversation || whole === words ? [] : EVERYBODY.filter(({ label }) => label.startsWith(`@${typed}`));
   // After a whole name, Enter sends, unless it is also the beginning of another one.
   const begun = [...found.map(({ name }) => `@${name}`), ...all.map(({ label }) => label)].filter((label) => label.startsWith(`@${typed}`));
   if (begun.join() === `@${typed}` || all[0]?.label === `@${typed}`) return undefined;
   const others = found.filter(({ name }) => name !== me || name === typed).sort((a, b) => (b.name === typed) - (a.name === typed) || members.has(b.name) - members.has(a.name));
   const items = others.map(({ name, display_name: shown }) => ({ text: `@${name} `, label: shown ?? name, note: shown ? `@${name}` : "" }));
-  return { length: typed.length + 1, items: [...items.slice(0, SUGGESTED_MAX), ...all] };
+  return { length: whole.length, items: [...items.slice(0, SUGGESTED_MAX), ...all] };
 }
 
 export class Composer {

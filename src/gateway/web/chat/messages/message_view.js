@@ -6,8 +6,9 @@ import { actionOf, namesOf, wordsOf } from "./commands.js";
 import { element, icon, place } from "../widgets/dom.js";
 import { filesView } from "../files/file_view.js";
 import { withoutStyles } from "../text/irc_styles.js";
-import { learnRooms, roomNamed } from "../model/directory.js";
-import { nameOf, people } from "../model/people.js";
+import { ASKED_MAX, roomNamed, roomNames, shownNames } from "../model/names.js";
+import { markOf, nameOf, people } from "../model/people.js";
+import { chat } from "../model/state.js";
 import { counted, formatted, isolated } from "../text/text.js";
 import { clockTime, fullTime } from "../text/times.js";
 
@@ -58,8 +59,9 @@ export class MessageView {
     Object.assign(this, { message, room, hooks });
     const { at } = message;
     this.name = element("b");
+    this.mark = element("span", { className: "standing" });
     this.body = element("div", { className: "body", dir: "auto" });
-    this.head = element("p", { className: "head" }, this.name, " ", element("time", labelsOf(at)));
+    this.head = element("p", { className: "head" }, this.name, this.mark, " ", element("time", labelsOf(at)));
     this.node = element("li", { className: "message", tabIndex: -1 }, this.head, this.body);
     this.node.dataset.key = message.key;
   }
@@ -74,8 +76,10 @@ export class MessageView {
     const state = isMine && text !== null ? this.hooks.stateOf(message) : "";
     const title = `@${sender} ${cardOf(sender).status ?? ""}`.trim();
     if (this.#differs("name", name, title)) Object.assign(this.name, { textContent: name, title });
+    if (this.#differs("mark", markOf(sender))) this.mark.textContent = markOf(sender);
     dress(this.node, sender);
-    if (this.#differs("body", text, /[@＠]/.test(text) && people.version)) this.#fill();
+    const names = [/[@＠]/.test(text) && people.version + shownNames.version, /#/.test(text) && roomNames.version + Number(people.isTeam)];
+    if (this.#differs("body", text, ...names)) this.#fill();
     if (this.#differs("foot", state, text, details, unread, home.saved.has(seq), details && people.version)) this.#showFoot(state, details ?? {}, unread);
   }
 
@@ -96,15 +100,19 @@ export class MessageView {
       return;
     }
     const words = wordsOf(text);
-    const unknown = [];
-    body.replaceChildren(...formatted(words, room.me, this.#length, (name) => people.knows(name), (name) => roomNamed(name) ?? void unknown.push(name)));
-    if (unknown.length > 0) learnRooms()?.then(() => unknown.some(roomNamed) && this.#fill());
+    // A text that is full of signs must not flood the servers with questions.
+    const asked = new Set();
+    const mayAsk = (name) => asked.has(name) || (asked.size < ASKED_MAX && asked.add(name));
+    const roomOf = (name) => (mayAsk(name) && roomNamed(name)) || (chat.rooms.has(name) ? name : undefined);
+    body.replaceChildren(...formatted(words, room.me, this.#length, (name) => people.knows(name), roomOf, (rest) => mayAsk(rest) && shownNames.get(rest)));
+    const isWhole = withoutStyles(words).length <= this.#length;
+    if (room.listing && isWhole) node.classList.toggle("mention", !message.isMine && !room.isConversation && body.querySelector(".at.me") !== null);
     for (const mention of body.querySelectorAll(".at")) {
-      const shown = people.accounts.get(mention.dataset.name)?.display_name;
+      const shown = people.knows(mention.dataset.name) && people.accounts.get(mention.dataset.name)?.display_name;
       if (shown) Object.assign(mention, { title: mention.textContent, textContent: `@${shown}` });
     }
     for (const [at, block] of body.querySelectorAll("pre").entries()) block.append(copyButton(() => codeOf(words, at)));
-    if (withoutStyles(words).length <= this.#length) return;
+    if (isWhole) return;
     const more = element("button", { className: "more", type: "button" }, "Show all of it");
     more.onclick = () => {
       this.#length = Infinity;

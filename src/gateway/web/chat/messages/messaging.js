@@ -2,11 +2,12 @@
 
 import { mark, markUnread, pin } from "./marking.js";
 import { home } from "../model/home.js";
-import { formatted, isolated } from "../text/text.js";
+import { GROUPS, formatted, isolated } from "../text/text.js";
 import { element } from "../widgets/dom.js";
 import { actionOf, reply, rootOf, wordsOf } from "./commands.js";
 import { withEmoji } from "../text/emoji.js";
 import { copyLink } from "./jump.js";
+import { ASKED_MAX, shownNames } from "../model/names.js";
 import { say, warn } from "../shell/notice.js";
 import { sendWithFiles, uploadAgain, uploadOf } from "../files/pending_files.js";
 import { nameOf, people } from "../model/people.js";
@@ -41,21 +42,50 @@ export function send(room, text, root, uploads = [], isInRoom = false) {
     if (uploads.length > 0) sendWithFiles(room, whole, uploads);
     else act(session.say(room, whole, Date.now()));
     // It is only a hint.
-    tellOfOutsiders(chat.rooms.get(room), wordsOf(words)).catch(() => {});
+    tellOfUnreached(chat.rooms.get(room), wordsOf(words)).catch(() => {});
   });
   return true;
 }
 
-/** Says who is mentioned in `text` without being in the private `room`, and offers to invite them. @param {Room} room @param {string} text */
-async function tellOfOutsiders(room, text) {
-  if (!room.isLocked || !/[@＠]/.test(text)) return;
-  const named = [...element("div", {}, ...formatted(text, room.me, Infinity, () => true)).querySelectorAll(".at")].map((at) => at.dataset.name);
-  const [{ rooms }] = await Promise.all([ask("ROOMS", undefined, room.id), people.learn(named)]);
-  const outsiders = [...new Set(named)].filter((name) => people.accounts.has(name) && name !== room.me && !rooms[0].invited?.includes(name));
-  if (outsiders.length === 0) return;
-  const sentence = `${listOf(outsiders)} ${outsiders.length === 1 ? "is" : "are"} not in ${room.title}, and will not be notified. `;
-  const onclick = () => invite(room, outsiders).catch(({ reason }) => warn(`Not invited: ${reason}.`));
-  warn(sentence, isModerator(room) ? element("button", { type: "button", onclick }, "Invite") : "Its moderators can invite people.");
+/** What each mention in `text` says, and the users that it can mean. @param {string} text @returns {Promise<{typed: string, ids: string[]}[]>} */
+async function mentionsIn(text) {
+  const rests = [];
+  formatted(text, "", Infinity, undefined, undefined, (rest) => void rests.push(rest));
+  rests.splice(ASKED_MAX);
+  const wordOf = (rest) => /^[\p{L}\p{M}\p{N}_-]*(?:\.[a-z]+)*/u.exec(rest)[0];
+  const candidates = [];
+  for (const rest of rests) formatted(`@${rest}`, "", 1, (name) => void candidates.push(name));
+  await Promise.all([shownNames.learn(rests), people.learn(candidates.slice(0, ASKED_MAX * 2))]);
+  return rests.map((rest) => {
+    const { ids, chars } = shownNames.get(rest) ?? {};
+    if (chars) return { typed: [...rest].slice(0, chars).join(""), ids };
+    const name = formatted(`@${rest}`, "", 1, (one) => people.knows(one))[0].dataset?.name;
+    return { typed: wordOf(rest), ids: name ? [name] : [] };
+  });
+}
+
+/** Says which mentions in `text` notify nobody, and offers to invite those who are not in the `room`. @param {Room} room @param {string} text */
+async function tellOfUnreached(room, text) {
+  if (!people.isTeam || !chat.roster.isKept || !/[@＠]/.test(text)) return;
+  const found = await mentionsIn(text);
+  const sentences = found.filter(({ ids }) => ids.length !== 1).map(({ typed, ids }) => {
+    const advice = /^(all|every(one|body))$/i.test(typed) ? "@channel notifies all members" : "nobody has this name";
+    return `${isolated(`@${typed}`)} notifies nobody: ${ids.length > 1 ? `choose @${ids.join(" or @")}` : advice}. `;
+  });
+  const users = [...new Set(found.flatMap(({ ids }) => (ids.length === 1 ? ids : [])))].filter((name) => name !== room.me && !GROUPS.includes(name));
+  await people.learn(users);
+  const accounts = users.flatMap((name) => people.accounts.get(name) ?? []);
+  for (const { name, disabled } of accounts) if (disabled) sentences.push(`The account of ${listOf([name])} is disabled. `);
+  const shutOut = accounts.filter((one) => !one.disabled && (room.isLocked || room.isConversation || one.restricted)).map(({ name }) => name);
+  const inside = shutOut.length === 0 || room.isConversation ? chat.members.of(room) : (await ask("ROOMS", undefined, room.id)).rooms[0].invited;
+  const outsiders = shutOut.filter((name) => !inside?.includes(name));
+  const parts = [...new Set(sentences)].slice(0, 3);
+  if (outsiders.length > 0) {
+    parts.push(`${listOf(outsiders)} ${outsiders.length === 1 ? "is" : "are"} not in ${room.isConversation ? "this conversation" : room.title}, and will not be notified. `);
+    const onclick = () => invite(room, outsiders).catch(({ reason }) => warn(`Not invited: ${reason}.`));
+    if (!room.isConversation) parts.push(isModerator(room) ? element("button", { type: "button", onclick }, "Invite") : "Its moderators can invite people.");
+  }
+  if (parts.length > 0) warn(...parts);
 }
 
 const listOf = (names) => names.map((name) => isolated(nameOf(name))).join(", ");
@@ -76,7 +106,7 @@ function retry(id) {
 
 // A line about the topic is in the user's name, but a server wrote it.
 const hasWords = (text) => actionOf(text) === undefined || text.includes("\u0001ACTION ");
-const isWritable = () => people.isTeam && !chat.present.isArchived;
+const isWritable = () => people.isTeam && !chat.present.whyNoWriting;
 const mayEdit = ({ isMine, id, seq, text }) => isWritable() && isMine && seq && text !== null && hasWords(text) && chat.session.mayDelete(id);
 
 function edit(composer, room, message, text = wordsOf(message.text)) {
@@ -84,6 +114,7 @@ function edit(composer, room, message, text = wordsOf(message.text)) {
     if (typed === wordsOf(message.text ?? "")) return;
     try {
       await ask("EDIT", { index: message.seq, text: await withEmoji(typed) }, room);
+      tellOfUnreached(chat.rooms.get(room), typed).catch(() => {});
     } catch ({ reason }) {
       // The new text must not be lost.
       const isFree = chat.present.id === room && composer.isIdle;

@@ -42,7 +42,7 @@ class Thread extends Room {
 
   async load() {
     // Only a member gets it.
-    await chat.roster.settled;
+    await chat.roster.admitted(this.id);
     const chats = [];
     let after;
     do {

@@ -21,22 +21,6 @@ export const titles = new Map();
 /** @param {string} id @returns {string} the title of a room, or its id */
 export const labelOf = (id) => titles.get(id) ?? id;
 
-/** Resolves when the rooms of the directory's first page are known. @type {Promise<unknown> | undefined} */
-let firstPage;
-
-/** Asks once for the titles of rooms that are not on the user's list. */
-export function learnRooms() {
-  if (chat.session?.hasMembers) firstPage ??= askDirectory().catch(() => undefined);
-  return firstPage;
-}
-
-/** The room that "#name" means: by its id, or by its title with hyphens for spaces. @param {string} name in small letters */
-export function roomNamed(name) {
-  if (titles.has(name) || chat.rooms.has(name)) return name;
-  for (const [id, title] of titles) if (title?.length === name.length && title.toLowerCase().replaceAll(" ", "-") === name) return id;
-  return undefined;
-}
-
 /** @param {Entry | undefined} entry */
 export const isArchived = (entry) => entry?.writers === "nobody";
 

@@ -8,6 +8,7 @@ import { isLooking, jump, open, openAnother, search, threadPanel, timeline, titl
 import { say, warn } from "../shell/notice.js";
 import { nameOf, people } from "./people.js";
 import * as questions from "../session/questions.js";
+import { noteDetails } from "../messages/quoted.js";
 import { CONVERSATIONS_MAX } from "./roster.js";
 import { conversation, partner } from "../session/session_state.js";
 import { act, ask, chat } from "./state.js";
@@ -36,11 +37,11 @@ function onJoined({ room, replay, gap, topic, readUntil }) {
   recount(RECOUNT_MS);
 }
 
-function onClosed({ room, reason, isKicked }) {
+function onClosed({ room, code, reason, isKicked }) {
   const known = chat.rooms.get(room);
   chat.roster.lose(room, isKicked || known === chat.present);
   const wasJumping = jump.excerpt?.id === room && !jump.excerpt.isOpened;
-  const isShutOut = known?.isOpened && reason.includes("access list");
+  const isShutOut = known?.isOpened && code === "NOT_ALLOWED";
   const sentence = isShutOut ? `You are no longer in ${known.title}. It is only for those who are invited.` : `${known?.title ?? titleOf(room)}: ${reason}`;
   // The servers end the connection of a user who loses a room. The news of the next connection must not replace this.
   if (!wasJumping) setTimeout(warn, 0, sentence);
@@ -114,6 +115,7 @@ async function tellOf({ sender, text, seq }, room) {
 function onUpdated({ room, update }) {
   const { seq, sender_id: name, message_id: id, content } = update;
   chat.rooms.get(room)?.updates.set(seq, update);
+  noteDetails(seq, content);
   search.noteFiles(seq, content?.files);
   if (typeof content?.text !== "string") return;
   for (const copy of copiesOf(room)) copy.edit(name, id, content.text);

@@ -83,7 +83,7 @@ export class Members {
       this.#pages += 1;
       this.refresher.now();
     };
-    return { here, absent, away: new Map([...reasons].filter(([, text]) => text)), count: here.length + absent.length + more, more, showMore };
+    return { here, absent, away: new Map([...reasons].filter(([, text]) => text)), count: here.length + absent.filter((name) => !people.accounts.get(name)?.disabled).length + more, more, showMore };
   }
 
   /** A new connection reports nobody's presence. */

@@ -69,7 +69,7 @@ class People {
 
   /** Takes an answer. @param {Person[]} found @param {string[]} [asked] the others of these have no account */
   add(found, asked = found.map(({ name }) => name)) {
-    const names = () => JSON.stringify(asked.map((name) => this.accounts.has(name) && this.accounts.get(name).display_name));
+    const names = () => JSON.stringify(asked.map((name) => this.accounts.has(name) && [this.accounts.get(name).display_name, markOf(name)]));
     const before = names();
     for (const name of asked) {
       this.accounts.delete(name);
@@ -113,6 +113,14 @@ class People {
       .filter(({ person, text }) => !person.disabled && text.includes(wanted))
       .sort((a, b) => a.rank - b.rank || a.text.localeCompare(b.text))
       .map(({ person }) => person);
+  }
+
+  /** The known users with the longest display name that `words` begin with, and what follows it. @param {string} words */
+  leading(words) {
+    const fits = ({ display_name: shown }) => shown && folded(words.slice(0, shown.length)) === folded(shown) && !words[shown.length]?.trim();
+    const found = [...this.accounts.values()].filter((one) => !one.disabled && fits(one));
+    const length = Math.max(0, ...found.map((one) => one.display_name.length));
+    return { names: found.filter((one) => one.display_name.length === length).map(({ name }) => name), rest: words.slice(length).trimStart() };
   }
 
   #meet(name) {
@@ -162,6 +170,11 @@ export const people = new People();
 /** @param {string} name a user name @returns {string} */
 export const nameOf = (name) => people.nameOf(name);
 
+/** What somebody who writes to the user `name` should know, if anything. @param {string} name */
+export function markOf(name) {
+  const { disabled, restricted } = people.accounts.get(name) ?? {};
+  return disabled ? "disabled account" : restricted ? "restricted guest" : "";
+}
+
 /** @param {Person} person @returns {string} the user name, an unusual role, and presence */
-export const notesOf = ({ name, role, restricted, online }) =>
-  [`@${name}`, restricted ? "restricted guest" : role !== "member" && role, online && "online"].filter(Boolean).join(" · ");
+export const notesOf = ({ name, role, online }) => [`@${name}`, markOf(name) || (role !== "member" && role), online && "online"].filter(Boolean).join(" · ");

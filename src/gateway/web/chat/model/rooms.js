@@ -1,9 +1,9 @@
 // The page's data about its rooms: messages, members, and how far the user has read.
 
 import { isArchived, labelOf, titles } from "./directory.js";
-import { nameOf } from "./people.js";
+import { nameOf, people } from "./people.js";
 import { partner } from "../session/session_state.js";
-import { mentions } from "../text/text.js";
+import { isolated, mentions } from "../text/text.js";
 
 // If a room has more messages, the oldest are dropped. Scrolling up loads them again.
 const MESSAGES_MAX = 20_000;
@@ -28,6 +28,8 @@ export class Room {
   isAhead = false;
   // Whether it was marked as unread, and not opened since. Looking at it does not count as reading then.
   staysUnread = false;
+  // While the page must not read it, because that may take the right of an admin: the promise of its release, and what resolves it.
+  held;
   // Whether this is a conversation that the list of rooms leaves out.
   isHidden = false;
   // The users who are in the room now. Where rooms have lasting members, only the others: see members.js.
@@ -90,6 +92,23 @@ export class Room {
 
   get isArchived() {
     return isArchived(this.listing);
+  }
+
+  // Whether it is the private room of others, which the user may read as an admin.
+  get isVisited() {
+    return this.listing?.as_admin === true;
+  }
+
+  // Why the user cannot write here, as a sentence. Undefined if nothing is in the way.
+  get whyNoWriting() {
+    if (this.isArchived) return "This room is archived. You can read and search it, but nobody can write here.";
+    if (this.isPrivate && people.accounts.get(this.name)?.disabled) return `The account of ${isolated(this.label)} is disabled, so nobody would read a new message.`;
+    return this.listing?.no_writing?.replace(/^./, (first) => first.toUpperCase()).replace(/[^.]$/, "$&.");
+  }
+
+  // How many restricted guests read it.
+  get outsiders() {
+    return this.isPrivate ? Number(people.accounts.get(this.name)?.restricted === true) : (this.listing?.restricted ?? 0);
   }
 
   // What the user wants to be told of: "all", "mentions" or "nothing".

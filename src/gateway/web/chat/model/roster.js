@@ -76,10 +76,52 @@ export class Roster {
     this.#refused.delete(room.id);
     if (isChosen) this.#chosen.add(room.id);
     if (this.isKept === undefined) return;
-    chat.reading.load(room);
+    this.#read(room);
     this.#followChosen();
     this.watchPartners();
     if (room.isLocked && !chat.session.hasMembers) this.refresher.soon();
+  }
+
+  /** Reads a room that was held. @param {Room} room */
+  release(room) {
+    const { held } = room;
+    room.held = undefined;
+    chat.reading.load(room);
+    this.#followChosen();
+    held?.resolve();
+    changed();
+  }
+
+  /** Resolves when the page may ask for messages of the room `id`. @param {string} id */
+  async admitted(id) {
+    await this.settled;
+    await chat.rooms.get(id)?.held?.promise;
+  }
+
+  /** The user turns to another room. The visit of an admin ends with that. @param {Room} room */
+  turnFrom(room) {
+    if (!room.isVisited) return;
+    this.#chosen.delete(room.id);
+    // The next list drops it, once its messages are sent.
+    if (chat.session.unsent.in(room.id).length === 0) this.#drop(room.id);
+  }
+
+  // An admin is asked before the page reads the private room of others.
+  async #read(room) {
+    const isOwn = room.isPrivate || room.isWanted || room.listing?.followed;
+    if (room.held) return;
+    if (isOwn || !this.isKept || (chat.role ?? "admin") !== "admin") return chat.reading.load(room);
+    room.held = Promise.withResolvers();
+    await this.#look(room);
+    if (room !== chat.rooms.get(room.id)) return;
+    if (!room.isVisited) this.release(room);
+    else if (room !== chat.present) this.turnFrom(room);
+  }
+
+  async #look(room) {
+    const { rooms: [listing] = [] } = await ask("ROOMS", undefined, room.id).catch(() => ({}));
+    if (listing && (listing.as_admin || room.isVisited)) room.list(listing);
+    changed();
   }
 
   /** A conversation or a group returns with its next message. @param {Room} room */
@@ -92,7 +134,7 @@ export class Roster {
       return;
     }
     this.#drop(id);
-    if (!this.isKept || room.isPrivate) return;
+    if (!this.isKept || room.isPrivate || room.isVisited) return;
     const unfollow = () => this.#follow(id, { remove: true });
     if (chat.session.hasMembers && !room.isGroup) this.edit(room, { leave: true }).catch(unfollow);
     else unfollow();
@@ -183,8 +225,8 @@ export class Roster {
 
   #followChosen() {
     const rooms = [...this.#chosen].map((id) => chat.rooms.get(id));
-    this.#chosen.clear();
-    const unlisted = rooms.filter((room) => this.isKept && room && !room.isPrivate && !room.listing?.followed);
+    this.#chosen = new Set(rooms.filter((room) => room?.held || room?.isVisited).map(({ id }) => id));
+    const unlisted = rooms.filter((room) => this.isKept && room && !this.#chosen.has(room.id) && !room.isPrivate && !room.listing?.followed);
     for (const room of unlisted) chat.reading.listen(room);
     return Promise.all(unlisted.map(({ id }) => this.#follow(id)));
   }
@@ -205,6 +247,8 @@ export class Roster {
     if (session !== chat.session) return;
     if (isFirst) this.#listen();
     const room = chat.present;
+    if (room.isVisited) await this.#look(room);
+    if (room.held && room.listing && !room.isVisited) this.release(room);
     if (!listings || !room.isLocked || session.hasMembers) return;
     const { rooms = [] } = await ask("ROOMS", undefined, room.id).catch(() => ({}));
     room.invitees = rooms[0]?.invited;
@@ -250,8 +294,8 @@ export class Roster {
     const needsLobby = this.isFirstVisit && !listings.some(isPublic) && hasLobby && !people.isRestricted;
     for (const id of [...own, ...session.unsent.rooms, ...(needsLobby ? [LOBBY] : [])]) this.#chosen.add(this.enter(id).id);
     // The open room comes first.
-    const stays = this.#chosen.has(present.id) || present.isPrivate || listings.some((listing) => listing.room_id === present.id);
-    if (stays) chat.reading.load(present);
+    if (present.isPrivate || listings.some((listing) => listing.room_id === present.id)) chat.reading.load(present);
+    else if (this.#chosen.has(present.id)) this.#read(present);
     this.#apply(listings);
     this.#followChosen().then(() => keepForUser(session.name, { isMoved: true }));
   }

@@ -20,7 +20,7 @@ import { Silence } from "./silence.js";
 const UNTOLD_MS = 1000;
 // The notices that a server sends only to a client that names them.
 const ACCEPTS = ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE", "HOME"];
-const ANSWERS = ["AUDIT", "HOME", "MARKED", "STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "LOGIN", "THREAD", "ROOMS", "INBOX", "PEOPLE", "UPLOAD", "DOWNLOAD", "PUSH", "DIRECTORY", "ROSTER"];
+const ANSWERS = ["AUDIT", "HOME", "MARKED", "STATUS", "STATS", "HISTORY", "SEARCH", "USERS", "ACCOUNT", "LOGIN", "THREAD", "ROOMS", "INBOX", "PEOPLE", "UPLOAD", "DOWNLOAD", "PUSH", "DIRECTORY", "ROSTER", "RESOLVE"];
 
 export class Session {
   #phase = "offline";
@@ -391,7 +391,7 @@ export class Session {
       this.#move(reason);
     } else if (isHello) this.#end(code, reason);
     else if (request?.message) this.#refuse(request, code, reason);
-    else if (request) this.#onJoinRefused(request, reason);
+    else if (request) this.#onJoinRefused(request, code, reason);
     else if (this.unsent.refuse(id, reason)) this.#tell("refused", { id, chat: this.unsent.get(id) });
     else if (code === "FRAME_TOO_LONG" && this.unsent.refuseLongest(reason)) this.#move(reason);
     // An error with an unknown id answers a request from before a reconnect, and is ignored.
@@ -427,12 +427,12 @@ export class Session {
     else this.#tell("refused", { reason });
   }
 
-  #onJoinRefused({ kind, room, replay }, reason) {
+  #onJoinRefused({ kind, room, replay }, code, reason) {
     if (kind !== "join" || replay === "again") return;
     this.#rooms.delete(room);
     // These messages waited for the room, and would wait for ever.
     this.unsent.refuseRoom(room, reason);
-    this.#tell("closed", { room, reason });
+    this.#tell("closed", { room, code, reason });
     this.#finishResume();
   }
 

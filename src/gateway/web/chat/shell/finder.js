@@ -20,11 +20,11 @@ function isNear(text, typed) {
 }
 
 // How well an item matches: 0 is exactly, and -1 not at all.
-function rankOf({ names, description = "" }, words) {
+function rankOf({ names, id = "", description = "" }, words) {
   const plain = (text) => folded(text).replace(/[\s-]+/g, " ");
   const typed = plain(words);
   const tests = [(text) => text === typed, (text) => text.startsWith(typed), (text) => text.includes(typed), (text) => isNear(text, typed)];
-  return [...tests.map((test) => names.map(plain).some(test)), plain(description).includes(typed)].indexOf(true);
+  return [...tests.map((test) => names.map(plain).some(test)), plain(`${description} ${id}`).includes(typed)].indexOf(true);
 }
 
 export class Finder {
@@ -74,10 +74,10 @@ export class Finder {
   #add(entry, count = chat.session.hasMembers && sizeOf(entry)) {
     const { room_id: id, description } = entry;
     const own = chat.rooms.get(id);
-    const notes = own?.isConversation ? ["conversation"] : [isArchived(entry) && "archived", entry.private && "private", own && "joined", count];
-    const names = own?.isConversation ? [own.label] : [labelOf(id), id];
+    const notes = own?.isConversation ? ["conversation"] : [isArchived(entry) && "archived", entry.private && "private", own && !own.isVisited && "joined", count];
+    const names = own?.isConversation ? [own.label] : [labelOf(id)];
     const note = notes.filter(Boolean).join(" · ");
-    this.#rooms.set(id, { title: own?.title ?? `#${labelOf(id)}`, names, note, description, isArchived: isArchived(entry) });
+    this.#rooms.set(id, { title: own?.title ?? `#${labelOf(id)}`, names, ...(!own?.isConversation && { id }), note, description, isArchived: isArchived(entry) });
   }
 
   get #words() {

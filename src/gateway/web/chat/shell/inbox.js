@@ -6,9 +6,9 @@ import { $, element, place, walk } from "../widgets/dom.js";
 import { say } from "./notice.js";
 import { nameOf, people } from "../model/people.js";
 import { Refresher } from "../model/refresher.js";
-import { snippet } from "../text/snippet.js";
+import { quoted } from "../messages/quoted.js";
 import { ask, changed, chat } from "../model/state.js";
-import { hueOf, isolated } from "../text/text.js";
+import { isolated } from "../text/text.js";
 import { fullTime, shortTime } from "../text/times.js";
 
 const DID = { mention: "mentioned you in", reply: "replied in", invitation: "invited you to" };
@@ -30,8 +30,9 @@ export class Inbox {
   constructor(hooks) {
     this.hooks = hooks;
     $("inbox-list").replaceChildren();
+    $("inbox").onclose = () => !$("inbox").open && $("inbox-list").replaceChildren();
     $("inbox-more").onclick = () => this.#load(this.#next);
-    $("inbox").onkeydown = (event) => walk(event, [...$("inbox-list").querySelectorAll("button")]);
+    $("inbox").onkeydown = (event) => walk(event, [...$("inbox-list").querySelectorAll(".jump")]);
   }
 
   /** The number of unread items, as a label. */
@@ -90,15 +91,14 @@ export class Inbox {
   }
 
   #build({ room_id: room, reason, by = "", ms, message }) {
-    const time = element("time", { title: fullTime(ms) }, shortTime(ms));
-    const what = element("span", {}, `${DID[reason] ?? DID.mention} ${isolated(this.hooks.titleOf(room))}`);
-    const head = element("p", { className: "head" }, element("b", {}, senderOf({ by })), " ", what, " ", element("span", { className: "badge" }, "new"), " ", time);
-    const button = element("button", { type: "button" }, head, element("p", { dir: "auto" }, ...snippet(String(message?.content ?? ""), [])));
-    button.style.setProperty("--hue", hueOf(by));
-    button.onclick = () => {
+    const what = element("span", {}, `${isolated(senderOf({ by }))} ${DID[reason] ?? DID.mention} ${isolated(this.hooks.titleOf(room))}`);
+    const time = message ? "" : element("time", { title: fullTime(ms) }, shortTime(ms));
+    const jump = element("button", { type: "button", className: "jump" }, what, " ", element("span", { className: "badge" }, "new"), " ", time);
+    const onclick = ({ target }) => {
+      if (target.closest(".quotation :is(a, button)")) return;
       $("inbox").close();
       this.hooks.jump(room, message?.seq);
     };
-    return element("li", {}, button);
+    return element("li", { onclick }, jump, message ? quoted(message) : "");
   }
 }

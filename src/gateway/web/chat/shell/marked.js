@@ -6,32 +6,27 @@ import { element } from "../widgets/dom.js";
 import { mark, pin } from "../messages/marking.js";
 import { follow, titleOf } from "./navigation.js";
 import { paged } from "../widgets/paged.js";
-import { nameOf, people } from "../model/people.js";
-import { wordsOf } from "../messages/commands.js";
+import { people } from "../model/people.js";
+import { quoted } from "../messages/quoted.js";
 import { ask } from "../model/state.js";
-import { formatted, isolated } from "../text/text.js";
-import { shortTime } from "../text/times.js";
+import { isolated } from "../text/text.js";
 
-const TEXT_MAX = 500;
-
-/** @typedef {{room_id: string, seq: number, sender_id: string, timestamp: number, content: string}} Chat */
+/** @typedef {import("../messages/quoted.js").Chat} Chat */
 
 /** @param {import("../model/rooms.js").Room} [room] without one, the saved messages are shown */
 export function showMarked(room) {
   const title = room ? `Pinned in ${isolated(room.title)}` : "Saved messages";
   const sheet = new Sheet(title);
   /** @param {Chat} chat */
-  const row = ({ room_id: id, seq, sender_id: by, timestamp, content }) => {
-    const head = element("small", {}, element("b", {}, isolated(nameOf(by))), room ? "" : ` in ${isolated(titleOf(id))}`, ` · ${shortTime(timestamp)}`);
-    const words = wordsOf(content);
-    const body = element("div", { className: "body", dir: "auto" }, ...formatted(words, "", TEXT_MAX), words.length > TEXT_MAX ? "…" : "");
-    const jump = element("button", { type: "button", className: "more" }, "Show in its room");
+  const row = (chat) => {
+    const { room_id: id, seq } = chat;
+    const jump = element("button", { type: "button", className: "more jump" }, `Show in ${isolated(titleOf(id))}`);
     jump.onclick = () => {
       sheet.dialog.close();
       follow({ id, seq });
     };
     const remove = async () => ((await (room ? pin(id, seq, true) : mark(id, "saved", seq, true))) ? jump.closest("li")?.remove() : sheet.dialog.close());
-    return element("div", { className: "marked" }, head, body, element("p", {}, jump, room?.isArchived ? "" : button(room ? "Unpin" : "Remove", remove, "quiet")));
+    return element("div", { className: "marked" }, quoted(chat), element("p", {}, jump, room?.whyNoWriting ? "" : button(room ? "Unpin" : "Remove", remove, "quiet")));
   };
   /** @param {number} [before] */
   const pageOf = async (before) => {

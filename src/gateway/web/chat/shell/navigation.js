@@ -37,7 +37,7 @@ export const timeline = new Timeline($("scroller"), $("messages"), {
 
 export const jump = new Jump(timeline, {
   // Only a member gets the history.
-  ask: (...request) => chat.roster.settled.then(() => ask(...request)),
+  ask: (type, content, id) => chat.roster.admitted(id).then(() => ask(type, content, id)),
   changed,
   gone: (seq) => search.remove(seq),
   failed: () => open(chat.present.id),
@@ -59,7 +59,7 @@ export function titleOf(id) {
 }
 
 /** Whether the user sees the newest messages of `room`. @param {Room} room */
-export const isLooking = (room) => room === chat.present && !room.isCatchingUp && !room.staysUnread && hasAttention() && timeline.isAtEnd && !threadPanel.covers;
+export const isLooking = (room) => room === chat.present && !room.held && !room.isCatchingUp && !room.staysUnread && hasAttention() && timeline.isAtEnd && !threadPanel.covers;
 
 /** Slides a list over the messages, or away. @param {"rooms" | "members" | ""} name */
 export function showPanel(name) {
@@ -74,6 +74,7 @@ export function open(id, seq, isChosen = true) {
   const { roster, rooms, session } = chat;
   const room = roster.enter(id);
   if (chat.present?.unread === 0) chat.present.newFrom = null;
+  if (chat.present && chat.present !== room) roster.turnFrom(chat.present);
   chat.present = room;
   if (isChosen) room.staysUnread = false;
   roster.open(room, isChosen);
@@ -107,8 +108,8 @@ export function openAnother() {
 }
 
 export async function leaveRoom() {
-  const { id, listing, isPrivate, isLocked, title } = chat.present;
-  if (isLocked && chat.session.hasMembers) {
+  const { id, listing, isPrivate, isLocked, isVisited, title } = chat.present;
+  if (isLocked && !isVisited && chat.session.hasMembers) {
     const { confirmed } = await import("../widgets/dialog.js");
     if (!(await confirmed(`Leave ${isolated(title)}? You need an invitation to return.`, "Leave")) || chat.present.id !== id) return;
   }
@@ -128,7 +129,7 @@ function showAddress(seq) {
 export function follow({ id, seq, stamp, isThread }) {
   if (isRoom(id) && stamp) {
     open(id);
-    chat.roster.settled.then(() => completeLink(id, { stamp })).then(({ index }) => {
+    chat.roster.admitted(id).then(() => completeLink(id, { stamp })).then(({ index }) => {
       if (chat.present?.id !== id) return;
       if (index) follow({ id, seq: index, isThread });
       else explain("This message has not reached this site, or is no longer stored.");

@@ -4,7 +4,7 @@ import { chat } from "../model/state.js";
 import { statusOf } from "../model/home.js";
 import { dress } from "../widgets/faces.js";
 import { $, element, icon, place } from "../widgets/dom.js";
-import { nameOf, people } from "../model/people.js";
+import { markOf, nameOf, people } from "../model/people.js";
 import { counted, isolated } from "../text/text.js";
 
 const links = new Map();
@@ -85,8 +85,8 @@ function listMembers({ moderators, me, isLocked }, shown, talkTo, remove) {
   if (state === shownMembers) return;
   shownMembers = state;
   const item = (name, isHere) => {
-    const role = restricted.includes(name) ? "restricted guest" : moderators.has(name) && "moderator";
-    const notes = [name === me && "you", statusOf(name) && isolated(statusOf(name)), role, away.has(name) && (away.get(name) ? isolated(away.get(name)) : "away")];
+    const role = markOf(name) || (moderators.has(name) && "moderator");
+    const notes = [name === me && "you", role, statusOf(name) && isolated(statusOf(name)), away.has(name) && (away.get(name) ? isolated(away.get(name)) : "away")];
     const note = notes.filter(Boolean).join(", ");
     const title = `Write to @${name} privately`;
     const button = element("button", { type: "button", title, onclick: () => talkTo(name) }, nameOf(name));

@@ -12,6 +12,7 @@ import { say, warn } from "./notice.js";
 import { nameOf, notesOf, people } from "../model/people.js";
 import { ask, chat } from "../model/state.js";
 import { formatted, isolated } from "../text/text.js";
+import { showWriters } from "./writers.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../widgets/dialog.js").Item} Item */
 
@@ -40,6 +41,7 @@ function settings(room) {
     isLocked
       ? ["private", "Make it public", () => set(room, { private: false }, `${title} is public now.`, toPublic)]
       : !listing.default && ["private", "Make it private", () => set(room, { private: true }, `${title} is private now.`, toPrivate)],
+    ["moderator", "admin"].includes(chat.role ?? "") && !isArchived && ["writers", "Who can write", () => showWriters(room)],
     (chat.role === "admin" || !listing.default) && (isArchived
       ? ["archive", "Open it again", () => set(room, { archived: false }, `${title} is open again.`)]
       : ["archive", "Archive it", () => set(room, { archived: true }, `${title} is archived. “Find a room” still lists it.`, toArchive)]),
@@ -48,7 +50,7 @@ function settings(room) {
 
 /** @param {Room} room */
 function about({ me, topic, listing, isLocked, isArchived }) {
-  const facts = [isLocked ? "Private, but admins can read it" : "Public", listing.default && "a default room", isArchived && "archived"];
+  const facts = [isLocked ? "Private, but admins can read it" : "Public", listing.default && "a default room", isArchived && "archived", listing.writers === "invited" && "read-only"];
   return element("header", {}, element("div", { dir: "auto" }, ...formatted(topic, me)), element("p", { dir: "auto" }, listing.description ?? ""), hint(facts.filter(Boolean).join(" · ")));
 }
 
@@ -61,14 +63,14 @@ export function showRoomMenu(room) {
     [
       ...menuButtons(isLasting && ["members", `Members (${room.listing.members ?? 0})`, () => showMembers(room)], mayInvite(room) && ["invite", "Invite people", showInvitation]),
       ...menuButtons(
-        home.isKept && ["pins", "Pinned messages", () => showMarked(room)],
-        !room.isConversation && !room.isArchived && chat.session?.design !== "ring" && ["topic", "Set the topic", () => showTopic(room)],
-        home.isKept && ["favourite", room.isFavourite ? "Remove from favourites" : "Add to favourites", () => mark(room.id, "favourite", 0, room.isFavourite)],
+        home.isKept && !room.held && ["pins", "Pinned messages", () => showMarked(room)],
+        !room.isConversation && !room.whyNoWriting && !room.held && chat.session?.design !== "ring" && ["topic", "Set the topic", () => showTopic(room)],
+        home.isKept && !room.isVisited && ["favourite", room.isFavourite ? "Remove from favourites" : "Add to favourites", () => mark(room.id, "favourite", 0, room.isFavourite)],
       ),
-      ...(room.listing ? [labelled("Notify me of", notify)] : []),
+      ...(room.listing && !room.isVisited ? [labelled("Notify me of", notify)] : []),
     ],
     isLasting && isModerator(room) && chat.role !== "guest" ? menuButtons(...settings(room)) : [],
-    menuButtons(["leave", room.isConversation ? "Close this conversation" : "Leave this room", leaveRoom]),
+    menuButtons(["leave", room.isConversation ? "Close this conversation" : room.isVisited ? "Close this room" : "Leave this room", leaveRoom]),
   ];
   const parts = groups.filter((group) => group.length > 0).map((group) => element("div", {}, ...group));
   openMenu(room.title, $("title"), isLasting ? about(room) : "", ...parts);
@@ -93,7 +95,7 @@ function showEditor(room) {
     return undefined;
   };
   const fields = [labelled("Title", title), labelled("Description, for the directory", description)];
-  const address = hint(`Links, webhooks, searches and IRC keep the name #${room.id}.`);
+  const address = hint(`Links and webhooks keep working. In IRC it stays #${room.id}.`);
   sheet.show(room.title, () => [form({ name: "room", verb: "Save", className: "primary" }, fields, save), address]);
 }
 

@@ -10,10 +10,28 @@ import { withoutStyles } from "../text/irc_styles.js";
 import { isModerator } from "../messages/messaging.js";
 import { isLooking, jump, mayInvite, showComposer, talkTo, threadPanel, timeline, uninvite } from "./navigation.js";
 import { kindOf, showMembers, showRooms } from "./panels.js";
-import { nameOf } from "../model/people.js";
+import { nameOf, people } from "../model/people.js";
+import { drawQuoted } from "../messages/quoted.js";
 import { chat, knowsServers } from "../model/state.js";
 import { counted } from "../text/text.js";
 import { whoTypes } from "../messages/typing.js";
+
+/** Who reads the open room, and whether the user can write there. @param {import("../model/rooms.js").Room} room */
+function showStanding({ held, isVisited, isConversation, whyNoWriting, outsiders }) {
+  const isAsked = isVisited && held !== undefined;
+  $("gate").hidden = !isAsked;
+  $("show-pins").hidden = isAsked || !home.isKept;
+  $("composer").hidden = $("thread-composer").hidden = whyNoWriting !== undefined;
+  $("composer").inert = $("thread-composer").inert = isAsked;
+  $("no-writing").hidden = !whyNoWriting;
+  write("no-writing", whyNoWriting ?? "");
+  const notes = [
+    isVisited && !isAsked && "You are reading as an admin. You are not a member, and will not be notified.",
+    outsiders > 0 && !people.isRestricted && `${counted(outsiders, "restricted guest")} can read this ${isConversation ? "conversation" : "room"}.`,
+  ].filter(Boolean);
+  $("readers").hidden = notes.length === 0;
+  write("readers", notes.join(" "));
+}
 
 function showTalk() {
   const { present, session } = chat;
@@ -24,12 +42,11 @@ function showTalk() {
   $("topic").title = $("topic").textContent;
   write("typing", whoTypes(present.id));
   showComposer();
-  $("composer").hidden = $("thread-composer").hidden = present.isArchived;
-  $("archived").hidden = !present.isArchived;
+  showStanding(present);
   $("waits").hidden = !present.waitsFor || present.isArchived;
   write("waits", present.waitsFor ? `This room waits for the site ${present.waitsFor}. Until then you can only read and search it.` : "");
-  $("empty").hidden = present.isArchived || present.isLoading || present.messages.length > 0 || session.unsent.in(present.id).length > 0;
-  $("to-end").hidden = timeline.isAtEnd;
+  $("empty").hidden = $("composer").hidden || present.isLoading || present.messages.length > 0 || session.unsent.in(present.id).length > 0;
+  $("to-end").hidden = timeline.isAtEnd || present.held !== undefined;
   write("to-end", present.unread > 0 ? `${counted(present.unread, "new message")} ↓` : "To the newest ↓");
 }
 
@@ -37,9 +54,6 @@ function showRoomPanel() {
   const { present, members } = chat;
   showMembers(present, members.show(present), talkTo, !present.isConversation && isModerator(present) ? uninvite : undefined);
   $("invite").hidden = !mayInvite(present);
-  $("notify-part").hidden = !present.listing;
-  if ($("notify").value !== present.notify) $("notify").value = present.notify;
-  write("leave-room", present.isConversation ? "Close this conversation" : "Leave this room");
 }
 
 function showOwnPanel(inboxCount) {
@@ -53,11 +67,11 @@ function showOwnPanel(inboxCount) {
   dress($("my-face"), session.name);
   $("my-face").classList.toggle("online", session.isOnline);
   write("cluster", teamName());
-  $("show-saved").hidden = $("show-pins").hidden = $("show-quiet").hidden = !home.isKept;
+  $("show-saved").hidden = $("show-quiet").hidden = !home.isKept;
   $("show-quiet").classList.toggle("on", isQuiet(home.card));
   $("show-inbox").hidden = !roster.isKept;
   $("show-people").hidden = session.design === "ring";
-  $("show-admin").hidden = !roster.isKept || !["moderator", "admin"].includes(role);
+  $("show-admin").hidden = !roster.isKept || role !== "admin";
   write("inbox-count", inboxCount);
   $("show-inbox").classList.toggle("mentioned", inboxCount !== "");
 }
@@ -75,6 +89,7 @@ export function refresh(inboxCount) {
   showTitle(present.title, sorted);
   showTalk();
   showGreeting();
+  drawQuoted();
   showRoomPanel();
   showOwnPanel(inboxCount);
   drawChooser();

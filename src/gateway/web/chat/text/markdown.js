@@ -13,6 +13,7 @@ import { marksOf } from "./marks.js";
  * @typedef {Range & {tag: "pre" | "code" | "a" | "name" | "room" | "escaped", inner: Range, name?: string, url?: URL, label?: Node[]}} Atom No mark counts inside it.
  * @typedef {{tag: "strong" | "em" | "s" | "blockquote" | "ul" | "ol" | "li" | "heading" | "table" | "tr" | "th" | "td", children: Node[], number?: number, className?: string}} Parent
  * @typedef {Range | Atom | Parent} Node
+ * @typedef {(rest: string) => {ids: string[], chars?: number} | undefined} ShownAt The users whose display name the text after an "@" begins with.
  */
 
 // Another word after three backticks is the first line of the code.
@@ -21,13 +22,16 @@ const LANGUAGES =
 // The characters of names, also as East Asian keyboards type them, and those of Latin words.
 const NAME = "[\\w０-９ａ-ｚ＿－-]";
 const LATIN = "[a-z0-9０-９ａ-ｚ\\u00c0-\\u024f\\u0300-\\u0344\\u0346-\\u036f]";
+// What a display name in a mention can begin with, and enough of a line to hold one.
+const INITIAL = "[a-z\\u00c0-\\u1fff\\u3040-\\ud7ffａ-ｚ]";
+const SHOWN = /^.{1,66}/u;
 const ATOMS = new RegExp(
   [
     `\`\`\`(?!\`\`\`)(?:(?<language>${LANGUAGES})? *\\r?\\n(?!\`\`\`))?(?<block>[\\s\\S]*?)(?:\\r?\\n)?\`\`\``,
     /(?<ticks>``?)(?<code>[^`\n](?:[^`\n]|`(?!`))*?)\k<ticks>/.source,
     /\[(?<label>[^[\]\n]+)\]\((?=https?:\/\/|mailto:)/.source,
     /(?<address>https?:\/\/|\bmailto:|(?<![a-z0-9./@-])www\.(?=[^\s./]{1,63}\.\S))/.source,
-    `[@＠][\\u200e\\u200f]*(?<name>[a-zａ-ｚ]${NAME}{0,40})(?!${NAME}|${LATIN})`,
+    `[@＠][\\u200e\\u200f]*(?=(?<initial>${INITIAL}))(?:(?<name>[a-zａ-ｚ]${NAME}{0,40})(?!${NAME}|${LATIN}))?`,
     /#(?<![a-z0-9&/#\\]#)(?<room>[\p{L}\p{N}](?:[\p{L}\p{M}\p{N}_-]{0,80}[\p{L}\p{M}\p{N}])?)/u.source,
   ].join("|"),
   "dgiu",
@@ -62,20 +66,21 @@ const CELLS_MAX = 4000;
  * @param {string} text
  * @param {number} length
  * @param {(name: string) => boolean} isKnown Whether "@name" is a mention. It is asked for a room with "#name".
+ * @param {ShownAt} [shownAt]
  * @returns {Atom[]}
  */
-export function atomsOf(text, length = Infinity, isKnown = () => false) {
+export function atomsOf(text, length = Infinity, isKnown = () => false, shownAt = undefined) {
   const pattern = new RegExp(ATOMS);
   const atoms = [];
   let addresses = 0;
   for (let found = pattern.exec(text); found?.index < length && atoms.length < ATOMS_MAX; found = pattern.exec(text)) {
-    const { block, code, label, name, room, address } = found.indices.groups;
+    const { block, code, label, initial, room, address } = found.indices.groups;
     const [from, to] = block ?? code ?? label ?? room ?? [];
     const whole = { from: found.index, to: pattern.lastIndex, inner: { from, to } };
     const isEscaped = !address && text[found.index - 1] === "\\" && atoms.at(-1)?.to !== found.index;
     let atom;
     if (block || code) atom = { ...whole, tag: block ? "pre" : "code", name: found.groups.language };
-    else if (name) atom = mention(found, isEscaped, isKnown);
+    else if (initial) atom = mention(found, isEscaped, isKnown, shownAt);
     else if (room) atom = isKnown(found[0].toLowerCase()) ? { ...whole, tag: "room" } : undefined;
     else if (addresses < ADDRESSES_MAX) {
       addresses += 1;
@@ -88,11 +93,25 @@ export function atomsOf(text, length = Infinity, isKnown = () => false) {
   return atoms;
 }
 
+/** @returns {Atom | undefined} A display name that several people have is an atom without a name. */
+function mention(found, isEscaped, isKnown, shownAt) {
+  const { index: from, input, groups, indices } = found;
+  const before = input.slice(Math.max(0, from - 64), from - Number(isEscaped));
+  if (AFTER_WORD.test(before)) return undefined;
+  const [start] = indices.groups.initial;
+  const [rest] = SHOWN.exec(input.slice(start, start + 132)) ?? [""];
+  const { ids = [], chars = 0 } = (!isEscaped && !before.endsWith("/") && shownAt?.(rest)) || {};
+  const range = { from, to: chars > 0 ? start + [...rest].slice(0, chars).join("").length : from + 1 };
+  const shown = { ...range, tag: "name", name: ids.length === 1 ? ids[0] : undefined, inner: range };
+  if (chars > 0) return shown;
+  return (groups.name && userName(found, before, isEscaped, isKnown)) || (isEscaped && !before.endsWith("/") ? shown : undefined);
+}
+
 /** @returns {Atom | undefined} The end of what was found may be a mark, as in _@bob_, or a dash. */
-function mention({ index: from, input, groups, indices }, isEscaped, isKnown) {
+function userName({ index: from, input, groups, indices }, before, isEscaped, isKnown) {
   const [start, end] = indices.groups.name;
-  const [before, after] = [input.slice(Math.max(0, from - 64), from - Number(isEscaped)), input.slice(end, end + 66)];
-  if (AFTER_WORD.test(before) || BEFORE_HOST.test(after) || (before.endsWith("/") && /^\/[a-z0-9]/.test(after))) return undefined;
+  const after = input.slice(end, end + 66);
+  if (BEFORE_HOST.test(after) || (before.endsWith("/") && /^\/[a-z0-9]/.test(after))) return undefined;
   const typed = groups.name.normalize("NFKC").toLowerCase();
   const name = [typed, typed.split("--")[0].replace(/[_-]+$/, "")].find((one) => isEscaped || isKnown(one));
   if (!name) return undefined;
@@ -128,10 +147,11 @@ function labelledLink(text, { from, to, inner }) {
  * @param {string} text
  * @param {number} length
  * @param {(name: string) => boolean} isKnown
+ * @param {ShownAt} [shownAt]
  * @returns {Node[]}
  */
-export function parse(text, length, isKnown) {
-  const atoms = atomsOf(text, length, isKnown);
+export function parse(text, length, isKnown, shownAt) {
+  const atoms = atomsOf(text, length, isKnown, shownAt);
   let masked = "";
   for (const { from, to } of atoms) masked += text.slice(masked.length, from) + "\ufffc".repeat(to - from);
   masked += text.slice(masked.length, length);

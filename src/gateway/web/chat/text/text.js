@@ -5,7 +5,7 @@ import { styleRuns, withoutStyles } from "./irc_styles.js";
 import { atomsOf, parse } from "./markdown.js";
 
 // The names that mention several people.
-const GROUPS = ["here", "channel"];
+export const GROUPS = ["here", "channel"];
 const means = (name, me) => name === me || GROUPS.includes(name);
 
 /**
@@ -15,9 +15,10 @@ const means = (name, me) => name === me || GROUPS.includes(name);
  * @param {number} length It ends after about this many characters: a link stays whole, and a block of code that is cut stays a block.
  * @param {(name: string) => boolean} isKnown Whether "@name" is a mention.
  * @param {(name: string) => string | undefined} roomOf The id of the room that "#name" means.
+ * @param {import("./markdown.js").ShownAt} [shownAt]
  * @returns {(Node | string)[]}
  */
-export function formatted(styled, me, length = Infinity, isKnown = () => false, roomOf = () => undefined) {
+export function formatted(styled, me, length = Infinity, isKnown = () => false, roomOf = () => undefined, shownAt = undefined) {
   const text = withoutStyles(styled);
   const end = cut(text, length).length;
   const inStyles = styler(text, styleRuns(styled));
@@ -31,6 +32,7 @@ export function formatted(styled, me, length = Infinity, isKnown = () => false, 
     if (children) return holding(tag, { ...(number && { value: number }), ...(className && { className }) }, made(children));
     const typed = text.slice(inner.from, inner.to);
     if (tag === "a") return label ? labelledLink(node.url, made(label)) : link(node.url, { dir: "ltr" }, [typed]);
+    if (tag === "name" && !name) return typed;
     if (tag === "name") return withData(element("span", { className: means(name, me) ? "at me" : "at", dir: "ltr" }, typed), "name", name);
     if (tag === "room") return element("a", { className: "room-link", href: `#${roomOf(typed.toLowerCase())}` }, `#${typed}`);
     const code = cut(typed, Math.max(0, end - node.from));
@@ -38,7 +40,7 @@ export function formatted(styled, me, length = Infinity, isKnown = () => false, 
     if (tag === "code") return element("code", { dir: "ltr" }, code);
     return withData(element("pre", { tabIndex: 0, dir: "ltr" }, holding("code", {}, inStyles({ ...inner, to: inner.from + code.length }))), "language", name);
   };
-  return joined(made(parse(text, end, (name) => (name[0] === "#" ? Boolean(roomOf(name.slice(1))) : means(name, me) || isKnown(name)))));
+  return joined(made(parse(text, end, (name) => (name[0] === "#" ? Boolean(roomOf(name.slice(1))) : means(name, me) || isKnown(name)), shownAt)));
 }
 
 /** @param {HTMLElement} node @param {string} key @param {string} [value] */

@@ -1,0 +1,46 @@
+// The dialog in which a moderator makes a room read-only, and chooses who still writes there.
+
+import { choosePeople } from "../widgets/chooser.js";
+import { Sheet, button, choice, confirmed, form, hint, labelled } from "../widgets/dialog.js";
+import { element } from "../widgets/dom.js";
+import { nameOf, people } from "../model/people.js";
+import { ask, chat } from "../model/state.js";
+
+// By the changes of ACCOUNT `access`.
+const WRITERS = { open: "Everybody who can read it", read_only: "Read-only: only chosen people" };
+
+/** @param {import("../model/rooms.js").Room} room */
+export function showWriters(room) {
+  const sheet = new Sheet("Who can write");
+  /** @param {(string | object)[]} changes */
+  const save = async (...changes) => {
+    await Promise.all(changes.map((change) => ask("ACCOUNT", { kind: "access", room: room.id, change })));
+    chat.roster?.refresher.soon();
+    await sheet.show(room.title, view);
+    return undefined;
+  };
+  /** @param {string} name */
+  const row = (name) => {
+    const about = element("p", {}, element("bdi", {}, nameOf(name)), element("small", {}, `@${name}`));
+    const question = `Remove @${name} from this private room? After a new invitation, this person can read it again.`;
+    const remove = async () => (!room.isLocked || (await confirmed(question, "Remove")) ? save({ exclude: name }) : undefined);
+    return element("li", {}, form({ name: "exclude", verb: "Remove" }, [about], remove));
+  };
+  const view = async () => {
+    const { rooms: [{ writers, writing = [] }] } = await ask("ROOMS", undefined, room.id);
+    const select = choice("writers", WRITERS, writers ? "read_only" : "open");
+    const setting = form({ name: "writers", verb: "Save" }, [labelled("Who can write", select)], () => save(select.value));
+    if (!writers) return [setting];
+    await people.learn(writing);
+    const add = () => choosePeople({
+      title: `Who may write in ${room.title}?`,
+      note: room.isLocked ? "They become members of this private room, if they are none yet." : "",
+      without: writing,
+      verb: (names) => (names.length > 0 ? "Let them write" : ""),
+      use: (names) => save(...names.map((invite) => ({ invite }))),
+    });
+    const about = hint("The room is read-only. Accounts with the role moderator or admin can still write, and so can the people that you add.");
+    return [setting, about, element("ul", { className: "rows invited" }, ...writing.map(row)), button("Add people", add)];
+  };
+  sheet.show(room.title, view);
+}
