@@ -40,6 +40,11 @@ pub(crate) const KNOWN: &[Known] = &[
     known!("sites_resume_in_cut_diverges", "history shows too little", |it| {
         matches!(it.event, Some(Event::Resume(_))) && it.situation.cut.is_some()
     }),
+    // An invitation to a public room waits for the invited person's site, and the room becomes private meanwhile.
+    known!("sites_late_invitation_lost", "directory shows too little", |it| {
+        matches!(it.deed, Some(Deed::Invite(room, _)) if !it.chat.is_private(room))
+            && !it.situation.is_whole()
+    }),
     // A kick that reaches a site late ends a membership that has begun after it.
     known!("sites_late_kick_hides_member", "roster is wrong", |it| {
         matches!(it.deed, Some(Deed::Kick(room, _)) if !it.chat.is_private(room))
