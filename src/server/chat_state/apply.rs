@@ -54,7 +54,7 @@ impl ReplicatedStorage {
     }
 
     /// Makes the change of `entry`, with all that follows from it.
-    pub(crate) fn carry_out(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+    pub(super) fn carry_out(&mut self, entry: &Entry, before_ms: u64) -> Effect {
         self.trail.act_as(&self.people, &entry.sender_id);
         let applied = self.dispatch(entry, self.now.index, before_ms).unwrap_or(Effect::Nothing);
         if matches!(entry.kind(), Kind::JoinRoom | Kind::Chat) && applied.refusal().is_none() {
@@ -170,11 +170,7 @@ impl ReplicatedStorage {
 
     /// Lets `apply` make the change `entry`, unless its key is used. A change without an effect uses its key, too: its repeat
     /// could have one.
-    pub(crate) fn once_for_key(
-        &mut self,
-        entry: &Message,
-        apply: impl FnOnce(&mut Self) -> Effect,
-    ) -> Effect {
+    fn once_for_key(&mut self, entry: &Message, apply: impl FnOnce(&mut Self) -> Effect) -> Effect {
         if !self.now.is_upgraded {
             return apply(self);
         }
@@ -188,7 +184,7 @@ impl ReplicatedStorage {
     }
 
     /// Like [`once`](Self::once), for an entry that only a user may send.
-    pub(crate) fn of_user(
+    fn of_user(
         &mut self,
         entry: &Message,
         change: impl FnOnce(&mut Self, &str) -> Noted,
@@ -197,7 +193,7 @@ impl ReplicatedStorage {
     }
 
     /// Like [`of_user`](Self::of_user), for an entry that needs an account and the [upgrade].
-    pub(crate) fn of_account(
+    fn of_account(
         &mut self,
         entry: &Message,
         change: impl FnOnce(&mut Self, &str) -> Noted,
@@ -209,11 +205,7 @@ impl ReplicatedStorage {
     }
 
     /// Like [`once`](Self::once), for an entry that only an operator or a server may send.
-    pub(crate) fn of_operator(
-        &mut self,
-        entry: &Message,
-        change: impl FnOnce(&mut Self) -> Effect,
-    ) -> Effect {
+    fn of_operator(&mut self, entry: &Message, change: impl FnOnce(&mut Self) -> Effect) -> Effect {
         self.once(entry, |it, id| {
             id.map_or_else(|| change(it), |_| Effect::Refused(Denial::NotAllowed))
         })

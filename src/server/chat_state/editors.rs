@@ -56,17 +56,17 @@ pub(crate) struct MarkEditor<'a> {
 }
 
 impl ReplicatedStorage {
-    pub(crate) fn edit_people(&mut self) -> PeopleEditor<'_> {
+    pub(super) fn edit_people(&mut self) -> PeopleEditor<'_> {
         let Self { people, rooms, marks, files, trail, messages, sites, now, .. } = self;
         PeopleEditor { people, rooms, marks, files, trail, messages, sites, now: *now }
     }
 
-    pub(crate) fn edit_rooms(&mut self) -> RoomEditor<'_> {
+    pub(super) fn edit_rooms(&mut self) -> RoomEditor<'_> {
         let Self { rooms, marks, trail, people, messages, sites, now, .. } = self;
         RoomEditor { rooms, marks, trail, people, messages, sites, now: *now }
     }
 
-    pub(crate) fn edit_messages(&mut self) -> MessageEditor<'_> {
+    pub(super) fn edit_messages(&mut self) -> MessageEditor<'_> {
         let Self { messages, files, marks, trail, people, rooms, sites, now, .. } = self;
         MessageEditor { messages, files, marks, trail, people, rooms, sites, now: *now }
     }
@@ -83,7 +83,7 @@ impl ReplicatedStorage {
 }
 
 impl PeopleEditor<'_> {
-    pub(crate) fn edit_rooms(&mut self) -> RoomEditor<'_> {
+    pub(super) fn edit_rooms(&mut self) -> RoomEditor<'_> {
         let Self { rooms, marks, trail, people, messages, sites, now, .. } = self;
         RoomEditor { rooms, marks, trail, people, messages, sites, now: *now }
     }

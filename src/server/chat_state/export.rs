@@ -50,12 +50,7 @@ impl Exporter<'_> {
         true
     }
 
-    pub(crate) fn export_account(
-        self,
-        name: &str,
-        account: &Account,
-        write: &mut impl FnMut(Value),
-    ) {
+    fn export_account(self, name: &str, account: &Account, write: &mut impl FnMut(Value)) {
         write(json!({ "account": account.status(name) }));
         self.0.user_notes(name).into_iter().for_each(|notes| write(json!({ "notes": notes })));
         if let Some(linked) = &account.linked {
@@ -108,7 +103,7 @@ impl Exporter<'_> {
     }
 
     /// The reactions that `name` has made in `room_id` between two indexes, and has not taken back.
-    pub(crate) fn export_reactions(
+    fn export_reactions(
         self,
         name: &str,
         room_id: &str,
@@ -133,7 +128,7 @@ impl Exporter<'_> {
         }
     }
 
-    pub(crate) fn export_files(self, name: &str, write: &mut impl FnMut(Value)) {
+    fn export_files(self, name: &str, write: &mut impl FnMut(Value)) {
         for ((number, hash), message) in self.files_of(name) {
             let shared = match &message {
                 Some((room_id, index)) => {

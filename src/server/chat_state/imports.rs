@@ -96,7 +96,7 @@ fn id_of(source: &str, PostKey(ms, rank, part): PostKey) -> String {
 
 impl Imports {
     /// Makes sure that the root is in memory, if `entry` imports a reply.
-    pub(crate) fn prepare_import(&self, messages: &MessageStorage, entry: &Message) -> Read<()> {
+    pub(super) fn prepare_import(&self, messages: &MessageStorage, entry: &Message) -> Read<()> {
         let Some(ImportItem::Post(post)) = item_of(entry) else { return Ok(()) };
         let Some((room_id, root)) = self.root_of(messages, &post)? else { return Ok(()) };
         messages.prepare(Some(room_id), Needs::Entry(root))
@@ -115,7 +115,7 @@ impl Imports {
         Ok(found.map(|index| (&*room.name, index)))
     }
 
-    pub(crate) fn import_person(
+    fn import_person(
         &mut self,
         editor: &mut PeopleEditor,
         person: ImportedPerson,
@@ -150,7 +150,7 @@ impl Imports {
     }
 
     /// The name of the account of the person `source`, unless that was removed.
-    pub(crate) fn imported_name(&self, people: &People, source: &str) -> Option<&String> {
+    pub(super) fn imported_name(&self, people: &People, source: &str) -> Option<&String> {
         let (name, since) = self.people.get(source)?;
         people.account(name).filter(|account| account.since == *since).map(|_| name)
     }
@@ -200,12 +200,7 @@ impl Imports {
         Ok(true)
     }
 
-    pub(crate) fn import_post(
-        &mut self,
-        editor: &mut MessageEditor,
-        post: ImportedPost,
-        seq: Index,
-    ) -> Noted {
+    fn import_post(&mut self, editor: &mut MessageEditor, post: ImportedPost, seq: Index) -> Noted {
         let room = self.rooms.get(&post.room).ok_or(Denial::NotFound)?;
         if room.runs.contain(post.key) {
             return Ok(false);

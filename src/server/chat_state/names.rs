@@ -99,7 +99,7 @@ impl OldNames {
 
 impl<'a> Overview<'a> {
     /// Whether a user or a room has a name that is no longer valid.
-    pub(crate) fn has_old_names(self) -> bool {
+    pub(super) fn has_old_names(self) -> bool {
         let has_conversations = !self.0.old_names.are_in_use();
         let is_valid =
             |name: &str| Name::is_valid(name) || has_conversations && partners(name).is_some();
@@ -121,7 +121,7 @@ impl<'a> Overview<'a> {
 
 impl ReplicatedStorage {
     /// A leader's term begins. Converts old names, if there are any.
-    pub(crate) fn begin_term(&mut self, entry: &Message) -> Effect {
+    pub(super) fn begin_term(&mut self, entry: &Message) -> Effect {
         if entry.content.is_empty() {
             // Only the first release began its terms without a content.
             self.old_names.are_in_use.get_or_insert(true);

@@ -16,7 +16,7 @@ use crate::domain::{Index, Message, TokenId};
 mod news;
 
 /// The most subscriptions of an account.
-pub(crate) const SUBSCRIPTIONS_MAX: usize = 20;
+pub(super) const SUBSCRIPTIONS_MAX: usize = 20;
 
 /// The key with which the cluster signs its pushes (RFC 8292). `Debug` never shows it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -116,7 +116,7 @@ impl Pushes {
     }
 
     /// Applies a PUSH of the session `id`, or of the leader.
-    pub(crate) fn apply_push(
+    pub(super) fn apply_push(
         &mut self,
         people: &People,
         now: Now,
@@ -167,11 +167,11 @@ impl Pushes {
     }
 
     /// Drops the subscriptions whose login is over.
-    pub(crate) fn end_subscriptions(&mut self, people: &People) {
+    pub(super) fn end_subscriptions(&mut self, people: &People) {
         self.subscribed.retain(|_, it| Self::is_in_force(people, it));
     }
 
-    pub(crate) fn is_in_force(people: &People, subscribed: &Subscribed) -> bool {
+    fn is_in_force(people: &People, subscribed: &Subscribed) -> bool {
         people.accepts_login(&subscribed.user, subscribed.checked, subscribed.token)
     }
 

@@ -8,33 +8,33 @@ impl Denial {
     pub(crate) const NO_READER: Self = Self::Forbidden(
         "this room is not open to you; one of its moderators or an admin can invite you",
     );
-    pub(crate) const NO_MODERATOR: Self =
+    pub(super) const NO_MODERATOR: Self =
         Self::Forbidden("only the room's moderators may do this; ask one of them, or an admin");
-    pub(crate) const ARCHIVED: Self =
+    pub(super) const ARCHIVED: Self =
         Self::Forbidden("this room is archived; a moderator or an admin can restore it");
-    pub(crate) const READ_ONLY: Self = Self::Forbidden(
+    pub(super) const READ_ONLY: Self = Self::Forbidden(
         "this room is read-only; an account with the role moderator or admin can let you write",
     );
-    pub(crate) const MODERATED: Self =
+    pub(super) const MODERATED: Self =
         Self::Forbidden("this room is moderated; one of its moderators can give you a voice");
-    pub(crate) const MUTED: Self =
+    pub(super) const MUTED: Self =
         Self::Forbidden("you are banned from this room; one of its moderators can lift the ban");
-    pub(crate) const FIXED_GROUP: Self = Self::Forbidden(
+    pub(super) const FIXED_GROUP: Self = Self::Forbidden(
         "a group has no moderator, and its members never change; begin a new group instead",
     );
-    pub(crate) const OF_OTHERS: Self =
+    pub(super) const OF_OTHERS: Self =
         Self::Forbidden("this conversation belongs to two other people");
-    pub(crate) const NO_INVITATIONS: Self =
+    pub(super) const NO_INVITATIONS: Self =
         Self::Forbidden("anybody may join a public room; a moderator can kick or ban this person");
-    pub(crate) const PLAIN_GUEST: Self = Self::Forbidden(
+    pub(super) const PLAIN_GUEST: Self = Self::Forbidden(
         "an account with the role guest cannot be in a private room; an admin can change its role",
     );
-    pub(crate) const NO_SENDER: Self = Self::Forbidden("only its sender edits a message");
-    pub(crate) const NOT_LISTED: Self =
+    pub(super) const NO_SENDER: Self = Self::Forbidden("only its sender edits a message");
+    pub(super) const NOT_LISTED: Self =
         Self::Forbidden("this room is not on your list; join it first");
     pub(crate) const PROGRAM_TOKEN: Self =
         Self::Forbidden("a login with a program's token may not do this; log in as a person");
-    pub(crate) const UNEXPLAINED: Self = Self::Forbidden(
+    pub(super) const UNEXPLAINED: Self = Self::Forbidden(
         "your role, the access list or the rules of the room do not allow this; ask an admin",
     );
 

@@ -64,12 +64,12 @@ impl<'a> Rights<'a> {
         self.reading(user, room_id).is_some()
     }
 
-    pub(crate) fn check_reading(self, session: &str, room_id: &str) -> Result<(), Denial> {
+    pub(super) fn check_reading(self, session: &str, room_id: &str) -> Result<(), Denial> {
         self.may_read(session, room_id).then_some(()).ok_or(Denial::NO_READER)
     }
 
     /// Whether `user` is an account that may read the room or conversation `room_id`.
-    pub(crate) fn is_reader(self, user: &str, room_id: &str) -> bool {
+    pub(super) fn is_reader(self, user: &str, room_id: &str) -> bool {
         self.people.has_account(user)
             && self.reading(user, room_id).is_some()
             && (partners(room_id).is_none() || partner(room_id, user).is_some())
@@ -80,7 +80,7 @@ impl<'a> Rights<'a> {
     }
 
     /// Whether only a moderator can make `user` a member of `room_id`. To a restricted guest, every room is private.
-    pub(crate) fn needs_invitation(self, user: &str, room_id: &str) -> bool {
+    pub(super) fn needs_invitation(self, user: &str, room_id: &str) -> bool {
         self.rooms.is_private(room_id) || self.people.is_restricted(user)
     }
 
@@ -106,7 +106,7 @@ impl<'a> Rights<'a> {
     }
 
     /// The part of that which does not depend on the room's [rules](Rule).
-    pub(crate) fn check_writers(self, session: &str, room_id: &str) -> Result<(), Denial> {
+    pub(super) fn check_writers(self, session: &str, room_id: &str) -> Result<(), Denial> {
         self.check_reading(session, room_id)?;
         match self.rooms.access().get(room_id).map(|access| access.writers) {
             None | Some(Writers::Readers) => Ok(()),
@@ -122,7 +122,7 @@ impl<'a> Rights<'a> {
     }
 
     /// Refuses `session` unless it may change the rules and the members of `room_id`.
-    pub(crate) fn check_managing(self, session: &str, room_id: &str) -> Result<(), Denial> {
+    pub(super) fn check_managing(self, session: &str, room_id: &str) -> Result<(), Denial> {
         self.check_reading(session, room_id)?;
         let is_group = self.rooms.group_members(room_id).is_some();
         let denial = if is_group { Denial::FIXED_GROUP } else { Denial::NO_MODERATOR };
@@ -137,13 +137,13 @@ impl<'a> Rights<'a> {
     }
 
     /// Whether `user` is one of the room's own moderators.
-    pub(crate) fn is_moderator(self, user: &str, room_id: &str) -> bool {
+    pub(super) fn is_moderator(self, user: &str, room_id: &str) -> bool {
         self.rooms.member(user, room_id).is_some_and(|it| it.moderates)
             || self.is_operator(user, room_id)
     }
 
     /// Whether it is one without being a member.
-    pub(crate) fn is_operator(self, user: &str, room_id: &str) -> bool {
+    pub(super) fn is_operator(self, user: &str, room_id: &str) -> bool {
         let since = self.rooms.rules(room_id).and_then(|rules| rules.moderators.get(user));
         since.is_some_and(|since| self.people.is_still_owned(user, *since))
     }
@@ -192,7 +192,7 @@ impl<'a> Rights<'a> {
     }
 
     /// Whether `room_id` is a conversation in which `user` has no part.
-    pub(crate) fn is_of_others(room_id: &str, user: &str) -> bool {
+    pub(super) fn is_of_others(room_id: &str, user: &str) -> bool {
         room_id.contains('+') && partner(room_id, user).is_none()
     }
 

@@ -58,7 +58,7 @@ impl Trail {
     }
 
     /// The next changes are those of `user`, or of an operator without a name.
-    pub(crate) fn act_as(&mut self, people: &People, user: &str) {
+    pub(super) fn act_as(&mut self, people: &People, user: &str) {
         user.clone_into(&mut self.actor.name);
         self.actor.is_admin = user.is_empty() || people.active_role(user) == Some(Role::Admin);
         self.actor.is_recorded = true;
@@ -72,12 +72,12 @@ impl Trail {
     }
 
     /// The same, also for an entry whose other changes are not recorded.
-    pub(crate) fn note_always(&mut self, record: Record) {
+    pub(super) fn note_always(&mut self, record: Record) {
         self.push(Record { by: self.actor.name.clone(), ..record });
     }
 
     /// Applies an AUDIT.
-    pub(crate) fn note_record(&mut self, entry: &Message) -> Effect {
+    pub(super) fn note_record(&mut self, entry: &Message) -> Effect {
         let Ok(record) = entry.content.parse::<Record>() else { return Effect::Nothing };
         if record.act != VISIT || !self.has_visited(&record.by, &record.room, self.now.ms) {
             self.push(record);
@@ -105,13 +105,13 @@ impl Trail {
             .then(|| Record { by: user.into(), ..Record::new(VISIT, "", room_id) })
     }
 
-    pub(crate) fn has_visited(&self, user: &str, room_id: &str, now_ms: u64) -> bool {
+    fn has_visited(&self, user: &str, room_id: &str, now_ms: u64) -> bool {
         let mut recent = self.of_admins.iter().rev().take_while(|it| it.ms + VISIT_MS > now_ms);
         recent.any(|it| it.room == room_id && it.by == user && it.act == VISIT)
     }
 
     /// What was done to `user` loses the name. What it has done keeps it, or an admin could hide behind a second account.
-    pub(crate) fn erase_from_trail(&mut self, user: &str) {
+    pub(super) fn erase_from_trail(&mut self, user: &str) {
         let Trail { of_admins, of_others, .. } = self;
         for record in of_admins.iter_mut().chain(of_others).filter(|it| it.user == user) {
             Arc::make_mut(record).user = ERASED.into();

@@ -22,7 +22,7 @@ use crate::storage::backup::NeededFiles;
 mod uploads;
 
 /// How long an upload waits for its message, in milliseconds of log time.
-pub(crate) const RESERVED_MS: u64 = 24 * 60 * 60 * 1000;
+pub(super) const RESERVED_MS: u64 = 24 * 60 * 60 * 1000;
 /// The least that a file counts for the quota, in bytes. So the quota limits their number, too.
 const COUNTED_BYTES_LEAST: u64 = 64 * 1024;
 /// The longest name of a file, in bytes.
@@ -116,7 +116,7 @@ pub(crate) struct Files {
 }
 
 impl Files {
-    pub(crate) fn by_number(&self) -> &BTreeMap<Index, Arc<KnownFile>> {
+    pub(super) fn by_number(&self) -> &BTreeMap<Index, Arc<KnownFile>> {
         &self.by_number
     }
 
@@ -142,7 +142,7 @@ impl Files {
     }
 
     /// Removes the files of the messages from the index `first` to `last`, in the room `only` or in all rooms.
-    pub(crate) fn drop_messages(&mut self, only: Option<&str>, first: Index, last: Index) {
+    pub(super) fn drop_messages(&mut self, only: Option<&str>, first: Index, last: Index) {
         let owned = self.by_owner.range(((Some(first), 0), 0)..=((Some(last), 0), Index::MAX));
         let room_of = |number: &Index| Some(self.by_number.get(number)?.message()?.0);
         let gone =

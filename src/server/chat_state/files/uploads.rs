@@ -53,7 +53,7 @@ impl Files {
     }
 
     /// The state of an upload of `user` that `entry` at `seq` has just reserved.
-    pub(crate) fn waiting_for(
+    fn waiting_for(
         now: Now,
         entry: &Message,
         seq: Index,

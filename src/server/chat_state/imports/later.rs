@@ -67,7 +67,7 @@ impl Imports {
     }
 
     /// Applies the `new` outline of the room `source`. A private room never becomes public this way.
-    pub(crate) fn follow_outline(
+    pub(super) fn follow_outline(
         &mut self,
         editor: &mut RoomEditor,
         source: &str,
@@ -107,7 +107,7 @@ impl Imports {
     }
 
     /// The accounts of the sources in `these` but not in `others`.
-    pub(crate) fn only_in(
+    fn only_in(
         &self,
         people: &People,
         these: &BTreeSet<String>,
@@ -169,7 +169,7 @@ impl Imports {
         }
     }
 
-    pub(crate) fn follow_rules(
+    fn follow_rules(
         &mut self,
         editor: &mut RoomEditor,
         room_id: &str,

@@ -35,14 +35,14 @@ impl Marks {
     }
 
     /// `user` has replied to `root`, and so wants to hear the answer.
-    pub(crate) fn rejoin_thread(&mut self, user: &str, root: Index) {
+    pub(super) fn rejoin_thread(&mut self, user: &str, root: Index) {
         if self.choice_of_thread(user, root) == Some(false) {
             self.change(user).threads.insert(root, true);
         }
     }
 
     /// The `participants` of the thread of `root`, with those who have chosen to follow it, and without those who have chosen not to.
-    pub(crate) fn followers_of_thread(
+    pub(super) fn followers_of_thread(
         &self,
         root: Index,
         mut participants: BTreeSet<String>,
@@ -106,7 +106,7 @@ impl MarkEditor<'_> {
     }
 
     /// `user` has read `room_id`, or has written there.
-    pub(crate) fn end_unread_mark(&mut self, user: &str, room_id: &str) {
+    pub(super) fn end_unread_mark(&mut self, user: &str, room_id: &str) {
         if self.marks.followed(user, room_id).is_some_and(|it| it.unread_from.is_some())
             && let Ok(followed) = self.listed(user, room_id)
         {

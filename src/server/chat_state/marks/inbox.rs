@@ -35,7 +35,7 @@ impl Marks {
     }
 
     /// The message at `index` mentions only `names` now. For the others a reply stays a reply.
-    pub(crate) fn withdraw_mentions(&mut self, index: Index, names: &[String]) {
+    fn withdraw_mentions(&mut self, index: Index, names: &[String]) {
         for (user, at) in self.items_at(index).into_iter().filter(|it| !names.contains(&it.0)) {
             let inbox = &mut self.change(&user).inbox;
             if inbox[at].thread.is_some() {
@@ -46,7 +46,7 @@ impl Marks {
         }
     }
 
-    pub(crate) fn has_muted(&self, user: &str, room_id: &str) -> bool {
+    fn has_muted(&self, user: &str, room_id: &str) -> bool {
         self.followed(user, room_id).is_some_and(|it| it.notify == Notify::Nothing)
     }
 
@@ -74,7 +74,7 @@ impl Marks {
     }
 
     /// The accounts whose inbox has the message at `index`, and where.
-    pub(crate) fn items_at(&self, index: Index) -> Vec<(String, usize)> {
+    fn items_at(&self, index: Index) -> Vec<(String, usize)> {
         let at = |user: &String| {
             let at = self.inbox(user).binary_search_by_key(&index, |item| item.index).ok()?;
             Some((user.clone(), at))
@@ -176,7 +176,7 @@ impl MarkEditor<'_> {
         }
     }
 
-    pub(crate) fn add_unless_muted(&mut self, users: BTreeSet<String>, item: &InboxItem) {
+    fn add_unless_muted(&mut self, users: BTreeSet<String>, item: &InboxItem) {
         for user in users {
             if !self.marks.has_muted(&user, &item.room_id) {
                 self.add_to_inbox(&user, item);

@@ -18,7 +18,7 @@ mod inbox;
 pub(super) mod notes;
 
 /// The most rooms and conversations on the list of an account.
-pub(crate) const FOLLOWED_MAX: usize = 1000;
+pub(super) const FOLLOWED_MAX: usize = 1000;
 
 /// What an account follows, and its [inbox](super::inbox).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -64,28 +64,28 @@ pub(crate) struct Marks {
 }
 
 impl Marks {
-    pub(crate) fn by_user(&self) -> &BTreeMap<String, Arc<AccountRooms>> {
+    pub(super) fn by_user(&self) -> &BTreeMap<String, Arc<AccountRooms>> {
         &self.by_user
     }
 
-    pub(crate) fn followers(&self) -> &BTreeMap<String, BTreeSet<String>> {
+    pub(super) fn followers(&self) -> &BTreeMap<String, BTreeSet<String>> {
         &self.followers
     }
 
     /// Takes the accounts whose rooms other sites are not told of yet.
     #[cfg(feature = "sites")]
-    pub(crate) fn take_moved(&mut self) -> BTreeSet<String> {
+    pub(super) fn take_moved(&mut self) -> BTreeSet<String> {
         std::mem::take(&mut self.moved)
     }
 
     /// Other sites must be told anew of the followers of `room_id`.
     #[cfg(feature = "sites")]
-    pub(crate) fn note_moved(&mut self, room_id: &str) {
+    pub(super) fn note_moved(&mut self, room_id: &str) {
         self.moved.extend(self.followers_of(room_id).clone());
     }
 
     /// Sets what `user` is told of `room_id`. Fails if the list was too full for that room.
-    pub(crate) fn set_notify(
+    pub(super) fn set_notify(
         &mut self,
         user: &str,
         room_id: &str,
@@ -124,17 +124,17 @@ impl Marks {
         }
     }
 
-    pub(crate) fn followers_of(&self, room_id: &str) -> &BTreeSet<String> {
+    pub(super) fn followers_of(&self, room_id: &str) -> &BTreeSet<String> {
         static NOBODY: BTreeSet<String> = BTreeSet::new();
         self.followers.get(room_id).unwrap_or(&NOBODY)
     }
 
-    pub(crate) fn followed(&self, user: &str, room_id: &str) -> Option<Followed> {
+    pub(super) fn followed(&self, user: &str, room_id: &str) -> Option<Followed> {
         self.by_user.get(user)?.followed.get(room_id).copied()
     }
 
     /// Takes `room_id` off the list of `user`. What its inbox has of the room counts as read.
-    pub(crate) fn unfollow(&mut self, user: &str, room_id: &str) {
+    pub(super) fn unfollow(&mut self, user: &str, room_id: &str) {
         if self.by_user.contains_key(user) {
             self.change(user).followed.remove(room_id);
             self.index(user, room_id, false);
@@ -143,12 +143,12 @@ impl Marks {
     }
 
     /// The rights of `user` in its rooms may have changed.
-    pub(crate) fn note_changed(&mut self, user: &str) {
+    pub(super) fn note_changed(&mut self, user: &str) {
         self.changed.extend(self.by_user.contains_key(user).then(|| user.into()));
     }
 
     /// The followers of `room_id` may see it differently now, or not at all.
-    pub(crate) fn note_access_changed(&mut self, room_id: &str) {
+    pub(super) fn note_access_changed(&mut self, room_id: &str) {
         let followers = self.followers_of(room_id).clone();
         self.changed.extend(followers);
     }
@@ -169,7 +169,7 @@ impl Marks {
     }
 
     /// The rooms on the list of `user`.
-    pub(crate) fn followed_by(&self, user: &str) -> impl Iterator<Item = &String> + use<'_> {
+    pub(super) fn followed_by(&self, user: &str) -> impl Iterator<Item = &String> + use<'_> {
         self.by_user.get(user).into_iter().flat_map(|rooms| rooms.followed.keys())
     }
 }
@@ -177,7 +177,7 @@ impl Marks {
 impl MarkEditor<'_> {
     /// Puts `room_id` on the list of the account `user`, as read up to the index `since`. Returns false if it is there already, or the list
     /// is full.
-    pub(crate) fn add_to_list(&mut self, user: &str, room_id: &str, since: Index) -> bool {
+    pub(super) fn add_to_list(&mut self, user: &str, room_id: &str, since: Index) -> bool {
         if self.marks.follows(user, room_id) {
             return false;
         }

@@ -53,7 +53,7 @@ impl Marks {
         }
     }
 
-    pub(crate) fn change_notes(&mut self, user: &str, change: impl FnOnce(&mut UserNotes)) {
+    fn change_notes(&mut self, user: &str, change: impl FnOnce(&mut UserNotes)) {
         let notes = self.notes.entry(user.into()).or_default();
         change(Arc::make_mut(notes));
         if **notes == UserNotes::default() {

@@ -79,7 +79,7 @@ impl Details {
     }
 
     /// The same for their `bytes` in a row.
-    pub(crate) fn are_empty(bytes: &[u8]) -> bool {
+    pub(super) fn are_empty(bytes: &[u8]) -> bool {
         bytes.first().is_none_or(|it| *it == PLAIN)
     }
 
@@ -89,7 +89,7 @@ impl Details {
     }
 
     /// The details that a row has as `bytes`.
-    pub(crate) fn of_bytes(bytes: &[u8]) -> Self {
+    pub(super) fn of_bytes(bytes: &[u8]) -> Self {
         bytes.get(1..).and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default()
     }
 
@@ -105,7 +105,7 @@ impl Details {
     }
 
     /// Whether a message with these `bytes` of details never counts as unread in its room.
-    pub(crate) fn are_quiet(bytes: &[u8]) -> bool {
+    pub(super) fn are_quiet(bytes: &[u8]) -> bool {
         bytes.first() == Some(&QUIET)
     }
 
@@ -121,7 +121,7 @@ impl Details {
     }
 
     /// The reply at `seq` was deleted.
-    pub(crate) fn remove_reply(&mut self, seq: Index) {
+    pub(super) fn remove_reply(&mut self, seq: Index) {
         self.replies.retain(|reply| *reply != seq);
         if self.replies.is_empty() {
             (self.repliers, self.mentioned, self.last_reply_ms) = Default::default();
@@ -129,7 +129,7 @@ impl Details {
     }
 
     /// What clients are told.
-    pub(crate) fn to_update(&self) -> Update {
+    pub(super) fn to_update(&self) -> Update {
         let Self { thread, repliers, last_reply_ms, edited_ms, reactions, files, imported, .. } =
             self.clone();
         let replies = self.replies.len() as u64;

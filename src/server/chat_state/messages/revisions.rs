@@ -115,7 +115,7 @@ impl MessageEditor<'_> {
     }
 
     /// The message at `index` that the session `id` may change with `entry`.
-    pub(crate) fn to_change(
+    pub(super) fn to_change(
         &self,
         entry: &Message,
         id: &str,

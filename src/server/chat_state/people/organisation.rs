@@ -54,7 +54,7 @@ impl People {
     }
 
     /// Counts a use of the invitation `id` by `user`. Returns false if it is none that `user` can use.
-    pub(crate) fn use_open_invitation(&mut self, user: &str, id: &TokenId) -> bool {
+    pub(super) fn use_open_invitation(&mut self, user: &str, id: &TokenId) -> bool {
         let is_usable =
             self.is_for_newcomers(user) && self.open_invitations(self.now.ms).contains_key(id);
         self.team.invitations.entry(*id).and_modify(|it| it.used += u32::from(is_usable));

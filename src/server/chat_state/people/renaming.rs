@@ -26,7 +26,7 @@ impl People {
 
     /// If accounts get the same name, the one that was registered first keeps it, with its password. Returns the old
     /// name of each account's owner.
-    pub(crate) fn convert_accounts(&mut self, users: &mut Renamed) -> BTreeMap<Name, String> {
+    fn convert_accounts(&mut self, users: &mut Renamed) -> BTreeMap<Name, String> {
         let mut old: Vec<(String, Account)> =
             std::mem::take(&mut self.accounts).into_iter().collect();
         old.sort_by_key(|(_, account)| account.since);

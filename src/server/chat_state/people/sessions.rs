@@ -213,7 +213,7 @@ impl Sessions {
     }
 
     /// The guest session `id` owns its name from the entry `seq` on. The former owner has no name of its own.
-    pub(crate) fn take_name(&mut self, id: &str, seq: Index) {
+    pub(super) fn take_name(&mut self, id: &str, seq: Index) {
         let Some(user) = self.get(id).map(|session| session.user.clone()) else { return };
         self.free_name(&user);
         if let Some(session) = self.by_id.get_mut(id).map(Arc::make_mut) {
@@ -241,7 +241,7 @@ impl Sessions {
     }
 
     /// Determines the owner of each name after the names were converted: the guest that took its name last.
-    pub(crate) fn find_guests(&mut self) {
+    pub(super) fn find_guests(&mut self) {
         self.guests.clear();
         let owners = self.by_id.values().filter(|session| session.since > 0);
         let owners: BTreeMap<Index, Arc<str>> =

@@ -61,11 +61,7 @@ impl<'a> Overview<'a> {
     }
 
     /// The last unread mention or reply of each room that `user` has not muted.
-    pub(crate) fn last_in_inbox(
-        self,
-        user: &str,
-        indexes: &Range<Index>,
-    ) -> BTreeMap<&'a str, Index> {
+    fn last_in_inbox(self, user: &str, indexes: &Range<Index>) -> BTreeMap<&'a str, Index> {
         let inbox = self.0.marks.inbox(user);
         let new = &inbox[inbox.partition_point(|item| item.index < indexes.start)..];
         let unread = new.iter().filter(|item| {
@@ -83,7 +79,7 @@ impl<'a> Overview<'a> {
     }
 
     /// The rooms and conversations with an entry after an index, of which `user` wants each message.
-    pub(crate) fn rooms_told_in_full(self, user: &'a str, after: Index) -> Vec<&'a str> {
+    fn rooms_told_in_full(self, user: &'a str, after: Index) -> Vec<&'a str> {
         let followed = self.0.marks.by_user().get(user).into_iter().flat_map(|it| &it.followed);
         let followed = followed.filter(|(_, it)| it.notify == Notify::All).map(|it| it.0);
         let followed =
@@ -97,12 +93,7 @@ impl<'a> Overview<'a> {
     }
 
     /// The last message of `room_id` at `indexes` that is no reply, unless `user` has seen it.
-    pub(crate) fn last_unread(
-        self,
-        user: &str,
-        room_id: &str,
-        indexes: &Range<Index>,
-    ) -> Read<Option<Index>> {
+    fn last_unread(self, user: &str, room_id: &str, indexes: &Range<Index>) -> Read<Option<Index>> {
         let seen = self.0.marks.followed(user, room_id).map_or(0, |it| it.since);
         let mut left = indexes.start.max(seen.saturating_add(1))..indexes.end;
         for _ in 0..SKIPPED_MAX {
@@ -125,12 +116,7 @@ impl<'a> Overview<'a> {
         Ok(None)
     }
 
-    pub(crate) fn notification(
-        self,
-        msg: &Message,
-        index: Index,
-        is_personal: bool,
-    ) -> Notification {
+    fn notification(self, msg: &Message, index: Index, is_personal: bool) -> Notification {
         let said = ChatText::parse(msg.content.text());
         let text = said.action().unwrap_or(said.text.into());
         let mut shown = unformatted(&text[..text.floor_char_boundary(TEXT_BYTES_MAX)]).into_owned();

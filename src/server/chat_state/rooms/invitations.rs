@@ -135,7 +135,7 @@ impl Rights<'_> {
     }
 
     /// Refuses a `user` that cannot be in a private room.
-    pub(crate) fn must_be_invitable(self, user: &str) -> Result<(), Denial> {
+    fn must_be_invitable(self, user: &str) -> Result<(), Denial> {
         let role = self.people.account(user).ok_or(Denial::NoAccount)?.role;
         if role < Role::Member && !self.people.is_restricted(user) {
             Err(Denial::PLAIN_GUEST)

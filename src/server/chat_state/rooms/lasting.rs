@@ -96,7 +96,7 @@ impl RoomEditor<'_> {
 
 impl<'a> Rights<'a> {
     /// The first user who happened to join a room moderates it, and may describe it. To close it takes more.
-    pub(crate) fn check_room_change(
+    fn check_room_change(
         self,
         id: &str,
         room_id: &str,

@@ -98,7 +98,7 @@ impl Rooms {
         }
     }
 
-    pub(crate) fn change_rules(&mut self, room_id: &str, change: impl FnOnce(&mut RoomRules)) {
+    pub(super) fn change_rules(&mut self, room_id: &str, change: impl FnOnce(&mut RoomRules)) {
         let rules = self.rules.entry(room_id.into()).or_default();
         let changed = Arc::make_mut(rules);
         let before = changed.rules.clone();

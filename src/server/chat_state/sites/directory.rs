@@ -112,7 +112,7 @@ impl Directory {
         self.home(subject) == Some(&self.own)
     }
 
-    pub(crate) fn is_foreign(&self, subject: &Subject) -> bool {
+    pub(super) fn is_foreign(&self, subject: &Subject) -> bool {
         self.home(subject).is_some_and(|home| *home != self.own)
     }
 
@@ -192,7 +192,7 @@ impl Directory {
 
 impl Sites {
     /// Whether this site writes the record of `subject` now.
-    pub(crate) fn publishes(&self, subject: &Subject) -> bool {
+    pub(super) fn publishes(&self, subject: &Subject) -> bool {
         self.standing == Standing::Linked && self.directory.is_own(subject)
     }
 }
@@ -211,7 +211,7 @@ impl Publisher<'_> {
     }
 
     /// Brings all records of this site up to date.
-    pub(crate) fn publish_all(&mut self) {
+    pub(super) fn publish_all(&mut self) {
         for subject in self.sites.directory.records.keys().cloned().collect::<Vec<_>>() {
             self.publish_subject(&subject, None);
         }
@@ -228,7 +228,7 @@ impl Stamps<'_> {
     }
 
     /// It follows the clock, so it also exceeds the versions that a restore has lost.
-    pub(crate) fn next_version(self, subject: &Subject) -> Stamp {
+    pub(super) fn next_version(self, subject: &Subject) -> Stamp {
         self.version(subject).saturating_add(1).max(self.now.ms.saturating_mul(1000))
     }
 }
@@ -243,7 +243,7 @@ impl ReplicatedStorage {
         }
     }
 
-    pub(crate) fn move_home(&mut self, subject: &Subject, home: String) {
+    pub(super) fn move_home(&mut self, subject: &Subject, home: String) {
         let value = self.sites.directory.value(subject).cloned().unwrap_or(Value::Granted);
         self.take_record(
             subject,
@@ -252,7 +252,7 @@ impl ReplicatedStorage {
     }
 
     /// Stores `record` unless it is outdated, and makes the state agree with it.
-    pub(crate) fn take_record(&mut self, subject: &Subject, record: &Arc<Record>) {
+    pub(super) fn take_record(&mut self, subject: &Subject, record: &Arc<Record>) {
         let (directory, name) = (&self.sites.directory, &*subject.name);
         if record.version <= self.stamps().version(subject)
             || !directory.is_held_by(subject, &directory.own)

@@ -19,7 +19,7 @@ use crate::server::planted::ChatFault;
 const PREPARED: &str = "the entry was prepared";
 
 impl Mirror<'_> {
-    pub(crate) fn mirror_message(
+    fn mirror_message(
         &mut self,
         msg: Message,
         target: Option<Index>,
@@ -59,7 +59,7 @@ impl Mirror<'_> {
         }
     }
 
-    pub(crate) fn store_copy(&mut self, msg: Entry, ms: u64, mut details: Details) {
+    fn store_copy(&mut self, msg: Entry, ms: u64, mut details: Details) {
         let (seq, text) = (self.now.index, ChatText::parse(msg.content.text()));
         let thread = self.edit_messages().join_thread(&msg, seq, ms);
         (details.thread, details.in_room) =
@@ -99,7 +99,7 @@ impl Mirror<'_> {
         Details { edited_ms, reactions, pinned, ..details }
     }
 
-    pub(crate) fn mirror_change(
+    fn mirror_change(
         &mut self,
         said: &Message,
         cause: Option<Cause>,
@@ -137,7 +137,7 @@ impl Mirror<'_> {
         self.sites.notify(Notice::Like(self.now.stamp(edit), Effect::Noted));
     }
 
-    pub(crate) fn mirror_deletion(&mut self, room_id: &str, of: Index, details: &Details) {
+    fn mirror_deletion(&mut self, room_id: &str, of: Index, details: &Details) {
         let seq = self.now.index;
         if !self.messages.delete(room_id, of, seq) {
             // It came as a tombstone. A site that copies from this one may have the text.
@@ -152,7 +152,7 @@ impl Mirror<'_> {
     }
 
     /// If an ERASE has just added a row to a room that this site is copying, that repeats the last `stamp`. So it is sent to no other site.
-    pub(crate) fn keep_row_local(&mut self, room_id: &str, stamp: super::Stamp) {
+    pub(super) fn keep_row_local(&mut self, room_id: &str, stamp: super::Stamp) {
         let seq = self.now.index;
         let has_row = self.messages.summary(room_id).is_some_and(|it| it.last == seq);
         if has_row && !self.sites.publishes(&Class::Room.of(room_id)) {

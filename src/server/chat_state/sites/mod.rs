@@ -175,14 +175,14 @@ impl Sites {
         self.directory.own.is_empty()
     }
 
-    pub(crate) fn notify(&mut self, notice: Notice) {
+    fn notify(&mut self, notice: Notice) {
         self.untold.notices.push(notice);
     }
 }
 
 impl ReplicatedStorage {
     /// Makes sure that a SITE entry finds its blocks in memory.
-    pub(crate) fn prepare_for_sites(&self, entry: &Entry) -> Read<()> {
+    pub(super) fn prepare_for_sites(&self, entry: &Entry) -> Read<()> {
         match Change::of(entry) {
             Some(Change::Row(room_id, row)) => {
                 self.messages.prepare(Some(&room_id), Needs::Entry(row.target))
@@ -218,7 +218,7 @@ impl ReplicatedStorage {
         effect
     }
 
-    pub(crate) fn apply_change(&mut self, change: Change) -> Result<(), Denial> {
+    fn apply_change(&mut self, change: Change) -> Result<(), Denial> {
         match change {
             Change::Turn(turn) => return self.turn(turn),
             Change::Record(subject, record) => self.take_record(&subject, &record),

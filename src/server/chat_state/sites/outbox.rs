@@ -147,7 +147,7 @@ impl Stamps<'_> {
     }
 
     /// The index of a recent message with this id, which the session of `entry` has sent to its room.
-    pub(crate) fn last_with_id(self, entry: &Message, message_id: &str) -> Option<u64> {
+    pub(super) fn last_with_id(self, entry: &Message, message_id: &str) -> Option<u64> {
         let found =
             self.messages.find(&entry.room_id, Key::Id { user: &entry.sender_id, message_id });
         found.ok()?.iter().rfind(|it| it.session == entry.session)?.seq
@@ -172,7 +172,7 @@ impl Router<'_> {
 
 impl ReplicatedStorage {
     /// Puts `entry` into the outbox.
-    pub(crate) fn defer(&mut self, subject: Subject, entry: &Entry) -> Effect {
+    pub(super) fn defer(&mut self, subject: Subject, entry: &Entry) -> Effect {
         let key = KeyedId::parse(&entry.message_id);
         let is_same = |it: &Entry| match key {
             Some(_) => it.sender_id == entry.sender_id && KeyedId::parse(&it.message_id) == key,
@@ -230,7 +230,7 @@ impl ReplicatedStorage {
     }
 
     /// Judges the entry of another site, unless it is a repeat.
-    pub(crate) fn take_request(&mut self, request: RemoteRequest) {
+    pub(super) fn take_request(&mut self, request: RemoteRequest) {
         let RemoteRequest { from, subject, number, oldest, seen, entry, .. } = request;
         let is_repeat = self.sites.intake.get(&from, &subject).is_some_and(|it| number <= it.last);
         if is_repeat
@@ -254,7 +254,7 @@ impl ReplicatedStorage {
     }
 
     /// The sender's site has checked the login. So the sender has a session here while this one entry is applied.
-    pub(crate) fn decide_for_sender(&mut self, subject: &Subject, entry: &Entry) -> Effect {
+    fn decide_for_sender(&mut self, subject: &Subject, entry: &Entry) -> Effect {
         let (user, now_ms) = (&*entry.sender_id, self.now.ms);
         let Some(id) = session_of(entry) else { return self.decide(subject, entry, now_ms) };
         if self.people.account(user).is_none_or(|it| it.is_disabled) {

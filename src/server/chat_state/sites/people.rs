@@ -35,12 +35,7 @@ impl Files {
     }
 
     /// Returns the number of the photo, or 0.
-    pub(crate) fn install_photo(
-        &mut self,
-        people: &People,
-        name: &str,
-        photo: Option<&FileCopy>,
-    ) -> u64 {
+    fn install_photo(&mut self, people: &People, name: &str, photo: Option<&FileCopy>) -> u64 {
         match self.photo_of(people, name) {
             Some(old) if photo.is_some_and(|it| it.hash == old.hash) => return old.shared.file,
             Some(old) => self.remove(old.shared.file),
@@ -58,13 +53,13 @@ impl Sites {
         !self.is_empty() && self.directory.is_foreign(&Class::Person.of(user))
     }
 
-    pub(crate) fn tell_of_accounts(&mut self) {
+    fn tell_of_accounts(&mut self) {
         self.notify(Notice::Like(Message::of(Kind::Account, "").into(), Effect::Managed));
     }
 }
 
 impl Publisher<'_> {
-    pub(crate) fn publish_person(&mut self, name: &str) {
+    pub(super) fn publish_person(&mut self, name: &str) {
         let subject = Class::Person.of(name);
         if !self.sites.publishes(&subject) {
             return;
@@ -91,7 +86,7 @@ impl Publisher<'_> {
 }
 
 impl Rights<'_> {
-    pub(crate) fn public_rooms_of(self, name: &str) -> BTreeSet<String> {
+    fn public_rooms_of(self, name: &str) -> BTreeSet<String> {
         self.marks
             .followed_by(name)
             .filter(|it| partners(it).is_none() && self.may_read("", it))
@@ -101,7 +96,7 @@ impl Rights<'_> {
 }
 
 impl ReplicatedStorage {
-    pub(crate) fn install_person(&mut self, name: &str, person: &Person) {
+    pub(super) fn install_person(&mut self, name: &str, person: &Person) {
         let former = self.people.account(name).cloned();
         let mut account =
             former.clone().unwrap_or_else(|| Account::new(self.now.index, person.role));
@@ -135,7 +130,7 @@ impl ReplicatedStorage {
     }
 
     /// Each site erases its own copies, so that needs no link to the homes of the rooms.
-    pub(crate) fn remove_person(&mut self, name: &str, is_erased: bool) {
+    pub(super) fn remove_person(&mut self, name: &str, is_erased: bool) {
         let seq = self.now.index;
         // This site may never have known the account.
         if is_erased {
@@ -149,7 +144,7 @@ impl ReplicatedStorage {
     }
 
     /// An account has left all access lists. Its texts leave the outbox, too.
-    pub(crate) fn note_removed_account(&mut self) {
+    pub(super) fn note_removed_account(&mut self) {
         let sites = &mut self.sites;
         let is_gone = |it: &Entry| sites.directory.is_removed(&Class::Person.of(&it.sender_id));
         for subject in sites.outbox.queues.keys().cloned().collect::<Vec<_>>() {

@@ -60,14 +60,14 @@ pub(crate) fn with_references(entry: Message, target: Index, files: &[FileCopy])
 }
 
 impl Files {
-    pub(crate) fn nameless_copy(&self, file: Index) -> Option<FileCopy> {
+    pub(super) fn nameless_copy(&self, file: Index) -> Option<FileCopy> {
         let known = self.file(file)?;
         let upload = Upload { size: known.size, ..Upload::default() };
         Some(FileCopy { shared: SharedFile { file, upload, media: None }, hash: known.hash? })
     }
 
     /// The previews of `files`, and then these.
-    pub(crate) fn copies_of(&self, files: &[SharedFile]) -> Vec<FileCopy> {
+    pub(super) fn copies_of(&self, files: &[SharedFile]) -> Vec<FileCopy> {
         let previews = files.iter().filter_map(|it| self.nameless_copy(it.upload.preview?));
         previews
             .chain(files.iter().filter_map(|it| {
@@ -77,7 +77,7 @@ impl Files {
     }
 
     /// The files that `entry` is to share.
-    pub(crate) fn uploads_of(&self, people: &People, entry: &Message) -> Vec<FileCopy> {
+    pub(super) fn uploads_of(&self, people: &People, entry: &Message) -> Vec<FileCopy> {
         let (named, _) =
             self.uploads_named(people, &entry.sender_id, entry.content.text()).unwrap_or_default();
         self.copies_of(&named.iter().map(|it| it.shared.clone()).collect::<Vec<_>>())
@@ -96,7 +96,7 @@ impl Files {
             .find(|it| upload.name.is_empty() || it.shared.upload == *upload)
     }
 
-    pub(crate) fn reserve_copy(
+    pub(super) fn reserve_copy(
         &mut self,
         now: Now,
         user: String,
@@ -124,12 +124,12 @@ impl Files {
     }
 
     /// Whether the number in `file` is still that of an upload with its bytes.
-    pub(crate) fn is_reserved(&self, file: &FileCopy) -> bool {
+    pub(super) fn is_reserved(&self, file: &FileCopy) -> bool {
         self.file(file.shared.file)
             .is_some_and(|it| it.waiting().is_some() && it.hash == Some(file.hash))
     }
 
-    pub(crate) fn give_file(&mut self, file: &FileCopy, owner: Owner) {
+    pub(super) fn give_file(&mut self, file: &FileCopy, owner: Owner) {
         if let Some(known) = self.file(file.shared.file).cloned() {
             self.insert(file.shared.file, KnownFile { owner, ..known }.into());
         }

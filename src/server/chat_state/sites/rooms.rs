@@ -94,7 +94,7 @@ impl Directory {
 }
 
 impl Publisher<'_> {
-    pub(crate) fn publish_room(&mut self, room_id: &str, cause: Option<&Message>) {
+    pub(super) fn publish_room(&mut self, room_id: &str, cause: Option<&Message>) {
         if partners(room_id).is_some() || !self.sites.publishes(&Class::Room.of(room_id)) {
             return;
         }
@@ -135,7 +135,7 @@ impl Publisher<'_> {
         self.publish(subject, Value::Rules(rules.into()));
     }
 
-    pub(crate) fn audience_now(&self, room_id: &str) -> Audience {
+    fn audience_now(&self, room_id: &str) -> Audience {
         let (directory, last) = (&self.sites.directory, self.stamps().last_stamp(room_id));
         let former = directory
             .audience(room_id)
@@ -156,7 +156,7 @@ impl Publisher<'_> {
     }
 
     /// Other sites may need `room_id` now, and its followers name it only while it is public.
-    pub(crate) fn note_audience(&mut self, room_id: &str) {
+    fn note_audience(&mut self, room_id: &str) {
         self.sites.untold.subjects.extend([Class::Rules.of(room_id), Class::Rows.of(room_id)]);
         self.marks.note_moved(room_id);
     }
@@ -164,7 +164,7 @@ impl Publisher<'_> {
 
 impl ReplicatedStorage {
     /// Closes a private room whose rules this site lacks, and drops a room that it may not store.
-    pub(crate) fn install_audience(&mut self, room_id: &str) {
+    pub(super) fn install_audience(&mut self, room_id: &str) {
         let (directory, rules) = (&self.sites.directory, Class::Rules.of(room_id));
         self.sites.untold.subjects.extend([rules.clone(), Class::Rows.of(room_id)]);
         if !directory.is_held_by(&rules, &directory.own) {
@@ -187,7 +187,7 @@ impl ReplicatedStorage {
     }
 
     /// The record `rules` has replaced that of the version `former`.
-    pub(crate) fn take_rules(&mut self, room_id: &str, rules: &Rules, former: Option<Stamp>) {
+    pub(super) fn take_rules(&mut self, room_id: &str, rules: &Rules, former: Option<Stamp>) {
         if self.stamps().last_stamp(room_id) < rules.dropped.0 {
             self.sites.cursors.insert(room_id.into(), (rules.dropped.0, self.now.index));
         }
@@ -205,7 +205,7 @@ impl ReplicatedStorage {
     }
 
     /// Makes the state agree with the rules of `room_id`, unless it is closed for its first copy.
-    pub(crate) fn install_rules(&mut self, room_id: &str) {
+    pub(super) fn install_rules(&mut self, room_id: &str) {
         let waits = self.rooms.group_members(room_id).is_some_and(|it| it.len() == 0)
             && self.stamps().last_stamp(room_id) < self.sites.directory.end_of_first_copy(room_id);
         let Some(rules) = self.sites.directory.rules(room_id).filter(|_| !waits).cloned() else {

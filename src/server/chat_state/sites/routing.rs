@@ -58,7 +58,7 @@ impl Sites {
     }
 
     /// Why a new entry about `subject` is refused instead of waiting.
-    pub(crate) fn why_no_writes(&self, subject: &Subject) -> Option<Denial> {
+    pub(super) fn why_no_writes(&self, subject: &Subject) -> Option<Denial> {
         let (sites, directory) = (self, &self.directory);
         let home = directory.home(subject);
         // The first site grants a new home in place of a removed one.
@@ -82,7 +82,7 @@ impl Sites {
 
 impl Publisher<'_> {
     /// Brings the record of `subject` up to date, if this site writes it. `cause` is the entry that has changed it.
-    pub(crate) fn publish_subject(&mut self, subject: &Subject, cause: Option<&Message>) {
+    pub(super) fn publish_subject(&mut self, subject: &Subject, cause: Option<&Message>) {
         match subject.class {
             Class::Person => self.publish_person(&subject.name),
             Class::Room => self.publish_room(&subject.name, cause),
@@ -97,7 +97,7 @@ impl Publisher<'_> {
 impl Router<'_> {
     /// The `match` has no default, so a new type does not compile until it says where it is decided.
     #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
-    pub(crate) fn route_of(self, entry: &Message) -> Route {
+    pub(super) fn route_of(self, entry: &Message) -> Route {
         use Kind as T;
         let (room_id, content) = (&entry.room_id, &entry.content);
         let is_public_for = |user: &str| !self.0.rights().needs_invitation(user, room_id);
@@ -191,12 +191,12 @@ impl Router<'_> {
         if is_with_guest { Route::Local } else { Route::Home(subject) }
     }
 
-    pub(crate) fn to_person(self, name: &str) -> Route {
+    fn to_person(self, name: &str) -> Route {
         let subject = Class::Person.of(name);
         if self.0.stamps().version(&subject) > 0 { Route::Home(subject) } else { Route::Local }
     }
 
-    pub(crate) fn to_new_person(self, name: &str) -> Route {
+    fn to_new_person(self, name: &str) -> Route {
         let subject = Class::Person.of(name);
         if self.0.sites.directory.is_removed(&subject) {
             return Route::Refused(Denial::Site(
@@ -206,7 +206,7 @@ impl Router<'_> {
         Route::OnlyHere(subject)
     }
 
-    pub(crate) fn route_of_login(self, entry: &Message) -> Route {
+    fn route_of_login(self, entry: &Message) -> Route {
         match entry.content.parse() {
             Ok(LoginEntry::SignedOn(it))
                 if it.link.is_none()
@@ -221,10 +221,7 @@ impl Router<'_> {
         }
     }
 
-    pub(crate) fn route_of_account(
-        self,
-        AccountEntry { change, webhook, .. }: AccountEntry,
-    ) -> Route {
+    fn route_of_account(self, AccountEntry { change, webhook, .. }: AccountEntry) -> Route {
         use AccountContent as A;
         match change {
             A::Token { name, .. } if let Some(webhook) = webhook => {
@@ -255,7 +252,7 @@ impl Router<'_> {
     }
 
     /// Later items need the earlier ones, so none may wait for a name.
-    pub(crate) fn route_of_import(self, item: &ImportItem) -> Route {
+    fn route_of_import(self, item: &ImportItem) -> Route {
         if !self.0.sites.publishes(&Class::Team.of("")) {
             return Route::Refused(Denial::Site("only the first site imports"));
         }
@@ -276,7 +273,7 @@ impl Router<'_> {
 
 impl ReplicatedStorage {
     /// Applies an entry of this site's own clients or servers.
-    pub(crate) fn route_own(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+    pub(super) fn route_own(&mut self, entry: &Entry, before_ms: u64) -> Effect {
         let subject = match Router(self).route_of(entry) {
             Route::Local => return self.decide_locally(entry, before_ms),
             Route::Refused(denial) => return Effect::Refused(denial),
@@ -296,7 +293,7 @@ impl ReplicatedStorage {
     }
 
     /// Carries out `entry` as the home of `subject`.
-    pub(crate) fn decide(&mut self, subject: &Subject, entry: &Entry, before_ms: u64) -> Effect {
+    pub(super) fn decide(&mut self, subject: &Subject, entry: &Entry, before_ms: u64) -> Effect {
         let (accounts, is_new) = (
             self.people.accounts().len(),
             self.sites.directory.value(subject) == Some(&Value::Granted),
@@ -320,7 +317,7 @@ impl ReplicatedStorage {
         effect
     }
 
-    pub(crate) fn decide_locally(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+    fn decide_locally(&mut self, entry: &Entry, before_ms: u64) -> Effect {
         let (room_id, content) = (&entry.room_id, &entry.content);
         let founds_room = entry.kind() == Kind::JoinRoom
             && content.parse().is_ok_and(|it: Entrance| it.unused_at.is_some());

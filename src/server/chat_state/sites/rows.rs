@@ -88,18 +88,18 @@ impl Row {
 }
 
 impl Sites {
-    pub(crate) fn cursor(&self, room_id: &str) -> (Stamp, Index) {
+    pub(super) fn cursor(&self, room_id: &str) -> (Stamp, Index) {
         self.cursors.get(room_id).copied().unwrap_or_default()
     }
 }
 
 impl Stamps<'_> {
-    pub(crate) fn last_index(self, room_id: &str) -> Index {
+    fn last_index(self, room_id: &str) -> Index {
         self.messages.summary(room_id).map_or(0, |room| room.last)
     }
 
     /// The stamp up to which this site has `room_id`.
-    pub(crate) fn last_stamp(self, room_id: &str) -> Stamp {
+    pub(super) fn last_stamp(self, room_id: &str) -> Stamp {
         let ((copied, at), last) = (self.sites.cursor(room_id), self.last_index(room_id));
         if last > at.max(self.end_of_former_owners(room_id)) {
             self.sites.epochs.stamp(last)
@@ -109,7 +109,7 @@ impl Stamps<'_> {
     }
 
     /// Up to this index, a conversation was that of others who had these names. That part stays at this site.
-    pub(crate) fn end_of_former_owners(self, room_id: &str) -> Index {
+    fn end_of_former_owners(self, room_id: &str) -> Index {
         let users = partners(room_id).into_iter().flat_map(<[&str; 2]>::from);
         users
             .filter_map(|it| {
@@ -123,7 +123,7 @@ impl Stamps<'_> {
     }
 
     /// The first row after the index `after`, and its stamp.
-    pub(crate) fn next_row(self, room_id: &str, after: Index) -> Read<Option<(Item, Stamp)>> {
+    fn next_row(self, room_id: &str, after: Index) -> Read<Option<(Item, Stamp)>> {
         let Some(item) = self.messages.seek(room_id, Seek::Entry { after })? else {
             return Ok(None);
         };
@@ -193,12 +193,7 @@ impl Stamps<'_> {
     }
 
     /// The row after `index`, which is moved to it. `previous` is the stamp of the one before.
-    pub(crate) fn read_row(
-        self,
-        room_id: &str,
-        index: &mut Index,
-        previous: Stamp,
-    ) -> Read<Option<Row>> {
+    fn read_row(self, room_id: &str, index: &mut Index, previous: Stamp) -> Read<Option<Row>> {
         let Some((item, stamp)) = self.next_row(room_id, *index)? else { return Ok(None) };
         *index = item.seq();
         let details = self.messages.details(room_id, item.seq())?;

@@ -108,7 +108,7 @@ impl Publisher<'_> {
         self.begin(Standing::Linked);
     }
 
-    pub(crate) fn note_removed_site(&mut self, name: &str) {
+    pub(super) fn note_removed_site(&mut self, name: &str) {
         self.sites.unreachable.remove(name);
         self.sites.intake.forget(name);
         if name == self.sites.directory.own {
@@ -117,7 +117,7 @@ impl Publisher<'_> {
     }
 
     /// The account or room `subject` has another home now.
-    pub(crate) fn note_move(&mut self, subject: &Subject) {
+    pub(super) fn note_move(&mut self, subject: &Subject) {
         self.sites.untold.has_moved = true;
         self.sites.notify(Notice::AskAgain(Kind::Rooms));
         if self.sites.publishes(subject) {
@@ -159,7 +159,7 @@ impl Router<'_> {
 }
 
 impl ReplicatedStorage {
-    pub(crate) fn turn(&mut self, turn: Turn) -> Result<(), Denial> {
+    pub(super) fn turn(&mut self, turn: Turn) -> Result<(), Denial> {
         let own = Class::Site.of(&self.sites.directory.own);
         match (turn, self.sites.standing) {
             _ if !self.now.is_upgraded => return Err(Denial::NotAllowed),
@@ -231,7 +231,7 @@ impl ReplicatedStorage {
     }
 
     /// This site becomes the successor of the site `name`.
-    pub(crate) fn remove_site(&mut self, name: &str) -> Result<(), Denial> {
+    fn remove_site(&mut self, name: &str) -> Result<(), Denial> {
         let (subject, own) = (Class::Site.of(name), self.sites.directory.own.clone());
         if self.sites.directory.is_removed(&subject) {
             return Ok(());

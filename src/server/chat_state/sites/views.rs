@@ -54,12 +54,12 @@ impl ReplicatedStorage {
         Stamps { sites, people, messages, files, now: *now }
     }
 
-    pub(crate) fn publisher(&mut self) -> Publisher<'_> {
+    pub(super) fn publisher(&mut self) -> Publisher<'_> {
         let Self { sites, marks, people, rooms, messages, files, now, .. } = self;
         Publisher { sites, marks, people, rooms, messages, files, now: *now }
     }
 
-    pub(crate) fn mirror(&mut self) -> Mirror<'_> {
+    pub(super) fn mirror(&mut self) -> Mirror<'_> {
         let Self { sites, messages, files, marks, trail, imports, people, rooms, now, .. } = self;
         Mirror { sites, messages, files, marks, trail, imports, people, rooms, now: *now }
     }

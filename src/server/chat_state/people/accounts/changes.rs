@@ -12,7 +12,7 @@ use crate::server::chat_state::{Denial, Effect, PeopleEditor};
 impl PeopleEditor<'_> {
     /// The login of a new registration of `user`. It may have used an invitation to choose a password. The error says
     /// that the login does not count.
-    pub(crate) fn login_of(
+    pub(super) fn login_of(
         &mut self,
         user: &str,
         registration: Registration,

@@ -108,17 +108,17 @@ impl Account {
     }
 
     /// Whether there can be a login with a password.
-    pub(crate) fn takes_password(&self) -> bool {
+    pub(super) fn takes_password(&self) -> bool {
         self.linked.is_none() && (self.factor.is_some() || !self.needs_factor)
     }
 
     /// Ends all logins by the entry `seq`, except for those with tokens from an admin.
-    pub(crate) fn end_logins(&mut self, seq: Index) {
+    pub(super) fn end_logins(&mut self, seq: Index) {
         self.tokens.retain(|id, token| !id.is_lasting() && token.source.is_none());
         self.password_since = seq;
     }
 
-    pub(crate) fn drop_expired(&mut self, now_ms: u64) {
+    pub(super) fn drop_expired(&mut self, now_ms: u64) {
         self.tokens.retain(|_, it| !it.is_over(now_ms) || it.source == Some(Source::Owner));
     }
 
@@ -157,7 +157,7 @@ impl People {
         self.accounts.iter().find(|(_, account)| has_it(account)).map(|(name, _)| name)
     }
 
-    pub(crate) fn add_own_token(
+    fn add_own_token(
         &mut self,
         session: &str,
         id: TokenId,

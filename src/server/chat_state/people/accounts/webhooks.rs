@@ -61,7 +61,7 @@ impl PeopleEditor<'_> {
     }
 
     /// Takes `name` out of those `former` rooms into which none of its webhooks posts any more.
-    pub(crate) fn leave_rooms_of_webhooks(&mut self, name: &Name, former: &[Name]) {
+    pub(super) fn leave_rooms_of_webhooks(&mut self, name: &Name, former: &[Name]) {
         let rooms = self.people.rooms_of_webhooks(name);
         for room in former.iter().filter(|room| !rooms.contains(room)) {
             self.edit_rooms().exclude(name, room);

@@ -127,7 +127,7 @@ impl Seen {
     }
 
     /// All of them as texts, oldest first.
-    pub(crate) fn to_texts(&self, session: &str) -> Vec<String> {
+    pub(super) fn to_texts(&self, session: &str) -> Vec<String> {
         let texts = self.runs.iter().flat_map(|run| {
             let (numbers, text) = match run {
                 Run::Numbers(run) => (run.clone(), None),
