@@ -209,6 +209,15 @@ impl LogReplica {
         Ok(())
     }
 
+    /// Refuses other servers until `--recover` has made a new cluster. A leader of the former one would undo the restore.
+    pub(in crate::server) fn check_recovered(&self) -> Result<(), RequestError> {
+        let Some(lost) = self.recover.filter(|it| Some(*it) == self.cluster_id()) else {
+            return Ok(());
+        };
+        let reason = format!("the server with --recover is leaving the cluster with id {lost}");
+        Err(RequestError::WrongCluster { reason })
+    }
+
     /// `--recover`: continues as a new cluster with one server. Does nothing if this server's cluster has another id, so the
     /// setting may stay after the first start.
     fn recover_alone(&mut self, lost: ClusterId, step: &Step) {

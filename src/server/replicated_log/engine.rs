@@ -153,6 +153,7 @@ impl Engine for LogEngine {
                 Ok(false)
             }
             Kind::Hello => {
+                self.log.check_recovered()?;
                 // A disk with fewer records than it had confirmed lacks data that others rely on.
                 let hello: Hello = parse(msg)?;
                 let voters = self.log.voters();

@@ -9,7 +9,7 @@ use crate::domain::{ClusterId, Key, Kind, Message};
 use crate::server::ServerNode;
 use crate::server::server_node::recovery::LogOpening;
 use crate::server::settings::NodeConfig;
-use crate::server::test_cluster::TestCluster;
+use crate::server::test_cluster::{TestCluster, got};
 use crate::storage::snapshot::{Contents, Snapshot};
 use crate::storage::{DataFolder, LogOptions, Seal, Stored, verify};
 
@@ -48,6 +48,20 @@ fn a_snapshot_counts_only_with_the_id_of_its_cluster_or_of_a_later_one() {
     assert_eq!(recovered(Some(&second), &of_first), Ok(()), "from before --recover");
     assert!(recovered(None, &of_first).unwrap_err().contains("lacks the id"));
     assert!(recovered(Some(&first), &of_second).unwrap_err().contains("belongs to the cluster"));
+}
+
+#[test]
+fn a_server_with_recover_refuses_its_former_cluster_even_before_its_first_tick() {
+    let (mut cluster, records) = stopped("raft");
+    let recover = cluster.node("n2").cluster_id();
+    cluster.start_with_log(NodeConfig { recover, ..start("raft", "n1", 2, 1) }, records);
+    assert_eq!(cluster.node("n1").cluster_id(), recover);
+    let end = cluster.connect("n1");
+    cluster.say(&end, cluster.node("n2").hello(end.1));
+    assert!(got(&mut cluster, &end).concat().contains("WRONG_CLUSTER"));
+    cluster.advance(4000);
+    assert!(cluster.node("n1").live_others().is_empty());
+    say(&mut cluster, "n1", "ALONE");
 }
 
 #[test]
