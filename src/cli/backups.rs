@@ -13,14 +13,14 @@ use super::explain::ask_everyone;
 use super::output::{say, show};
 use super::render::columns;
 use super::restore::{RestoreArgs, local_ms, log_in, restore_log};
-use super::source::choice::{chats_in, local_time};
+use super::source::choice::{chats_in, check_folder, local_time};
 use super::source::{Source, private_folder};
 use super::{Outcome, warn};
 use crate::client::AskError;
 use crate::client::status_query::ask;
 use crate::config::key_file::given_key;
 use crate::config::stores::{BucketSettings, Place};
-use crate::domain::content::operation::{Order, Ordered, Progress, Task};
+use crate::domain::content::operation::{NO_PLACE, Order, Ordered, Progress, Task};
 use crate::domain::{ClusterId, Kind, Message};
 use crate::error::StartError;
 use crate::input::quantity::size_text;
@@ -68,7 +68,7 @@ pub(crate) enum BackupsCommand {
     },
     /// Declare that another chat is gone for good: this one gets its bucket, and later deletes its backups
     TakeOver {
-        /// The id of the chat that is gone, as `roundtable explain` names it
+        /// The id of the chat that is gone, as `roundtable explain` names it. The bucket of a chat of version 0.4 needs none
         chat: Option<ClusterId>,
         #[command(flatten)]
         connect: ConnectArgs,
@@ -78,6 +78,7 @@ pub(crate) enum BackupsCommand {
 pub(super) fn run(command: BackupsCommand) -> Result<Outcome, StartError> {
     match command {
         BackupsCommand::List { place, key_file, bucket } => {
+            check_folder(&place)?;
             list(&Backups::new(bucket.open(&place)?, given_key(key_file.as_deref())?.as_ref()))
         }
         BackupsCommand::Now { accept_loss, connect } => {
@@ -179,7 +180,12 @@ fn order_all(connect: &ConnectArgs, task: Task) -> Result<(), StartError> {
                 is_done = true;
             }
             Progress::Failed(reason) => failed.push(format!("{node}: {reason}")),
-            Progress::Skipped(reason) => skipped.push(format!("{node}: {reason}")),
+            Progress::Skipped(reason) => {
+                if reason == NO_PLACE {
+                    warn(&format!("{node} makes no backups"));
+                }
+                skipped.push(format!("{node}: {reason}"));
+            }
             Progress::Working => {}
         }
     }

@@ -8,6 +8,7 @@ use clap::Args;
 use super::args::files::SourceOptions;
 use super::backup::say_last;
 use super::output::{json_line, note, say, show};
+use super::render::local;
 use super::source::Source;
 use super::{Outcome, warn};
 pub use crate::compat::options::ExportArgs;
@@ -117,13 +118,20 @@ pub(super) fn restore(
     let restored = restore_log(args, &source, id, new_key)?;
     let copy_files = || {
         let log = log_in(&args.to, new_key)?;
-        if args.skip.is_empty() {
-            return files::restore(&source, &log.into_state().files.needed_files(), &args.to);
-        }
-        // Another entry may crash the state, too. The server erases the files that it does not need.
-        let (mut needed, present) = (log.named_files(), source.files().listed()?);
-        needed.extend(present.into_iter().filter(|id| id.0 <= log.last()).map(|id| (id, None)));
-        files::restore(&source, &needed, &args.to)
+        let (mut named, present) = (log.named_files(), source.files().listed()?);
+        named.extend(present.into_iter().filter(|id| id.0 <= log.last()).map(|id| (id, None)));
+        // Another entry may crash the state, too.
+        let needed = if args.skip.is_empty() {
+            log.into_state().files.needed_files()
+        } else {
+            named.clone()
+        };
+        files::restore(&source, &needed, &args.to)?;
+        // The deleted ones, for a later `--until`. The server erases them in time, and the chat is whole without them.
+        let (files, deleted) =
+            (Uploads::in_folder(&args.to), named.keys().filter(|id| !needed.contains_key(id)));
+        deleted.take_while(|_| files.is_roomy()).for_each(|id| _ = source.copy_file(*id, &files));
+        Ok(())
     };
     copy_files().map_err(|error| undo.after(&error))?;
     say!("{} is a new data folder of {}", args.to.display(), restored.node_id);
@@ -140,6 +148,16 @@ pub(super) fn restore_log(
 ) -> Result<Restored, StartError> {
     let (stored, log) =
         source.read(&Wanted { until_ms: args.until_ms, skip: args.skip.clone() })?;
+    if let Some(time) = args.until_ms.map(|ms| local(ms).strftime("%Y-%m-%d %H:%M:%S").to_string())
+    {
+        // The first entry has only the members.
+        if log.last() <= 1 {
+            return Err(StartError::Other(format!(
+                "the chat did not exist yet at {time}; check --until"
+            )));
+        }
+        say!("leaving out what happened after {time}");
+    }
     // An entry that crashes the servers would crash this check, too.
     if args.skip.is_empty() {
         let failed = |problem| StartError::Data { path: args.from.clone(), problem, source: None };

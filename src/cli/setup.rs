@@ -27,12 +27,13 @@ use crate::domain::content::{
     AccountContent, ClusterStatus, Liveness, MemberContent, MemberRole, NewLogin, NewToken, Role,
 };
 use crate::domain::ids::Name;
-use crate::domain::{Key, NodeId};
+use crate::domain::{ClusterId, Key, NodeId};
 use crate::error::StartError;
 use crate::explain::risks::TWO_VOTERS;
 use crate::input::address::web_url;
 use crate::input::name;
 use crate::network::tls::ClientTls;
+use crate::storage::verify;
 use crate::visible::visible;
 
 mod home;
@@ -165,7 +166,10 @@ fn restore_into(
         skip: Vec::new(),
         key_file: args.key_file.clone(),
     };
-    let options = SourceOptions { choice: args.choice.clone(), bucket: args.stores.bucket.clone() };
+    let options = SourceOptions {
+        choice: args.choice.clone(),
+        bucket: places::for_restore(args, from, home)?,
+    };
     let restored = restore(&what, &options, Some((home.id()?, key)))?;
     home.set("cluster", &restored.cluster);
     home.set("design", &restored.design);
@@ -218,24 +222,37 @@ pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
     if let Some(name) = &args.site {
         return site::begin(name, home, &key, others);
     }
-    if !home.has_data() {
+    if home.has_data() {
+        // Before the start: servers of the former chat would find each other, and take messages. The start reports any damage.
+        let stored = verify::<()>(&home.data(), Some(&key)).ok();
+        must_be_of(&home, stored.and_then(|it| it.0.cluster_id), &status)?;
+    } else {
         home.set_peers(&status);
     }
     let own = start(&home, &key)?;
-    let own_cluster =
-        patiently(|| own.ask(|address, tls| fetch_status(address, "", tls)))?.cluster_id;
-    if own_cluster.zip(status.cluster_id).is_some_and(|(own, other)| own != other) {
-        let problem =
-            "is from before a restore; stop the server, move this folder away, and join again"
-                .into();
-        return Err(StartError::Data { path: home.data(), problem, source: None });
-    }
+    let running = patiently(|| own.ask(|address, tls| fetch_status(address, "", tls)))?;
+    must_be_of(&home, running.cluster_id, &status)?;
     become_voter(&Servers { tls: own.tls.clone(), ..others }, &home.id()?)?;
     if tell_voters(&settle(&mut home, &key, &own)?) < 3 {
         say!("Join a third machine. For a new token: roundtable invite --server");
     }
     let outcome = conclude(&home, &own);
     places::confirm(&home, &own).map(|()| outcome)
+}
+
+/// Fails if the data of `home`, which has the id `own`, does not belong to `cluster`.
+fn must_be_of(
+    home: &Home,
+    own: Option<ClusterId>,
+    cluster: &ClusterStatus,
+) -> Result<(), StartError> {
+    if own.zip(cluster.cluster_id).is_some_and(|(own, other)| own != other) {
+        let problem =
+            "is from before a restore; stop the server, move this folder away, and join again"
+                .into();
+        return Err(StartError::Data { path: home.data(), problem, source: None });
+    }
+    Ok(())
 }
 
 /// Repeats `step` until it succeeds, is refused for good, or has failed for too long.
@@ -362,7 +379,7 @@ fn conclude(home: &Home, own: &Servers) -> Outcome {
     );
     say!("The settings are in {}.", home.settings_file().display());
     if home.get("backup-to").is_none() {
-        say!("No backup runs until they have --backup-to.");
+        say!("No backup runs until these settings have a place for --backup-to.");
     }
     if !home.is_package {
         say!(

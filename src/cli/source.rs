@@ -53,6 +53,7 @@ impl Source {
         let source = Self { from: from.into(), key: key.cloned(), fetched: None, bucket };
         let place = Place::parse(&from.to_string_lossy()).map_err(StartError::Usage)?;
         let has = |name| from.join(name).exists();
+        choice::check_folder(&place)?;
         if matches!(place, Place::Folder(_))
             && (has("node.json") || !has("backups") && !has("backups.lock"))
         {

@@ -8,7 +8,7 @@ use crate::domain::content::operation::Ownership;
 
 const OWNS_BUCKET: &str = "It owns the bucket for files, so this chat only reads there, deletes nothing, and keeps new files on its disks.";
 const HAS_BACKUPS: &str =
-    "Its backups in the place of --backup-to stay, and a restore will ask which chat you mean.";
+    "Its backups in the place of --backup-to stay, and a restore may ask which chat you mean.";
 
 /// One finding for each other chat.
 pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {

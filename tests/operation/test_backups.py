@@ -5,8 +5,8 @@ import subprocess
 import time
 
 from tests.harness.bots import Bot
-from tests.harness.machines import MachineCase, run
-from tests.harness.servers import ROOT, until
+from tests.harness.machines import MachineCase, run, tokens_in
+from tests.harness.servers import ROOT, listens, until
 
 
 def contents(folder):
@@ -48,12 +48,21 @@ class Folder(MachineCase):
         self.assertEqual(["later" in run("export", self.place, "bot", *flags).stdout for flags in (old, self.key)], [False, True])
         self.assertIn("no such backup", run("verify", self.place, *self.key, "--generation=monday", code=1).stderr)
         self.assertIn("before --until", run("backups", "try", self.place, *self.key, "--until=2999-01-01").stderr)
+        self.assertIn("did not exist yet", run("backups", "try", self.place, *self.key, "--until=1999-01-01", code=1).stderr)
+        for slip, words in [("absent", "does not exist"), ("backups", f"name {self.place}\n")]:
+            self.assertIn(words, run("backups", "try", self.place / slip, *self.key, code=1).stderr)
         self.assertEqual(contents(self.place), before)
+
+        # The deleted file outlasts a restore, and the old data is not started again.
+        far_east = datetime.datetime.fromtimestamp(moment, datetime.timezone(datetime.timedelta(hours=14)))
+        token, _ = tokens_in(self.spare.set_up("init", "--restore", self.place, *self.key))
+        self.assertIn("intact: 1", run("backups", "try", self.spare.data, *self.key, "--until", far_east.isoformat()).stdout)
+        self.assertIn("from before a restore", self.chat.set_up("join", token, code=1).stderr)
+        self.assertFalse(listens(self.chat.ip, self.chat.port))
 
         old_key = self.chat.key.rename(self.folder() / "old.key")
         run("key", "create", self.chat.key)
         self.chat.data.rename(self.chat.folder / "data.old")
-        far_east = datetime.datetime.fromtimestamp(moment, datetime.timezone(datetime.timedelta(hours=14)))
         self.chat.set_up("init", "--restore", self.place, "--key-file", old_key, "--until", far_east.isoformat())
         self.assertEqual(self.bot.texts(self.chat, "lobby"), ["first", "a.bin"])
         self.assertEqual(self.bot.ask(self.chat, "GET", f"files/{file}"), (200, b"signed"))

@@ -67,12 +67,22 @@ class InBucket(MachineCase):
         self.assertNotIn(old_id, run("backups", "try", *source).stdout)
         until("the bucket has its files", lambda: {int(name.split("-")[0]) for name in self.store.names("own/files/")} == {shared[new][1], later})
         new.back_up()
-        self.assertNotIn(old_id, run("backups", "list", *source).stdout)
+        self.assertIn(old_id, run("backups", "list", *source).stdout)
+        new.restart(backup_every="2s")
+        until("the old backups have aged out", lambda: old_id not in run("backups", "list", *source).stdout)
+
+        # A machine that is set up knows its store.
+        new.close()
+        new.data.rename(new.folder / "data.old")
+        self.assertIn("settings.json first", new.set_up("init", "--restore", *source, "--files-at=s3://chat/other", code=2).stderr)
+        new.set_up("init", "--restore", *source[:3])
+        self.assertEqual(bot.ask(new, "GET", f"files/{later}"), (200, b"later"))
 
     def test_a_refusal_is_reported_until_it_ends(self):
         self.begin("deny")
         self.chat.back_up()
-        for denied in ("PUT", "DELETE"):
+        for denied in ("GET", "PUT", "DELETE"):
+            before = self.chat.last_backup()
             self.gate.fate = lambda method, _, denied=denied: method == denied and "deny"
             self.assertIn("AccessDenied", self.chat.operate("backups", "now", code=1).stderr)
             self.chat.restart()
@@ -81,6 +91,7 @@ class InBucket(MachineCase):
                 self.assertIn("AccessDenied", self.spare.set_up("init", *self.flags, *self.gate.flags, code=1).stderr)
             self.gate.fate = lambda *_: None
             until("it is mended", lambda: self.chat.metric("backup_failing") == 0)
+            self.assertGreater(self.chat.last_backup(), before)
         self.assertEqual(run("backups", "list", *self.source).stdout.count("complete"), 1)
 
     def back_up_and_kill(self, number):

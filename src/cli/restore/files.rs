@@ -33,7 +33,11 @@ pub(super) fn restore(source: &Source, needed: &NeededFiles, to: &Path) -> Resul
         sound.extend(source.copy_file(*id, &files)?.then_some(*id));
     }
     move_out()?;
-    let remedy = "all else is restored; copy it from another backup, or delete its message";
+    let remedy = if source.leaves_files_to_bucket() {
+        "all else is restored; this folder was only a cache, so the server needs the former --files-at"
+    } else {
+        "all else is restored; copy it from another backup, or delete its message"
+    };
     if let Err(lost) = source.require(needed, |id| Ok(sound.contains(&id)), remedy) {
         warn(&lost.to_string());
     }

@@ -100,7 +100,7 @@ impl Home {
         }
         if !home.is_new {
             say!(
-                "This machine is set up already. Its settings count, not the flags of this command."
+                "This machine is set up already. Its server keeps its settings: flags of this command do not change them."
             );
         } else if !home.is_package {
             home.set("data", &home.data().to_string_lossy());

@@ -2,13 +2,15 @@
 
 use std::path::Path;
 
-use super::Home;
+use clap::{Args as _, FromArgMatches as _};
+
+use super::{Home, InitArgs};
 use crate::cli::backups::order;
 use crate::cli::connect::Servers;
 use crate::cli::output::say;
-use crate::cli::warn;
+use crate::cli::{text_of, warn};
 use crate::client::fetch_status;
-use crate::config::stores::{Place, StoreSettings};
+use crate::config::stores::{BucketSettings, Place, StoreSettings};
 use crate::domain::content::enrolment::{Setting, Shared};
 use crate::domain::content::operation::{Progress, Task};
 use crate::error::StartError;
@@ -75,6 +77,32 @@ pub(super) fn check(
     Ok(())
 }
 
+/// How a restore reaches the store. A machine that is set up knows that, and its files must go where its server will look for them.
+pub(super) fn for_restore(
+    args: &InitArgs,
+    from: &Path,
+    home: &Home,
+) -> Result<BucketSettings, StartError> {
+    let typed = args.given.read()?;
+    if let Some(Setting::Value(place)) = typed.get("files-at")
+        && home.get("files-at").map(|it| Place::parse(&it)) != Some(Place::parse(place))
+    {
+        return Err(StartError::Usage(format!(
+            "this machine does not keep its files at {place}; change that in {} first",
+            home.settings_file().display()
+        )));
+    }
+    if home.is_new() || typed.contains_key("s3-endpoint") || !from.starts_with("s3:") {
+        return Ok(args.stores.bucket.clone());
+    }
+    let command = BucketSettings::augment_args(clap::Command::new("init").no_binary_name(true));
+    let flags = command.get_arguments().filter_map(clap::Arg::get_long);
+    let words: Vec<_> = flags.filter_map(|it| Some(format!("--{it}={}", home.get(it)?))).collect();
+    let read =
+        command.try_get_matches_from(words).and_then(|it| BucketSettings::from_arg_matches(&it));
+    read.map_err(|it| StartError::Usage(text_of(&it)))
+}
+
 /// Waits until the server has written to its places, and says whose they are. A later start only warns: it must work while a store is down.
 pub(super) fn confirm(home: &Home, own: &Servers) -> Result<(), StartError> {
     if home.get("backup-to").or_else(|| home.get("files-at")).is_none() {
@@ -84,7 +112,7 @@ pub(super) fn confirm(home: &Home, own: &Servers) -> Result<(), StartError> {
         Progress::Done(text) => say!("{}", visible_lines(&text)),
         Progress::Failed(fault) | Progress::Skipped(fault) => {
             let problem = format!(
-                "the server runs, but has not written to its place for backups or files: {fault}; mend that or the settings, and restart it"
+                "the server runs, but has not written to its place for backups or files: {fault}; it keeps trying, and needs a restart only if you change its settings"
             );
             if home.is_new() {
                 return Err(StartError::Other(problem));

@@ -3,6 +3,7 @@
 use crate::cli::args::files::Choice;
 use crate::cli::render::{columns, local};
 use crate::cli::warn;
+use crate::config::stores::Place;
 use crate::domain::ClusterId;
 use crate::error::StartError;
 use crate::objects::generations::chats::Chats;
@@ -10,6 +11,25 @@ use crate::objects::generations::{Backups, Generation};
 
 pub(in crate::cli) fn local_time(generation: &Generation) -> String {
     local(generation.ms()).strftime("%Y-%m-%d %H:%M:%S").to_string()
+}
+
+/// Names the usual slips in the path of a folder.
+pub(in crate::cli) fn check_folder(place: &Place) -> Result<(), StartError> {
+    let Place::Folder(path) = place else { return Ok(()) };
+    let is_place = |it: &&std::path::Path| {
+        path.starts_with(it.join("backups")) && it.join("backups.lock").exists()
+    };
+    let problem = match path.ancestors().find(is_place) {
+        _ if path.try_exists().is_ok_and(|exists| !exists) => {
+            "does not exist, so it is not the data folder of a server, nor a place of backups"
+                .into()
+        }
+        Some(above) if !["node.json", "backups"].iter().any(|it| path.join(it).exists()) => {
+            format!("is only a part of the backups; name {}", above.display())
+        }
+        _ => return Ok(()),
+    };
+    Err(StartError::Data { path: path.clone(), problem, source: None })
 }
 
 /// Fails if the place has no generation.
@@ -42,12 +62,13 @@ pub(super) fn choose(
         return Err(refuse("no such backup; see: roundtable backups list"));
     }
     let mut usable: Vec<_> = named.iter().copied().filter(|it| backups.has_key_of(it)).collect();
+    let mut wrong_key = "this backup, but it needs the --key-file with which it was made";
     if choice.chat.is_none() && choice.generation.is_none() {
+        wrong_key = "only backups that need another --key-file";
         let candidates = chats.candidates(backups);
         usable.retain(|it| candidates.contains(&it.cluster));
     }
-    let newest =
-        *usable.last().ok_or_else(|| refuse("only backups that need another --key-file"))?;
+    let newest = *usable.last().ok_or_else(|| refuse(wrong_key))?;
     let mut ids: Vec<_> = usable.iter().map(|it| it.cluster).collect();
     ids.dedup();
     if ids.len() > 1 {

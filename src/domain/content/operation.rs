@@ -102,6 +102,9 @@ pub(crate) enum Task {
     },
 }
 
+/// Why a server without backups skips an order.
+pub(crate) const NO_PLACE: &str = "it has no --backup-to";
+
 /// The answer to an [`Order`]. A server before version 0.5 sends its status instead.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Ordered {

@@ -12,7 +12,7 @@ use crate::domain::ClusterId;
 pub(crate) struct Chats {
     pub(crate) generations: BTreeMap<ClusterId, BTreeSet<Generation>>,
     /// For each cluster that is gone: since when, in milliseconds since 1970, and the one that replaces it.
-    gone: BTreeMap<ClusterId, (u64, ClusterId)>,
+    pub(super) gone: BTreeMap<ClusterId, (u64, ClusterId)>,
 }
 
 impl Chats {

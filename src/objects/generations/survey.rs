@@ -75,7 +75,12 @@ impl Backups {
     }
 
     /// Removes the outdated generations of a `survey`, and all that no remaining one needs.
-    pub(crate) fn prune(&self, survey: &Survey, keep: usize, now_ms: u64) -> io::Result<()> {
+    pub(crate) fn prune(
+        &self,
+        survey: &Survey,
+        (keep, every_ms): (usize, u64),
+        now_ms: u64,
+    ) -> io::Result<()> {
         let Some(newest) = survey.keys().rfind(|it| it.ms() <= now_ms) else { return Ok(()) };
         for old in outdated(survey, keep, now_ms).iter().filter(|it| it.format <= super::FORMAT) {
             self.store.delete(&old.manifest_path())?;
@@ -92,7 +97,10 @@ impl Backups {
         }
         unused.keys().try_for_each(|name| self.store.delete(&newest.path(name)))?;
         if survey.values().filter(|it| it.is_whole()).count() >= keep {
-            self.remove_replaced(newest.cluster)?;
+            self.remove_replaced(
+                newest.cluster,
+                now_ms.saturating_sub(every_ms.saturating_mul(keep as u64)),
+            )?;
         }
         Ok(())
     }
@@ -111,13 +119,16 @@ impl Backups {
         Ok(stored)
     }
 
-    /// Removes the backups of the clusters that `own` replaces.
-    fn remove_replaced(&self, own: ClusterId) -> io::Result<()> {
+    /// Removes the backups of the clusters that `own` replaces, and that were gone by `latest_ms`. One that still runs has shown it since.
+    fn remove_replaced(&self, own: ClusterId, latest_ms: u64) -> io::Result<()> {
         if self.store.list(&path_in(own, "replaces/"))?.is_empty() {
             return Ok(());
         }
+        let chats = self.chats()?;
         // The earliest first, because only its successor names it.
-        for old in self.chats()?.replaced_by(own).into_iter().rev() {
+        for old in
+            chats.replaced_by(own).into_iter().rev().filter(|it| chats.gone[it].0 <= latest_ms)
+        {
             for folder in ["done/", ""].map(|it| path_in(old, it)) {
                 let mut names = self.store.list(&folder)?.into_keys();
                 names.try_for_each(|name| self.store.delete(&format!("{folder}{name}")))?;

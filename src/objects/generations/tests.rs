@@ -38,7 +38,7 @@ fn write(backups: &Backups, of: u64, second: u64, numbers: &[u64]) -> Generation
 /// Lets a cluster keep two generations. Returns the seconds of all that remain in the place.
 fn prune(backups: &Backups, of: u64) -> Vec<u64> {
     let survey = backups.survey(&backups.of_cluster(cluster(of)).unwrap()).unwrap();
-    backups.prune(&survey, 2, NOW_MS).unwrap();
+    backups.prune(&survey, (2, 1000), NOW_MS).unwrap();
     let all: BTreeSet<_> = backups.chats().unwrap().generations.into_values().flatten().collect();
     all.iter().map(|it| it.ms() / 1000).collect()
 }
@@ -92,6 +92,8 @@ fn the_backups_of_a_replaced_cluster_go_last_and_only_if_it_was_gone() {
     write(&backups, 3, 8, &[1]);
     assert_eq!(prune(&backups, 3), [5, 7, 8]);
     assert!(backups.store.list(&path_in(cluster(1), "")).unwrap().is_empty());
+    backups.replace(cluster(3), cluster(4), NOW_MS - 1999).unwrap();
+    assert_eq!(prune(&backups, 3), [5, 7, 8], "less than two intervals ago");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Takes an operator's [`Order`] for the threads that use the bucket and the backups, and answers with its progress.
 
 use super::ServerNode;
-use crate::domain::content::operation::{Order, Ordered, Progress, Task};
+use crate::domain::content::operation::{NO_PLACE, Order, Ordered, Progress, Task};
 use crate::error::RequestError;
 use crate::server::core::{Handled, Request};
 
@@ -29,7 +29,7 @@ impl ServerNode {
         }
         let is_for_bucket = !matches!(order.task, Task::BackUp { .. }) && stores.files.is_some();
         if stores.backups.is_none() && !is_for_bucket {
-            return Progress::Skipped("it has no --backup-to".into());
+            return Progress::Skipped(NO_PLACE.into());
         }
         if orders.len() >= ORDERS_MAX {
             let Some(ended) = orders.iter().position(|it| it.1 != Progress::Working) else {

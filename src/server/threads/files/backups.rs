@@ -106,7 +106,7 @@ impl Schedule<'_> {
                 continue;
             }
             let (begin, done) = (Instant::now(), self.look(ordered.map(|it| it.1)));
-            self.note_fault(done.as_ref().err());
+            self.note_fault(done.as_ref().err(), ordered.map(|it| it.1));
             if self.ledger != saved {
                 match self.ledger.write(self.data) {
                     Ok(()) => saved = self.ledger.clone(),
@@ -147,7 +147,9 @@ impl Schedule<'_> {
 
     /// Does what is due. An operator may have ordered a generation at `ordered_ms`.
     fn look(&mut self, ordered_ms: Option<u64>) -> io::Result<Progress> {
-        let lock = self.plan.to.lock_file()?;
+        let lock = self.plan.to.lock_file().map_err(|error| {
+            io::Error::other(format!("the folder in --backup-to cannot be used: {error}"))
+        })?;
         let is_taken =
             matches!(lock.as_ref().map(File::try_lock), Some(Err(TryLockError::WouldBlock)));
         self.survey()?;
@@ -173,9 +175,11 @@ impl Schedule<'_> {
             _ => Progress::Failed(self.lack().or_else(|| self.loss()).unwrap_or_default()),
         };
         if !self.is_pruned && self.server.is_in_charge(self.plan) {
-            self.backups.prune(&self.survey, self.plan.keep, now_ms()).map_err(|error| {
-                io::Error::other(format!("it was written, but old generations stay: {error}"))
-            })?;
+            self.backups.prune(&self.survey, (self.plan.keep, self.every_ms()), now_ms()).map_err(
+                |error| {
+                    io::Error::other(format!("it was written, but old generations stay: {error}"))
+                },
+            )?;
             self.survey()?;
             self.is_pruned = true;
         }
@@ -253,8 +257,11 @@ impl Schedule<'_> {
         })
     }
 
-    fn note_fault(&mut self, error: Option<&io::Error>) {
+    fn note_fault(&mut self, error: Option<&io::Error>, ordered_ms: Option<u64>) {
         let failure = error.map(io::Error::to_string);
+        if self.ledger.failure.is_none() && self.server.is_in_charge(self.plan) {
+            self.ledger.failure = ordered_ms.zip(failure.clone());
+        }
         let failure = failure.or_else(|| self.ledger.failure.clone().map(|it| it.1));
         let faults = [failure, self.lack(), self.loss()].into_iter().flatten();
         let fault = faults.reduce(|all, next| format!("{all}; {next}"));

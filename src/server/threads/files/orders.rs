@@ -119,13 +119,14 @@ impl FileService<'_> {
             let backups = self.backups_in(plan);
             if !backups.of_cluster(old)?.is_empty() {
                 backups.replace(own, old, now_ms())?;
-                taken.push(format!("the backups of {old} in {}", plan.to));
+                taken.push(format!("the backups of {old} in {}, which it deletes after --backup-keep times --backup-every", plan.to));
             }
             self.note_other_chats(plan, own)?;
         }
         if taken.is_empty() {
-            let reason = "its places have nothing of that chat; roundtable explain names the id";
-            return Ok(Progress::Skipped(reason.into()));
+            let reason = from
+                .map_or("name the chat that is gone", |_| "its places have nothing of that chat");
+            return Ok(Progress::Skipped(format!("{reason}; roundtable explain shows the id")));
         }
         let done = format!("this chat now owns {}", taken.join(" and "));
         log::info!("by an operator's order, {done}");
