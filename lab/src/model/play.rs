@@ -15,7 +15,7 @@ use super::driver::{Checked, Driver, Finding, Ms};
 use super::judge::Judge;
 use super::known::{Known, Moment};
 use super::requests::{address, api_request, request};
-use super::session::{Answer, token_of};
+use super::session::{Answer, frame, text, token_of};
 use super::situation::Situation;
 use super::story::{Action, Stage, Story};
 
@@ -135,9 +135,20 @@ impl Player {
                 json!({"type": if status < 300 { "ACK" } else { "ERROR" }, "content": content});
             return self.conclude(attempt, &Answer { frame, ..Answer::default() }, false);
         }
-        let request = request(chat, who, deed, target);
+        let mut request = request(chat, who, deed, target);
+        // Some programs ask what a title means, and the others take it for an id.
+        if matches!(deed, Deed::PostByTitle(_, number) if number % 2 == 0)
+            && self.situation.is_whole()
+        {
+            let question =
+                frame("RESOLVE", "", json!({"of": "room", "names": [address(chat, deed)]}));
+            let answer = self.clients.insist(who, &question)?.frame;
+            if let Some(id) = answer["content"]["found"][0]["ids"].get(0) {
+                request["room_id"] = id.clone();
+            }
+        }
         if deed.place(chat).is_some() && self.situation.is_whole() {
-            self.clients.screen(who).open(address(chat, deed));
+            self.clients.screen(who).open(text(&request["room_id"]));
         }
         if self.situation.is_whole() {
             let answer = self.clients.insist(who, &request)?;
