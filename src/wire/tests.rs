@@ -36,9 +36,10 @@ fn examples() -> Vec<(&'static str, &'static str)> {
         if line.starts_with('{') {
             assert_ne!(content_type, "", "no type is named before {line}");
             found.push((content_type, line));
-        } else if let Some((before, _)) = ["`](../../src/domain/", "`](../../src/server/sites/"]
-            .iter()
-            .find_map(|it| line.split_once(it))
+        } else if let Some((before, _)) =
+            ["`](../../src/domain/", "`](../../src/server/replicated_log/sites/"]
+                .iter()
+                .find_map(|it| line.split_once(it))
         {
             content_type = before.rsplit_once("[`").unwrap().1;
         } else if line.contains("<!-- no struct -->") {

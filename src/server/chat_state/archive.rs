@@ -84,11 +84,12 @@ impl Archivist<'_> {
         ArchivedRoom {
             id: id.into(),
             readers,
+            read_only: access.is_read_only(),
             title: access.about.title,
             description: access.about.description,
             topic: rules.and_then(|it| Some(it.topic.as_ref()?.text.clone())).unwrap_or_default(),
             archived,
-            read_only: access.writers == Writers::Invited,
+
             default,
             members,
             invited: self.0.rooms.with_rank(id, Rank::Writer),

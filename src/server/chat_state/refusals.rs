@@ -5,6 +5,11 @@ use crate::domain::content::Role;
 use crate::domain::{Message, RequestError};
 
 impl Denial {
+    pub(super) const NO_MEMBER: Self =
+        Self::Forbidden("this person is no member of the room; invite them first");
+    pub(super) const OTHER_BANNED: Self = Self::Forbidden(
+        "this person is banned from the room; one of its moderators can lift the ban",
+    );
     pub(crate) const NO_READER: Self = Self::Forbidden(
         "this room is not open to you; one of its moderators or an admin can invite you",
     );

@@ -68,13 +68,17 @@ impl Rooms {
         self.shown_as(shown, exist).into_iter().find(|other| other != room_id)
     }
 
-    /// The room whose title a client has taken for the id `room_id`. Older clients convert a title that is no valid id.
+    /// The room whose present or former title a client has taken for the id `room_id`. Older clients convert a title that is no valid id.
     pub(crate) fn mistaken_for(&self, room_id: &str) -> Option<&String> {
         let has_checksum = room_id.rsplit_once('-').is_some_and(|(_, end)| end.len() == 8);
         let fits = |title: &str| {
             key_of(title) == room_id || has_checksum && *Name::of_old(title) == *room_id
         };
-        self.titles().find(|(_, title)| fits(title)).map(|(id, _)| id)
+        let former = self
+            .access()
+            .iter()
+            .flat_map(|(id, it)| it.about.former.iter().map(move |title| (id, title)));
+        self.titles().chain(former).find(|(_, title)| fits(title)).map(|(id, _)| id)
     }
 }
 

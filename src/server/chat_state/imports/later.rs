@@ -89,7 +89,10 @@ impl Imports {
         follow(&mut access.about.title, &old.title, &new.title);
         follow(&mut access.about.description, &old.description, &new.description);
         follow(&mut access.about.is_default, &old.default, &new.default);
-        follow(&mut access.writers, &writers_of(&old), &writers_of(&new));
+        if writers_of(&old) != writers_of(&new) {
+            access.set_writers(writers_of(&new), editor.now);
+            access.stays_read_only |= new.archived && new.read_only && editor.now.is_migrated;
+        }
         self.follow_rules(editor, &room_id, &old, &new);
         self.follow_members(editor, &room_id, &old, &new);
         editor.rooms.prune_access(&room_id);

@@ -21,7 +21,7 @@ use crate::domain::content::import::Readers;
 use crate::domain::content::{AccessChange, ListedRoom, Notify};
 use crate::domain::ids::partners;
 use crate::server::chat_state::audit::acts;
-use crate::server::chat_state::{Denial, Rights, RoomEditor};
+use crate::server::chat_state::{Denial, Now, Rights, RoomEditor};
 
 /// Who may write in a room, among those who may read it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,11 +35,15 @@ pub(crate) enum Writers {
 
 /// The access list of a room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields on the disk")]
 pub struct Access {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_private: bool,
     #[serde(default)]
     pub(crate) writers: Writers,
+    /// While it is archived: whether it was read-only before, and will be so again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) stays_read_only: bool,
     /// One of the [old lists](super::old_lists).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) invited: BTreeSet<String>,
@@ -70,6 +74,15 @@ impl Access {
         };
         let writers = if is_archived { Writers::Nobody } else { Writers::Readers };
         Self { writers, ..access }
+    }
+
+    pub(crate) fn is_read_only(&self) -> bool {
+        self.writers == Writers::Invited || self.stays_read_only
+    }
+
+    pub(crate) fn set_writers(&mut self, writers: Writers, now: Now) {
+        self.stays_read_only = writers == Writers::Nobody && self.is_read_only() && now.is_migrated;
+        self.writers = writers;
     }
 
     /// Whether the room is public, and not archived.
@@ -167,13 +180,14 @@ impl RoomEditor<'_> {
             AccessChange::Public => access.is_private = false,
             // Programs rely on it to shut out all who are not invited, apart from its sender. ROOM keeps the members.
             AccessChange::Private => {
-                access.is_private = true;
-                by.into_iter().for_each(|by| self.change_unrecorded(by, room_id, as_writer));
-                self.drop_uninvited(room_id);
+                if !std::mem::replace(&mut access.is_private, true) || !self.now.is_migrated {
+                    by.into_iter().for_each(|by| self.change_unrecorded(by, room_id, as_writer));
+                    self.drop_uninvited(room_id);
+                }
             }
-            AccessChange::Open => access.writers = Writers::Readers,
-            AccessChange::ReadOnly => access.writers = Writers::Invited,
-            AccessChange::Archived => access.writers = Writers::Nobody,
+            AccessChange::Open => access.set_writers(Writers::Readers, self.now),
+            AccessChange::ReadOnly => access.set_writers(Writers::Invited, self.now),
+            AccessChange::Archived => access.set_writers(Writers::Nobody, self.now),
             AccessChange::Invite(user) => self.change_unrecorded(user, room_id, as_writer),
             AccessChange::Exclude(user) => self.exclude(user, room_id),
         }

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use super::Rooms;
 use super::access::Access;
 use super::members::{Member, Rank};
 use super::membership::MemberChange;
-use crate::domain::content::{Create, InboxItem, Invite, Reason, Role};
+use super::{RoomRules, Rooms};
+use crate::domain::content::{Create, InboxItem, Invite, Reason, Role, Rule};
 use crate::domain::{Index, Message};
 use crate::server::chat_state::sites::Sites;
 use crate::server::chat_state::{Denial, Noted, Now, Rights, RoomEditor};
@@ -100,6 +100,10 @@ impl RoomEditor<'_> {
             (false, false) => {}
         }
         self.people.account(&user).ok_or(Denial::NoAccount)?;
+        let is_banned = |it: &RoomRules| it.bans(&user) && !it.has(&Rule::Invited(user.clone()));
+        if !remove && self.now.is_migrated && self.rooms.rules(room_id).is_some_and(is_banned) {
+            return Err(Denial::OTHER_BANNED);
+        }
         if gives_right {
             self.change_member(&user, room_id, if remove { MemberChange::End } else { ADMIT });
         }

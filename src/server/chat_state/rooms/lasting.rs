@@ -16,6 +16,8 @@ use crate::domain::content::membership::RoomChange;
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::{Denial, Noted, Rights, RoomEditor};
 
+const FORMER_TITLES_MAX: usize = 5;
+
 /// What a room says about itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct About {
@@ -24,9 +26,20 @@ pub(crate) struct About {
     pub(crate) description: String,
     /// Whether new accounts become members, while the room is public and not archived.
     pub(crate) is_default: bool,
+    /// Its last titles as a private room. A program that still uses one must not make a public room by that.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) former: Vec<String>,
 }
 
 impl About {
+    fn rename(&mut self, title: String, remembers: bool) {
+        let former = std::mem::replace(&mut self.title, title);
+        if remembers && !former.is_empty() && former != self.title {
+            self.former.insert(0, former);
+            self.former.truncate(FORMER_TITLES_MAX);
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
@@ -35,8 +48,12 @@ impl About {
 impl Rooms {
     /// The title and the description of `room_id`.
     pub(crate) fn about(&self, room_id: &str) -> &About {
-        static NOTHING: About =
-            About { title: String::new(), description: String::new(), is_default: false };
+        static NOTHING: About = About {
+            title: String::new(),
+            description: String::new(),
+            is_default: false,
+            former: Vec::new(),
+        };
         self.access.get(room_id).map_or(&NOTHING, |access| &access.about)
     }
 }
@@ -62,20 +79,23 @@ impl RoomEditor<'_> {
         change.title.iter().try_for_each(|title| self.check_title(room_id, title))?;
         let closes = change.private == Some(true) && !access.is_private;
         access.is_private = change.private.unwrap_or(access.is_private);
-        access.writers = match (change.archived, access.writers) {
+        let writers = match (change.archived, access.writers) {
             (Some(true), _) => Writers::Nobody,
-            (Some(false), Writers::Nobody) => Writers::Readers,
+            (Some(false), _) if access.is_read_only() => Writers::Invited,
+            (Some(false), _) => Writers::Readers,
             (_, writers) => writers,
         };
+        access.set_writers(writers, self.now);
         if change.default == Some(true) && !access.is_open() {
             return Err(Denial::ClosedDefault);
         }
         let record = acts::of_room(&change, room_id);
-        access.about = About {
-            is_default: change.default.unwrap_or(access.about.is_default) && access.is_open(),
-            title: change.title.unwrap_or(access.about.title),
-            description: change.description.unwrap_or(access.about.description),
-        };
+        access.about.is_default =
+            change.default.unwrap_or(access.about.is_default) && access.is_open();
+        access.about.description = change.description.unwrap_or(access.about.description);
+        if let Some(title) = change.title {
+            access.about.rename(title, access.is_private && self.now.is_migrated);
+        }
         if change.is_new {
             self.found_room(room_id, Access { is_created: true, ..access }, Some(user));
             self.enter(user, room_id);
@@ -85,8 +105,7 @@ impl RoomEditor<'_> {
                 old_lists::admit_closer(self, user, room_id);
             }
             let known = self.rooms.access_mut(room_id);
-            (known.is_private, known.writers, known.about) =
-                (access.is_private, access.writers, access.about);
+            *known = Access { invited: std::mem::take(&mut known.invited), ..access };
             self.trail.note(record);
             self.marks.note_access_changed(room_id);
         }

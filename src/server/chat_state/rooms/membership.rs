@@ -158,7 +158,7 @@ impl RoomEditor<'_> {
         let joined = self.rooms.records(room_id).filter(|it| it.1.rank < Rank::Invited);
         for user in joined.map(|it| it.0.clone()).collect::<Vec<_>>() {
             self.change_unrecorded(&user, room_id, MemberChange::Moderate(false));
-            self.end_membership(&user, room_id);
+            self.change_member(&user, room_id, MemberChange::End);
         }
     }
 

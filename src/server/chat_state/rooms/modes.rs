@@ -1,5 +1,6 @@
 //! JOIN_ROOM, TOPIC and MODE: the first moderator of a room, its topic and its rules.
 
+use super::members::Rank;
 use super::membership::MemberChange;
 use super::{RoomRules, old_lists};
 use crate::domain::content::{Entrance, Mode, ModeChange, Topic, TopicChange};
@@ -84,8 +85,15 @@ impl RoomEditor<'_> {
         let mut rules = self.rights().present_rules(room_id);
         let (before, mut role) = (rules.clone(), None);
         let is_unknown = |user: &Name| self.people.owner_since(user).is_none();
+        let is_outsider =
+            |user: &str| self.now.is_migrated && self.rooms.member(user, room_id).is_none();
         match &change {
             ModeChange::Moderator(user) if is_unknown(user) => return Err(Denial::NoUser),
+            ModeChange::Moderator(user)
+                if is_outsider(user) && self.rights().needs_invitation(user, room_id) =>
+            {
+                return Err(Denial::NO_MEMBER);
+            }
             ModeChange::Moderator(user) => role = Some((user, true)),
             ModeChange::Member(user) => role = Some((user, false)),
             ModeChange::OpenTopic => rules.has_fixed_topic = false,
@@ -96,11 +104,18 @@ impl RoomEditor<'_> {
             ModeChange::Rule(rule) => rules.add(rule.clone(), self.now.index)?,
             ModeChange::NoRule(rule) => rules.remove(rule),
         }
+        // Otherwise no list of members would show the right.
+        let joins =
+            role.is_some_and(|(user, on)| on && is_outsider(user) && self.people.has_account(user));
         let has_new_rules = rules != before;
         self.rooms.change_rules(room_id, |known| *known = rules);
         let role =
             role.filter(|(user, wanted)| self.rights().is_moderator(user, room_id) != *wanted);
         if let Some((user, moderates)) = role {
+            if joins {
+                self.change_unrecorded(user, room_id, MemberChange::Admit(Rank::Invited));
+                self.tell_invited(user, room_id, entry);
+            }
             self.change_member(user, room_id, MemberChange::Moderate(moderates));
         } else if has_new_rules {
             self.trail.note(acts::of_mode(&change, room_id));

@@ -176,6 +176,13 @@ fn the_released_way_to_close_a_room_keeps_only_the_invited() {
     set_access(&mut state, json!("public"));
     must(&mut state, "dee", Kind::Follow, json!({}));
     set_access(&mut state, json!("private"));
+    assert_eq!(last_acts(&state), [" removed dee from #one", " made #one private"]);
+    must(
+        &mut state,
+        "eve",
+        Kind::Account,
+        json!({"kind": "access", "room": "one", "change": "private"}),
+    );
     assert_eq!(state.rights().members("one").to_vec(), ["ann", "bob", "cy"]);
 }
 
@@ -231,4 +238,45 @@ fn a_link_ends_with_the_right_of_its_maker() {
 fn a_site_of_an_earlier_version_reads_each_refusal() {
     assert_eq!(json!(Denial::READ_ONLY), "not_allowed");
     assert_eq!(serde_json::from_value::<Denial>(json!("not_allowed")).unwrap(), Denial::NotAllowed);
+}
+
+#[test]
+fn a_read_only_room_stays_so_through_the_archive() {
+    let mut state = board(Kind::Migrate);
+    set_access(&mut state, json!("read_only"));
+    must(&mut state, "ann", Kind::Room, json!({"archived": true}));
+    let mut state = reloaded(&state);
+    must(&mut state, "ann", Kind::Room, json!({"archived": false}));
+    assert_eq!(state.rights().check_writing("bob", "bob", "one"), Err(Denial::READ_ONLY));
+}
+
+#[test]
+fn no_account_gets_a_right_that_it_could_not_use_or_that_no_list_shows() {
+    let (mut state, promotion) = (board(Kind::Migrate), json!({"change": {"moderator": "dee"}}));
+    assert_eq!(
+        append(&mut state, (Kind::Mode, "ann", "one"), promotion.clone()).refusal(),
+        Some(Denial::NO_MEMBER)
+    );
+    must(&mut state, "ann", Kind::Mode, json!({"change": {"rule": {"ban": "eve"}}}));
+    assert_eq!(
+        append(&mut state, (Kind::Invite, "ann", "one"), json!({"user": "eve"})).refusal(),
+        Some(Denial::OTHER_BANNED)
+    );
+    set_access(&mut state, json!("public"));
+    must(&mut state, "ann", Kind::Mode, promotion);
+    assert!(state.rooms.member("dee", "one").unwrap().moderates);
+}
+
+#[test]
+fn a_former_title_of_a_private_room_is_taken_only_on_purpose() {
+    let mut state = board(Kind::Migrate);
+    ["Pay Q1", "Pay Q2"]
+        .iter()
+        .for_each(|it| must(&mut state, "ann", Kind::Room, json!({"title": it})));
+    let joined = append(&mut state, (Kind::JoinRoom, "bob", "pay-q1"), json!({"unused_at": 1}));
+    assert_eq!(joined.refusal(), Some(Denial::NO_READER));
+    assert_eq!(
+        append(&mut state, (Kind::Room, "bob", "two"), json!({"is_new": true, "title": "Pay Q1"})),
+        Effect::Noted
+    );
 }

@@ -88,7 +88,7 @@ pub(crate) fn must_be_no_title(
     match engine.storage.rooms.mistaken_for(room_id) {
         None => Ok(()),
         Some(id) if engine.may_know(core, reader(session), id) => {
-            let reason = format!("this is the title of the room {id}; use that name here");
+            let reason = format!("this is or was the title of the room {id}; use that name here");
             Err(RequestError::NotAllowed { message_id: msg.message_id.clone(), reason })
         }
         Some(_) => Err(Denial::NO_READER.of(msg)),
