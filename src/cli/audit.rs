@@ -3,7 +3,7 @@
 use super::Outcome;
 use super::args::{ConnectArgs, Format};
 use super::connect::Servers;
-use super::output::{json_line, show};
+use super::output::{json_line, note, show};
 use super::render::{columns, local};
 use crate::client::status_query::ask;
 use crate::domain::content::audit::{AuditPage, AuditRequest};
@@ -36,6 +36,11 @@ pub(super) fn run(args: &AuditArgs) -> Result<Outcome, StartError> {
         if page.next.is_none() {
             break;
         }
+    }
+    if records.is_empty()
+        && let Some(name) = &args.name
+    {
+        note!("No record names {name:?}. Check the spelling, or leave the name out to see all.");
     }
     records.reverse();
     if args.format == Format::Json {

@@ -48,6 +48,7 @@ const HELP: &str = "\
 /join ROOM             join a room by its name or title, and talk there
 /room new TITLE        make a room with a title in any script
 /room CHANGE           change this room: title TEXT, about TEXT, default, optional; leave ends your membership
+/room private          make this room private, and keep its members; /room public opens it to all
 /leave [ROOM]          leave this room, or another one
 /who [ROOM]            list the members of this room, or of another one
 /msg NAME [TEXT]       send a private message; without a text, talk to NAME until you join a room
@@ -79,12 +80,13 @@ const HELP: &str = "\
 /people                list the accounts
 /name TEXT             set the name that others see; /name -delete removes it
 /group NAME NAME…      talk with two or more others
-/private ROOM [NAME…]  make a private room, and invite these users
+/private ROOM [NAME…]  make a private room, and invite these users; put a title in quotes: \"Secret Plans\"
 /invite NAME           invite somebody to this room; /uninvite NAME takes that back
 /upload PATH           share a file in this room
 /download #3 [FOLDER]  save the files of a message
 /stats                 show how much is stored
-/access CHANGE         set who uses this room: private, public, read-only, archived, open, invite NAME, exclude NAME
+/access CHANGE         set who uses this room: public, read-only, archived, open, invite NAME, exclude NAME
+/access private        make it private, and remove all who were not let in by /access invite or while it was private
 /user …                manage accounts, if you are an admin; /user alone lists the commands
 /status                show the status of the cluster
 /why                   explain whether you can write, and if not, why

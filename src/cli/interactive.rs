@@ -39,7 +39,7 @@ use super::{Outcome, complain, on_signal};
 use crate::client::session::Found;
 use crate::client::{ChatClient, ClientEvent, Question};
 pub use crate::compat::options::run_interactive as run;
-use crate::domain::content::{AccountContent, SearchRequest};
+use crate::domain::content::{AccessChange, AccountContent, SearchRequest};
 use crate::domain::ids::{Name, conversation, partners};
 use crate::domain::{ChatText, Kind};
 use crate::error::StartError;
@@ -94,13 +94,16 @@ pub(crate) fn chat(client: Arc<ChatClient>, args: &ClientOptions) -> Result<Outc
     super::connect::join_restored_rooms(&terminal.client);
     while !terminal.over.load(Ordering::Relaxed) {
         let (prompt, room) = terminal.window.lock().prompt_and_room();
+        let title = room.as_ref().map(|room| terminal.window.lock().title(room));
         let begun = std::mem::take(&mut *terminal.begun.lock());
         let line = editor.next(&prompt, begun).map_err(broken)?;
         let Some(line) = line else { break };
         if terminal.room() != room {
-            // The line was written for the room in the prompt. In another room, others would read it.
-            say!("* you are no longer in that room; the arrow-up key brings your line back");
-            continue;
+            // This line and the next ones were written for the room in the prompt. In another room, others would read them.
+            terminal.window.lock().is_outside = true;
+            title.iter().for_each(|title| {
+                say!("* you are no longer in {title}; the arrow-up key brings a line back")
+            });
         }
         match terminal.obey(&line) {
             Ok(true) => {}
@@ -253,12 +256,7 @@ impl TerminalClient {
             }
             ("delete", _) => self.delete(here()?, argument)?,
             ("stats", "") => self.client.ask(Question::Statistics),
-            ("access", _) => {
-                let change = access_change(argument)
-                    .ok_or_else(|| format!("{argument:?} is no change; /help lists them"))?;
-                let room = here()?.parse::<Name>().map_err(|fault| fault.to_string())?;
-                self.client.ask(Question::Account(AccountContent::Access { room, change }));
-            }
+            ("access", _) => self.change_access(argument)?,
             ("user", _) => self.manage(argument)?,
             ("status", "") => self.client.ask(Question::Status),
             // This blocks while it asks servers. The other thread prints incoming messages meanwhile.
@@ -270,6 +268,20 @@ impl TerminalClient {
             ))??,
         }
         Ok(true)
+    }
+
+    /// `/access`.
+    fn change_access(&self, argument: &str) -> Result<(), String> {
+        let change = access_change(argument)
+            .ok_or_else(|| format!("{argument:?} is no change; /help lists them"))?;
+        let room = self.here()?.parse::<Name>().map_err(|fault| fault.to_string())?;
+        if change == AccessChange::Private {
+            say!(
+                "* this removes all members who were not let in by /access invite or while the room was private; /invite NAME brings one back, and /room private keeps all"
+            );
+        }
+        self.client.ask(Question::Account(AccountContent::Access { room, change }));
+        Ok(())
     }
 
     /// `/msg`: sends a private message, or opens the conversation if there is no text.

@@ -5,12 +5,14 @@ use std::time::Duration;
 use super::args::ClientOptions;
 use super::args::client::warn_if_converted;
 use super::connect::Servers;
+use super::warn;
 use crate::client::status_query::ask;
 use crate::client::{AskError, ChatClient};
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
+use crate::domain::{Kind, Message};
 use crate::error::StartError;
-use crate::input::name::{room, user};
+use crate::input::name::{is_converted, room, user};
 
 /// How long a client waits to learn its first room.
 const ANSWER_LIMIT: Duration = Duration::from_secs(30);
@@ -24,7 +26,8 @@ pub(super) fn find_account(
     if Name::is_valid(typed) || user(typed).as_ref() != Ok(name) {
         return Ok(());
     }
-    find(name, Sought::Person, typed, servers)
+    let found = resolve(&Resolve::one(Sought::Person, typed, Prefer::Title), servers)?;
+    replace(name, typed, found.unwrap_or_default()).map(drop)
 }
 
 /// The account in `state` that is shown as `typed`, or else `name`. A removed account can be exported, so a user name stays in any case.
@@ -35,26 +38,27 @@ pub(super) fn account_in(
     typed: &str,
 ) -> Result<Name, StartError> {
     use crate::domain::content::resolve::only;
-    if !crate::input::name::is_converted(typed, name) || user(typed).as_ref() != Ok(name) {
+    if !is_converted(typed, name) || user(typed).as_ref() != Ok(name) {
         return Ok(name.clone());
     }
     let found = only(typed, state.people.named(typed)).map_err(StartError::Other)?;
     Ok(found.and_then(|it| it.parse().ok()).unwrap_or_else(|| name.clone()))
 }
 
-/// Replaces `name` by the id that `typed` means to an operator, if it means any.
-pub(super) fn find(
-    name: &mut Name,
-    of: Sought,
-    typed: &str,
-    servers: &Servers,
-) -> Result<(), StartError> {
-    let question = Resolve::one(of, typed, Prefer::Title).with_id("resolve");
+/// The answer to an operator's `question`. `None` if it is refused.
+fn resolve(question: &Message, servers: &Servers) -> Result<Option<Resolved>, StartError> {
+    let question = question.clone().with_id("resolve");
     match servers.ask(|address, tls| ask(address, &question, tls)) {
         // Unless the server is just too old, it also refuses the command, which then says why.
-        Err(AskError::Refused(refusal)) if !refusal.retryable => Ok(()),
-        found => replace(name, typed, found?).map(drop),
+        Err(AskError::Refused(refusal)) if !refusal.retryable => Ok(None),
+        found => Ok(Some(found?)),
     }
+}
+
+/// Replaces `name` by the id of the room that `typed` means to an operator.
+pub(super) fn find_room(name: &mut Name, typed: &str, servers: &Servers) -> Result<(), StartError> {
+    let found = resolve(&Resolve::one(Sought::Room, typed, Prefer::Title), servers)?;
+    settle_room(name, typed, found, || false)
 }
 
 /// Replaces a title in `--room` by the id of its room.
@@ -63,25 +67,47 @@ pub(super) fn find_first_room(
     args: &mut ClientOptions,
     prefer: Prefer,
 ) -> Result<(), StartError> {
-    let (typed, mut found) = (&args.typed_room, Resolved::default());
+    let typed = &args.typed_room;
     if args.takes_any_room() || room(typed).as_ref() != Ok(&args.room) {
         return Ok(());
     }
-    if client.design() != "ring" {
-        // Without an answer it joins by the name, and the servers refuse one that is a title.
-        let reply = client.exchange(Resolve::one(Sought::Room, typed, prefer), ANSWER_LIMIT);
-        if let Ok(Some(Ok(answer))) = reply {
-            found = answer.content.parse().unwrap_or_default();
+    let reply = |question: Message| client.exchange(question, ANSWER_LIMIT).ok().flatten();
+    let question = (client.design() != "ring").then(|| Resolve::one(Sought::Room, typed, prefer));
+    let found = question.and_then(reply).and_then(|it| it.ok()?.content.parse().ok());
+    // Only an account has a list of rooms.
+    let is_guest = || matches!(reply(Message::of(Kind::Rooms, "")), Some(Err(_)));
+    settle_room(&mut args.room, typed, found, is_guest)
+}
+
+/// Replaces `name` by the room that was `found`. An unknown title may be a slip in that of a private room, so only a guest, who has none,
+/// makes a room with it. Without an answer the name stays, and the servers refuse one that is a title.
+fn settle_room(
+    name: &mut Name,
+    typed: &str,
+    found: Option<Resolved>,
+    is_guest: impl FnOnce() -> bool,
+) -> Result<(), StartError> {
+    let given = name.clone();
+    if let Some(found) = found
+        && !replace(name, typed, found)?
+    {
+        if is_converted(typed, name) && !is_guest() {
+            return Err(StartError::Other(format!(
+                "found no room {typed:?}; check the title, or give a name such as {name} to make a public room"
+            )));
         }
+        warn(&format!(
+            "found no room {typed:?}; a new name makes a public room, which everybody can read"
+        ));
     }
-    if !replace(&mut args.room, typed, found)? {
-        warn_if_converted(typed, &args.room);
+    if *name == given {
+        warn_if_converted(typed, name);
     }
     Ok(())
 }
 
-/// Returns whether what was `found` for `typed` is another `name`.
+/// Replaces `name` by what was `found` for `typed`. Returns whether that is anything.
 fn replace(name: &mut Name, typed: &str, found: Resolved) -> Result<bool, StartError> {
     let id = found.only(typed).map_err(StartError::Other)?.and_then(|id| id.parse().ok());
-    Ok(id.is_some_and(|id| std::mem::replace(name, id) != *name))
+    Ok(id.map(|id| *name = id).is_some())
 }

@@ -23,7 +23,6 @@ use crate::client::status_query::{list_accounts, set_display_name};
 use crate::client::{AskError, ChatClient, fetch_status};
 pub use crate::compat::options::run_user as run;
 use crate::domain::Token;
-use crate::domain::content::resolve::Sought;
 use crate::domain::content::{
     AccountContent, AccountStatus, Naming, NewLogin, NewToken, TokenStatus,
 };
@@ -147,7 +146,7 @@ fn find_names(
     match what {
         AccountCommand::Add {
             options: AddOptions { webhook: Some(room), typed_room, .. }, ..
-        } => names::find(room, Sought::Room, typed_room, servers),
+        } => names::find_room(room, typed_room, servers),
         // A second `remove Bob` must not go on to another Bob.
         AccountCommand::Remove { .. } if new_user(typed).is_ok() => Ok(()),
         _ => what.account().map_or(Ok(()), |name| names::find_account(name, typed, servers)),

@@ -55,6 +55,8 @@ pub(super) struct Window {
     style: Style,
     /// The rooms that the user has joined. The last one is open.
     rooms: Vec<String>,
+    /// Whether none of them is open, because the user has lost a room and not chosen another.
+    pub(super) is_outside: bool,
     /// The unread messages by room, oldest first.
     unread: BTreeMap<String, VecDeque<Delivery>>,
     /// The user's last messages, oldest first, as room and id.
@@ -83,6 +85,7 @@ impl Window {
             design: String::new(),
             style,
             rooms: Vec::new(),
+            is_outside: false,
             unread: BTreeMap::new(),
             own: VecDeque::new(),
             people: Directory::default(),
@@ -100,11 +103,11 @@ impl Window {
 
     /// The open room, to which the user's messages are sent.
     pub(super) fn room(&self) -> Option<&str> {
-        self.rooms.last().map(String::as_str)
+        self.rooms.last().filter(|_| !self.is_outside).map(String::as_str)
     }
 
     /// The name of a room as the user knows it: a conversation is called `@` and the other users.
-    fn title(&self, room: &str) -> String {
+    pub(super) fn title(&self, room: &str) -> String {
         let others = self.others_in(room).map(|others| format!("@{}", others.join(",")));
         // A room must not look like a conversation.
         let title = self
@@ -142,6 +145,7 @@ impl Window {
         let is_new = !self.rooms.iter().any(|name| name == room);
         self.rooms.retain(|name| name != room);
         self.rooms.push(room.into());
+        self.is_outside = false;
         let unread = self.unread.remove(room).unwrap_or_default();
         let mut text = String::new();
         if !unread.is_empty() {
@@ -181,9 +185,8 @@ impl Window {
             }
             ClientEvent::Joined { room, members, .. } => {
                 self.account.joined.extend(self.rooms.contains(room).then(|| room.clone()));
-                if self.others_in(room).is_some() {
-                    let (room, members) = (self.title(room), *members);
-                    return self.notice(&ClientEvent::Joined { room, members, history: 0 });
+                if self.has_account() {
+                    return self.joined_line(room, *members);
                 }
             }
             ClientEvent::Deleted { message_id, room, name } => {
@@ -230,8 +233,29 @@ impl Window {
         self.notice(event)
     }
 
+    /// A room has more members than the `present` ones. Its title may not be known yet, so the line begins with its name.
+    fn joined_line(&self, room: &str, present: u32) -> String {
+        let title = self.title(room);
+        let is_enough = title == room || self.others_in(room).is_some();
+        let shown = if is_enough { title } else { format!("{room} ({title})") };
+        self.remark(&format!("you joined {shown}, {present} here now"))
+    }
+
     fn notice(&self, event: &ClientEvent) -> String {
-        event_line(event).map(|text| self.style.paint("2", &text) + "\n").unwrap_or_default()
+        let mut event = event.clone();
+        if let ClientEvent::MemberJoined { room, .. }
+        | ClientEvent::MemberLeft { room, .. }
+        | ClientEvent::Members { room, .. }
+        | ClientEvent::Changed { room, .. }
+        | ClientEvent::Topic { room, .. }
+        | ClientEvent::Deleted { room, .. }
+        | ClientEvent::History { room, .. }
+        | ClientEvent::Since { room, .. } = &mut event
+            && partners(room).is_none()
+        {
+            *room = self.title(room);
+        }
+        event_line(&event).map(|text| self.style.paint("2", &text) + "\n").unwrap_or_default()
     }
 
     fn deliver(&mut self, delivery: &Delivery) -> String {

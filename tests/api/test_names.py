@@ -63,6 +63,21 @@ class Names(unittest.TestCase):
         self.assertEqual([it["name"] for it in self.mika.ask(self.server, "GET", "rooms")[1]["rooms"]], ["fresh", "money"])
         self.assertEqual(self.cluster.operate("audit", "Pay roll").stdout, self.cluster.operate("audit", "money").stdout)
 
+    def test_a_slip_in_a_title_makes_no_room_and_a_new_name_says_that_it_does(self):
+        def pipe(room, name="mika"):
+            command = [PROGRAM, "client", "--connect", self.server.address, "--name", name, "--room", room]
+            login = {"ROUNDTABLE_PASSWORD": self.mika.token} if name == "mika" else {}
+            done = subprocess.run(command, input="hello", env=ENV | login, check=False, capture_output=True, text=True)
+            return done.returncode, "found no room" in done.stderr
+
+        self.make("hr", "Layoffs Q1", private=True)
+        self.assertRaisesRegex(AssertionError, "found no room", self.cluster.operate, "user", "add", "hook", "--webhook", "Layofs Q1")
+        self.assertEqual([pipe("Layofs Q1"), pipe("Layoffs Q1")], [(1, True), (0, False)])
+        self.assertEqual([it["name"] for it in self.mika.ask(self.server, "GET", "rooms")[1]["rooms"]], ["hr"])
+        self.assertEqual([pipe("fresh"), pipe("fresh"), pipe("Team Room", "guest"), pipe("Team Room")], [(0, True), (0, False)] * 2)
+        self.assertIn("makes a public room", self.cluster.operate("user", "add", "hook", "--webhook", "ops").stderr)
+        self.assertIn("No record names", self.cluster.operate("audit", "Layofs Q1").stderr)
+
     def test_a_former_title_is_free_and_programs_keep_their_room(self):
         old, new = self.make("Acme", "Büro intern"), self.make("Acme", "Acme")
         self.assertRaisesRegex(AssertionError, "CHANGE_REFUSED", self.ask, self.mika, "ROOM", old, title="")

@@ -57,6 +57,27 @@ class Team(Case):
         page.wait_for("#title", "Hugo Roth")
         self.warns("ask @Anna Berg first", "Anna Berg is not in this conversation")
 
+    def test_a_slip_hits_nobody_and_a_logout_leaves_no_text(self):
+        page = self.page
+        self.ask("mika", "ROOM", "plans", title="Merger", description="Takeover")
+        self.post("anna", "plans", "last words")
+        page.until("it is read out", lambda: "last words" in page.js("return document.querySelector('#read-out').textContent"))
+        for slip in ["/kick anna brg", "/msg Anna Brg hello", "/op Anna Brg", "/invite Anna Brg"]:
+            self.warns(slip, "That can mean @anna or @berg")
+            page.js("document.querySelector('#field').value = document.querySelector('#notice').textContent = ''")
+        page.wait_for("#topic", "Takeover")
+        for button, dialog in [("#find", "#finder"), ("#invite", "#chooser")]:
+            page.click(button)
+            page.wait_for(f"{dialog} li")
+            page.js("document.querySelector(arguments[0]).close()", dialog)
+        page.click("#leave")
+        page.wait_for("#name")
+        self.assertEqual(page.js("return document.body.outerHTML.match(/.{0,80}(last words|Merger|Takeover|Anna|Hugo)/g)"), None)
+        page.log_in("mika", PASSWORD)
+        page.click("#rooms a[href='#plans']")
+        page.wait_for("#members-panel", "Anna Kowalski")
+        page.wait_for("#field[placeholder*=Merger]")
+
     def test_a_customer_a_former_colleague_and_a_pinned_file_are_shown(self):
         page, server = self.page, self.servers.servers[0]
         self.servers.operate("user", "role", "Eve Adler", "restricted")

@@ -12,6 +12,17 @@ use crate::input::name::{self, new_user};
 
 /// How long `/group` and `/private` wait for their room, to open it.
 const CREATE_LIMIT: Duration = Duration::from_secs(15);
+const QUOTE_TITLE: &str = "put a title in quotes: /private \"Secret Plans\" NAME, NAME";
+
+/// The text in quotes with which `words` begin, and the rest.
+fn quoted(words: &str) -> Option<(&str, &str)> {
+    words.strip_prefix('"')?.split_once('"')
+}
+
+/// Whether the first of `words` is written exactly as a stored name is, unlike most words of titles.
+fn is_stored_name(words: &str) -> bool {
+    words.trim_start_matches([' ', '#', '@']).split([' ', ',']).next().is_some_and(Name::is_valid)
+}
 
 impl TerminalClient {
     /// The `argument` of the command `word`, with user names in place of display names.
@@ -19,8 +30,16 @@ impl TerminalClient {
         let one = |words: &str| self.window.lock().with_user_name(words.trim());
         let list = |words: &str| words.split(',').map(one).collect::<Result<Vec<_>, _>>();
         Ok(match (word, argument.split_once(' ')) {
-            ("msg" | "invite" | "uninvite" | "kick" | "op" | "deop", _) => one(argument)?,
+            ("msg" | "kick", _) => self.window.lock().with_addressee(argument, word == "kick")?,
+            ("invite" | "uninvite" | "op" | "deop", _) => one(argument)?,
             ("group", _) => list(argument)?.join(" "),
+            ("private", _) if argument.starts_with('"') => {
+                let (title, rest) = quoted(argument).ok_or(QUOTE_TITLE)?;
+                format!("\"{title}\" {}", list(rest)?.join(" "))
+            }
+            ("private", Some((room, rest))) if !is_stored_name(room) && !is_stored_name(rest) => {
+                return Err(QUOTE_TITLE.into());
+            }
             ("private", Some((room, rest))) => format!("{room} {}", list(rest)?.join(" ")),
             ("access" | "user", Some((what, rest))) if !["add", "remove"].contains(&what) => {
                 format!("{what} {}", one(rest)?)
@@ -46,11 +65,17 @@ impl TerminalClient {
 
     /// `/group` and `/private`: makes the room, and opens it.
     pub(super) fn create(&self, word: &str, argument: &str) -> Result<(), String> {
+        let titled = quoted(argument).filter(|_| word == "private");
+        let argument = titled.map_or(argument, |(_, rest)| rest);
         let mut names = argument.split([' ', ',']).filter(|name| !name.is_empty());
-        let room = (word == "private").then(|| name::room(names.next().unwrap_or_default()));
+        let room = (word == "private" && titled.is_none())
+            .then(|| name::room(names.next().unwrap_or_default()));
         let room = room.transpose().map_err(|fault| format!("the room name {fault}"))?;
         let members = names.map(new_user).collect::<Result<Vec<Name>, _>>();
         let members = members.map_err(|fault| format!("the user name {fault}"))?;
+        if let Some((title, _)) = titled {
+            return self.make_private_room(title, members);
+        }
         if room.is_none() && members.len() < 2 {
             return Err("a group needs two others; use /group NAME NAME, or /msg NAME".into());
         }

@@ -5,8 +5,10 @@ use std::time::Duration;
 use super::TerminalClient;
 use crate::cli::window::{Window, refusal};
 use crate::client::answer::Reply;
+use crate::domain::content::Invite;
 use crate::domain::content::membership::RoomChange;
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
+use crate::domain::ids::Name;
 use crate::domain::{Kind, Message};
 use crate::input::name;
 
@@ -59,10 +61,11 @@ impl TerminalClient {
             ("new" | "title", false) => change.title = value,
             ("about", false) => change.description = value,
             ("default" | "optional", true) => change.default = Some(what == "default"),
+            ("private" | "public", true) => change.private = Some(what == "private"),
             ("leave", true) => change.leave = true,
             _ => {
                 return Err(
-                    "use /room new TITLE, title TEXT, about TEXT, default, optional or leave"
+                    "use /room new TITLE, title TEXT, about TEXT, private, public, default, optional or leave"
                         .into(),
                 );
             }
@@ -78,6 +81,19 @@ impl TerminalClient {
             self.run_errands();
         }
         self.request(request.in_room(room))
+    }
+
+    /// Makes a private room with `title`, opens it, and invites `members`.
+    pub(super) fn make_private_room(&self, title: &str, members: Vec<Name>) -> Result<(), String> {
+        let change =
+            RoomChange { title: Some(title.into()), private: Some(true), ..RoomChange::default() };
+        let made = self.await_answer(Message::of(Kind::Room, "").with_content(&change))?;
+        let room = made.map_err(refusal)?.room_id;
+        self.enter(&room, None);
+        members.into_iter().try_for_each(|user| {
+            let invite = Invite { user, remove: false };
+            self.request(Message::of(Kind::Invite, "").in_room(&room).with_content(&invite))
+        })
     }
 
     fn await_answer(&self, request: Message) -> Result<Reply<Message>, String> {

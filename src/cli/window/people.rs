@@ -9,7 +9,7 @@ use crate::cli::render::{columns, plain};
 use crate::domain::content::resolve::only;
 use crate::domain::content::{People, PeopleRequest, Person};
 use crate::domain::mentions::{CHANNEL, HERE, shown_mentions};
-use crate::domain::shown_names::ShownNames;
+use crate::domain::shown_names::{ShownNames, key_of};
 use crate::domain::{Kind, Message};
 
 /// The most names in one request.
@@ -99,6 +99,28 @@ impl Window {
         let rival = first.filter(|it| rest.starts_with(' ') && people.is_user(it));
         let users: BTreeSet<_> = people.shown.bearers(name).cloned().chain(rival).collect();
         Ok(only(name, Vec::from_iter(users))?.unwrap_or_default() + rest)
+    }
+
+    /// [`with_user_name`](Self::with_user_name) for a name that a free text follows. That text could be the mistyped rest of another
+    /// person's display name. Then only the exact user name counts, and if `needs_sign`, only with its `@`.
+    pub(in crate::cli) fn with_addressee(
+        &self,
+        words: &str,
+        needs_sign: bool,
+    ) -> Result<String, String> {
+        let named = self.with_user_name(words)?;
+        let Some((user, text)) = named.split_once(char::is_whitespace) else { return Ok(named) };
+        let user = user.trim_start_matches('@').to_lowercase();
+        let typed = words.strip_suffix(text).unwrap_or(words).trim_end().trim_start_matches('@');
+        let is_exact = typed == user && (!needs_sign || words.starts_with('@'));
+        let start = key_of(&format!("{typed} "));
+        let mut others = self.people.accounts.iter().filter(|it| !is_exact && *it.0 != user);
+        match others.find(|it| key_of(it.1).starts_with(&start)) {
+            Some((other, _)) if self.people.is_user(&user) => {
+                Err(format!("{typed:?} can mean @{user} or @{other}; give one of these"))
+            }
+            _ => Ok(named),
+        }
     }
 
     /// Handles the answer to `asked`. The error is the reason of a refusal.

@@ -58,7 +58,7 @@ impl ApiError {
             "NOT_YOURS" => (403, "Change only messages of this account."),
             "NOT_ALLOWED" | "BANNED" | "INVITE_NEEDED" | "ROOM_KEY_NEEDED" | "ROOM_FULL" => (
                 403,
-                "Change only your own messages, and ask a moderator to invite this account to the room.",
+                "The reason says which right this account lacks. Ask a moderator or an admin for it.",
             ),
             "UNKNOWN_PATH" => (404, "/api/v1/openapi.json lists the paths."),
             "UNKNOWN_EMOJI" => (404, "Use one emoji, percent-encoded, or its name, such as tada."),

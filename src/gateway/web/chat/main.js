@@ -37,7 +37,7 @@ import { LOBBY, Roster, isRoom } from "./model/roster.js";
 import { act, ask, changed, chat, knowsServers, onChange } from "./model/state.js";
 import { counted } from "./text/text.js";
 import { offerThemes } from "./shell/theme.js";
-import { refresh } from "./shell/view.js";
+import { clearView, refresh } from "./shell/view.js";
 
 // How often the page asks for new servers, renews the login, and looks whether it is another day.
 const UPKEEP_MS = 30_000;
@@ -116,6 +116,7 @@ function stop(goesOn) {
   isEntered = false;
   Object.assign(chat, { session: null, present: null, role: undefined });
   outage.ends();
+  clearView();
   showTitle();
 }
 

@@ -163,3 +163,34 @@ fn an_operator_and_an_admin_restrict_a_guest() {
     let json = done(&cluster, 0, &["list", "--format", "json"], "");
     assert_eq!(json.matches(r#""restricted":true"#).count(), 1, "{json}");
 }
+
+#[test]
+fn neither_a_slip_nor_a_lost_room_sends_anything_astray() {
+    let cluster = cluster_with(1, &["bob", "anna", "Anna Berg"]);
+    let [mut bob, mut anna] = ["bob", "anna"].map(|name| terminal(&cluster, name));
+    let answers = |terminal: &mut Terminal, line: &str, answer: &str| {
+        terminal.types(&format!("{line}\r"));
+        terminal.shows(answer);
+    };
+    answers(&mut bob, "/people", "Anna Berg");
+    answers(&mut bob, "/private Project Anna", "put a title in quotes");
+    answers(&mut bob, "/private \"Secret Plans\" Anna Berg", "* done");
+    for line in ["/room public", "/invite anna", "/room private"] {
+        answers(&mut bob, line, "* done");
+    }
+    for slip in ["/kick Anna Brg", "/kick anna brg", "/msg Anna Brg hello"] {
+        answers(&mut bob, slip, "can mean @anna or @anna-berg");
+    }
+    answers(&mut bob, "/who", "* members of Secret Plans: anna, anna-berg, bob");
+    anna.shows("invited you to Secret Plans");
+    answers(&mut anna, "/join Secret Plans", "[Secret Plans] anna> ");
+    answers(&mut anna, "/who", "* members of Secret Plans");
+    answers(&mut bob, "/kick @anna bye", "bob removed anna from Secret Plans: bye");
+    anna.shows("bob removed anna");
+    answers(&mut anna, "/who lobby", "* members of lobby");
+    for line in ["a secret", "/op bob"] {
+        answers(&mut anna, line, "you are not in a room");
+    }
+    answers(&mut anna, "/join lobby", "[lobby] anna> ");
+    answers(&mut bob, "/access private", "this removes all members who");
+}

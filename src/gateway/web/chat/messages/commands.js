@@ -47,6 +47,18 @@ function addressed(words) {
   return { user: fitting[0], more: rest, rivals: fitting.length > 1 ? fitting : undefined };
 }
 
+/**
+ * The users whom `words` can mean, if the text after the name may be the mistyped rest of another person's display name.
+ * An exact user name leaves no doubt; with `needsSign`, only after an "@".
+ * @param {string} words @param {{user: string, more: string}} found @param {boolean} needsSign
+ */
+function doubted(words, { user, more }, needsSign) {
+  const typed = words.slice(0, words.length - more.length).trim().replace(/^@/, "");
+  if (!more || (typed === user && (!needsSign || words.startsWith("@")))) return undefined;
+  const others = people.beginningWith(typed).filter((name) => name !== user);
+  return others.length > 0 ? [user, ...others] : undefined;
+}
+
 // Reads a message. Returns {text} to send, {to, text} for a private message, {type, content} for a change,
 // {wish, user} for something that the page does, or {wrong} with a hint.
 export function parse(line) {
@@ -54,9 +66,10 @@ export function parse(line) {
   const [, word, rest = ""] = /^\/([a-z]+)(?:\s+([^]*))?$/.exec(line) ?? [];
   // Only before what would be a command is the first slash an escape.
   if (!word) return { text: line.replace(/^\/(?=\/[a-z]+(\s|$))/, "") };
-  const { user, more, rivals } = addressed(rest.replace(/^@/, ""));
-  const wrong = rivals ? `That can mean @${rivals.join(" or @")}. Give only the user name.` : `/${word} needs the name of a user.`;
-  const ofUser = (made) => (isName(user) && !rivals ? made : { wrong });
+  const found = addressed(rest.replace(/^@/, ""));
+  const { user, more, rivals = doubted(rest, found, word !== "msg") } = found;
+  const wrong = rivals ? `That can mean @${rivals.join(" or @")}. Give one of these, with its @.` : `/${word} needs the name of a user.`;
+  const ofUser = (made) => (isName(user) && !rivals && (!more || ["msg", "kick"].includes(word)) ? made : { wrong });
   switch (word) {
     case "me":
       return rest ? { text: action(rest) } : { wrong: "/me needs a text." };

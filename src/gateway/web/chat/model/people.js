@@ -123,6 +123,11 @@ class People {
     return { names: found.filter((one) => one.display_name.length === length).map(({ name }) => name), rest: words.slice(length).trimStart() };
   }
 
+  /** The users whose display name has more words after `words`. @param {string} words @returns {string[]} */
+  beginningWith(words) {
+    return [...this.accounts.values()].filter((one) => folded(one.display_name ?? "").startsWith(folded(`${words} `))).map(({ name }) => name);
+  }
+
   #meet(name) {
     if (this.#met.has(name)) return;
     this.#met.add(name);

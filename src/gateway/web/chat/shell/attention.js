@@ -25,6 +25,11 @@ export function readOut(text) {
   }, TOLD_MS);
 }
 
+export function forgetReadOut() {
+  waiting = [];
+  $("read-out").replaceChildren();
+}
+
 // Browsers allow notifications only on loopback and over HTTPS.
 const isPossible = () => "Notification" in window && isSecureContext;
 export const isNotifying = () => isPossible() && ofAll().notify === true && Notification.permission === "granted";

@@ -32,6 +32,6 @@ export function showGreeting() {
   $("greeting-notify").hidden = $("notifications").hidden || $("notifications").ariaPressed === "true";
   $("greeting-profile").hidden = Boolean(home.card.photo);
   const state = JSON.stringify(offered);
-  if (state !== shown) $("greeting-rooms").replaceChildren(...offered.map(offer));
+  if (state !== shown || !$("greeting-rooms").firstChild) $("greeting-rooms").replaceChildren(...offered.map(offer));
   shown = state;
 }

@@ -22,6 +22,13 @@ function heading(title, label, id) {
 
 const HEADINGS = [heading("Favourites"), heading("Rooms", "Join or make a room", "find"), heading("Conversations", "Write to somebody", "show-people")];
 
+export function clearPanels() {
+  links.clear();
+  shownRoom = null;
+  shownMembers = "";
+  for (const id of ["rooms", "here", "away"]) $(id).replaceChildren();
+}
+
 export function showRooms(rooms, present) {
   const parts = HEADINGS.map((one) => [one]);
   for (const room of rooms) {

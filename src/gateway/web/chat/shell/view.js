@@ -2,14 +2,14 @@
 
 import { dress } from "../widgets/faces.js";
 import { home, isQuiet, statusOf, teamName } from "../model/home.js";
-import { showTitle } from "./attention.js";
+import { forgetReadOut, showTitle } from "./attention.js";
 import { drawChooser } from "../widgets/chooser.js";
 import { $, write } from "../widgets/dom.js";
 import { showGreeting } from "./greeting.js";
 import { withoutStyles } from "../text/irc_styles.js";
 import { isModerator } from "../messages/messaging.js";
 import { isLooking, jump, mayInvite, showComposer, talkTo, threadPanel, timeline, uninvite } from "./navigation.js";
-import { kindOf, showMembers, showRooms } from "./panels.js";
+import { clearPanels, kindOf, showMembers, showRooms } from "./panels.js";
 import { nameOf, people } from "../model/people.js";
 import { drawQuoted } from "../messages/quoted.js";
 import { chat, knowsServers } from "../model/state.js";
@@ -74,6 +74,22 @@ function showOwnPanel(inboxCount) {
   $("show-admin").hidden = !roster.isKept || role !== "admin";
   write("inbox-count", inboxCount);
   $("show-inbox").classList.toggle("mentioned", inboxCount !== "");
+}
+
+// The elements that show names or texts of a session, and are filled anew before they are seen again.
+const FILLED = `#room-name, #topic, .typing, #no-writing, #notice, #missing, #me, #my-status, #thread-room, #greeting-title, #greeting-text, #greeting-rooms,
+  #finder-list, #finder-error, #chooser-title, #chooser-note, #chooser-list, #chooser-error, #chooser-go`;
+
+/** Hidden text can still be read by the next person at this computer. */
+export function clearView() {
+  forgetReadOut();
+  clearPanels();
+  for (const one of document.querySelectorAll(FILLED)) {
+    one.replaceChildren();
+    one.removeAttribute("title");
+  }
+  for (const id of ["finder-field", "chooser-field"]) $(id).value = "";
+  for (const name of ["placeholder", "aria-label"]) $("field").removeAttribute(name);
 }
 
 /** @param {string} inboxCount */
