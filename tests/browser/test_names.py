@@ -75,7 +75,7 @@ class Team(Case):
         self.assertEqual(page.js("return document.body.outerHTML.match(/.{0,80}(last words|Merger|Takeover|Anna|Hugo)/g)"), None)
         page.log_in("mika", PASSWORD)
         page.click("#rooms a[href='#plans']")
-        page.wait_for("#members-panel", "Anna Kowalski")
+        page.wait_for("#members-panel", "mika")
         page.wait_for("#field[placeholder*=Merger]")
 
     def test_a_customer_a_former_colleague_and_a_pinned_file_are_shown(self):

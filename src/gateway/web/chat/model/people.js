@@ -125,7 +125,7 @@ class People {
 
   /** The users whose display name has more words after `words`. @param {string} words @returns {string[]} */
   beginningWith(words) {
-    return [...this.accounts.values()].filter((one) => folded(one.display_name ?? "").startsWith(folded(`${words} `))).map(({ name }) => name);
+    return [...this.accounts.values()].filter((one) => folded(one.display_name ?? "").startsWith(`${folded(words)} `)).map(({ name }) => name);
   }
 
   #meet(name) {

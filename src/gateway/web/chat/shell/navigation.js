@@ -202,8 +202,25 @@ function grant(wish, user) {
   else roster.setNotify(present, wish === "mute" ? "nothing" : present.isConversation ? "all" : "mentions");
 }
 
+let isLookedUp = false;
+
+/** The page knows only the people whom it has met. So it loads those called `name`, and submits the line again. @param {string} name */
+async function lookUp(name) {
+  const [room, line] = [chat.present, $("field").value];
+  await people.search(name);
+  if (room !== chat.present || line !== $("field").value) return;
+  isLookedUp = true;
+  $("composer").requestSubmit();
+  isLookedUp = false;
+}
+
 // Returns whether the line was accepted.
 function obey(line, uploads) {
+  const [, name] = /^\/(?:msg|kick|op|deop|invite)\s+@?(\S+)\s+\S/.exec(line) ?? [];
+  if (name && !isLookedUp && chat.session.hasMembers && chat.session.isOnline) {
+    lookUp(name);
+    return false;
+  }
   const { text, to, type, content, wish, user, wrong } = parse(line);
   if (wrong) warn(wrong);
   if (wish) grant(wish, user);
