@@ -58,7 +58,7 @@ pub struct ListedRoom {
     /// The site without which nobody here can write in it now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) waits_for: Option<String>,
-    /// The number of its members, online or not, without disabled accounts.
+    /// The number of its members, online or not.
     #[serde(skip_serializing_if = "is_zero")]
     pub members: u64,
     /// Whether each new account becomes a member.

@@ -17,20 +17,19 @@ pub(crate) struct Overview<'a>(pub(crate) &'a ReplicatedStorage);
 impl<'a> Overview<'a> {
     /// `room_id` as a directory shows it to `user`.
     pub(crate) fn outline(self, user: &str, room_id: &str) -> ListedRoom {
-        let (rights, people) = (self.0.rights(), &self.0.people);
-        let (members, limited) = (rights.members(room_id), people.limited());
+        let (rights, guests) = (self.0.rights(), self.0.people.restricted());
+        let members = rights.members(room_id);
         // A login lists its rooms, and must not cost more in a large one.
-        let limited: Vec<_> = if members.len() < limited.len() {
-            members.iter().filter(|it| limited.contains(*it)).collect()
+        let restricted = if members.len() < guests.len() {
+            members.iter().filter(|it| guests.contains(*it)).count()
         } else {
-            limited.iter().filter(|it| members.contains(it)).collect()
+            guests.iter().filter(|it| members.contains(it)).count()
         };
-        let disabled = limited.iter().filter(|it| people.active_role(it).is_none()).count();
         ListedRoom {
             room_id: room_id.into(),
             followed: self.0.marks.follows(user, room_id),
-            members: (members.len() - disabled) as u64,
-            restricted: (limited.len() - disabled) as u64,
+            members: members.len() as u64,
+            restricted: restricted as u64,
             as_admin: rights.reads_as_admin(user, room_id),
             ..self.0.rooms.access_of(room_id)
         }

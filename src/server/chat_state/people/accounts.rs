@@ -228,8 +228,8 @@ impl Account {
         Ok(())
     }
 
-    pub(super) fn is_limited(&self) -> bool {
-        self.is_disabled || self.is_restricted
+    pub(super) fn is_active_guest(&self) -> bool {
+        self.is_restricted && !self.is_disabled
     }
 
     /// Whether an `add` with `login` has created this account, and nobody has logged in since.

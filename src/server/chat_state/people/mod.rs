@@ -27,8 +27,8 @@ pub(crate) struct People {
     sessions: Sessions,
     removed: RemovedAccounts,
     team: Team,
-    /// An index of `accounts`: the disabled and the restricted ones.
-    limited: BTreeSet<String>,
+    /// An index of `accounts`: the restricted guests that are not disabled.
+    restricted: BTreeSet<String>,
     /// Another one: their display names.
     shown: ShownNames,
     /// Each question about a login depends on it, because tokens expire.
@@ -43,14 +43,14 @@ impl People {
         team: Team,
         now: Now,
     ) -> Self {
-        let limited =
-            accounts.iter().filter(|it| it.1.is_limited()).map(|it| it.0.clone()).collect();
+        let restricted =
+            accounts.iter().filter(|it| it.1.is_active_guest()).map(|it| it.0.clone()).collect();
         let shown = ShownNames::of(accounts.iter().map(|(name, it)| (name, &it.display_name)));
-        Self { accounts, sessions: Sessions::default(), removed, team, limited, shown, now }
+        Self { accounts, sessions: Sessions::default(), removed, team, restricted, shown, now }
     }
 
-    pub(super) fn limited(&self) -> &BTreeSet<String> {
-        &self.limited
+    pub(super) fn restricted(&self) -> &BTreeSet<String> {
+        &self.restricted
     }
 
     pub(super) fn shown(&self) -> &ShownNames {
@@ -60,9 +60,9 @@ impl People {
     /// The account `name` was added, changed or removed.
     fn index(&mut self, name: &str) {
         self.shown.set(name, self.accounts.get(name).map_or("", |it| &it.display_name));
-        self.limited.remove(name);
-        self.limited
-            .extend(self.account(name).is_some_and(Account::is_limited).then(|| name.into()));
+        self.restricted.remove(name);
+        self.restricted
+            .extend(self.account(name).is_some_and(Account::is_active_guest).then(|| name.into()));
     }
 
     pub(super) fn restore_session(&mut self, id: String, saved: SavedSession) {
