@@ -102,7 +102,7 @@ pub(crate) fn chat(client: Arc<ChatClient>, args: &ClientOptions) -> Result<Outc
             // This line and the next ones were written for the room in the prompt. In another room, others would read them.
             terminal.window.lock().is_outside = true;
             title.iter().for_each(|title| {
-                say!("* you are no longer in {title}; the arrow-up key brings a line back")
+                say!("* you are no longer in {title}; the arrow-up key brings a line back");
             });
         }
         match terminal.obey(&line) {

@@ -192,7 +192,7 @@ impl ReplicatedStorage {
         self.once(entry, |it, id| noted(id.map_or(Err(Denial::NotAllowed), |id| change(it, id))))
     }
 
-    /// Like [`of_user`](Self::of_user), for an entry that needs an account and the [upgrade].
+    /// Like [`of_user`](Self::of_user), for an entry that needs an account and the [upgrade](super::upgrade).
     fn of_account(
         &mut self,
         entry: &Message,

@@ -7,7 +7,7 @@
 //!
 //! When the tail of a room reaches [`BLOCK_BYTES`], applying the entry cuts it off as a block. So all servers have the same blocks, with
 //! the same hashes. A deletion makes the block of its message anew; the former one leaves the store with the last snapshot that names it.
-//! An edit, a reaction and a reply do [the same](super::details).
+//! An edit, a reaction and a reply do [the same](details).
 //!
 //! Why blocks, and not a row of SQL for each message: the hashes in a snapshot prove the whole history, a server fetches only the blocks
 //! that it lacks, from any other one, and 250 messages cost one insertion and compress together. Price: an entry that changes an old block
@@ -263,7 +263,7 @@ fn as_page(row: Row, take: &mut impl FnMut(Index, Option<Message>) -> bool) -> b
     }
 }
 
-/// The notes of changes, and the reactions of [removed accounts](super::former).
+/// The notes of changes, and the reactions of [removed accounts](super::people::former).
 impl MessageStorage {
     /// Appends at `seq` that the message at `of` was revised. The `details` are not empty.
     pub(super) fn append_change(

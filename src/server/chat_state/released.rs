@@ -169,7 +169,7 @@ impl ReplicatedStorage {
         self.people.is_logged_out_by(session, later_ms)
     }
 
-    /// Whether `session` may request `change`. For an access list, [`access`](super::access) checks more.
+    /// Whether `session` may request `change`. For an access list, [`access`](super::rooms::access) checks more.
     pub fn may_request(&self, session: &str, change: &AccountContent) -> bool {
         self.people.check_request(session, change).is_ok()
     }

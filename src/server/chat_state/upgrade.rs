@@ -1,7 +1,7 @@
 //! UPGRADE and MIGRATE: the entries from which on the rules of versions 0.4 and 0.5 apply.
 //!
-//! The rules of 0.4 give some entries another effect than they have in version 0.3: a [key](super::keys) counts for each change, and a
-//! [removed account](super::former) is remembered and erased more fully. Titles, default rooms and restricted guests begin here, too.
+//! The rules of 0.4 give some entries another effect than they have in version 0.3: a [key](crate::domain::keyed_id) counts for each change, and a
+//! [removed account](super::people::former) is remembered and erased more fully. Titles, default rooms and restricted guests begin here, too.
 //! All servers must switch at the same index, and old logs must
 //! replay as before. So the leader appends an UPGRADE before the first entry that needs it, once all members run 0.4.
 //!

@@ -20,7 +20,7 @@ pub(super) mod notes;
 /// The most rooms and conversations on the list of an account.
 pub(super) const FOLLOWED_MAX: usize = 1000;
 
-/// What an account follows, and its [inbox](super::inbox).
+/// What an account follows, and its [inbox].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct AccountRooms {

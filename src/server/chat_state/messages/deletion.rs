@@ -1,6 +1,6 @@
 //! DELETE: which message an entry means, and whether its sender may delete it.
 //!
-//! Applying an entry must not search the whole store. So the server that proposes it [finds the index](ReplicatedStorage::find_target) of
+//! Applying an entry must not search the whole store. So the server that proposes it [finds the index](MessageStorage::find_target) of
 //! the message. An entry without an index means a message that is in no block for the store.
 
 use std::cmp::Reverse;

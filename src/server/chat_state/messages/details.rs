@@ -17,7 +17,7 @@ const QUIET: u8 = 1;
 /// The same for a row that has nothing but its [`Origin`].
 const PLAIN: u8 = 2;
 
-/// Where a row stands at the [site](super::sites) from which it was copied.
+/// Where a row stands at the [site](crate::server::chat_state::sites) from which it was copied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Origin {
     pub(crate) stamp: u64,

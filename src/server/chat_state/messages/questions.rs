@@ -22,7 +22,7 @@ impl MessageStorage {
     }
 
     /// Whether the state has details of messages, and the rooms of accounts. Version 0.2 lacks both, and derives neither from a CHAT. So they
-    /// begin at one entry on every server: the first [conversion](super::messages), which precedes the first entry that needs them.
+    /// begin at one entry on every server: the first [conversion](super::Conversion), which precedes the first entry that needs them.
     pub(crate) fn has_teams(&self) -> bool {
         self.has_shared_blocks()
     }
@@ -32,7 +32,7 @@ impl MessageStorage {
         self.forgotten_ms
     }
 
-    /// Calls `visit` for the messages of `room_id` after the index `after`, and waits for the disk. See [`fault`](Self::fault).
+    /// Calls `visit` for the messages of `room_id` after the index `after`, and waits for the disk. See [`fault`](crate::server::chat_state::ReplicatedStorage::fault).
     pub(crate) fn visit_messages(
         &self,
         room_id: &str,

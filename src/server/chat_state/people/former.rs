@@ -1,7 +1,7 @@
 //! Removed accounts: which entries were theirs, and how their reactions are erased.
 //!
 //! A person may ask for an export or an erasure long after the account was removed, and others may have had the name before and since. So
-//! the state remembers the last account of each name. All this begins with the [UPGRADE](super::upgrade).
+//! the state remembers the last account of each name. All this begins with the [UPGRADE](crate::server::chat_state::upgrade).
 
 use std::collections::BTreeMap;
 

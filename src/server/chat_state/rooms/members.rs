@@ -83,7 +83,7 @@ impl Rooms {
         }
     }
 
-    /// The members that this part knows by itself. See [`Rights::members`].
+    /// The members that this part knows by itself. See `Rights::members`.
     pub(crate) fn member_names(&self, room_id: &str) -> MemberNames<'_> {
         let listed = || MemberNames::Listed(old_lists::invited(self, room_id));
         self.members.get(room_id).map_or_else(listed, |it| MemberNames::Records(it))

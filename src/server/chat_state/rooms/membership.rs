@@ -81,7 +81,7 @@ impl RoomEditor<'_> {
         self.put_member(user, room_id, Some(Member { rank: rank.max(member.rank), ..member }));
     }
 
-    /// Makes `user` one of the [moderators who are no members](RoomRules::moderators), or ends that.
+    /// Makes `user` one of the [moderators who are no members](super::RoomRules::moderators), or ends that.
     pub(super) fn set_operator(&mut self, user: &str, room_id: &str, moderates: bool) {
         let seq = self.now.index;
         self.rooms.change_rules(room_id, |rules| {
