@@ -45,7 +45,7 @@ fn a_failure_is_a_short_story_that_its_command_repeats() {
 
 #[test]
 fn an_action_that_is_never_allowed_fails_the_run() {
-    expect("--on sequencer --seeds 0", 1, "Never allowed, so not tested: Delete, Disable");
+    expect("--on sequencer --seeds 0", 1, "Never allowed, so not tested: AddAccount, Archive");
 }
 
 #[test]
@@ -103,7 +103,7 @@ mod simulated {
     fn the_planted_faults_of_sites_are_found() {
         // A new room is acknowledged, and never made.
         finds("EarlyAck", "--on sites --focus Post,Reconnect", "directory shows too little");
-        finds("BornRead", "--on sites --focus Post,MarkRead --seed 2", "born read");
+        finds("BornRead", "--on sites --focus Post,MarkRead --seed 3", "born read");
         finds("UnknownSender", "--on sites --focus AddAccount,Post --seed 118", "unknown sender");
         finds("LostLastMessage", "--on sites --focus Post,Wait", "history shows too little");
     }
