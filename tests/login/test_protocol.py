@@ -243,7 +243,8 @@ class Passwords(WithMock):
         self.chat.operate("factor", "reset", "bob")
         self.assertEqual(join(server, "bob", code=app.code()), "FACTOR_NEEDED")
         self.chat.operate("factor", "optional", "bob")
-        self.assertEqual(self.chat.operate("audit").stdout.count("second factor"), 3)
+        trail = self.chat.operate("audit").stdout
+        self.assertEqual([trail.count("second factor of"), trail.count("set a second factor for")], [3, 1], trail)
         self.assertEqual(join(server, "bob"), "in")
 
     def test_the_setting_also_ends_earlier_logins_and_the_key_lets_an_operator_in(self):
