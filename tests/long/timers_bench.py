@@ -1,4 +1,7 @@
-"""Compares two clusters of three servers with 1,000 accounts. In one, each account has 100 waiting timers. Linux only."""
+"""Compares two clusters of three servers with 1,000 accounts. In one, each account has 100 waiting timers. Linux only.
+
+In the other, each account replaces one timer as often and then cancels it, because a server also keeps the end of its log in memory.
+"""
 
 import hashlib
 import json
@@ -18,12 +21,13 @@ ACCOUNTS, TIMERS, PAIRS, WRITES = 1000, 100, 100, 150
 RATIO_MAX, GROWTH_MIB_MAX = 1.05, 50
 
 
-def add_account(cluster: Cluster, number: int, timers: int) -> Bot:
+def add_account(cluster: Cluster, number: int, keeps: bool) -> Bot:
     bot = Bot(cluster, f"u{number}")
     with Client(cluster.servers[number % 3], bot.name, bot.token, rooms=()) as client:
-        for at in range(timers):
+        for at in range(TIMERS):
             text = hashlib.sha512(f"{number} {at}".encode()).hexdigest()[:100]
-            client.ask("TIMER", content={"kind": "set", "id": text[:16], "what": "reminder", "at": 4 * 10**12 + at, "text": text})
+            timer = {"kind": "set", "id": text[:16] if keeps else "x" * 16, "what": "reminder", "at": 4 * 10**12 + at, "text": text}
+            client.ask("TIMER", content=timer if keeps or at < TIMERS - 1 else {"kind": "cancel", "id": timer["id"]})
     return bot
 
 
@@ -37,11 +41,11 @@ def write_ms(clients: list[Client]) -> float:
 
 def main(stack: ExitStack) -> bool:
     teams = []
-    for timers in (0, TIMERS):
+    for keeps in (False, True):
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         cluster = stack.enter_context(closing(Cluster(folder, ["127.0.0.1"] * 3))).wait()
         with ThreadPoolExecutor(16) as pool:
-            teams.append((cluster, list(pool.map(add_account, [cluster] * ACCOUNTS, range(ACCOUNTS), [timers] * ACCOUNTS))))
+            teams.append((cluster, list(pool.map(add_account, [cluster] * ACCOUNTS, range(ACCOUNTS), [keeps] * ACCOUNTS))))
     writers = [[stack.enter_context(Client(server, bot.name, bot.token)) for server, bot in zip(it.servers, bots, strict=False)] for it, bots in teams]
     pairs = [[write_ms(clients) for clients in writers] for _ in range(PAIRS)]
     ratio = statistics.median(full / empty for empty, full in pairs)
