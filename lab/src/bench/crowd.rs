@@ -294,6 +294,7 @@ impl Crowd {
             touched.push(self.owners[place]);
         })?;
         touched.dedup();
+        self.ledger.reads += touched.len();
         let now = self.links.now();
         touched.into_iter().for_each(|number| self.serve(number, now));
         Ok(())

@@ -42,24 +42,27 @@ pub(in crate::bench) fn run(
     crowd.only_lookers_act = true;
     for &event in &settings.events {
         crowd.spread_evenly(watch)?;
-        let (leader, syncs) = (crowd.leader()?, crowd.syncs());
+        let leader = crowd.leader()?;
+        let (syncs, moving) = (crowd.syncs(), crowd.people_at(leader));
         let written = crowd.ledger.count_written();
         let (row, note) = crowd.measure(settings, (event, leader), watch)?;
+        notes.push(note);
         match event {
             Event::Steady => {
-                let each = crowd.syncs().saturating_sub(syncs) as f64
-                    / (crowd.ledger.count_written() - written) as f64;
+                let each =
+                    crowd.syncs_since(&syncs) / (crowd.ledger.count_written() - written) as f64;
                 notes.push(format!("The servers sync {each:.1} times for one message.\n"));
             }
             Event::Killed | Event::Hangs => {
                 crowd.cluster.server(leader).kill();
                 crowd.hanging = None;
+                let each = crowd.syncs_since(&syncs) / moving;
+                notes.push(format!("The other servers sync {each:.1} times for one move.\n"));
                 crowd.start_again(leader, &mut [], watch)?;
             }
             Event::Rolling => {}
         }
         rows.push(row);
-        notes.push(note);
         if crowd.missing() + crowd.ledger.twice > 0 {
             return Err(Halt::failed(format!(
                 "messages were lost or repeated\n{}",
@@ -113,9 +116,10 @@ impl Crowd {
                 thread_cpu(),
                 it.ledger.count_written() as f64,
                 it.ledger.index as f64,
+                it.ledger.reads as f64,
             ]
         };
-        let (before, end) = (read(self), self.links.now() + lasts);
+        let (before, end, moving) = (read(self), self.links.now() + lasts, self.people_at(leader));
         match event {
             Event::Steady => self.work_until(&mut habits, watch, |_, now| now >= end)?,
             Event::Killed | Event::Hangs => self.lose(leader, event, &mut habits, watch)?,
@@ -124,21 +128,18 @@ impl Crowd {
             }
         }
         let after = read(self);
-        let [seconds, cpu, own, messages, entries] =
-            [0, 1, 2, 3, 4].map(|it| after[it] - before[it]);
+        let [seconds, cpu, own, messages, entries, reads] =
+            [0, 1, 2, 3, 4, 5].map(|it| after[it] - before[it]);
         let kib: u64 = self.cluster.servers().iter().filter_map(|it| resident_kib(it.pid()?)).sum();
-        let note = if event == Event::Steady {
-            format!(
-                "One message takes {:.1} entries, and these frames: {}.\n",
-                entries / messages,
-                listed(&self.ledger.frames, messages)
-            )
-        } else {
-            format!(
-                "{event:?} took {seconds:.0} s and {entries} entries. Causes of moves: {:?}.\n",
-                self.ledger.setbacks
-            )
-        };
+        let (unit, per) = if is_failure { ("move", moving) } else { ("message", messages) };
+        let note = format!(
+            "{event:?} took {seconds:.0} s, with {messages} messages. Causes of moves: {:?}.\n\
+             For one {unit} there are {:.1} entries, {:.1} writes to pages, and these frames: {}.\n",
+            self.ledger.setbacks,
+            entries / per,
+            reads / per,
+            listed(&self.ledger.frames, per)
+        );
         self.pages.iter_mut().for_each(|it| it.silence = None);
         self.run_until(WAIT_MAX / 3, watch, |crowd, _| {
             crowd.pages.iter().all(Page::is_idle) && crowd.missing() == 0
@@ -164,8 +165,17 @@ impl Crowd {
         Ok((row, note))
     }
 
-    fn syncs(&self) -> u64 {
-        self.cluster.servers().iter().filter_map(|it| Some(it.status()?.syncs)).sum()
+    fn people_at(&self, server: usize) -> f64 {
+        self.pages.iter().filter(|it| it.server == server).count() as f64
+    }
+
+    fn syncs(&self) -> Vec<u64> {
+        self.cluster.servers().iter().map(|it| it.status().map_or(0, |it| it.syncs)).collect()
+    }
+
+    /// Those of the servers that still run.
+    fn syncs_since(&self, before: &[u64]) -> f64 {
+        self.syncs().iter().zip(before).map(|(now, then)| now.saturating_sub(*then) as f64).sum()
     }
 
     fn work_until(

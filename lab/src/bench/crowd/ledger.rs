@@ -42,6 +42,8 @@ pub(super) struct Ledger {
     pub(super) delays: [Vec<u64>; 2],
     /// The frames that the pages have received, by type.
     pub(super) frames: BTreeMap<String, usize>,
+    /// How often a page's socket had something to read. The servers have written at least so often.
+    pub(super) reads: usize,
     /// The last index that was delivered.
     pub(super) index: u64,
     /// How often a page had to try again, by cause.
