@@ -59,6 +59,12 @@ class Looking(Case):
             self.page.until("it has arrived", lambda: self.page.js("return got.some((it) => it.content === 'news')"))
             self.assertEqual(self.page.js("return got.filter((it) => it.type === 'TYPING').length"), notices)
 
+    def test_a_silent_hidden_client_is_asked_for_a_sign_of_life_before_it_is_dropped(self):
+        with Client(self.other, "bob", PASSWORD, rooms=()) as bob:
+            bob.ask("HEARTBEAT", content={"shows": "lobby", "hidden": True})
+            self.assertIn("HEARTBEAT", (json.loads(line)["type"] for line in bob.lines))
+            self.assertEqual(bob.ask("HEARTBEAT")["type"], "ACK")
+
     def test_a_hidden_page_moves_later_and_loses_no_notification(self):
         page = self.page
         page.wait_until_installed()

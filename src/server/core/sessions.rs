@@ -18,7 +18,7 @@ use crate::domain::content::{ClientJoin, Leave, Presence, Profile};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::invalid;
 use crate::domain::{Kind, Message, NodeId, RequestError};
-use crate::network::ConnId;
+use crate::network::{ConnId, Frames};
 use crate::server::core::connections::Conn;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::presence::GRACE;
@@ -338,7 +338,7 @@ impl Core {
         {
             // Make sure that the answer counts, even if it arrives in the same step as the last message.
             conn.heard_at = None;
-            self.probe_client(session, step);
+            self.probe_client(session, true, step);
         }
     }
 
@@ -355,12 +355,16 @@ impl Core {
         self.takes_guests() && info.away_since.is_none() && !conn.is_some_and(is_silent)
     }
 
-    /// Asks a silent client for a sign of life.
-    pub(crate) fn probe_client(&self, session: &str, step: &Step) {
-        if let Some(client) = self.clients.get(session) {
-            let beat = Message::of(Kind::Heartbeat, self.server_id.as_str());
-            step.cm.send_to_conn(client.conn, &beat.to_frame());
+    /// Asks a silent client for a sign of life. Unless that `is_urgent`, a hidden page gets the question with its next batch.
+    pub(crate) fn probe_client(&self, session: &str, is_urgent: bool, step: &Step) {
+        let Some(conn) = self.conn_of(session) else { return };
+        let beat = Message::of(Kind::Heartbeat, self.server_id.as_str()).to_frame();
+        if is_urgent || !self.presence.attention.is_hidden(conn) {
+            return step.cm.send_to_conn(conn, &beat);
         }
+        let mut frames = Frames::default();
+        frames.push(|out| out.extend_from_slice(&beat));
+        step.cm.send_batched(&[conn], frames);
     }
 
     /// Disconnects a client that did not answer.

@@ -197,7 +197,9 @@ impl ServerNode {
                 DetectorEvent::Failed(node_id) => {
                     self.server_failed(&node_id, "it sends no heartbeats", step);
                 }
-                DetectorEvent::ClientSilent(session) => self.core.probe_client(&session, step),
+                DetectorEvent::ClientSilent(session) => {
+                    self.core.probe_client(&session, false, step)
+                }
                 DetectorEvent::ClientFailed(session) => self.core.client_failed(&session, step),
             }
         }
