@@ -193,7 +193,7 @@ pub(super) fn give_up(name: &Name, servers: &Servers) -> Result<(), StartError> 
             "Giving up the site {name} cannot be undone. Restoring its backup would lose less. These are lost with it:"
         );
         note!(
-            "  the logins, read markers and saved messages of its accounts ({}), and the conversations among them",
+            "  the logins, read markers, saved messages, timers and e-mail addresses of its accounts ({}), and the conversations among them",
             found.accounts
         );
         note!("  the private rooms that only it stores ({count}) {}", visible(&rooms.join(", ")));
