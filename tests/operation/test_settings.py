@@ -123,6 +123,7 @@ class Settings(MachineCase):
     def test_the_rules_for_logins_hold_at_all_sites(self):
         main, lyon = self.machines(2)
         token, _ = tokens_in(main.set_up("init"))
+        main.restart(retain="1d")
         change(main, "passwords=with-code", "retain=9d")
         lyon.set_up("join", token, "--site", "lyon")
         until("the new site has it", lambda: shown(lyon, "passwords") == [("with-code", "chat")])

@@ -15,6 +15,9 @@ use crate::domain::{Kind, Message, RequestError, Token};
 use crate::server::chat_state::enrolment::EnrolEntry;
 use crate::server::core::not_ready;
 
+/// The settings by which servers delete messages.
+const DELETING: [&str; 2] = ["retain", "retain-room"];
+
 pub(super) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
@@ -64,7 +67,11 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
                 core.refuse(*conn, &refusal(entry, why), step);
                 return;
             }
-            Enrolment::Admitted { key: key.reveal(), settings: core.limits.shared.clone() }
+            // A new site lacks the chat's values. With a flag that these override, it would delete what the chat keeps.
+            let (mut settings, chosen) =
+                (core.limits.shared.clone(), &engine.services.settings.values);
+            settings.retain(|flag, _| !(DELETING.contains(&&**flag) && chosen.contains_key(flag)));
+            Enrolment::Admitted { key: key.reveal(), settings }
         }
         _ => Enrolment::Issued,
     };
