@@ -198,7 +198,7 @@ impl ServerNode {
                     self.server_failed(&node_id, "it sends no heartbeats", step);
                 }
                 DetectorEvent::ClientSilent(session) => {
-                    self.core.probe_client(&session, false, step)
+                    self.core.probe_client(&session, false, step);
                 }
                 DetectorEvent::ClientFailed(session) => self.core.client_failed(&session, step),
             }
