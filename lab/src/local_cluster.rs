@@ -7,7 +7,7 @@
 //! ```
 //!
 //! The servers run the present program (`roundtable server …`), listen on loopback, and know each other by `--peers`. Dropping the cluster
-//! kills all running servers.
+//! kills all running servers. The environment variable `LAB_SERVER` names another program for them, such as that of the package.
 
 #![expect(clippy::disallowed_methods, reason = "it waits for processes")]
 
@@ -265,7 +265,9 @@ impl LocalCluster {
         flags_of: impl Fn(Place) -> Vec<String>,
     ) -> io::Result<Self> {
         let folder = folder_with_room()?;
-        let program = program.map_or_else(std::env::current_exe, |path| Ok(path.into()))?;
+        let named = std::env::var_os("LAB_SERVER").filter(|path| !path.is_empty());
+        let program = program.map(PathBuf::from).or(named.map(PathBuf::from));
+        let program = program.map_or_else(std::env::current_exe, Ok)?;
         let addresses: io::Result<Vec<_>> =
             (0..settings.servers).map(|_| process::free_address()).collect();
         let addresses = addresses

@@ -97,6 +97,19 @@ fn idle_connections_say_what_each_costs() {
 }
 
 #[test]
+fn the_servers_run_the_program_that_the_environment_names() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = folder.path().join("server");
+    let idle = ["bench", "idle", "--connections", "10", "--for", "1s"];
+    let run = || program().args(idle).env("LAB_SERVER", &server).output().unwrap();
+    let missing = run();
+    assert!(String::from_utf8_lossy(&missing.stderr).contains("cannot start"), "{missing:?}");
+    std::os::unix::fs::symlink(program().get_program(), &server).unwrap();
+    let present = run();
+    assert!(present.status.success(), "{present:?}");
+}
+
+#[test]
 fn failover_reads_what_was_acknowledged() {
     for design in ["ring", "raft"] {
         let all = rows(&["failover", "--design", design, "--rounds", "1"]);
