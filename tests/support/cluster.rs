@@ -159,6 +159,13 @@ impl Cluster {
     /// Whether all running servers agree on a leader, and on a ring with all of them. The leader is the one with the highest id, except in
     /// `raft`, where any server may lead.
     pub(crate) fn agrees(&self) -> bool {
+        let Some(leader) = self.common_leader() else { return false };
+        let highest = self.servers.iter().rfind(|server| server.runs());
+        self.has_design("raft") || highest.is_some_and(|server| server.id == leader.as_str())
+    }
+
+    /// The running server that all running servers follow, if they agree on one, and on a ring with all of them.
+    pub(crate) fn common_leader(&self) -> Option<NodeId> {
         let running: Vec<&Server> = self.servers.iter().filter(|server| server.runs()).collect();
         let ring: Vec<&str> = running.iter().map(|server| server.id.as_str()).collect();
         let leader_of = |server: &&Server| {
@@ -168,12 +175,8 @@ impl Cluster {
                 .leader
                 .filter(|_| status.ring.iter().map(NodeId::as_str).eq(ring.iter().copied()))
         };
-        let Some(leader) = agreed_leader(running.iter().map(leader_of)) else { return false };
-        if self.has_design("raft") {
-            ring.contains(&leader.as_str())
-        } else {
-            ring.last() == Some(&leader.as_str())
-        }
+        agreed_leader(running.iter().map(leader_of))
+            .filter(|leader| ring.contains(&leader.as_str()))
     }
 
     /// The index of the leader, according to the first running server.

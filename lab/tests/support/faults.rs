@@ -3,12 +3,15 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use super::QUIET;
 use super::cluster::Cluster;
 use super::talk::{Talk, assert_nothing_lost};
+use super::{DEADLINE, QUIET, wait_until, wait_within};
 
 /// The pause between two messages of a user.
 pub(crate) const PAUSE: Duration = Duration::from_millis(10);
+
+/// How long a leader of `sequencer` waits at most before it hands over to a higher id that has often crashed.
+const HANDOVER_MAX: Duration = Duration::from_secs(64);
 
 /// The number of rounds of a soak test.
 pub(crate) fn rounds() -> usize {
@@ -28,8 +31,11 @@ pub(crate) fn kill_the_leader(flags: &[&str], rounds: usize, people: usize) {
         sleep(QUIET * 2);
         silences.push(talk.longest_silence(since));
         cluster.restart(index);
-        cluster.wait_ready();
+        wait_until("the servers follow one leader", || cluster.common_leader());
     }
+    // The leadership may pass through the middle id.
+    wait_within(HANDOVER_MAX * 2 + DEADLINE, || cluster.agrees().then_some(()))
+        .expect("the leadership returns to the highest id");
     silences.sort();
     println!(
         "leader killed: longest wait for an ACK in {rounds} rounds: median {} ms, longest {} ms",
