@@ -25,6 +25,7 @@ pub(crate) mod fuzzing;
 mod lives;
 mod story;
 
+#[cfg(test)]
 pub(super) use clients::{add_account, codes, got};
 pub(super) use story::Event;
 

@@ -15,7 +15,7 @@ use super::people::Person;
 use super::rooms::{Audience, Rules};
 use super::standing::{Site, Standing};
 use super::views::{Publisher, Stamps};
-use super::{Notice, Sites, Stamp};
+use super::{Notice, Sites, Stamp, epochs};
 use crate::domain::Kind;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::ids::partners;
@@ -285,7 +285,7 @@ impl Stamps<'_> {
         } else {
             0
         };
-        known.saturating_add(1).max(self.now.ms.saturating_mul(1000)).saturating_add(chance)
+        epochs::above(known.saturating_add(1), self.now.ms, chance)
     }
 
     pub(super) fn next_version(self, subject: &Subject) -> Stamp {

@@ -8,11 +8,19 @@ use serde::{Deserialize, Serialize};
 
 use super::{Sites, Stamp};
 use crate::domain::Index;
+use crate::domain::checked::NUMBER_MAX;
 use crate::domain::hash::hash_of;
 use crate::server::chat_state::Now;
 
 /// An epoch begins between one and two of these above the known stamps. Stamps stay below 2⁵³ for four million epochs.
 const LEAP: Stamp = 1 << 30;
+/// A wrong clock counts at most as this time, in the year 2191. That leaves room for a million epochs.
+const CLOCK_MS_MAX: u64 = 7_000_000_000_000;
+
+/// The stamp that is `leap` above both `known` and the time `ms`, but no more than a snapshot can hold.
+pub(super) fn above(known: Stamp, ms: u64, leap: Stamp) -> Stamp {
+    known.max(ms.min(CLOCK_MS_MAX) * 1000).saturating_add(leap).min(NUMBER_MAX)
+}
 
 /// The first index of each epoch, and the number that is added.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -21,7 +29,7 @@ pub(super) struct Epochs(Vec<(Index, Stamp)>);
 impl Epochs {
     pub(super) fn stamp(&self, index: Index) -> Stamp {
         let begun = &self.0[..self.0.partition_point(|(first, _)| *first <= index)];
-        begun.last().map_or(index, |(_, added)| index.saturating_add(*added))
+        begun.last().map_or(index, |(_, added)| index.saturating_add(*added).min(NUMBER_MAX))
     }
 
     /// The first stamp of the epoch in which this site has given `stamp`.
@@ -43,7 +51,21 @@ impl Sites {
         let known = copied.fold(self.epochs.stamp(now.index), Stamp::max);
         let leap =
             if self.is_upgraded { LEAP + self.epochs.draw(now.index, salt, LEAP) } else { 0 };
-        let stamp = known.max(now.ms.saturating_mul(1000)).saturating_add(leap);
+        let stamp = above(known, now.ms, leap);
         self.epochs.0.push((now.index, stamp - now.index));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stamps_grow_and_fit_a_snapshot_whatever_the_clock_says() {
+        assert_eq!(above(5, 1_798_445_864_271, 7), 1_798_445_864_271_007);
+        let first = above(0, NUMBER_MAX, LEAP);
+        assert_eq!(above(first, NUMBER_MAX, LEAP), first + LEAP);
+        assert_eq!(above(NUMBER_MAX, 0, LEAP), NUMBER_MAX);
+        assert_eq!(Epochs(vec![(1, NUMBER_MAX - 1)]).stamp(2), NUMBER_MAX);
     }
 }
