@@ -191,6 +191,13 @@ pub fn values(data: &[u8]) {
         input::moment::leading(&text, &crate::cli::render::local(0)),
         input::address::meeting_url(&text),
     );
+    let _ = (input::secret_file::secret(&text), input::secret_file::login(&text));
+    if let Ok(keys) = input::secret_file::StoreKeys::parse(&text) {
+        assert!(keys.to_lines().lines().count() <= 3);
+    }
+    if let Ok(email) = crate::domain::content::mail::Email::parse(&text) {
+        assert_eq!(crate::domain::content::mail::Email::parse(email.as_str()), Ok(email));
+    }
     let _ = crate::cli::interactive::marks::quiet_time(&text, &crate::cli::render::local(0));
     let _ = (input::duration(&text), text.parse::<RoomAge>(), input::name::server::<NodeId>(&text));
 }
@@ -227,6 +234,8 @@ pub fn sharing(data: &[u8]) {
 
     let (text, key) = (String::from_utf8_lossy(data), Key::new([7; 32]));
     crate::domain::shown_names::check(&text);
+    let marked = crate::domain::mentions::exact::with_marks(&text, &["ann".into()]).ok();
+    let _ = crate::domain::mentions::exact::without_marks(marked.as_deref().unwrap_or(&text));
     for name in crate::domain::mentions::mentions(&text) {
         let shown = crate::domain::formatting::unformatted(&text).to_ascii_lowercase();
         assert!(shown.contains(&format!("@{name}")) || !text.is_ascii(), "{name}");
@@ -236,6 +245,7 @@ pub fn sharing(data: &[u8]) {
         assert!(range.is_none_or(|range| range.end <= size));
     }
     assert_eq!(Ticket::parse(&format!("{PREFIX}{text}"), &key), None);
+    assert_eq!(crate::server::replicated_log::login::move_code::MoveCode::parse(&text, &key), None);
     let ticket = Ticket::of_session(33, "478f", 0);
     let path = ticket.to_path(&text, &key);
     let (read, name) = Ticket::parse(&path, &key).expect("a path that was given out");
@@ -258,6 +268,7 @@ pub fn slack(data: &[u8]) {
     assert!(crate::slack_text::from_mrkdwn(&text, &()).len() <= 8 * text.len());
     let message = input::json::parse(data, usize::MAX).unwrap_or_default();
     crate::slack_text::markdown(&message, &());
+    crate::slack_text::of_webhook(&message, &crate::slack_text::Imported::new());
 }
 
 /// A folder in memory, where files need no disk.

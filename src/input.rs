@@ -12,6 +12,8 @@ pub(crate) mod moment;
 pub(crate) mod name;
 pub(crate) mod options;
 pub(crate) mod quantity;
+#[cfg_attr(not(feature = "s3"), allow(dead_code, reason = "only stores have three keys"))]
+pub(crate) mod secret_file;
 pub(crate) mod text;
 
 pub use quantity::duration;

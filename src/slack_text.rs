@@ -22,7 +22,7 @@ use serde_json::Value;
 pub(crate) use self::emoji::{emoji, emoji_at, names_of};
 pub(crate) use self::mrkdwn::link;
 use self::mrkdwn::{Markup, quoted, styled};
-pub(crate) use self::webhook::of_webhook;
+pub(crate) use self::webhook::{Imported, SlackId, of_webhook};
 
 /// Our names for the ids in a text. Without one, the text shows the label that Slack has put beside the id, or else the id.
 pub(crate) trait Names {
@@ -41,6 +41,16 @@ pub(crate) trait Names {
     /// Whether the texts are Markdown already, as in the cards of Mattermost.
     fn is_markdown(&self) -> bool {
         false
+    }
+
+    /// Whether a bare `@name` is a mention, as it is unless a webhook says `link_names: 0`.
+    fn links_names(&self) -> bool {
+        true
+    }
+
+    /// What ends a mention that was given by its id. An import needs nothing, since it notifies nobody.
+    fn end_of_mention(&self) -> Option<char> {
+        None
     }
 
     /// What is written for `text`, in which Slack sees no mention. An import keeps it, since that notifies nobody.
@@ -126,7 +136,8 @@ fn block(block: &Value, names: &dyn Names) -> String {
     };
     match kind(block) {
         "rich_text" => rich_text::convert(block, names),
-        "markdown" => string(&block["text"]).into(),
+        "markdown" if names.links_names() => string(&block["text"]).into(),
+        "markdown" => names.plain(&string(&block["text"])),
         "mrkdwn" | "plain_text" | "raw_text" => text(block, names),
         "header" => styled(&label_of("text"), "**"),
         "divider" => "———".into(),

@@ -60,9 +60,9 @@ pub(crate) struct DomainArgs {
 pub(crate) fn domain(text: &str) -> Result<String, &'static str> {
     let typed =
         TypedAddress::parse(text).ok().filter(|it| matches!(it.port, None | Some(80 | 443)));
-    typed.and_then(|it| public_name(&it.host)).ok_or(
-        "give one name such as chat.example.org, without a port, and with xn-- in place of letters beyond ASCII",
-    )
+    typed
+        .and_then(|it| public_name(&it.host))
+        .ok_or("give one name such as chat.example.org, without a port")
 }
 
 impl DomainArgs {

@@ -8,10 +8,12 @@ use super::args::{ClientOptions, ConnectArgs};
 use super::output::say;
 use super::window::NOTICES;
 use super::{complain, password};
+use crate::client::address_login::user_of_address;
 use crate::client::discovery::discover;
 use crate::client::{AskError, ChatClient, ClientSettings, Operator, Password};
 use crate::config;
 use crate::domain::ClusterName;
+use crate::domain::content::mail::Email;
 use crate::error::StartError;
 use crate::input::name::spelling;
 use crate::network::UDPHandler;
@@ -117,6 +119,7 @@ pub(super) fn client(args: &ClientOptions, is_terminal: bool) -> Result<ChatClie
         // An older server ignores the new password. Then this login fails.
         return connected(new, None).inspect(|_| say!("* your password is changed"));
     }
+    let shown_name = Email::parse(&args.typed_name).map_or(&*args.name, |_| args.typed_name.trim());
     let may_ask = given.is_none() && io::stdin().is_terminal();
     let answer = match connected(given.clone(), None) {
         Err(StartError::PasswordNeeded(reason)) if !may_log_in(&args.connect)? => {
@@ -124,7 +127,7 @@ pub(super) fn client(args: &ClientOptions, is_terminal: bool) -> Result<ChatClie
         }
         Err(StartError::PasswordNeeded(reason)) if may_ask => {
             complain(&reason);
-            given = Some(password::asked(&args.name)?);
+            given = Some(password::asked(shown_name)?);
             connected(given.clone(), None)
         }
         other => other,
@@ -146,14 +149,21 @@ fn connected(
     new_password: Option<Password>,
     is_terminal: bool,
 ) -> Result<ChatClient, StartError> {
-    let Servers { addresses, tls } = Servers::find(&args.connect)?;
+    let servers = Servers::find(&args.connect)?;
     if password.is_some() && !may_log_in(&args.connect)? {
-        let found = addresses.join(",");
+        let found = servers.addresses.join(",");
         let problem = format!("{NAMED_ONLY}: if you trust {found}, add --connect {found}");
         return Err(StartError::Usage(problem));
     }
+    let by_address = match (Email::parse(&args.typed_name), &password) {
+        (Ok(email), Some(password)) => {
+            servers.ask(|server, tls| user_of_address(server, tls, &email, password))?
+        }
+        _ => None,
+    };
+    let Servers { addresses, tls } = servers;
     let settings = ClientSettings {
-        username: spelling(&args.typed_name, &args.name).into(),
+        username: by_address.unwrap_or_else(|| spelling(&args.typed_name, &args.name).into()),
         cluster: args.connect.cluster.to_string(),
         frame_bytes_max: args.frame_bytes_max,
         password,

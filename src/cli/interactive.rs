@@ -194,7 +194,9 @@ impl TerminalClient {
     fn send(&self, text: &str, room: &str) -> Result<(), String> {
         let id =
             self.client.send_message(text, room).map_err(|error| format!("not sent: {error}"))?;
-        self.window.lock().sent(id);
+        let mut window = self.window.lock();
+        window.sent(id);
+        window.check_mentions(text, room);
         Ok(())
     }
 

@@ -8,9 +8,9 @@ use super::connect::Servers;
 use super::warn;
 use crate::client::status_query::ask;
 use crate::client::{AskError, ChatClient};
+use crate::domain::Message;
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
-use crate::domain::{Kind, Message};
 use crate::error::StartError;
 use crate::input::name::{is_converted, room, user};
 
@@ -58,7 +58,7 @@ fn resolve(question: &Message, servers: &Servers) -> Result<Option<Resolved>, St
 /// Replaces `name` by the id of the room that `typed` means to an operator.
 pub(super) fn find_room(name: &mut Name, typed: &str, servers: &Servers) -> Result<(), StartError> {
     let found = resolve(&Resolve::one(Sought::Room, typed, Prefer::Title), servers)?;
-    settle_room(name, typed, found, || false)
+    settle_room(name, typed, found)
 }
 
 /// Replaces a title in `--room` by the id of its room.
@@ -74,26 +74,23 @@ pub(super) fn find_first_room(
     let reply = |question: Message| client.exchange(question, ANSWER_LIMIT).ok().flatten();
     let question = (client.design() != "ring").then(|| Resolve::one(Sought::Room, typed, prefer));
     let found = question.and_then(reply).and_then(|it| it.ok()?.content.parse().ok());
-    // Only an account has a list of rooms.
-    let is_guest = || matches!(reply(Message::of(Kind::Rooms, "")), Some(Err(_)));
-    settle_room(&mut args.room, typed, found, is_guest)
+    settle_room(&mut args.room, typed, found)
 }
 
-/// Replaces `name` by the room that was `found`. An unknown title may be a slip in that of a private room, so only a guest, who has none,
-/// makes a room with it. Without an answer the name stays, and the servers refuse one that is a title.
-fn settle_room(
-    name: &mut Name,
-    typed: &str,
-    found: Option<Resolved>,
-    is_guest: impl FnOnce() -> bool,
-) -> Result<(), StartError> {
+/// Replaces `name` by the room that was `found`. Words that nearly are the title of a private room make no public room: they may be a slip.
+/// Without an answer the name stays, and the servers refuse one that is a title.
+fn settle_room(name: &mut Name, typed: &str, found: Option<Resolved>) -> Result<(), StartError> {
     let given = name.clone();
+    let is_near =
+        found.iter().flat_map(|found| &found.found).any(|meaning| meaning.is_near_private_title);
+    // Scripts make up names such as `ci.prod` and `2027`.
+    let has_words = typed.trim().contains(|c: char| !c.is_ascii_graphic());
     if let Some(found) = found
         && !replace(name, typed, found)?
     {
-        if is_converted(typed, name) && !is_guest() {
+        if is_near && has_words {
             return Err(StartError::Other(format!(
-                "found no room {typed:?}; check the title, or give a name such as {name} to make a public room"
+                "found no room {typed:?}, but a private room has a similar title; check the title, or give a name such as {name} to make a public room"
             )));
         }
         warn(&format!(

@@ -16,6 +16,7 @@ use crate::domain::content::settings::{NONE, Report, Row, Source, Text, is_secre
 use crate::error::StartError;
 use crate::input::keyword;
 use crate::input::options::choice;
+use crate::input::secret_file;
 use crate::input::text::read_text;
 use crate::visible::{visible, visible_lines};
 
@@ -119,6 +120,15 @@ fn name_of(typed: &str, known: &[&str]) -> Result<String, StartError> {
     }))
 }
 
+/// The value of the secret setting `name` in the file at `path`. Anything else in that file stays on this machine.
+fn secret_in(name: &str, path: &str) -> Result<String, String> {
+    let text = read_text(path.as_ref(), SECRET_BYTES_MAX).map_err(|error| error.to_string())?;
+    match name {
+        "s3-credentials" => secret_file::StoreKeys::parse(&text).map(|keys| keys.to_lines()),
+        _ => secret_file::secret(&text),
+    }
+}
+
 /// The names and values in `words`. A secret is read from the file that its value names.
 fn pairs(words: &[String], known: &[&str]) -> Result<Wanted, StartError> {
     let (mut words, mut wanted) = (words.iter().map(String::as_str), Wanted::new());
@@ -130,7 +140,7 @@ fn pairs(words: &[String], known: &[&str]) -> Result<Wanted, StartError> {
         let mut text = value.ok_or_else(|| refuse("needs a value"))?.to_string();
         if is_secret(&name) && keyword(&text) != NONE {
             // The error does not quote the path, which may be the secret itself.
-            text = read_text(text.as_ref(), SECRET_BYTES_MAX)
+            text = secret_in(&name, &text)
                 .map_err(|error| refuse(&format!("takes a file with the secret: {error}")))?;
         }
         if wanted.insert(name.clone(), Some(Text(text))).is_some() {

@@ -18,12 +18,14 @@ use super::output::say;
 use super::restore::{RestoreArgs, local_ms, restore};
 use super::user::{INVITATION_MS, SEND_LINK};
 use super::{Outcome, page_link};
+use crate::client::status_query::ask;
 use crate::client::status_query::{list_accounts, refused};
 use crate::client::{AskError, Operator, fetch_status};
 use crate::config::given::Given;
 use crate::config::key_file::{given_key, random_key};
 use crate::config::stores::StoreSettings;
 use crate::domain::content::enrolment::Shared;
+use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::content::{
     AccountContent, ClusterStatus, Liveness, NewLogin, NewToken, Role, ServerStatus,
 };
@@ -348,17 +350,13 @@ fn settle(home: &mut Home, key: &Key, own: &Servers) -> Result<(), StartError> {
     Ok(())
 }
 
-fn has_account(own: &Servers, name: &Name) -> Result<bool, AskError> {
-    let mut after = None;
-    loop {
-        let page =
-            patiently(|| own.ask(|address, tls| list_accounts(address, after.clone(), tls)))?
-                .accounts;
-        match page.last() {
-            Some(last) if *last.name < **name => after = Some(Name::of_old(&last.name)),
-            _ => return Ok(page.iter().any(|it| *it.name == **name)),
-        }
-    }
+/// Whether `name` has an account, or had one that was removed.
+fn knows_account(own: &Servers, name: &Name) -> Result<bool, AskError> {
+    let question = Resolve::one(Sought::Person, name, Prefer::Id).with_id("resolve");
+    let Resolved { found } = patiently(|| own.ask(|address, tls| ask(address, &question, tls)))?;
+    Ok(found
+        .iter()
+        .any(|meaning| meaning.was_removed || meaning.ids.iter().any(|id| **id == **name)))
 }
 
 /// Prints a link for the first admin, unless somebody has used one.
@@ -376,7 +374,7 @@ fn invite_admin(own: &Servers, name: &Name) -> Result<(), StartError> {
         {
             AccountContent::Reset { name: name.clone(), login }
         }
-        _ if **name != *FIRST_ADMIN && !has_account(own, name)? => {
+        _ if **name != *FIRST_ADMIN && !knows_account(own, name)? => {
             return Err(StartError::Usage(format!(
                 "the server runs, but --admin names only the first account; add another with: roundtable user add {name} --role admin"
             )));

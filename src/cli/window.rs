@@ -19,6 +19,7 @@ use super::command;
 use super::render::{Style, counted, day, event_line, is_mention, local, message_line, plain};
 use crate::client::{Change, ClientEvent, Delivery, Question};
 use crate::domain::ids::partners;
+use crate::domain::mentions::exact;
 use crate::domain::{ChatText, Message};
 use crate::visible::visible;
 use account::Account;
@@ -357,12 +358,17 @@ impl Window {
     /// Completes the last word of `typed`. Returns its start and the candidates: commands at the beginning of a line,
     /// rooms after a command that takes one, and names elsewhere.
     pub(super) fn complete(&self, typed: &str) -> (usize, Vec<String>) {
-        let start = typed.rfind(char::is_whitespace).map_or(0, |place| place + 1);
+        let start = typed.trim_end_matches(|c: char| !c.is_whitespace()).len();
         let begun = typed[start..].to_lowercase();
         let people = self.people.names().into_iter().filter(|name| **name != self.username);
         let command = command::split(typed).map(|(word, _)| word);
         let all: Vec<String> = match (command, start) {
             (Some(_), 0) => command::words(&self.design).map(|word| format!("{word} ")).collect(),
+            (None | Some("me" | "reply" | "also" | "edit" | "later"), _)
+                if begun.starts_with('@') && self.people.is_answered =>
+            {
+                people.map(|name| format!("@{name}{}", exact::SPACE)).collect()
+            }
             _ if begun.starts_with('@') => people.map(|name| format!("@{name} ")).collect(),
             (Some("join" | "leave" | "who"), _) => {
                 let rooms = self.rooms.iter().chain(&self.listed).chain(&self.account.background);

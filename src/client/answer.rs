@@ -3,6 +3,7 @@
 use serde::de::DeserializeOwned;
 
 use super::event::{ClientEvent, Delivery};
+use crate::domain::content::reach::Reach;
 use crate::domain::content::{
     Create, ErrorContent, FilePath, Follow, HistoryPage, InboxPage, InboxRequest, People,
     PeopleRequest, RoomList, ThreadRequest, Update,
@@ -46,6 +47,8 @@ pub(crate) enum Answer {
     Created(Option<Create>, Reply<String>),
     /// Where to upload or download a file.
     Path(Reply<FilePath>),
+    /// Whom the mentions of a text notify.
+    Reach(Reply<Reach>),
     /// The caller has waited for the reply, and has it.
     Awaited,
     /// A request of another type.
@@ -88,6 +91,7 @@ impl ClientEvent {
                 room.is_empty().then(|| content(&request)),
                 reply.map(|ack| ack.room_id.clone()),
             ),
+            Kind::Resolve if !room.is_empty() => Answer::Reach(reply.map(content)),
             Kind::Upload | Kind::Download => Answer::Path(reply.map(content)),
             kind => Answer::Done(kind, reply.map(drop)),
         };

@@ -16,6 +16,8 @@ pub(crate) mod answer;
 
 pub mod session;
 
+pub(crate) mod address_login;
+
 pub mod addresses;
 
 pub mod change;

@@ -83,10 +83,7 @@ fn login_in(file: &Path) -> Result<(String, String), StartError> {
         StartError::Usage(format!("--http-proxy-credentials {}: {problem}", file.display()))
     };
     let text = read_text(file, 4096).map_err(|error| refuse(&error.to_string()))?;
-    match text.trim().lines().collect::<Vec<_>>()[..] {
-        [user, password] => Ok((user.trim().into(), password.trim().into())),
-        _ => Err(refuse("it must have two lines, the user and the password")),
-    }
+    crate::input::secret_file::login(&text).map_err(|problem| refuse(&problem))
 }
 
 #[cfg(test)]

@@ -294,7 +294,7 @@ mod tests {
             assert_eq!(contact(text).unwrap(), "mailto:ops@example.org");
         }
         assert_eq!(contact("https://example.org/@ops").unwrap(), "https://example.org/@ops");
-        for text in ["", "ops", "ops@", "https://", "http://a@example.org", "<ops@example.org>"] {
+        for text in ["", "ops", "ops@", "https://", "http://a@example.org", "<ops@example.org"] {
             assert!(contact(text).is_err(), "{text}");
         }
     }

@@ -143,7 +143,10 @@ impl SignOnSettings {
                 .or_else(|error| usage(format!("--oidc-secret-file {}: {error}", path.display())))
         };
         let text = self.oidc_secret_file.as_ref().map(read).transpose()?;
-        given(self.secret_of_chat.clone().map(|it| it.0).or(text)).ok_or_else(|| {
+        let text = self.secret_of_chat.clone().map(|it| it.0).or(text).unwrap_or_default();
+        let secret = crate::input::secret_file::secret(&text)
+            .or_else(|problem| usage(format!("--oidc-secret-file: {problem}")))?;
+        given(Some(secret)).ok_or_else(|| {
             StartError::Usage("give the client's secret in --oidc-secret-file".into())
         })
     }

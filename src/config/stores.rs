@@ -80,7 +80,7 @@ pub(crate) struct BucketSettings {
     #[arg(long, value_name = "NAME", help_heading = HEADING)]
     s3_region: Option<String>,
     /// Where a request names the bucket: in the path, or in the host [default: path]
-    #[arg(long, value_name = "STYLE", value_parser = ["path", "host"], help_heading = HEADING)]
+    #[arg(long, value_name = "STYLE", value_parser = ["path", "host"], ignore_case = true, help_heading = HEADING)]
     s3_addressing: Option<String>,
     /// File with the access key, the secret key and any session token for the object store, on a line each
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
@@ -159,7 +159,10 @@ impl BucketSettings {
                 let store = crate::objects::bucket::Store {
                     endpoint,
                     region: self.s3_region.as_deref().map_or("us-east-1", trim),
-                    has_virtual_hosts: self.s3_addressing.as_deref() == Some("host"),
+                    has_virtual_hosts: self
+                        .s3_addressing
+                        .as_deref()
+                        .is_some_and(|style| style.eq_ignore_ascii_case("host")),
                     credentials,
                     outbound: self.outbound.read()?,
                 };

@@ -40,6 +40,7 @@ pub(crate) mod membership;
 pub(crate) mod operation;
 mod people;
 mod push;
+pub(crate) mod reach;
 pub(crate) mod resolve;
 mod revision;
 mod room;

@@ -3,6 +3,7 @@
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::content::emoji_of;
+use super::letters::is_letter;
 
 /// The most emoji of a team.
 pub(crate) const OWN_MAX: usize = 2000;
@@ -16,7 +17,7 @@ const ADDRESS_BYTES_MAX: usize = 500;
 const ROW_MAX: usize = 8;
 
 fn is_in_name(c: char) -> bool {
-    c.is_alphanumeric() || "_+-'".contains(c)
+    is_letter(c) || c.is_numeric() || "_+-'".contains(c)
 }
 
 /// The name that `typed` gives an emoji of the team, with or without its colons. It must not be that of an emoji of Unicode.
@@ -66,9 +67,13 @@ mod tests {
 
     #[test]
     fn a_reaction_is_an_emoji_or_a_name() {
-        for (typed, stored) in
-            [(":tada:", "🎉"), (":Our-Logo:", ":our-logo:"), (":了解:", ":了解:")]
-        {
+        for (typed, stored) in [
+            (":tada:", "🎉"),
+            (":Our-Logo:", ":our-logo:"),
+            (":了解:", ":了解:"),
+            (":नमस्ते:", ":नमस्ते:"),
+            (":ใช่:", ":ใช่:"),
+        ] {
             assert_eq!(as_reaction(typed).unwrap(), stored);
         }
         for typed in ["logo", ":", "::", ":-:", ":a b:", ":<b>:", &format!(":{}:", "a".repeat(101))]

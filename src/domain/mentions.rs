@@ -5,6 +5,7 @@
 //!   anna@example.org  `@bob`  https://example.org/@bob        nobody
 //! ```
 
+pub(crate) mod exact;
 #[cfg(feature = "replicated-log")]
 pub(crate) mod old;
 
@@ -12,6 +13,7 @@ use std::cell::RefCell;
 
 use super::formatting::unformatted;
 use super::ids::Name;
+use super::letters::is_letter;
 use super::markup::atoms_with;
 
 /// Mentions the accounts that follow the room.
@@ -20,13 +22,26 @@ pub const CHANNEL: &str = "channel";
 pub const HERE: &str = "here";
 
 /// Only this many bytes of a text are looked at.
-const TEXT_BYTES_MAX: usize = 64 * 1024;
+pub(crate) const TEXT_BYTES_MAX: usize = 64 * 1024;
 /// The most names of a text.
 const NAMES_MAX: usize = 200;
+/// The most characters that are quoted of a word that is no name.
+const UNKNOWN_CHARS_MAX: usize = 64;
+
+/// What an `@` in a text means.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Mention {
+    /// A user, a group, [`CHANNEL`] or [`HERE`].
+    Name(String),
+    /// A display name that several accounts have, as it was typed.
+    Shared(String),
+    /// A word that is no name, as it was typed.
+    Unknown(String),
+}
 
 /// The names after an `@` in `text`, each once, in small letters. The caller knows which of them have an account.
 pub fn mentions(text: &str) -> Vec<String> {
-    find(text, |name| (Name::is_valid(name), false), |_| None)
+    names_in(&find(text, |name| (Name::is_valid(name), false), |_| None))
 }
 
 /// The names in `text` that are [`CHANNEL`], [`HERE`], or of which `is_known` says so. Each `@` means at most one.
@@ -44,7 +59,30 @@ pub(crate) fn shown_mentions<'a>(
     is_known: impl Fn(&str) -> bool,
     shown: impl Fn(&str) -> Shown<'a>,
 ) -> Vec<String> {
+    names_in(&each_mention(text, is_known, shown))
+}
+
+/// What each `@` in `text` means, in order.
+pub(crate) fn each_mention<'a>(
+    text: &str,
+    is_known: impl Fn(&str) -> bool,
+    shown: impl Fn(&str) -> Shown<'a>,
+) -> Vec<Mention> {
     find(text, |name| [[CHANNEL, HERE].contains(&name) || is_known(name); 2].into(), shown)
+}
+
+/// The names of `mentions` that count: each once, and only the first [`NAMES_MAX`].
+pub(crate) fn names_in(mentions: &[Mention]) -> Vec<String> {
+    let mut names = Vec::new();
+    for mention in mentions {
+        if let Mention::Name(name) = mention
+            && names.len() < NAMES_MAX
+            && !names.contains(name)
+        {
+            names.push(name.clone());
+        }
+    }
+    names
 }
 
 /// `judge` tells whether a name counts, and whether it rules out a shorter one after the same `@`.
@@ -52,28 +90,43 @@ fn find<'a>(
     text: &str,
     judge: impl Fn(&str) -> (bool, bool),
     shown: impl Fn(&str) -> Shown<'a>,
-) -> Vec<String> {
-    let names = RefCell::new(Vec::<String>::new());
-    let add = |name: &str| {
-        let mut names = names.borrow_mut();
-        if names.len() < NAMES_MAX && !names.iter().any(|it| it == name) {
-            names.push(name.into());
-        }
-    };
+) -> Vec<Mention> {
+    let found = RefCell::new(Vec::new());
     let text = &text[..text.floor_char_boundary(TEXT_BYTES_MAX)];
     if text.contains('@') || text.contains('＠') {
         let is_known = |name: &str| {
             let (counts, is_final) = judge(name);
-            counts.then(|| add(name));
+            if counts {
+                // The search for a display name has come first, and has noted this word as unknown.
+                let is_this = |last: &mut Mention| matches!(last, Mention::Unknown(word) if begins_with_name(word, name));
+                let mut found = found.borrow_mut();
+                found.pop_if(is_this);
+                found.push(Mention::Name(name.into()));
+            }
             is_final
         };
         atoms_with(&unformatted(text), is_known, |rest| {
-            let (bytes, user) = shown(rest)?;
-            user.into_iter().for_each(|user| add(user));
-            Some(bytes)
+            let shown = shown(rest);
+            found.borrow_mut().push(match shown {
+                Some((_, Some(user))) => Mention::Name(user.clone()),
+                Some((bytes, None)) => Mention::Shared(rest[..bytes].into()),
+                None => Mention::Unknown(first_word(rest)),
+            });
+            Some(shown?.0)
         });
     }
-    names.into_inner()
+    found.into_inner()
+}
+
+fn begins_with_name(word: &str, name: &str) -> bool {
+    word.get(..name.len()).is_some_and(|start| start.eq_ignore_ascii_case(name))
+}
+
+/// The word that `text` begins with. It includes a dot between letters, as in `anna.berg`.
+fn first_word(text: &str) -> String {
+    let is_in_word = |c: &char| is_letter(*c) || c.is_numeric() || "-_.".contains(*c);
+    let word: String = text.chars().take(UNKNOWN_CHARS_MAX).take_while(is_in_word).collect();
+    word.trim_end_matches('.').into()
 }
 
 #[cfg(test)]
@@ -104,6 +157,15 @@ mod tests {
             let found = known_mentions(&text, |name| ["ann", "bob", "x", "x_"].contains(&name));
             assert_eq!(found.join(" "), names, "{text}");
         }
+    }
+
+    #[test]
+    fn each_sign_has_one_meaning() {
+        let text = "@Bob. @anna.berg, _@bob_ @nobody @ｂob `@code` \\@escaped a@b.example";
+        let [bob, unknown] =
+            [Mention::Name, Mention::Unknown].map(|kind| move |word: &str| kind(word.into()));
+        let meant = [bob("bob"), unknown("anna.berg"), bob("bob"), unknown("nobody"), bob("bob")];
+        assert_eq!(each_mention(text, |name| name == "bob", |_| None), meant);
     }
 
     proptest::proptest! {

@@ -20,7 +20,9 @@ mod chat_text;
 pub(crate) mod emoji;
 pub(crate) mod formatting;
 #[cfg(any(feature = "replicated-log", feature = "web"))]
+pub(crate) mod host_name;
 pub(crate) mod keyed_id;
+pub(crate) mod letters;
 pub(crate) mod markup;
 pub mod mentions;
 pub mod message;

@@ -19,6 +19,7 @@
     reason = "the shell reads the clock: requests have deadlines"
 )]
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 
@@ -33,6 +34,7 @@ use crate::domain::content::mail::STOP_PATH;
 use crate::domain::ids::Name;
 use crate::domain::{Token, TokenId, webhook};
 use crate::network::{Batch, TCPConnection};
+use crate::slack_text::{Imported, SlackId};
 
 mod bot;
 mod call;
@@ -44,6 +46,7 @@ mod inbox;
 mod jwt;
 mod mail;
 mod marks;
+mod mentions;
 mod messages;
 mod names;
 mod positions;
@@ -77,6 +80,9 @@ pub(crate) trait Server {
 
     /// The token and the room of the webhook of the account `name` that has `secret`, as far as this server has applied the log.
     fn webhook(&self, name: &str, secret: &Token) -> Option<(Token, Name)>;
+
+    /// The names that an import has given to those of `ids` that it has met.
+    fn imported(&self, ids: BTreeSet<SlackId>) -> Imported;
 
     /// The log, as far as this server has applied it, for a reader that has left at the log time `left_ms`.
     fn log_since(&self, left_ms: u64) -> Option<LogSince>;
@@ -255,7 +261,7 @@ pub(crate) fn play(data: &[u8]) {
         assert!(taken <= data.len());
     }
     let _ = (call::form_value(&text, "q"), names::id_in(&text, "bot"));
-    let _ = (hooks::text_of(data), rooms::parse_change(data));
+    let _ = (hooks::text_of(data, &Imported::new()), rooms::parse_change(data));
     let _ = [true, false].map(|is_json| messages::Draft::parse(data, is_json));
     if let Ok(positions) = positions::Positions::parse(&text) {
         assert_eq!(positions::Positions::parse(&positions.to_string()).ok(), Some(positions));

@@ -25,7 +25,8 @@ pub(super) fn send_all(sender: &mut Sender) -> Result<(), ImportError> {
             input.take(most + 1).read_to_end(&mut bytes).map_err(damaged)?;
         }
         let size = bytes.len() as u64;
-        let problem = match own_name(&picture.name) {
+        let problem = match own_name(&picture.name.split_whitespace().collect::<Vec<_>>().join("-"))
+        {
             Some(name) if plan.emoji.contains(&name) => {
                 "pictures of emoji whose names the team has or had"
             }

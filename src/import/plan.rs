@@ -7,8 +7,6 @@ mod rooms;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sha2::{Digest, Sha256};
-
 use super::names::{Names, readable};
 use super::records::{Attachment, ImportError, Person, PersonKind, Post, Room, Sink};
 use super::report::Report;
@@ -185,9 +183,9 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// What the servers know the person or room `id` by. A hash, because an id may be long, or a name that has to be erased one day.
+    /// What the servers know the person or room `id` by.
     fn source_of(&self, kind: &str, id: &str) -> String {
-        hex::encode(&Sha256::digest(format!("{}\0{kind}\0{id}", self.options.source))[..10])
+        crate::domain::content::import::source_of(&self.options.source, kind, id)
     }
 
     /// The name of the person `id`, who is added if the export does not list it.

@@ -3,6 +3,8 @@
 use std::net::Ipv6Addr;
 
 use super::{keyword, trim};
+use crate::domain::content::mail::Email;
+use crate::domain::host_name::ascii_host;
 
 /// The port of a server, if none is given.
 pub(crate) const SERVER_PORT: u16 = 7001;
@@ -51,10 +53,11 @@ fn checked_host(host: &str, has_port: bool) -> Option<String> {
         let without_zone = ip.split_once('%').map_or(ip, |(ip, _)| ip);
         return without_zone.parse::<Ipv6Addr>().is_ok().then(|| format!("[{ip}]"));
     }
-    let is_name = host.chars().all(|c| c.is_alphanumeric() || matches!(c, '.' | '-' | '_'));
+    let host = ascii_host(host)?;
+    let is_name = host.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_'));
     // A number alone is a port without its host.
     let is_missing = host.is_empty() || (!has_port && host.bytes().all(|c| c.is_ascii_digit()));
-    (is_name && !is_missing).then(|| host.into())
+    (is_name && !is_missing).then_some(host)
 }
 
 /// The addresses in `lists`, which commas, semicolons or white space separate.
@@ -65,7 +68,7 @@ pub(crate) fn each_of(lists: &[String]) -> impl Iterator<Item = &str> {
 
 /// An address as a browser shows it, with a slash at its end. Without a scheme it is `https`.
 pub(crate) fn web_url(text: &str) -> Result<String, String> {
-    let url = text.trim().split(['#', '?']).next().unwrap_or_default().trim_end_matches('/');
+    let url = trim(text).split(['#', '?']).next().unwrap_or_default().trim_end_matches('/');
     let (scheme, rest) = url.split_once("://").unwrap_or(("https", url));
     let scheme = scheme.to_ascii_lowercase();
     if !["http", "https"].contains(&&*scheme)
@@ -74,7 +77,14 @@ pub(crate) fn web_url(text: &str) -> Result<String, String> {
     {
         return Err("give an address such as https://example.org/".into());
     }
-    Ok(format!("{scheme}://{rest}/"))
+    let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    if authority.contains('@') {
+        return Err("give an address without a user or a password before an @".into());
+    }
+    let (host, port) = authority.split_at(authority.find(':').unwrap_or(authority.len()));
+    let host = ascii_host(host)
+        .ok_or("give an address whose host has only letters, digits, dots and hyphens")?;
+    Ok(format!("{scheme}://{host}{port}{path}/"))
 }
 
 /// `text` as the URI that RFC 8292 asks for.
@@ -88,6 +98,8 @@ pub(crate) fn contact(text: &str) -> Result<String, String> {
         Ok(text.into())
     } else if mail.split_once('@').is_some_and(|(name, host)| is_part(name) && is_part(host)) {
         Ok(format!("mailto:{mail}"))
+    } else if let Ok(pasted) = Email::parse(text) {
+        Ok(format!("mailto:{}", pasted.as_str()))
     } else {
         Err("is no address such as ops@example.org or https://example.org".into())
     }
@@ -105,8 +117,11 @@ pub(crate) fn meeting_url(text: &str) -> Result<String, String> {
     let is_of = |text: &str, signs: &str| {
         text.chars().all(|it| it.is_ascii_alphanumeric() || signs.contains(it))
     };
-    let (name, port) = host.split_once(':').unwrap_or((host, "443"));
-    let is_host = !name.is_empty() && is_of(name, "-.") && port.parse::<u16>().is_ok();
+    let (name, port) = host.split_at(host.find(':').unwrap_or(host.len()));
+    let name = ascii_host(name).unwrap_or_default().to_ascii_lowercase();
+    let is_host = !name.is_empty()
+        && is_of(&name, "-.")
+        && port.strip_prefix(':').is_none_or(|number| number.parse::<u16>().is_ok());
     if !scheme.eq_ignore_ascii_case("https")
         || !is_host
         || !is_of(path, "-._/?#=&%")
@@ -116,8 +131,11 @@ pub(crate) fn meeting_url(text: &str) -> Result<String, String> {
             "needs an address such as https://meet.example.org, of at most 200 characters".into()
         );
     }
+    if path.contains(['?', '#']) && !path.ends_with(['?', '#', '=', '/', '-', '_']) {
+        return Err("gets the name of a meeting appended; leave out the part from ? or # on, or end it with =".into());
+    }
     let end = if path.ends_with(|it: char| it.is_ascii_alphanumeric()) { "/" } else { "" };
-    Ok(format!("https://{}/{path}{end}", host.to_ascii_lowercase()))
+    Ok(format!("https://{name}{port}/{path}{end}"))
 }
 
 #[cfg(test)]
@@ -169,5 +187,25 @@ mod tests {
             assert_eq!(address(text), Err(WRONG.into()), "{text:?}");
         }
         assert!(address("ftp://a:1").unwrap_err().contains("the scheme \"ftp\""));
+    }
+
+    #[test]
+    fn a_url_is_understood_whole_or_refused() {
+        assert_eq!(
+            web_url("https://müller.example:8443/chat").unwrap(),
+            "https://xn--mller-kva.example:8443/chat/"
+        );
+        assert_eq!(TypedAddress::parse("müller.example:1").unwrap().host, "xn--mller-kva.example");
+        assert_eq!(contact("Ops <ops@example.org>").unwrap(), "mailto:ops@example.org");
+        assert!(!web_url("https://key:secret@s3.example.org").unwrap_err().contains("secret"));
+        assert_eq!(
+            meeting_url("meet.example.org/?room=").unwrap(),
+            "https://meet.example.org/?room="
+        );
+        for pasted in
+            ["https://meet.example.org/?lang=de", "https://meet.example.org/#config.muted=true"]
+        {
+            assert!(meeting_url(pasted).unwrap_err().contains("appended"), "{pasted}");
+        }
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! ```text
 //!   tea "green leaves" from:bob in:lobby after:2026-01-31
-//!    │         │       └─ filters. One that is not valid counts as words; one without a value is left out
+//!    │         │       └─ filters. One without a value is left out. An invalid one is refused if a person
+//!    │         │          has typed it, and counts as words for a program
 //!    │         └─ these whole words, in this order
 //!    └─ a word that begins so
 //! ```
@@ -30,6 +31,9 @@ const HAS: [&str; 2] = ["file", "link"];
 /// How many words the index repeats after a tail, so that `4.2.7` finds `v4.2.7`.
 const JOINED_MAX: usize = 3;
 
+/// The most words of a display name or a title that has no quotes.
+const NAME_WORDS_MAX: usize = 4;
+
 /// Why a query is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum QueryFault {
@@ -44,6 +48,9 @@ pub(crate) enum QueryFault {
     /// No time zone has this offset.
     #[error("utc_offset_min must be between -{OFFSET_MIN_MAX} and {OFFSET_MIN_MAX}")]
     NoTimeZone,
+    /// A filter has a value that it cannot take.
+    #[error("{0}; to look for these words, put them in quotes")]
+    Filter(&'static str),
 }
 
 /// Words that must follow each other. There is at least one.
@@ -95,14 +102,15 @@ impl Query {
     /// The query in a chat without titles and display names.
     #[cfg(any(test, fuzzing))]
     pub(crate) fn parse(text: &str, user: &str, utc_offset_min: i32) -> Result<Self, QueryFault> {
-        Self::resolve(text, user, utc_offset_min, &|_, _| Vec::new())
+        Self::resolve(text, user, utc_offset_min, false, &|_, _| Vec::new())
     }
 
-    /// Parses the `text` of `user`, whose clock is `utc_offset_min` minutes ahead of UTC.
+    /// Parses the `text` of `user`, whose clock is `utc_offset_min` minutes ahead of UTC. `is_typed` is false for a program.
     pub(crate) fn resolve(
         text: &str,
         user: &str,
         utc_offset_min: i32,
+        is_typed: bool,
         ids_of: Resolver,
     ) -> Result<Self, QueryFault> {
         if text.chars().count() > CHARS_MAX {
@@ -116,10 +124,16 @@ impl Query {
         // Phones type curly quotes. A quote that is not closed reaches to the end.
         let mut parts = text.split(['"', '“', '”', '„']);
         while let Some(part) = parts.next() {
-            for term in part.split_whitespace() {
+            let mut terms = &part.split_whitespace().collect::<Vec<_>>()[..];
+            while !terms.is_empty() {
+                let (taken, rest) =
+                    terms.split_at(if is_typed { words_of_name(terms, ids_of) } else { 1 });
+                let term = taken.join(" ");
                 if query.add_filter(&term.to_ascii_lowercase(), user, offset, ids_of).is_none() {
-                    query.add_phrase(term, true);
+                    fault_of_filter(&term).filter(|_| is_typed).map_or(Ok(()), Err)?;
+                    query.add_phrase(&term, true);
                 }
+                terms = rest;
             }
             let quoted = parts.next().unwrap_or_default();
             let key =
@@ -127,6 +141,7 @@ impl Query {
             let is_name = ["from:", "from:@", "@", "in:", "in:#", "in:@", "#"].contains(&&*key);
             let term = key + &quoted.to_ascii_lowercase();
             if !is_name || query.add_filter(&term, user, offset, ids_of).is_none() {
+                fault_of_filter(&term).filter(|_| is_typed && is_name).map_or(Ok(()), Err)?;
                 query.add_phrase(quoted, false);
             }
         }
@@ -240,6 +255,33 @@ impl Query {
         marks.truncate(MARKS_MAX);
         Some(marks)
     }
+}
+
+/// How many of `terms` belong to the first one: more than one in `from:Anna Berg`, if that is somebody's name.
+fn words_of_name(terms: &[&str], ids_of: Resolver) -> usize {
+    let (sought, first) = match terms[0].split_once(':') {
+        Some((key, name)) if key.eq_ignore_ascii_case("from") => (Sought::Person, name),
+        Some((key, name)) if key.eq_ignore_ascii_case("in") && name.starts_with('@') => {
+            (Sought::Person, name)
+        }
+        Some((key, name)) if key.eq_ignore_ascii_case("in") => (Sought::Room, name),
+        _ => return 1,
+    };
+    let is_name = |count: &usize| {
+        !ids_of(sought, &format!("{first} {}", terms[1..*count].join(" "))).is_empty()
+    };
+    (2..=terms.len().min(NAME_WORDS_MAX)).rev().find(is_name).unwrap_or(1)
+}
+
+/// Why `term` is no valid filter, if it has the key of one.
+fn fault_of_filter(term: &str) -> Option<QueryFault> {
+    Some(QueryFault::Filter(match &*term.split_once(':')?.0.to_ascii_lowercase() {
+        "from" => "nobody has the name after from:",
+        "in" => "no room or person has the name after in:",
+        "has" => "has: takes file or link",
+        "after" | "before" => "after: and before: take a date such as 2026-01-31",
+        _ => return None,
+    }))
 }
 
 /// Those of `words` that can follow a tail of the first one.
@@ -357,5 +399,20 @@ mod tests {
         for other in ["pot", "tea @eve", "tea #books", "\"tea green\"", "tea milk"] {
             assert_eq!(marks(other), None, "{other}");
         }
+    }
+
+    #[test]
+    fn a_typed_filter_is_understood_whole_or_refused() {
+        let ids_of = |_, name: &str| {
+            Vec::from_iter(name.eq_ignore_ascii_case("anna berg").then(|| "aberg".into()))
+        };
+        let typed = |text| Query::resolve(text, "alice", 0, true, &ids_of);
+        assert_eq!(typed("from:Anna Berg budget"), Query::parse("from:aberg budget", "alice", 0));
+        for text in
+            ["after:yesterday", "before:2026-13-01", "has:pdf", "from:Zoë", "in:\"No Room\""]
+        {
+            assert!(matches!(typed(text), Err(QueryFault::Filter(_))), "{text}");
+        }
+        assert!(typed("\"after:yesterday\" #12 note:this").is_ok());
     }
 }

@@ -2,7 +2,8 @@
 
 use super::Names;
 use super::emoji::emoji_at;
-use crate::domain::markup::{Sides, escaped, is_words};
+use crate::domain::markup::{AtomKind, Sides, atoms, escaped, is_words};
+use crate::domain::mentions::exact::is_mention_of_name;
 
 const FENCE: &str = "```";
 
@@ -27,7 +28,7 @@ pub(super) fn convert(text: &str, markup: Markup, names: &dyn Names) -> String {
         let taken = match character {
             '`' if markup > Markup::Plain => writer.code(rest),
             '<' if markup >= Markup::References => writer.reference(rest),
-            '@' | '＠' if markup < Markup::All => {
+            '@' | '＠' if markup < Markup::All || !names.links_names() => {
                 Some(writer.push(&names.plain(&character.to_string()), character.len_utf8()))
             }
             '&' => entity(rest).map(|(character, bytes)| writer.push(character, bytes)),
@@ -136,21 +137,33 @@ impl Writer<'_> {
     fn reference(&mut self, rest: &str) -> Option<usize> {
         let (reference, bytes) = Reference::at(rest)?;
         let shown = reference.shown(self.names);
-        push_apart(&mut self.out, &shown, &rest[bytes..]);
+        push_apart(&mut self.out, &shown, &rest[bytes..], self.names);
         Some(bytes)
     }
 }
 
 /// Writes a mention or a link. It must not grow together with a word before it, or with one that `next` begins with.
-pub(super) fn push_apart(out: &mut String, shown: &str, next: &str) {
+pub(super) fn push_apart(out: &mut String, shown: &str, next: &str, names: &dyn Names) {
     let is_bare = shown.starts_with('@') || !shown.ends_with(')');
-    if is_bare && out.ends_with(|c: char| c.is_ascii_alphanumeric()) {
+    let end = names.end_of_mention().filter(|_| is_mention_of_name(shown));
+    if is_bare && out.ends_with(|c: char| c.is_ascii_alphanumeric())
+        || end.is_some_and(|end| swallows_mention(out, end))
+    {
         out.push(' ');
     }
     out.push_str(shown);
+    out.extend(end);
     if is_bare && next.starts_with(|c: char| c.is_ascii_alphanumeric()) {
         out.push(' ');
     }
+}
+
+/// Whether a mention directly after `before` would be a part of a word, a path or an address. `end` ends the earlier mentions.
+fn swallows_mention(before: &str, end: char) -> bool {
+    let word = before.rsplit(|c: char| c.is_whitespace() || c == end).next().unwrap_or_default();
+    atoms(&format!("{word}@a"), |_| true)
+        .last()
+        .is_none_or(|last| last.kind != AtomKind::Name || last.whole.start != word.len())
 }
 
 /// `<target|label>`: a user, a channel, a group, a date or an address.

@@ -72,7 +72,7 @@ fn section(section: &Value, names: &dyn Names) -> String {
         if run.is_reference {
             writer.restyle(run.styles);
             let next = runs.get(at + 1).map_or("", |next| &next.text);
-            push_apart(&mut writer.out, &run.text, next);
+            push_apart(&mut writer.out, &run.text, next, names);
         } else {
             run.text.split_inclusive('\n').for_each(|line| writer.write(line, run.styles));
         }

@@ -1,7 +1,13 @@
 use serde_json::json;
 
 use super::*;
-use crate::domain::mentions::{mentions, shown_mentions};
+use crate::domain::mentions::{exact, mentions, shown_mentions};
+
+/// The text of a webhook as it is stored while no display name competes with its mentions.
+fn of_webhook(payload: &Value) -> String {
+    let (text, _) = super::of_webhook(payload, &Imported::new());
+    exact::without_marks(&text).unwrap_or(text)
+}
 
 struct Team;
 
@@ -189,6 +195,24 @@ fn a_webhook_keeps_its_own_mentions_and_addresses() {
         assert_eq!(of_webhook(&json!({"blocks": [{"type": "section", "text": text}]})), ours);
     }
     assert_eq!(of_webhook(&json!({"text": "@here <@bob>", "mrkdwn": false})), "\\@here @bob");
+}
+
+#[test]
+fn without_link_names_only_an_id_mentions() {
+    for off in [json!(0), json!(false), json!("0")] {
+        let card = json!([{"text": "@channel please look"}]);
+        let payload = json!({"text": "@bob <@ann>", "link_names": off, "attachments": card});
+        assert_eq!(of_webhook(&payload), "\\@bob @ann\n> \\@channel please look");
+    }
+    assert_eq!(of_webhook(&json!({"text": "@bob", "link_names": 1})), "@bob");
+}
+
+#[test]
+fn a_webhook_uses_the_names_of_an_import() {
+    let imported = Imported::from([(SlackId::User("U1".into()), "noor".into())]);
+    let (text, unknown) = super::of_webhook(&json!({"text": "<@U1|old> in <#C1>"}), &imported);
+    assert_eq!(text, "@noor\u{200a} in #C1");
+    assert_eq!(Vec::from_iter(unknown), [SlackId::Room("C1".into())]);
 }
 
 #[test]

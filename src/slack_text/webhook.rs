@@ -3,30 +3,84 @@
 //! An `@` of plain text that would be a mention gets a backslash. Whether it would be one depends on what surrounds it, also in other
 //! fields. So it is marked first, and the whole text decides.
 
-use std::collections::BTreeSet;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::{Names, markdown};
+use super::{Names, markdown, string};
 use crate::domain::formatting::unformatted;
 use crate::domain::markup::{AtomKind, atoms, atoms_with};
+use crate::domain::mentions::exact;
 
 /// Marks an `@` of plain text. Unicode reserves this code point for the internal use of programs.
 const MARK: &str = "\u{fdd0}";
 
-/// Knows no id: a webhook has no list of Slack's users.
-struct Webhook;
+/// Stands for [`exact::END`] during the conversion, which would trim that space.
+const END_MARK: char = '\u{fdd1}';
+/// The most ids of one message that are looked up.
+const IDS_MAX: usize = 500;
 
-impl Names for Webhook {
+/// The id of a person or a channel at Slack.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum SlackId {
+    User(String),
+    Room(String),
+}
+
+/// The names that an import has given to some ids.
+pub(crate) type Imported = BTreeMap<SlackId, String>;
+
+struct Webhook<'a> {
+    imported: &'a Imported,
+    /// The ids that `imported` lacks.
+    unknown: RefCell<BTreeSet<SlackId>>,
+    links_names: bool,
+}
+
+impl Webhook<'_> {
+    fn name_of(&self, id: SlackId) -> Option<&str> {
+        let (found, mut unknown) = (self.imported.get(&id), self.unknown.borrow_mut());
+        if found.is_none() && unknown.len() < IDS_MAX {
+            unknown.insert(id);
+        }
+        found.map(String::as_str)
+    }
+}
+
+impl Names for Webhook<'_> {
+    fn user(&self, id: &str) -> Option<&str> {
+        self.name_of(SlackId::User(id.into()))
+    }
+
+    fn room(&self, id: &str) -> Option<&str> {
+        self.name_of(SlackId::Room(id.into()))
+    }
+
+    fn links_names(&self) -> bool {
+        self.links_names
+    }
+
+    fn end_of_mention(&self) -> Option<char> {
+        Some(END_MARK)
+    }
+
     fn plain(&self, text: &str) -> String {
         text.replace(['@', '＠'], MARK)
     }
 }
 
-/// The [`markdown`] of `payload`.
-pub(crate) fn of_webhook(payload: &Value) -> String {
+/// The [`markdown`] of `payload`, and the ids in it that `imported` lacks.
+pub(crate) fn of_webhook(payload: &Value, imported: &Imported) -> (String, BTreeSet<SlackId>) {
+    let links_names = !matches!(&*string(&payload["link_names"]), "0" | "false");
+    let names = Webhook { imported, unknown: RefCell::default(), links_names };
     // With U+0001 a text could pose as an invitation, or name a file.
-    let marked = markdown(payload, &Webhook).replace(['\0', '\u{1}'], "");
+    let marked = markdown(payload, &names).replace(['\0', '\u{1}'], "");
+    (escape_marked(marked.replace(END_MARK, &exact::END.to_string())), names.unknown.take())
+}
+
+/// Replaces each [`MARK`] by an `@`, with a backslash where that would be a mention.
+fn escape_marked(marked: String) -> String {
     if !marked.contains(MARK) {
         return marked;
     }

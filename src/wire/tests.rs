@@ -143,6 +143,8 @@ fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content
         "RoomChange" => rewrite::<content::membership::RoomChange>(content),
         "Resolve" => rewrite::<content::resolve::Resolve>(content),
         "Resolved" => rewrite::<content::resolve::Resolved>(content),
+        "ReachRequest" => rewrite::<content::reach::ReachRequest>(content),
+        "Reach" => rewrite::<content::reach::Reach>(content),
         "Listing" => rewrite::<content::membership::Listing>(content),
         "Watched" => rewrite::<content::membership::Watched>(content),
         "Hints" => rewrite::<content::membership::Hints>(content),

@@ -289,6 +289,22 @@ fn snapshot_version_6_opens_whole() {
 }
 
 #[test]
+fn snapshot_version_9_opens_whole() {
+    let sample = Sample::unpack("snapshot-9-raft");
+    output_of(&["verify", &sample.path("data")]);
+    let server = sample.check("data", &[]);
+    // The address was set with the password, so it stays confirmed under a new one.
+    let old = &sample.expected["accounts"][0]["password"];
+    let login = json!({"password": old, "new_password": "another long phrase"});
+    let own = &OldClient::join(server.address, "bob", login).0.ask(
+        "MAIL",
+        "",
+        json!({"kind": "show"}),
+    )["own"];
+    assert_eq!(json!([own["email"], own["confirmed"]]), json!(["bob@example.org", true]));
+}
+
+#[test]
 fn snapshot_version_8_opens_whole() {
     let sample = Sample::unpack("snapshot-8-raft");
     output_of(&["verify", &sample.path("data")]);

@@ -9,6 +9,7 @@ use clap::parser::ValueSource;
 use super::{ConnectArgs, Format};
 use crate::cli::warn;
 use crate::config;
+use crate::domain::content::mail::Email;
 use crate::domain::ids::{Name, NameFault};
 use crate::input::options::{bytes, choice, millis, number};
 use crate::input::{name, yes_or_no};
@@ -24,6 +25,11 @@ pub(crate) fn default_name() -> Name {
 
 pub(crate) fn user(text: &str) -> Result<Name, NameFault> {
     name::user(text).inspect(|name| warn_if_converted(text, name))
+}
+
+/// The same for a login. The servers say which account an e-mail address means.
+fn user_or_address(text: &str) -> Result<Name, NameFault> {
+    if Email::parse(text).is_ok() { name::user(text) } else { user(text) }
 }
 
 pub(crate) fn room(text: &str) -> Result<Name, NameFault> {
@@ -42,8 +48,8 @@ pub(crate) struct ClientOptions {
     /// Where the servers are.
     #[command(flatten)]
     pub(crate) connect: ConnectArgs,
-    /// Your name, unique in the cluster [default: login name and terminal number]
-    #[arg(long, default_value_t = default_name(), hide_default_value = true, value_parser = user)]
+    /// Your name, unique in the cluster, or the e-mail address of your account [default: login name and terminal number]
+    #[arg(long, default_value_t = default_name(), hide_default_value = true, value_parser = user_or_address)]
     pub(crate) name: Name,
     /// Room to join, by its name or title
     #[arg(long, default_value = "lobby", value_parser = name::room)]

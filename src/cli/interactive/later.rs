@@ -1,5 +1,6 @@
 //! The commands for timers, named groups and calls.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
@@ -10,6 +11,7 @@ use crate::cli::output::say;
 use crate::cli::render::{local, plain};
 use crate::cli::window::refusal;
 use crate::domain::content::home::{Home, HomeRequest, TeamChange};
+use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::content::timer::{TimerList, TimerRequest};
 use crate::domain::{ChatText, Kind, Message};
 use crate::input::{moment, name};
@@ -76,7 +78,10 @@ impl TerminalClient {
         let (id, room) =
             (random_hex::<4>()?, if word == "later" { self.here()? } else { String::new() });
         let what = self.purpose(&room);
-        self.reply_to(timer(&TimerRequest::set(id.clone(), at, text.into(), &room)).in_room(room))?;
+        self.reply_to(
+            timer(&TimerRequest::set(id.clone(), at, text.into(), &room)).in_room(&room),
+        )?;
+        self.window.lock().check_mentions(text, &room);
         say!(
             "* set for {} ({}); /timers cancel {id} takes it back",
             shown(at),
@@ -97,8 +102,13 @@ impl TerminalClient {
             ("edit", _) => Some(TimerRequest::Change { id, at: None, text: Some(rest.into()) }),
             _ => return Err("use /timers, or with cancel ID, move ID TIME or edit ID TEXT".into()),
         };
-        change.map(|it| self.reply_to(timer(&it))).transpose()?;
+        change.as_ref().map(|it| self.reply_to(timer(it))).transpose()?;
         let TimerList { timers } = self.answer_to(timer(&TimerRequest::List))?;
+        if let Some(TimerRequest::Change { id, text: Some(text), .. }) = &change
+            && let Some(edited) = timers.iter().find(|timer| timer.id == *id)
+        {
+            self.window.lock().check_mentions(text, &edited.room_id);
+        }
         for it in &timers {
             let what = self.purpose(&it.room_id);
             say!("* {}", plain(&format!("{}  {}  {what}: {}", it.id, shown(it.at), it.text)));
@@ -107,6 +117,24 @@ impl TerminalClient {
             say!("* you have no timers");
         }
         Ok(())
+    }
+
+    /// The users that `list` names. No name reaches across a comma or a quotation mark.
+    fn members_in(&self, list: &str) -> Result<BTreeSet<String>, String> {
+        let mut members = BTreeSet::new();
+        for part in list.split([',', '"']) {
+            let mut rest = part.trim().to_string();
+            while !rest.is_empty() {
+                let words = self.window.lock().with_user_name(&rest)?;
+                let (user, others) = first_word(&words);
+                let name = name::user(user).map_err(|fault| format!("{user:?} {fault}"))?;
+                let question = Resolve::one(Sought::Person, &name, Prefer::Id);
+                let found = self.answer_to::<Resolved>(question)?.only(user)?;
+                members.insert(found.ok_or_else(|| format!("there is no account {user:?}"))?);
+                rest = others.into();
+            }
+        }
+        Ok(members)
     }
 
     pub(super) fn groups(&self, argument: &str) -> Result<(), String> {
@@ -123,16 +151,7 @@ impl TerminalClient {
                 return Err(format!("there is no group {group:?}; /groups lists them"));
             }
             ("set", false) | ("remove", true) => {
-                let (mut members, mut rest) = (
-                    std::collections::BTreeSet::new(),
-                    rest.replace([',', '"'], " ").trim().to_string(),
-                );
-                while !rest.is_empty() {
-                    let words = self.window.lock().with_user_name(&rest)?;
-                    let (user, others) = first_word(&words);
-                    members.insert(name::user(user).map_err(|it| format!("{user:?} {it}"))?.into());
-                    rest = others.into();
-                }
+                let members = self.members_in(rest)?;
                 let change = TeamChange::Group { name: group.into(), members };
                 self.reply_to(Message::of(Kind::Team, "").with_content(&change))?;
             }

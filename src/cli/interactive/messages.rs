@@ -38,6 +38,7 @@ impl TerminalClient {
             return Ok(());
         }
         let edit = Edit { index, text: text.into() };
+        self.window.lock().check_mentions(text, &room);
         self.request(Message::of(Kind::Edit, "").in_room(room).with_content(&edit))
     }
 

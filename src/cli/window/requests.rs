@@ -3,6 +3,7 @@
 use super::typing::Pace;
 use super::{Errand, Window};
 use crate::client::answer::{Answer, Notice};
+use crate::domain::content::reach::ReachRequest;
 use crate::domain::content::{ErrorContent, FilePath, Follow, Notify};
 use crate::domain::{Kind, Message};
 
@@ -45,6 +46,15 @@ impl Window {
 
     pub(super) fn ask(&mut self, request: Message) {
         self.errands.push(Errand::Ask(request.into()));
+    }
+
+    /// Asks whom the mentions in `text` miss in `room`. The answer is printed when it comes.
+    pub(in crate::cli) fn check_mentions(&mut self, text: &str, room: &str) {
+        if self.people.is_answered && !room.is_empty() {
+            self.errands.extend(
+                ReachRequest::message(text, room).map(|request| Errand::Ask(request.into())),
+            );
+        }
     }
 
     /// What the client has to do now.
@@ -95,6 +105,11 @@ impl Window {
             Answer::Inbox(asked, page) => self.on_inbox(asked, page.map_err(refusal)),
             Answer::Thread(room, asked, page) => self.on_thread(&room, asked, page?),
             Answer::Marked(room, page) => self.on_marked(&room, &page?),
+            // The message itself is answered, also by a server that is too old for this question.
+            Answer::Reach(reach) => {
+                let missed = reach.unwrap_or_default().missed;
+                missed.iter().map(|missed| self.remark(&missed.to_string())).collect()
+            }
             Answer::Created(group, room) if self.awaited.is_creating => {
                 if let (Some(group), Ok(room)) = (group, &room) {
                     let members = group.members.into_iter().map(String::from);

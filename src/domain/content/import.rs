@@ -288,6 +288,14 @@ pub(crate) enum Fact {
     Invited(String, String),
 }
 
+/// The source of the person or room `id` of the chat `export`, such as `slack `. It is a hash, because an id may be long, or a name that
+/// has to be erased one day.
+#[cfg(feature = "web")]
+pub(crate) fn source_of(export: &str, kind: &str, id: &str) -> String {
+    use sha2::Digest as _;
+    hex::encode(&sha2::Sha256::digest(format!("{export}\0{kind}\0{id}"))[..10])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

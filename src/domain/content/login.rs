@@ -19,7 +19,7 @@ pub(crate) enum SignOn {
         code: String,
         #[serde(default, skip_serializing_if = "String::is_empty")]
         device: String,
-        /// An existing account that the subject gets, and its invitation or the token of one of its browsers.
+        /// An existing account that the subject gets, and its invitation or a token from ACCOUNT `link`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         link: Option<(Name, String)>,
         /// The name for a new account. It counts only if the provider has no usable one.
@@ -61,6 +61,10 @@ pub(crate) enum LoginRequest {
     Require { name: Name, required: bool },
     /// Removes the second factor.
     Reset { name: Name },
+    /// At the former site of an account: asks for the code with which the browser that has `token` follows. It needs no login.
+    Depart { name: Name, token: String },
+    /// At the new site: exchanges that code for the login with a new `token`. It needs no login.
+    Arrive { code: String, token: TokenId },
 }
 
 /// CLIENT_JOIN, beside the password: the second factor.

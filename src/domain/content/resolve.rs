@@ -66,6 +66,12 @@ pub(crate) struct Meaning {
     /// The length of a mention, in code points.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) chars: u64,
+    /// In the answer for a single name, to an operator: whether a removed account had it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) was_removed: bool,
+    /// In the answer for a single name: whether it may be the mistyped title of a private room that the asker knows.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_near_private_title: bool,
 }
 
 /// The one of `ids`, if there is any. If `name` fits several, the error lists them.

@@ -178,6 +178,9 @@ pub enum Kind {
     Timer,
     /// A client or an operator asks about e-mail, and the answer. As an entry also: how far a mail is.
     Mail,
+    /// An entry of the log: the entries after it follow the rules of version 0.6.
+    #[strum(serialize = "RULES_0_6")]
+    Rules0_6,
 }
 
 /// The greatest [effort](Rules::effort) of the entries that one step applies: about three milliseconds.
@@ -345,6 +348,7 @@ impl Kind {
             T::Noop | T::Forget | T::Members => INTERNAL,
             T::Upgrade => INTERNAL.since(4),
             T::Migrate => Rules { effort: EFFORT_MAX, ..INTERNAL }.since(5),
+            T::Rules0_6 => INTERNAL.since(6),
             // Links, elections and replication.
             T::Hello | T::Ack | T::Error | T::Join | T::Sync | T::MetadataUpdate => INTERNAL,
             T::Election | T::ElectionOk | T::Coordinator | T::RequestVote => INTERNAL,

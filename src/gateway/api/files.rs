@@ -80,7 +80,7 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
         // Otherwise the space is free after a day.
         let _ = bot.ask(Message::of(Kind::CancelUpload, "").with_content(&FileNumber { file }));
     }
-    Ok(created(&room, posted?))
+    Ok(created(&mut bot, &room, posted?, &text))
 }
 
 pub(super) fn download(call: &mut Call, file: &str) -> Result<Answer, ApiError> {

@@ -8,22 +8,32 @@
 
 mod loose;
 
+use std::collections::BTreeSet;
+
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
+use super::bot::Bot;
 use super::call::Call;
+use super::mentions;
 use super::{Answer, ApiError};
 use crate::domain::Token;
+use crate::domain::content::reach::Missed;
+use crate::domain::mentions::exact::without_marks;
 use crate::domain::webhook::PREFIX;
 use crate::gateway::web::response::Response;
 use crate::input::json::{self, BODY_VALUES_MAX};
 use crate::input::text::decode;
 use crate::slack_text;
+use crate::slack_text::{Imported, SlackId};
 
 /// Answers a request whose path begins with [`PREFIX`].
 pub(super) fn serve(call: &mut Call) -> Answer {
     let word = |status, word: &str| Response::new(status, "text/plain; charset=utf-8", word.into());
-    let Err(error) = post(call) else { return word(200, "ok").into() };
+    let error = match post(call) {
+        Ok(missed) => return mentions::with_header(word(200, "ok"), &missed).into(),
+        Err(error) => error,
+    };
     let response = match (error.code(), error.status()) {
         ("WAITING", _) => word(200, "ok"),
         ("INVALID_TOKEN", _) => word(404, "no_service"),
@@ -39,7 +49,8 @@ pub(super) fn serve(call: &mut Call) -> Answer {
     response.with_header("Roundtable-Reason", &reason).into()
 }
 
-fn post(call: &mut Call) -> Result<(), ApiError> {
+/// Returns the mentions that have missed somebody.
+fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
     if call.head.method != "POST" {
         return Err(ApiError::new("WRONG_METHOD", "a webhook takes only POST"));
     }
@@ -57,18 +68,32 @@ fn post(call: &mut Call) -> Result<(), ApiError> {
     let (token, room) = found.ok_or_else(unknown)?;
     let (mut bot, body) = call.bot_and_body(token)?;
     let most = bot.client.facts().frame_bytes_max;
-    let text = bot.client.seats.parse(body, text_of)?;
+    let text = text_with_names(&bot, body)?;
     // Markdown can be several times as long as its source, and posting makes copies.
     if text.len() > most {
         let reason = format!("as Markdown, a text has at most {most} bytes (--frame-bytes-max)");
         return Err(ApiError::new("TOO_LARGE", reason));
     }
-    let key = key.map(|key| bot.keyed(key, &["message", &room, &text]));
-    bot.post(&room, &text, key).map(drop)
+    // Version 0.5 has stored the key of a text without these marks.
+    let plain = without_marks(&text);
+    let key = key.map(|key| bot.keyed(key, &["message", &room, plain.as_ref().unwrap_or(&text)]));
+    bot.post(&room, &text, key)?;
+    Ok(bot.missed_by(&text, &room))
 }
 
-/// The message in `body`. Its media type is ignored: `curl -d` calls JSON a form.
-pub(super) fn text_of(body: &[u8]) -> Result<String, ApiError> {
+/// The message in `body`, with the names of imported people and rooms. No server is asked while a body is parsed, so that may happen twice.
+fn text_with_names(bot: &Bot, body: Vec<u8>) -> Result<String, ApiError> {
+    let parse = |imported| bot.client.seats.parse(&body, |body| text_of(body, &imported));
+    let (text, ids) = parse(Imported::new())?;
+    let imported = if ids.is_empty() { Imported::new() } else { bot.client.server.imported(ids) };
+    if imported.is_empty() { Ok(text) } else { Ok(parse(imported)?.0) }
+}
+
+/// The message in `body`, and the ids in it that `imported` lacks. Its media type is ignored: `curl -d` calls JSON a form.
+pub(super) fn text_of(
+    body: &[u8],
+    imported: &Imported,
+) -> Result<(String, BTreeSet<SlackId>), ApiError> {
     let body = decode(body).unwrap_or_else(|_| loose::text(body));
     // Scripts do not always encode their form.
     let unencoded = parse(body.strip_prefix("payload=").or_else(|| part(&body)).unwrap_or(&body));
@@ -76,11 +101,11 @@ pub(super) fn text_of(body: &[u8]) -> Result<String, ApiError> {
         let value = body.split('&').find_map(|it| it.strip_prefix("payload=")).ok_or(error)?;
         parse(&loose::text(&percent_decode_str(&value.replace('+', " ")).collect::<Vec<_>>()))
     })?;
-    let text = slack_text::of_webhook(&payload);
+    let (text, ids) = slack_text::of_webhook(&payload, imported);
     if text.trim().is_empty() {
         return Err(ApiError::new("NO_TEXT", "text, blocks and attachments show nothing"));
     }
-    Ok(text)
+    Ok((text, ids))
 }
 
 /// The payload in a `form` of several parts, as `curl -F` sends it. Its first line is the boundary.
@@ -104,6 +129,10 @@ fn parse(json: &str) -> Result<Value, ApiError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn text_of(body: &[u8]) -> Result<String, ApiError> {
+        Ok(super::text_of(body, &Imported::new())?.0)
+    }
     use crate::input::text::tests::as_saved;
 
     #[test]

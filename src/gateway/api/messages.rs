@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::bot::{Bot, new_id};
 use super::call::{Call, decoded, must_be_single, number_of};
+use super::mentions;
 use super::{Answer, ApiError, json};
 use crate::domain::content::{Deletion, Edit, React};
 use crate::domain::emoji::{UNKNOWN, as_reaction};
@@ -48,7 +49,11 @@ impl Draft {
         let thread = thread.map(|it| number_of("thread", it.to_string().trim_end_matches(".0")));
         let in_room = body["in_room"].as_bool().or(body["in_room"].is_null().then_some(false));
         let in_room = in_room.ok_or_else(|| ApiError::invalid("in_room must be a boolean"))?;
-        Ok(Self { text: text.into(), thread: thread.transpose()?, in_room })
+        Ok(Self {
+            text: mentions::exact(text, &body["mentions"])?,
+            thread: thread.transpose()?,
+            in_room,
+        })
     }
 }
 
@@ -60,7 +65,7 @@ pub(super) fn draft_of<'a, 'b>(
     let (bot, body) = call.bot_and_body(call.token()?)?;
     must_be_single(&media_type)?;
     let is_json = media_type == "application/json";
-    let draft = bot.client.seats.parse(body, |body| Draft::parse(body, is_json))?;
+    let draft = bot.client.seats.parse(&body, |body| Draft::parse(body, is_json))?;
     Ok((bot, draft))
 }
 
@@ -72,9 +77,13 @@ pub(super) fn content(text: &str, thread: Option<Index>, file: Option<Index>) ->
     ChatText { tags: &tags, text, ..ChatText::default() }.to_string()
 }
 
-/// The answer for the message at `index`, which is stored.
-pub(super) fn created(room: &str, index: Index) -> Answer {
-    json(201, &json!({ "id": index, "room": room })).into()
+/// The answer for the message at `index`, which is stored with `text`.
+pub(super) fn created(bot: &mut Bot, room: &str, index: Index, text: &str) -> Answer {
+    let (mut body, missed) = (json!({ "id": index, "room": room }), bot.missed_by(text, room));
+    if !missed.is_empty() {
+        body["missed"] = json!(missed);
+    }
+    mentions::with_header(json(201, &body), &missed).into()
 }
 
 impl Bot<'_, '_> {
@@ -123,7 +132,8 @@ pub(super) fn post(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
         thread => content(&draft.text, thread, None),
     };
     let key = key.map(|key| bot.keyed(key, &["message", &room, &content]));
-    Ok(created(&room, bot.post(&room, &content, key)?))
+    let index = bot.post(&room, &content, key)?;
+    Ok(created(&mut bot, &room, index, &draft.text))
 }
 
 /// What the head of a request says about its change of a message or a room.
@@ -135,6 +145,20 @@ pub(super) struct Change<'a> {
 impl<'a> Change<'a> {
     pub(super) fn of(call: &Call<'_, 'a, '_>) -> Result<Self, ApiError> {
         Ok(Self { head: call.head, key: call.key()? })
+    }
+
+    /// Like [`make`](Self::make), for a `request` that writes `words` into its room. The answer says whom their mentions miss.
+    pub(super) fn write(
+        &self,
+        bot: &mut Bot,
+        request: Message,
+        text: &str,
+        words: &str,
+    ) -> Result<Answer, ApiError> {
+        let room = request.room_id.clone();
+        self.make(bot, request, text)?;
+        let missed = if room.is_empty() { Vec::new() } else { bot.missed_by(words, &room) };
+        Ok(mentions::with_header(Response::empty(), &missed).into())
     }
 
     /// Sends `request`, which sets `text`, unless its client has given up. A key counts for one method, path and text.
@@ -171,7 +195,7 @@ pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiE
     let (mut bot, Draft { text, .. }) = draft_of(call)?;
     let request = Message::of(Kind::Edit, "").in_room(bot.place(room)?);
     let edit = Edit { index: number_of("id", id)?, text };
-    change.make(&mut bot, request.with_content(&edit), &edit.text)
+    change.write(&mut bot, request.with_content(&edit), &edit.text, &edit.text)
 }
 
 pub(super) fn delete(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {

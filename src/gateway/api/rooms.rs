@@ -80,7 +80,7 @@ fn change_of<'a, 'b>(
     let media_type = call.media_type();
     let (bot, body) = call.bot_and_body(call.token()?)?;
     must_be_single(&media_type)?;
-    let change = bot.client.seats.parse(body, parse_change)?;
+    let change = bot.client.seats.parse(&body, parse_change)?;
     Ok((bot, change))
 }
 

@@ -65,9 +65,9 @@ impl Seats {
     }
 
     /// Runs `parse`, which must not block, for one large body at a time. That takes many times the body's size, and there may be many tokens.
-    pub(super) fn parse<T>(&self, body: Vec<u8>, parse: impl FnOnce(&[u8]) -> T) -> T {
+    pub(super) fn parse<T>(&self, body: &[u8], parse: impl FnOnce(&[u8]) -> T) -> T {
         let _turn = (body.len() > SMALL_BODY_BYTES).then(|| self.parser.lock());
-        parse(&body)
+        parse(body)
     }
 
     /// The request at `seat` is over.

@@ -42,8 +42,9 @@ pub(super) fn set(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
     }
     let room = room.map(|it| bot.place(&it)).transpose()?.unwrap_or_default();
     let whole = format!("{at} {room} {}", draft.text);
-    let set = TimerRequest::set(id.into(), at.as_millisecond().unsigned_abs(), draft.text, &room);
-    change.make(&mut bot, request(&set).in_room(room), &whole)
+    let set =
+        TimerRequest::set(id.into(), at.as_millisecond().unsigned_abs(), draft.text.clone(), &room);
+    change.write(&mut bot, request(&set).in_room(room), &whole, &draft.text)
 }
 
 pub(super) fn cancel(call: &mut Call, id: &str) -> Result<Answer, ApiError> {

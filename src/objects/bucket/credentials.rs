@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use parking_lot::Mutex;
 use rusty_s3::Credentials;
 
+use crate::input::secret_file::StoreKeys;
+
 const BYTES_MAX: u64 = 16 * 1024;
 
 /// Where the credentials are.
@@ -51,11 +53,9 @@ fn read(path: &Path) -> Result<Credentials, String> {
 }
 
 fn parse(text: &str) -> Result<Credentials, String> {
-    match text.split_whitespace().collect::<Vec<_>>()[..] {
-        [key, secret] => Ok(Credentials::new(key, secret)),
-        [key, secret, token] if text.trim().lines().count() >= 3 => {
-            Ok(Credentials::new_with_token(key, secret, token))
-        }
-        _ => Err("it must have two lines, the access key and the secret key, and may have a third with a session token".into()),
-    }
+    let StoreKeys { access, secret, token } = StoreKeys::parse(text)?;
+    Ok(match token {
+        Some(token) => Credentials::new_with_token(access, secret, token),
+        None => Credentials::new(access, secret),
+    })
 }

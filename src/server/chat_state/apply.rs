@@ -5,6 +5,7 @@ use super::firing::is_fired;
 use super::messages::Conversion;
 use super::messages::dropped::needs_of_dropping;
 use super::store::{MessageStore, Read};
+use super::upgrade::RulesVersion::{V0_4, V0_5, V0_6};
 use super::{Denial, Effect, Noted, ReplicatedStorage, Rights};
 use crate::domain::raft_content::Erase;
 use crate::domain::{Entry, Index, Kind, Message, timestamp};
@@ -44,7 +45,7 @@ impl ReplicatedStorage {
         self.trail.advance(self.now);
         self.rooms.take_changed();
         self.chain.add(seq, entry);
-        let applied = if self.now.is_migrated && is_fired(entry) {
+        let applied = if self.now.has_rules(V0_5) && is_fired(entry) {
             self.fire(entry, before_ms)
         } else {
             self.route(entry, before_ms)
@@ -142,7 +143,9 @@ impl ReplicatedStorage {
             T::Push => self
                 .once(entry, |it, id| noted(it.pushes.apply_push(&it.people, it.now, entry, id))),
             T::Mail => self.once(entry, |it, id| noted(it.edit_people().change_mail(entry, id))),
-            T::Upgrade | T::Migrate => self.once(entry, |it, _| it.upgrade(entry.kind())),
+            T::Upgrade => self.once(entry, |state, _| state.upgrade(V0_4)),
+            T::Migrate => self.once(entry, |state, _| state.upgrade(V0_5)),
+            T::Rules0_6 => self.once(entry, |state, _| state.upgrade(V0_6)),
             // Entries about who is online, the members of the cluster, and other sites.
             T::ClientLeave | T::LeaveRoom | T::Members | T::Site => return None,
             // Requests and notices that are never appended.
@@ -182,7 +185,7 @@ impl ReplicatedStorage {
     /// Lets `apply` make the change `entry`, unless its key is used. A change without an effect uses its key, too: its repeat
     /// could have one.
     fn once_for_key(&mut self, entry: &Message, apply: impl FnOnce(&mut Self) -> Effect) -> Effect {
-        if !self.now.is_upgraded {
+        if !self.now.has_rules(V0_4) {
             return apply(self);
         }
         self.people.unless_new_key(entry).unwrap_or_else(|| {
@@ -210,7 +213,7 @@ impl ReplicatedStorage {
         change: impl FnOnce(&mut Self, &str) -> Noted,
     ) -> Effect {
         self.of_user(entry, |it, id| {
-            let is_allowed = it.now.is_upgraded && it.people.account_of(id).1.is_some();
+            let is_allowed = it.now.has_rules(V0_4) && it.people.account_of(id).1.is_some();
             if is_allowed { change(it, id) } else { Err(Denial::NotAllowed) }
         })
     }

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::audit::Trail;
+use super::upgrade::RulesVersion::V0_5;
 use super::{Denial, Effect, Now};
 use crate::domain::content::audit::Record;
 use crate::domain::content::certificate::{CertificateRequest, NameStatus, Plan};
@@ -139,7 +140,7 @@ impl Certificates {
 
     /// Applies a CERTIFICATE.
     pub(super) fn apply(&mut self, trail: &mut Trail, now: Now, entry: &Message) -> Effect {
-        match entry.content.parse().ok().filter(|_| now.is_migrated) {
+        match entry.content.parse().ok().filter(|_| now.has_rules(V0_5)) {
             Some(CertificateEntry::Asked { cluster, request }) => {
                 trail.note(self.change(cluster, request).map(|act| Record::new(act, "", "")));
             }

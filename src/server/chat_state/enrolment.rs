@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::audit::Trail;
+use super::upgrade::RulesVersion::V0_4;
 use super::{Denial, Effect, Now};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::audit::Record;
@@ -59,7 +60,7 @@ impl JoinTokens {
     /// Applies an ENROL.
     pub(crate) fn enrol(&mut self, trail: &mut Trail, now: Now, entry: &Message) -> Effect {
         let act = match entry.content.parse() {
-            Ok(EnrolEntry::Issue { token, lasts_ms }) if now.is_upgraded => {
+            Ok(EnrolEntry::Issue { token, lasts_ms }) if now.has_rules(V0_4) => {
                 let tokens = &mut self.0;
                 if tokens.contains_key(&token) {
                     return Effect::Duplicate;

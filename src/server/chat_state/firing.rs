@@ -5,6 +5,7 @@
 //! comes back as a reminder. A reminder is a message in the conversation of its owner with itself.
 
 use super::store::{Key, MessageStore};
+use super::upgrade::RulesVersion::V0_6;
 use super::{Denial, Effect, MarkEditor, Overview, ReplicatedStorage};
 use crate::domain::content::timer::Timer;
 use crate::domain::hash::hash_of;
@@ -99,17 +100,41 @@ impl MarkEditor<'_> {
         let Message { sender_id: user, room_id, .. } = entry;
         let is_owed = is_fired(entry) && !is_reminder(entry) && self.people.has_account(user);
         let Some(refusal) = refusal.filter(|_| is_owed) else { return };
+        let mut timer = self.due_reminder(entry, entry.content.text().into());
+        timer.give_back(&self.place_for(user, room_id), &refusal.of(entry).to_string());
+        self.marks.add_timer(user, timer);
+    }
+
+    /// Reminds the owner of the timer that has sent `entry` of the accounts that its mentions have missed.
+    fn report_missed(&mut self, entry: &Message) {
+        let Message { sender_id: user, room_id, .. } = entry;
+        let missed = self.rights().reach(user, room_id, entry.content.text()).missed;
+        // Which words are unknown depends on the tables of Unicode, which the replicated state must not.
+        let of_accounts = missed.iter().filter(|missed| !missed.users.is_empty());
+        let lines: Vec<String> = of_accounts.map(|missed| format!("- {missed}")).collect();
+        if !lines.is_empty() {
+            let place = self.place_for(user, room_id);
+            let text =
+                format!("Your scheduled message was sent to {place}, but:\n{}", lines.join("\n"));
+            let timer = self.due_reminder(entry, text);
+            self.marks.add_timer(user, timer);
+        }
+    }
+
+    /// A reminder with `text` about `entry`, which is due at once.
+    fn due_reminder(&self, entry: &Message, text: String) -> Timer {
+        // The log time may be ahead of the leader's clock.
+        let at = self.now.ms.saturating_sub(AHEAD_MS_MAX);
+        Timer { id: entry.message_id.clone(), at, text, ..Timer::default() }
+    }
+
+    /// How a reminder for `user` names the room or conversation `room_id`.
+    fn place_for(&self, user: &str, room_id: &String) -> String {
         // The title may have changed since the owner could read the room.
         let title = Some(&self.rooms.about(room_id).title)
-            .filter(|it| !it.is_empty() && self.rights().is_reader(user, room_id));
-        let place = partner(room_id, user)
-            .map_or_else(|| format!("#{}", title.unwrap_or(room_id)), |it| format!("@{it}"));
-        let (id, text) = (entry.message_id.clone(), entry.content.text().into());
-        // The log time may be ahead of the leader's clock.
-        let mut timer =
-            Timer { id, at: self.now.ms.saturating_sub(AHEAD_MS_MAX), text, ..Timer::default() };
-        timer.give_back(&place, &refusal.of(entry).to_string());
-        self.marks.add_timer(user, timer);
+            .filter(|title| !title.is_empty() && self.rights().is_reader(user, room_id));
+        partner(room_id, user)
+            .map_or_else(|| format!("#{}", title.unwrap_or(room_id)), |other| format!("@{other}"))
     }
 }
 
@@ -126,6 +151,9 @@ impl ReplicatedStorage {
             effect
         });
         self.edit_marks().give_back(entry, effect.refusal());
+        if self.now.has_rules(V0_6) && effect.refusal().is_none() && !is_reminder(entry) {
+            self.edit_marks().report_missed(entry);
+        }
         effect
     }
 }

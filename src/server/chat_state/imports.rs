@@ -19,6 +19,7 @@ use super::messages::details::Details;
 use super::rooms::members::Rank;
 use super::rooms::membership::MemberChange;
 use super::store::{MessageStore, Needs, Read};
+use super::upgrade::RulesVersion::{V0_4, V0_5};
 use super::{
     Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Overview, People,
     PeopleEditor, ReplicatedStorage, RoomEditor,
@@ -154,7 +155,7 @@ impl Imports {
                 let mut account = Account::new(seq, role);
                 (account.is_disabled, account.display_name) = (disabled, display_name);
                 account.is_restricted =
-                    role == Role::Guest && !unrestricted && editor.now.is_upgraded;
+                    role == Role::Guest && !unrestricted && editor.now.has_rules(V0_4);
                 editor.add_account(&name, account, "");
                 if role > Role::Member {
                     editor.trail.note_always(Record::new(
@@ -203,7 +204,7 @@ impl Imports {
             }
 
             let mut access = Access::imported(readers, archived);
-            access.about.is_default = default && editor.now.is_upgraded;
+            access.about.is_default = default && editor.now.has_rules(V0_4);
             editor.found_room(&name, access, None);
             for user in &members {
                 if editor.rights().needs_invitation(user, &name) {
@@ -215,7 +216,7 @@ impl Imports {
             editor.rooms.change_rules(&name, |rules| {
                 rules.topic = Some(topic).filter(|topic| !topic.text.is_empty());
             });
-            if !archived || editor.now.is_migrated {
+            if !archived || editor.now.has_rules(V0_5) {
                 members.iter().for_each(|it| editor.enter(it, &name));
             }
         }
@@ -225,7 +226,7 @@ impl Imports {
                 name,
                 since: seq,
                 runs: Runs::default(),
-                posts: editor.now.is_migrated.then_some(0),
+                posts: editor.now.has_rules(V0_5).then_some(0),
                 outline: None,
             },
         );
@@ -265,7 +266,7 @@ impl Imports {
             content: Content::Text(content_of(
                 &post,
                 root.map(|(_, index)| index),
-                editor.now.is_upgraded,
+                editor.now.has_rules(V0_4),
             )),
             session: Some(post.room.clone()),
             seq: Some(seq),
@@ -279,7 +280,7 @@ impl Imports {
             thread: thread.as_ref().map(|it| it.root),
             in_room: thread.is_some_and(|it| it.in_room),
             pinned: post.pinned
-                && editor.now.is_upgraded
+                && editor.now.has_rules(V0_4)
                 && editor.messages.list_pin(editor.people, &said.room_id, seq).is_ok(),
             edited_ms: Some(post.edited_ms).filter(|ms| *ms > 0),
             reactions: post.reactions,
@@ -296,6 +297,21 @@ impl Imports {
 }
 
 impl Overview<'_> {
+    /// The user name or the public room that an import from Slack has made of `id`.
+    #[cfg(feature = "web")]
+    pub(crate) fn imported_from_slack(self, id: &crate::slack_text::SlackId) -> Option<String> {
+        use crate::slack_text::SlackId;
+        let source = |kind, id| crate::domain::content::import::source_of("slack ", kind, id);
+        let ReplicatedStorage { imports, people, rooms, .. } = self.0;
+        match id {
+            SlackId::User(id) => imports.imported_name(people, &source("person", id)).cloned(),
+            SlackId::Room(id) => {
+                let room = imports.room_name(&source("room", id));
+                room.filter(|room| !rooms.is_private(room) && partners(room).is_none()).cloned()
+            }
+        }
+    }
+
     /// What only the last page of a survey has.
     pub(crate) fn end_of_survey(self) -> Survey {
         let imports = &self.0.imports;
@@ -373,8 +389,8 @@ impl ReplicatedStorage {
     pub(super) fn import(&mut self, entry: &Message, seq: Index) -> Effect {
         use ImportItem as I;
         let item = item_of(entry)
-            .filter(|it| self.now.is_upgraded || !matches!(it, I::Outline(..) | I::Limit(..)))
-            .filter(|it| self.now.is_migrated || !it.needs_migration());
+            .filter(|it| self.now.has_rules(V0_4) || !matches!(it, I::Outline(..) | I::Limit(..)))
+            .filter(|it| self.now.has_rules(V0_5) || !it.needs_migration());
         let Some(item) = item else { return Effect::Nothing };
         self.trail.advance(self.now);
         let mut imports = std::mem::take(&mut self.imports);

@@ -16,7 +16,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Account, Denial, Noted, PeopleEditor};
+use super::accounts::ways_in::Audited;
+use super::upgrade::RulesVersion::{V0_5, V0_6};
+use super::{Account, Denial, Noted, Now, PeopleEditor};
 use crate::domain::content::Role;
 use crate::domain::content::mail::{Email, OwnAddress};
 use crate::domain::{Key, Message, Secret, Token, TokenId};
@@ -48,6 +50,8 @@ pub(crate) enum Purpose {
     Test,
     Invitation,
     Unread,
+    /// Tells the former address that it was replaced or removed.
+    Notice,
 }
 
 /// A mail that is owed.
@@ -69,7 +73,7 @@ impl Letter {
 
     /// The secret of its link, if it has one.
     pub(crate) fn token(&self, key: Option<&Key>) -> Option<Token> {
-        let has_link = !matches!(self.purpose, Purpose::Test | Purpose::Unread);
+        let has_link = !matches!(self.purpose, Purpose::Test | Purpose::Unread | Purpose::Notice);
         let salt = self.salt.as_ref().filter(|_| has_link)?.derive("mail link");
         let sealed = key.map(|it| it.seal("mail link v1", salt.as_bytes()));
         Some(Token::derived("mail link", &sealed.unwrap_or(salt)))
@@ -92,6 +96,12 @@ pub(crate) struct Mailbox {
     /// When the recent confirmations and tests were asked for, and the last reset.
     asked_ms: Vec<u64>,
     reset_ms: Option<u64>,
+    /// Whether the address was set with the password, or has brought the link for one. In version 0.5 a session was enough.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_proven: bool,
+    /// The former address, and the [`Purpose::Notice`] for it. It is not in `owed`, which version 0.5 must be able to read at another site.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    notice: Option<(Email, Letter)>,
 }
 
 /// A MAIL entry.
@@ -141,6 +151,36 @@ impl Mailbox {
         Some(Token::derived("mail stop", &self.stop.as_ref()?.derive("mail stop")))
     }
 
+    /// The mails to try next: the most urgent one for the address, and the notice for the former address.
+    pub(crate) fn next_letters(&self) -> impl Iterator<Item = &Letter> {
+        self.owed.values().take(1).chain(self.notice.as_ref().map(|(_, letter)| letter))
+    }
+
+    pub(crate) fn count_letters(&self) -> usize {
+        self.owed.len() + usize::from(self.notice.is_some())
+    }
+
+    /// Whether `letter` has its salt, and its link is valid. After a change of the cluster's `key`, the salt gives another link.
+    pub(crate) fn has_begun(&self, letter: &Letter, key: Option<&Key>, now_ms: u64) -> bool {
+        letter.salt.is_some()
+            && letter.token(key).is_none_or(|token| self.has_link(token.id(), now_ms))
+    }
+
+    /// The address for `letter`, unless that mail was replaced or has ended.
+    pub(crate) fn recipient_of(&self, letter: &Letter) -> Option<&Email> {
+        match &self.notice {
+            Some((former, notice)) if notice == letter => Some(former),
+            _ if self.owed.get(&letter.purpose) == Some(letter) => Some(&self.own.as_ref()?.email),
+            _ => None,
+        }
+    }
+
+    /// Servers of version 0.5 drop these fields when an account moves to their site, and all servers must have the same state.
+    #[cfg(feature = "sites")]
+    pub(super) fn drop_fields_of_0_6(&mut self) {
+        (self.is_proven, self.notice) = (false, None);
+    }
+
     fn owe(&mut self, purpose: Purpose, ms: u64) {
         self.owed.insert(purpose, Letter { purpose, ms, salt: None });
     }
@@ -170,15 +210,32 @@ impl Account {
 
     /// Sets an unconfirmed address, or none. What was mailed or owed to the former one ends.
     fn set_address(&mut self, email: Option<Email>) {
-        let Mailbox { own, link, asked_ms, .. } = std::mem::take(self.mailbox());
+        let Mailbox { own, link, asked_ms, notice, .. } = std::mem::take(self.mailbox());
         self.replace_invitation(link, None);
         let collects = own.is_none_or(|it| it.collects);
         let own =
             email.map(|email| OwnAddress { email, confirmed: false, collects, refusal: None });
-        *self.mailbox() = Mailbox { own, asked_ms, ..Mailbox::default() };
+        *self.mailbox() = Mailbox { own, asked_ms, notice, ..Mailbox::default() };
     }
 
-    /// An admin has reset its password. A thief may have set the address, so it has to be confirmed again.
+    /// The same at the request of the owner or an admin. A former address that was confirmed is informed.
+    fn replace_address(&mut self, email: Option<Email>, now: Now) {
+        let former = self.own_address().filter(|own| own.confirmed).map(|own| own.email.clone());
+        let former = former.filter(|former| Some(former) != email.as_ref() && now.has_rules(V0_6));
+        self.set_address(email);
+        if let Some(former) = former {
+            let letter = Letter { purpose: Purpose::Notice, ms: now.ms, salt: None };
+            self.mailbox().notice = Some((former, letter));
+        }
+    }
+
+    /// Whether `email` is its address, and is confirmed.
+    pub(crate) fn has_address(&self, email: &Email) -> bool {
+        let fits = |own: &OwnAddress| own.email.as_str().eq_ignore_ascii_case(email.as_str());
+        self.own_address().is_some_and(|own| own.confirmed && fits(own))
+    }
+
+    /// A thief may have set the address, so it has to be confirmed again.
     pub(super) fn doubt_address(&mut self) {
         if let Some(own) = self.own_address() {
             self.set_address(Some(own.email.clone()));
@@ -186,19 +243,23 @@ impl Account {
     }
 
     /// Its owner has chosen a password, or has signed on. If the `token` for that came by mail, the address is confirmed.
-    pub(super) fn note_new_login(&mut self, token: Option<TokenId>, now_ms: u64) {
+    /// Otherwise an address that a session alone may have set has to be confirmed again.
+    pub(super) fn note_new_login(&mut self, token: Option<TokenId>, now: Now) {
         let Some(mailbox) = &mut self.mail else { return };
-        if token.is_some_and(|it| mailbox.has_link(it, now_ms)) {
-            mailbox.confirm(now_ms);
+        if token.is_some_and(|it| mailbox.has_link(it, now.ms)) {
+            mailbox.confirm(now.ms);
+            mailbox.is_proven = now.has_rules(V0_6);
         }
         mailbox.owed.retain(|it, _| matches!(it, Purpose::Test | Purpose::Unread));
         (mailbox.link, mailbox.reset_ms) = (None, None);
+        if now.has_rules(V0_6) && !mailbox.is_proven {
+            self.doubt_address();
+        }
     }
 
     fn may_reset(&self, email: &Email, now_ms: u64) -> bool {
-        let fits = |it: &OwnAddress| it.email.as_str().eq_ignore_ascii_case(email.as_str());
         let last_ms = self.mail.as_ref().and_then(|it| it.reset_ms);
-        self.own_address().is_some_and(|it| it.confirmed && fits(it))
+        self.has_address(email)
             && self.password().is_some()
             && last_ms.is_none_or(|it| now_ms.saturating_sub(it) >= RESET_PAUSE_MS)
     }
@@ -206,6 +267,12 @@ impl Account {
     /// Does nothing if `letter` was replaced or ended while the entry was on its way.
     fn begin_letter(&mut self, letter: Letter, token: Option<TokenId>) {
         let (mailbox, purpose) = (self.mailbox(), letter.purpose);
+        if let Some((_, notice)) = mailbox.notice.as_mut().filter(|_| purpose == Purpose::Notice) {
+            if notice.ms == letter.ms {
+                *notice = letter;
+            }
+            return;
+        }
         if purpose == Purpose::Unread && mailbox.collects() {
             mailbox.stop = mailbox.stop.take().or_else(|| letter.salt.clone());
         } else if mailbox.owed.get(&purpose).is_none_or(|it| it.ms != letter.ms) {
@@ -217,18 +284,24 @@ impl Account {
         self.replace_invitation(former, link.filter(|_| purpose != Purpose::Confirmation));
     }
 
-    fn change_mail(&mut self, change: Change, now_ms: u64) -> Result<(), Denial> {
-        let is_waiting = !self.has_owner() && !self.is_disabled;
+    fn change_mail(&mut self, change: Change, now: Now) -> Result<(), Denial> {
+        let (is_waiting, now_ms) = (!self.has_owner() && !self.is_disabled, now.ms);
+        // From version 0.6 on, the client's server has checked the password.
+        let is_proven = now.has_rules(V0_6);
         let mailbox = self.mailbox();
         match change {
             Change::Set { email }
-                if mailbox.own.as_ref().is_some_and(|it| it.confirmed && it.email == email) => {}
+                if mailbox.own.as_ref().is_some_and(|it| it.confirmed && it.email == email) =>
+            {
+                mailbox.is_proven = is_proven;
+            }
             Change::Set { email } => {
                 mailbox.count_asked(now_ms)?;
-                self.set_address(Some(email));
+                self.replace_address(Some(email), now);
+                self.mailbox().is_proven = is_proven;
                 self.mailbox().owe(Purpose::Confirmation, now_ms);
             }
-            Change::Remove => self.set_address(None),
+            Change::Remove => self.replace_address(None, now),
             Change::Collect(on) => {
                 let own = mailbox.own.as_mut().ok_or(UNCONFIRMED)?;
                 if std::mem::replace(&mut own.collects, on) != on {
@@ -242,7 +315,7 @@ impl Account {
             }
             Change::Test => return Err(UNCONFIRMED),
             Change::Invite { email } if is_waiting => {
-                self.set_address(Some(email));
+                self.replace_address(Some(email), now);
                 self.mailbox().owe(Purpose::Invitation, now_ms);
             }
             Change::Invite { .. } => return Err(NOT_WAITING),
@@ -250,6 +323,7 @@ impl Account {
             Change::Confirm(_) => return Err(NO_LINK),
             Change::Begin(letter, token) => self.begin_letter(letter, token),
             Change::End(letter, refusal) => {
+                mailbox.notice.take_if(|(_, notice)| *notice == letter);
                 let is_owed = mailbox.owed.get(&letter.purpose) == Some(&letter);
                 let Some(own) = mailbox.own.as_mut().filter(|_| is_owed) else { return Ok(()) };
                 own.refusal = refusal;
@@ -267,7 +341,7 @@ impl PeopleEditor<'_> {
     /// Applies a MAIL of `session`, or of an operator or a server.
     pub(super) fn change_mail(&mut self, entry: &Message, session: Option<&str>) -> Noted {
         let now_ms = self.now.ms;
-        let parsed = entry.content.parse().ok().filter(|_| self.now.is_migrated);
+        let parsed = entry.content.parse().ok().filter(|_| self.now.has_rules(V0_5));
         let (name, change) = match parsed.ok_or(Denial::NotAllowed)? {
             MailEntry::Of(name, change) => (name, change),
             MailEntry::Forgot { email } => {
@@ -296,66 +370,16 @@ impl PeopleEditor<'_> {
         if self.sites.is_elsewhere(&name) {
             return Err(ELSEWHERE);
         }
-        self.people.account_mut(&name)?.change_mail(change, now_ms)?;
+        let account = self.people.account_mut(&name)?;
+        let removes = matches!(change, Change::Remove) && account.own_address().is_some();
+        account.change_mail(change, self.now)?;
         act.into_iter().for_each(|it| self.note(it, &name));
+        if removes {
+            self.audit_way_in(Audited::AddressRemoved, &name);
+        }
         Ok(true)
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn email(text: &str) -> Email {
-        Email::parse(text).unwrap()
-    }
-
-    /// Begins the most urgent mail, and returns the hash of its link.
-    fn begin(account: &mut Account, salt: &str) -> TokenId {
-        let owed = account.mailbox().owed.values().next().unwrap().clone();
-        let letter = Letter { salt: Some(Secret::named(salt)), ..owed };
-        let token = letter.token(None).unwrap().id();
-        assert_ne!(letter.token(Some(&Key::new([1; 32]))).unwrap().id(), token);
-        account.begin_letter(letter, Some(token));
-        token
-    }
-
-    #[test]
-    fn an_invitation_ends_with_its_address_or_after_a_week() {
-        let mut account = Account::new(1, Role::Member);
-        let [first, second] = ["typo@a", "right@a"].map(|it| {
-            account.change_mail(Change::Invite { email: email(it) }, 0).unwrap();
-            begin(&mut account, it)
-        });
-        assert_eq!([first, second].map(|it| account.token(&it, 0)), [None, Some(true)]);
-        assert_eq!(account.token(&second, 7 * DAY_MS), None);
-        account.note_new_login(Some(second), 0);
-        assert!(account.mailbox().collects());
-    }
-
-    #[test]
-    fn a_confirmation_is_no_login_and_expires() {
-        let mut account = Account::new(1, Role::Member);
-        account.verifier = Some("hash".into());
-        account.change_mail(Change::Set { email: email("a@b") }, 0).unwrap();
-        let token = begin(&mut account, "salt");
-        assert_eq!(account.token(&token, 0), None);
-        assert_eq!(account.change_mail(Change::Confirm(token), 7 * DAY_MS), Err(NO_LINK));
-        assert!(!account.may_reset(&email("a@b"), 0));
-        account.change_mail(Change::Confirm(token), 0).unwrap();
-        assert!(account.may_reset(&email("A@b"), 0));
-        account.doubt_address();
-        assert!(!account.may_reset(&email("a@b"), 0));
-    }
-
-    #[test]
-    fn removing_the_address_does_not_lift_the_limit() {
-        let mut account = Account::new(1, Role::Member);
-        let mut ask = |ms| {
-            account.change_mail(Change::Remove, ms).unwrap();
-            account.change_mail(Change::Set { email: email("a@b") }, ms)
-        };
-        assert!((0..ASKED_MAX).all(|_| ask(0).is_ok()));
-        assert_eq!([ask(DAY_MS - 1), ask(DAY_MS)], [Err(TOO_MANY), Ok(())]);
-    }
-}
+mod tests;

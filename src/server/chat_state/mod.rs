@@ -56,6 +56,7 @@ pub(crate) mod no_sites;
 mod overview;
 pub(crate) mod people;
 pub(crate) mod push;
+mod reach;
 mod refusals;
 mod released;
 mod resolver;
@@ -95,10 +96,14 @@ pub(crate) struct Now {
     pub(crate) index: Index,
     /// The log time: its [timestamp](crate::domain::timestamp), in milliseconds since 1970.
     pub(crate) ms: u64,
-    /// Whether an [UPGRADE](upgrade) was applied.
-    pub(crate) is_upgraded: bool,
-    /// The same for a MIGRATE, which includes it.
-    pub(crate) is_migrated: bool,
+    pub(crate) rules: upgrade::RulesVersion,
+}
+
+impl Now {
+    /// Whether the rules of `version`, or later ones, are in force.
+    pub(crate) fn has_rules(self, version: upgrade::RulesVersion) -> bool {
+        self.rules >= version
+    }
 }
 
 /// The messages, sessions and accounts after the applied entries.

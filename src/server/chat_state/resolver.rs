@@ -6,10 +6,14 @@
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::rooms::Rooms;
+use super::upgrade::RulesVersion::V0_5;
 use super::{Denial, People, RoomEditor};
 use crate::domain::content::resolve::Prefer;
 use crate::domain::ids::Name;
 use crate::domain::shown_names::key_of;
+
+/// The most typing errors in a text that may mean a title.
+const SLIPS_MAX: usize = 3;
 
 /// `typed` without its `sign`, in the form in which titles and display names are stored.
 fn bare(typed: &str, sign: char) -> String {
@@ -53,6 +57,19 @@ impl Rooms {
         self.access().iter().map(|(id, it)| (id, &it.about.title)).filter(|it| !it.1.is_empty())
     }
 
+    /// The private rooms whose title differs from `typed` by a few letters.
+    pub(crate) fn private_near(&self, typed: &str) -> impl Iterator<Item = &String> {
+        let key = key_of(&bare(typed, '#'));
+        let is_near = move |title: &str| {
+            let title = key_of(title);
+            title.len().abs_diff(key.len()) <= 2 * SLIPS_MAX
+                && strsim::osa_distance(&title, &key) <= SLIPS_MAX
+        };
+        self.titles()
+            .filter(move |(id, title)| self.is_private(id) && is_near(title))
+            .map(|(id, _)| id)
+    }
+
     /// Another room among those that `exist`, which `room_id` would look like if it got `title`.
     pub(crate) fn namesake(
         &self,
@@ -90,7 +107,7 @@ impl RoomEditor<'_> {
 
     /// Refuses to make `room_id` if that is the title of another room.
     pub(super) fn check_id(&self, room_id: &str) -> Result<(), Denial> {
-        let is_twin = self.now.is_migrated
+        let is_twin = self.now.has_rules(V0_5)
             && !self.has_room(room_id)
             && self.rooms.mistaken_for(room_id).is_some();
         if is_twin { Err(Denial::NO_READER) } else { Ok(()) }
@@ -98,7 +115,7 @@ impl RoomEditor<'_> {
 
     /// Refuses to give `room_id` the `title` of another room.
     pub(super) fn check_title(&self, room_id: &str, title: &str) -> Result<(), Denial> {
-        let is_twin = self.now.is_migrated
+        let is_twin = self.now.has_rules(V0_5)
             && self.rooms.namesake(room_id, title, |it| self.has_room(it)).is_some();
         if is_twin { Err(Denial::RoomExists) } else { Ok(()) }
     }
@@ -122,7 +139,7 @@ impl People {
     }
 
     /// The accounts with the display name `name`. Disabled ones count only if there is no other.
-    fn shown_as(&self, name: &str) -> Vec<&String> {
+    pub(super) fn shown_as(&self, name: &str) -> Vec<&String> {
         let is_disabled = |user: &&String| self.account(user).is_some_and(|it| it.is_disabled);
         let (disabled, others): (Vec<_>, _) = self.shown().bearers(name).partition(is_disabled);
         if others.is_empty() { disabled } else { others }

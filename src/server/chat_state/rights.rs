@@ -6,7 +6,7 @@
 //! | write there? | [`Rights::check_writing`] |
 //! | manage it? | [`Rights::check_managing`] |
 //! | know of that person? | [`Rights::may_know_user`] |
-//! | be notified? | [`Rights::is_notified`] |
+//! | be notified? | [`Rights::is_notified`], and for a whole message [`Rights::reach`] |
 //!
 //! Reading is checked first. So a refusal tells an outsider nothing about a private room.
 

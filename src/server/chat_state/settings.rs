@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::audit::Trail;
+use super::upgrade::RulesVersion::V0_5;
 use super::{Denial, Effect, Now};
 use crate::domain::content::audit::Record;
 use crate::domain::content::settings::{Text, is_secret};
@@ -63,7 +64,7 @@ impl ChatSettings {
 
     /// Applies a SETTINGS.
     pub(super) fn change(&mut self, trail: &mut Trail, now: Now, entry: &Message) -> Effect {
-        let parsed = entry.content.parse().ok().filter(|_| now.is_migrated);
+        let parsed = entry.content.parse().ok().filter(|_| now.has_rules(V0_5));
         let Some(SettingsEntry { version, choices }) = parsed else {
             return Effect::Refused(Denial::NotAllowed);
         };
@@ -96,7 +97,7 @@ mod tests {
     fn a_late_change_undoes_nothing_and_a_repeat_succeeds() {
         let (mut settings, mut now) = (ChatSettings::default(), Now::default());
         let mut change = |version, text: &str| {
-            (now.is_migrated, now.index) = (now.index > 0, now.index + 1);
+            (now.rules, now.index) = (if now.index > 0 { V0_5 } else { now.rules }, now.index + 1);
             let choice = Choice { stamp: now.index, text: Some(Text(text.into())), of: None };
             let entry = SettingsEntry { version, choices: [("retain".into(), choice)].into() };
             let entry = Message::of(Kind::Settings, "").with_content(&entry);

@@ -44,6 +44,7 @@ use super::rooms::members::Members;
 use super::rooms::{RoomRules, Rooms};
 use super::settings::ChatSettings;
 use super::sites::Sites;
+use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6};
 use super::{Access, Account, Erasure, Now, People, ReplicatedStorage, Session};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
@@ -53,7 +54,9 @@ use crate::storage::history::BlockIds;
 
 /// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
 /// second one has no topics, moderators and notes of users, the third one does not say who is online.
-const VERSION: u32 = 8;
+const VERSION: u32 = 9;
+/// The version that is written between a MIGRATE and a `RULES_0_6`. Version 0.5 of the program reads it.
+const VERSION_OF_0_5: u32 = 8;
 /// The version that a [site](super::sites) writes before a MIGRATE. Version 0.4 of the program reads it.
 const VERSION_WITH_LISTS: u32 = 7;
 /// The same for a cluster that is no site.
@@ -255,9 +258,10 @@ impl ReplicatedStorage {
         let head = Head {
             version: match history {
                 None => VERSION_WITHOUT_BLOCKS,
-                Some(_) if self.now.is_migrated => VERSION,
+                Some(_) if self.now.has_rules(V0_6) => VERSION,
+                Some(_) if self.now.has_rules(V0_5) => VERSION_OF_0_5,
                 Some(_) if !self.sites.is_empty() => VERSION_WITH_LISTS,
-                Some(_) if self.now.is_upgraded => VERSION_WITHOUT_SITES,
+                Some(_) if self.now.has_rules(V0_4) => VERSION_WITHOUT_SITES,
                 Some(_) => VERSION_BEFORE_UPGRADE,
             },
             applied: self.now.index,
@@ -357,12 +361,13 @@ impl ReplicatedStorage {
             let reason = format!("version {}; this program reads up to {VERSION}", head.version);
             return Err(lines.fault(reason));
         }
-        let now = Now {
-            index: head.applied,
-            ms: head.log_time_ms,
-            is_upgraded: head.version > VERSION_BEFORE_UPGRADE,
-            is_migrated: head.version > VERSION_WITH_LISTS,
+        let rules = match head.version {
+            VERSION => V0_6,
+            VERSION_OF_0_5 => V0_5,
+            VERSION_WITH_LISTS | VERSION_WITHOUT_SITES => V0_4,
+            _ => V0_3,
         };
+        let now = Now { index: head.applied, ms: head.log_time_ms, rules };
         let removed = RemovedAccounts { former: head.former, erasures: head.erasures };
         let mut storage = Self {
             now,

@@ -1,4 +1,4 @@
-//! UPGRADE and MIGRATE: the entries from which on the rules of versions 0.4 and 0.5 apply.
+//! UPGRADE, MIGRATE and `RULES_0_6`: the entries from which on the rules of versions 0.4, 0.5 and 0.6 apply.
 //!
 //! The rules of 0.4 give some entries another effect than they have in version 0.3: a [key](crate::domain::keyed_id) counts for each change, and a
 //! [removed account](super::people::former) is remembered and erased more fully. Titles, default rooms and restricted guests begin here, too.
@@ -9,13 +9,17 @@
 //!
 //! A MIGRATE does the same for version 0.5, and includes the UPGRADE. It turns the [old lists](super::rooms::old_lists) of each room into
 //! records of its members.
+//!
+//! A `RULES_0_6` follows a MIGRATE. It brings the rules for the [ways into an account](super::accounts::ways_in), and the reminder about
+//! the people whom a scheduled message has missed.
 
-use super::effect::noted;
+use self::RulesVersion::{V0_4, V0_5, V0_6};
 use super::imports::item_of;
 use super::messages::revisions::goes_to_room;
 use super::people::accounts::AccountEntry;
 use super::rooms::old_lists;
-use super::{Effect, Now, Overview, ReplicatedStorage};
+use super::{Effect, Overview, ReplicatedStorage};
+use crate::domain::content::Registration;
 use crate::domain::content::import::ImportItem;
 use crate::domain::content::{AccountContent, FileSynced, Release, Role};
 use crate::domain::keyed_id::KeyedId;
@@ -25,24 +29,63 @@ use crate::domain::{Kind, Message};
 pub(crate) const UPGRADE_SINCE: Release = Release(0, 4);
 /// The first release that knows MIGRATE.
 pub(crate) const MIGRATE_SINCE: Release = Release(0, 5);
+/// The first release that knows `RULES_0_6`.
+pub(crate) const RULES_0_6_SINCE: Release = Release(0, 6);
+
+/// The version whose rules decide what an entry does. Each version includes the rules of the earlier ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RulesVersion {
+    #[default]
+    V0_3,
+    V0_4,
+    V0_5,
+    V0_6,
+}
+
+impl RulesVersion {
+    /// The type of the entry with which these rules begin.
+    pub(crate) fn first_entry(self) -> Option<Kind> {
+        match self {
+            Self::V0_3 => None,
+            V0_4 => Some(Kind::Upgrade),
+            V0_5 => Some(Kind::Migrate),
+            V0_6 => Some(Kind::Rules0_6),
+        }
+    }
+}
 
 impl Overview<'_> {
     /// Whether a MIGRATE should precede `entry`. A chat whose rooms have no members can go back to an earlier version.
     pub(crate) fn needs_migration(self, entry: &Message) -> bool {
-        let Now { is_upgraded, is_migrated, .. } = self.0.now;
         let changes_members =
             matches!(entry.kind(), Kind::Follow | Kind::Create | Kind::Invite | Kind::Import)
                 || entry.kind() == Kind::Kick && self.0.count_accounts() > 0;
         let has_names =
             || entry.kind() == Kind::Chat && self.0.people.mentions_by_display_name(entry);
-        !is_migrated && (is_upgraded || changes_members || has_names() || self.needs_upgrade(entry))
+        !self.0.now.has_rules(V0_5)
+            && (self.0.now.has_rules(V0_4)
+                || changes_members
+                || has_names()
+                || self.needs_upgrade(entry))
+    }
+
+    /// Whether a `RULES_0_6` should precede `entry`.
+    pub(crate) fn needs_rules_0_6(self, entry: &Message) -> bool {
+        match entry.kind() {
+            _ if self.0.now.has_rules(V0_6) => false,
+            Kind::Login | Kind::Mail | Kind::Timer => true,
+            Kind::ClientJoin if self.0.now.has_rules(V0_5) => {
+                entry.content.parse().is_ok_and(|login: Registration| login.verifier.is_some())
+            }
+            _ => false,
+        }
     }
 
     /// Whether an UPGRADE should precede `entry`.
     pub(crate) fn needs_upgrade(self, entry: &Message) -> bool {
         use AccountContent::{Erase, Remove};
         match entry.kind() {
-            _ if self.0.now.is_upgraded => false,
+            _ if self.0.now.has_rules(V0_4) => false,
             Kind::Chat => {
                 self.0.marks.has_new_mentions(&self.0.people, entry) || goes_to_room(entry)
             }
@@ -76,16 +119,17 @@ impl Overview<'_> {
 }
 
 impl ReplicatedStorage {
-    /// Applies an UPGRADE or a MIGRATE.
-    pub(super) fn upgrade(&mut self, kind: Kind) -> Effect {
-        let migrates = kind == Kind::Migrate && !self.now.is_migrated;
-        let is_news = migrates || !self.now.is_upgraded;
-        self.now.is_upgraded = true;
-        self.now.is_migrated |= migrates;
+    /// Applies the entry with which the rules of `version` begin.
+    pub(super) fn upgrade(&mut self, version: RulesVersion) -> Effect {
+        let lacks_migration = version == V0_6 && !self.now.has_rules(V0_5);
+        if self.now.has_rules(version) || lacks_migration {
+            return Effect::Duplicate;
+        }
+        self.now.rules = version;
         self.people.advance(self.now);
-        if migrates {
+        if version == V0_5 {
             old_lists::migrate(&mut self.edit_rooms());
         }
-        noted(Ok(is_news))
+        Effect::Noted
     }
 }

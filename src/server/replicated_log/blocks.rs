@@ -30,7 +30,7 @@ use crate::server::chat_state::Overview;
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
 use crate::server::chat_state::store::{Count, MessageStore};
-use crate::server::chat_state::upgrade::{MIGRATE_SINCE, UPGRADE_SINCE};
+use crate::server::chat_state::upgrade::{MIGRATE_SINCE, RULES_0_6_SINCE, UPGRADE_SINCE};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Request};
 use crate::server::step::Step;
@@ -314,17 +314,24 @@ impl Keeper<'_> {
     /// Leader: appends the entries that switch on what `entry`, which follows, needs.
     pub(super) fn upgrade_for(&mut self, entry: &Message, step: &Step) {
         let (state, all_run) = (Overview(self.storage), |it| self.log.member_before(it).is_none());
-        let (kind, version) = if state.needs_migration(entry) && all_run(MIGRATE_SINCE) {
-            (Kind::Migrate, "0.5")
-        } else if state.needs_upgrade(entry) && all_run(UPGRADE_SINCE) {
-            (Kind::Upgrade, "0.4")
+        let earlier = if state.needs_migration(entry) && all_run(MIGRATE_SINCE) {
+            Some((Kind::Migrate, "0.5"))
         } else {
-            return self.begin_teams_for(entry, step);
+            (state.needs_upgrade(entry) && all_run(UPGRADE_SINCE)).then_some((Kind::Upgrade, "0.4"))
         };
-        let upgrade = Message::of(kind, self.log.membership.node_id.as_str());
-        self.begin_teams_for(&upgrade, step);
-        if let Some(index) = self.log.propose(upgrade, step) {
-            log::info!("from entry {index} on the log needs version {version}");
+        let latest = (state.needs_rules_0_6(entry) && all_run(RULES_0_6_SINCE))
+            .then_some((Kind::Rules0_6, "0.6"));
+        let upgrade = |kind| Message::of(kind, self.log.membership.node_id.as_str());
+        let upgrades: Vec<_> = earlier
+            .into_iter()
+            .chain(latest)
+            .map(|(kind, version)| (upgrade(kind), version))
+            .collect();
+        self.begin_teams_for(upgrades.first().map_or(entry, |(first, _)| first), step);
+        for (upgrade, version) in upgrades {
+            if let Some(index) = self.log.propose(upgrade, step) {
+                log::info!("from entry {index} on the log needs version {version}");
+            }
         }
     }
 

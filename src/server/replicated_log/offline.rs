@@ -282,7 +282,8 @@ impl OfflineLog {
             Kind::Members if record.seq.is_none() => {
                 !matches!(record.content.parse(), Ok(MembersContent::Disks { .. }))
             }
-            _ => record.seq.is_none() && matches!(record.kind(), Kind::Upgrade | Kind::Migrate),
+            Kind::Upgrade | Kind::Migrate | Kind::Rules0_6 => record.seq.is_none(),
+            _ => false,
         };
         let entries = self.entries.iter().map(|entry| Message::clone(entry));
         let records = stored.records.into_iter().filter(stays).chain(entries).collect();

@@ -17,13 +17,16 @@ use crate::server::step::Step;
 /// The pages that a stopping server sends away at once, at least.
 const DRAINED_LEAST: usize = 2;
 
-/// The released [`Welcome`], and the chat's one address.
+/// The released [`Welcome`], with the fields of later versions.
 #[derive(serde::Serialize)]
 struct NamedWelcome<'a> {
     #[serde(flatten)]
     welcome: Welcome,
     #[serde(skip_serializing_if = "Option::is_none")]
     chat_url: Option<&'a str>,
+    /// The user name, after a login with an e-mail address.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    user: Option<&'a str>,
 }
 
 impl ServerNode {
@@ -31,7 +34,12 @@ impl ServerNode {
     pub(super) fn handle_client_join(&mut self, request: Request) -> Handled {
         let Request { conn, msg, step, .. } = request;
         let join: ClientJoin = parse(msg)?;
-        check_name(msg, "user name", &msg.sender_id)?;
+        let by_address = self.login_by_address(request, &join)?;
+        if by_address.is_none() {
+            check_name(msg, "user name", &msg.sender_id)?;
+        }
+        let (msg, user) =
+            by_address.as_ref().map_or((msg, &msg.sender_id), |(msg, user)| (msg, user));
         if self.core.lifecycle.is_draining {
             return Err(RequestError::ServerStopping.into());
         }
@@ -46,8 +54,8 @@ impl ServerNode {
         let session = lasting.unwrap_or_else(|| {
             Secret::id_without(&format!("{} {}", self.core.config.incarnation, conn.0))
         });
-        let (session, user) = (session.as_str(), msg.sender_id.as_str());
-        let request = Request { session, user, ..request };
+        let (session, user) = (session.as_str(), user.as_str());
+        let request = Request { session, user, msg, ..request };
         if let Some(reason) = step.cm.why_no_client(conn, session) {
             let message_id = msg.message_id.clone();
             return Err(RequestError::TooManyConnections { message_id, reason }.into());
@@ -76,7 +84,9 @@ impl ServerNode {
             missed_since: None,
         };
         self.engine.welcome(&self.core, session, &join, &mut welcome);
-        let welcome = NamedWelcome { welcome, chat_url: self.core.limits.chat_url.as_deref() };
+        let (chat_url, user) =
+            (self.core.limits.chat_url.as_deref(), by_address.as_ref().map(|_| user));
+        let welcome = NamedWelcome { welcome, chat_url, user };
         request.send(&self.core.ack(msg).with_content(&welcome));
         Ok(())
     }

@@ -3,7 +3,9 @@
 use std::any::Any;
 use std::time::Instant;
 
-use crate::server::core::Core;
+use crate::domain::Message;
+use crate::domain::content::ClientJoin;
+use crate::server::core::{Core, Handled, Request};
 use crate::server::engine::Engine;
 use crate::server::settings::NodeConfig;
 #[cfg(feature = "ring")]
@@ -11,10 +13,12 @@ use crate::server::{CausalMulticastHandler, MetadataStore, ring::Ring};
 use crate::server::{Design, ServerNode};
 #[cfg(feature = "replicated-log")]
 use {
-    crate::domain::content::{AccountContent, MemberContent},
+    crate::domain::content::{AccountContent, MemberContent, mail::Email},
     crate::server::consensus::raft::LeaderPolicy,
     crate::server::replicated_log::LogEngine,
+    crate::server::replicated_log::login::by_address,
     crate::server::replicated_log::login::password::{HashJob, Hashed},
+    crate::server::replicated_log::services::simulated_mail,
     crate::server::step::Step,
 };
 
@@ -36,6 +40,23 @@ impl ServerNode {
     /// The engine, if it is an `E`, with the core that its methods need.
     pub(in crate::server) fn parts<E: Engine>(&mut self) -> Option<(&mut E, &mut Core)> {
         Some(((&mut *self.engine as &mut dyn Any).downcast_mut()?, &mut self.core))
+    }
+}
+
+#[cfg(not(feature = "replicated-log"))]
+impl ServerNode {
+    /// Without accounts there is no such login.
+    #[expect(
+        clippy::unused_self,
+        clippy::unnecessary_wraps,
+        reason = "it stands for the real method"
+    )]
+    pub(super) fn login_by_address(
+        &mut self,
+        _: Request,
+        _: &ClientJoin,
+    ) -> Handled<Option<(Message, String)>> {
+        Ok(None)
     }
 }
 
@@ -70,6 +91,28 @@ impl ServerNode {
         if let Some((engine, _)) = self.parts::<LogEngine>() {
             engine.tune_history(block_bytes, cache_bytes);
         }
+    }
+
+    /// If the CLIENT_JOIN `request` has an e-mail address and a password: that message with the address in its plain form, and the user.
+    pub(super) fn login_by_address(
+        &mut self,
+        request: Request,
+        join: &ClientJoin,
+    ) -> Handled<Option<(Message, String)>> {
+        let is_meant = join.password.is_some() && by_address::names_address(request.msg);
+        let address = is_meant.then(|| Email::parse(&request.msg.sender_id).ok()).flatten();
+        let Some((address, (engine, _))) = address.zip(self.parts::<LogEngine>()) else {
+            return Ok(None);
+        };
+        let user = by_address::user_of(engine, request, &address)?;
+        Ok(Some((Message { sender_id: address.as_str().into(), ..request.msg.clone() }, user)))
+    }
+
+    /// Takes one step of sending mail, if this server leads, and returns the address and the text of a mail that is ready. Only for
+    /// simulations, which have no thread for mail.
+    pub fn simulate_mail(&mut self, salt: [u8; 16], step: &Step) -> Option<(String, String)> {
+        let (engine, core) = self.parts::<LogEngine>()?;
+        simulated_mail::advance(engine, core, salt, step)
     }
 
     /// The next password to check, on a worker thread, which then calls [`hashed`](Self::hashed).

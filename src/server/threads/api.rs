@@ -1,5 +1,6 @@
 //! Connects the HTTP API with the node.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::sync::Arc;
@@ -10,7 +11,9 @@ use crate::domain::{Token, TokenId};
 use crate::gateway::api::{Facts, LogSince, Server};
 use crate::gateway::web::transfer::Files;
 use crate::network::{Batch, TCPConnection};
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::{End, MessageStore};
+use crate::slack_text::{Imported, SlackId};
 use crate::storage::uploads::Uploads;
 
 /// How many accounts one step looks through for a token.
@@ -80,6 +83,14 @@ impl Server for ApiLink<'_> {
         webhooks.into_iter().find_map(|(id, webhook)| {
             let token = secret.salted(&webhook.salt);
             (token.id() == id).then_some((token, webhook.room))
+        })
+    }
+
+    fn imported(&self, ids: BTreeSet<SlackId>) -> Imported {
+        self.shell.step_in_turn(self.conn, |node, _| {
+            let name_of =
+                |id: &SlackId| Overview(&node.log_engine()?.storage).imported_from_slack(id);
+            ids.into_iter().filter_map(|id| name_of(&id).map(|name| (id, name))).collect()
         })
     }
 

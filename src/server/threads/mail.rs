@@ -56,6 +56,14 @@ fn mandate(engine: &LogEngine, core: &Core) -> Option<(Term, MailSettings)> {
     Some((term.clone(), engine.services.settings.mail(core).ok()??))
 }
 
+/// The name of the queue in which `letter` waits. A former address that takes no mail must not delay the mails to the new address.
+fn queue_of(user: &str, letter: &Letter) -> String {
+    match letter.purpose {
+        Purpose::Notice => format!("the former address of {user}"),
+        _ => user.into(),
+    }
+}
+
 /// The wait after a failure.
 struct Pause {
     /// Another one, such as to a corrected address, need not wait.
@@ -70,7 +78,7 @@ struct Leader<'a> {
     shell: &'a Shell,
     mandate: (Term, MailSettings),
     key: Option<Key>,
-    /// By account. The empty name stands for the mail server.
+    /// By [queue](queue_of). The empty name stands for the mail server.
     pauses: BTreeMap<String, Pause>,
     /// The account whose unread messages were looked for last.
     looked_at: String,
@@ -165,10 +173,7 @@ impl<'a> Leader<'a> {
         for user in &users {
             let due = self.read(|state, now_ms| {
                 let old_ms = now_ms.saturating_sub(self.mandate.1.after.as_millis() as u64);
-                let is_due = !state.people.is_quiet(user, now_ms)
-                    && !state.sites.is_elsewhere(user)
-                    && !Overview(state).unread_for_mail(user, old_ms)?.is_empty();
-                Ok(is_due.then_some(now_ms))
+                Ok(Overview(state).is_collected_mail_due(user, old_ms, now_ms)?.then_some(now_ms))
             })?;
             if let Ok(Some(now_ms)) = due {
                 self.begin(user, Purpose::Unread, now_ms)?;
@@ -184,22 +189,27 @@ impl<'a> Leader<'a> {
         let next = self.step(|engine, step| {
             let (state, now_ms) = (&engine.storage, time_of(engine, step));
             let accounts = state.people.accounts().iter().filter(|it| !it.1.is_disabled);
-            let owed = accounts
-                .filter_map(|(user, it)| Some((user, it.mail.as_ref()?.owed.values().next()?)));
-            let owed: BTreeMap<_, _> = owed.filter(|it| !state.sites.is_elsewhere(it.0)).collect();
-            pauses.retain(|user, it| {
-                user.is_empty() && !owed.is_empty() || owed.get(user) == Some(&&it.letter)
+            let letters = accounts.flat_map(|(user, account)| {
+                let letters = account.mail.iter().flat_map(|mailbox| mailbox.next_letters());
+                letters.map(move |letter| (queue_of(user, letter), (user, letter)))
+            });
+            let owed: BTreeMap<_, _> =
+                letters.filter(|(_, (user, _))| !state.sites.is_elsewhere(user)).collect();
+            pauses.retain(|queue, pause| {
+                queue.is_empty() && !owed.is_empty()
+                    || owed.get(queue).is_some_and(|(_, letter)| **letter == pause.letter)
             });
             engine.services.mail.fault = pauses.values().next().map(|it| it.reason.clone());
-            let waits = |user: &str| pauses.get(user).is_some_and(|it| step.now < it.until);
-            let ready = owed.into_iter().filter(|(user, it)| {
+            let waits = |queue: &str| pauses.get(queue).is_some_and(|it| step.now < it.until);
+            let ready = owed.into_iter().filter(|(queue, (user, letter))| {
                 !(waits("")
-                    || waits(user)
-                    || it.purpose == Purpose::Unread && state.people.is_quiet(user, now_ms))
+                    || waits(queue)
+                    || letter.purpose == Purpose::Unread && state.people.is_quiet(user, now_ms))
             });
-            let next =
-                ready.min_by_key(|(user, it)| (pauses.contains_key(*user), it.purpose, it.ms));
-            next.map(|(user, it)| (user.clone(), it.clone()))
+            let next = ready.min_by_key(|(queue, (_, letter))| {
+                (pauses.contains_key(queue), letter.purpose, letter.ms)
+            });
+            next.map(|(_, (user, letter))| (user.clone(), letter.clone()))
         });
         self.pauses = pauses;
         next
@@ -210,18 +220,12 @@ impl<'a> Leader<'a> {
         let (key, url) = (self.key.as_ref(), &self.mandate.1.chat_url);
         let read = self.read(|state, now_ms| {
             let mailbox = state.account(user).and_then(|it| it.mail.as_ref());
-            let mailbox = mailbox.filter(|it| it.owed.get(&letter.purpose) == Some(&letter));
+            let mailbox = mailbox.filter(|mailbox| mailbox.recipient_of(&letter).is_some());
             let Some(mailbox) = mailbox else { return Ok(None) };
-            // After a change of the cluster's key, the salt gives another link.
-            let has_begun = letter.salt.is_some()
-                && letter.token(key).is_none_or(|it| mailbox.has_link(it.id(), now_ms));
-            let unread = match letter.purpose {
-                Purpose::Unread => Overview(state).unread_for_mail(user, letter.ms)?,
-                _ => Vec::new(),
-            };
-            let mail = Overview(state).mail_for((user, &letter), &unread, url, key);
-            Ok(Some((now_ms >= letter.until_ms(), has_begun, mail)))
+            let mail = Overview(state).mail_for((user, &letter), url, key)?;
+            Ok(Some((now_ms >= letter.until_ms(), mailbox.has_begun(&letter, key, now_ms), mail)))
         })?;
+        let queue = &*queue_of(user, &letter);
         let outcome = match read {
             Err(_) => Err(Failure::Later("a block of the history cannot be read".into())),
             Ok(None) => return Some(()),
@@ -236,7 +240,7 @@ impl<'a> Leader<'a> {
                 log::warn!("a mail to {user} is given up: {reason}");
                 return self.commit(user, Change::End(letter, Some(reason)));
             }
-            Err(Failure::Later(reason)) => (user, reason),
+            Err(Failure::Later(reason)) => (queue, reason),
             Err(Failure::Server(reason)) => ("", reason),
         };
         let former = self.pauses.get(whose);
@@ -245,7 +249,7 @@ impl<'a> Leader<'a> {
         }
         let length = former.map_or(FIRST_PAUSE, |it| PAUSE_MAX.min(it.length * 2));
         let reason =
-            if whose.is_empty() { reason } else { format!("the mail to {user}: {reason}") };
+            if whose.is_empty() { reason } else { format!("the mail to {queue}: {reason}") };
         self.pauses
             .insert(whose.into(), Pause { letter, length, until: Instant::now() + length, reason });
         Some(())

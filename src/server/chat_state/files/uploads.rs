@@ -10,6 +10,7 @@ use super::{
 use crate::domain::content::{FileNumber, FileSynced, SharedFile, Upload};
 use crate::domain::{ChatText, Index, Message};
 use crate::server::chat_state::people::cards::PHOTO_BYTES_MAX;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 use crate::server::chat_state::{Denial, Noted, Now, People};
 
 impl Files {
@@ -115,7 +116,7 @@ impl Files {
         let Some(known) = self.by_number.get_mut(&file).map(Arc::make_mut) else {
             return false;
         };
-        if now.is_migrated && known.source.is_some() && known.hash == Some(hash) {
+        if now.has_rules(V0_5) && known.source.is_some() && known.hash == Some(hash) {
             let arrived = known.arrived.get_or_insert_default();
             arrived.holders.insert(node.clone());
             arrived.is_in_bucket |= in_bucket;
@@ -124,7 +125,7 @@ impl Files {
         if known.hash.is_none() {
             (known.hash, waiting.shared.media) = (Some(hash), media);
         }
-        waiting.is_in_bucket |= in_bucket && now.is_upgraded && known.hash == Some(hash);
+        waiting.is_in_bucket |= in_bucket && now.has_rules(V0_4) && known.hash == Some(hash);
         known.hash == Some(hash) && waiting.holders.insert(node)
     }
 

@@ -9,6 +9,7 @@ use crate::domain::ids::partners;
 use crate::server::chat_state::rooms::access::Writers;
 use crate::server::chat_state::rooms::members::{Member, Rank};
 use crate::server::chat_state::rooms::membership::MemberChange;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Noted, People, PeopleEditor, RoomEditor};
 
 /// Gives `here` the `new` value, if that differs from the `old` one.
@@ -49,7 +50,7 @@ impl Imports {
             Limit::Factor => account.require_factor(true, editor.now.index),
             Limit::Bot => account.came_as_bot = true,
         }
-        if limit == Limit::Restricted && editor.now.is_migrated {
+        if limit == Limit::Restricted && editor.now.has_rules(V0_5) {
             self.keep_rooms(&mut editor.edit_rooms(), &source, &name);
         }
         editor.follow_rights(&name);
@@ -77,7 +78,7 @@ impl Imports {
         source: &str,
         mut new: Outline,
     ) -> Noted {
-        new.rights.take_if(|_| !editor.now.is_migrated);
+        new.rights.take_if(|_| !editor.now.has_rules(V0_5));
         let known = self.rooms.get_mut(source).filter(|it| partners(&it.name).is_none());
         let known = known.ok_or(Denial::NotFound)?;
         if known.outline.as_ref().is_some_and(|old| old.as_of_ms > new.as_of_ms) {
@@ -96,7 +97,7 @@ impl Imports {
         follow(&mut access.about.is_default, &old.default, &new.default);
         if writers_of(&old) != writers_of(&new) {
             access.set_writers(writers_of(&new), editor.now);
-            access.stays_read_only |= new.archived && new.read_only && editor.now.is_migrated;
+            access.stays_read_only |= new.archived && new.read_only && editor.now.has_rules(V0_5);
         }
         self.follow_rules(editor, &room_id, &old, &new);
         self.follow_members(editor, &room_id, &old, &new);
@@ -145,7 +146,7 @@ impl Imports {
         for user in self.only_in(people, &old.invited, &new.invited) {
             if members.contains(&user)
                 && editor.rights().needs_invitation(&user, room_id)
-                && editor.now.is_migrated
+                && editor.now.has_rules(V0_5)
             {
                 let member = editor.rooms.member(&user, room_id);
                 editor.put_member(
@@ -163,7 +164,7 @@ impl Imports {
         }
         let joined = self.only_in(people, &new.members, &old.members);
         for user in &members {
-            let enters = joined.contains(user) && (!new.archived || editor.now.is_migrated);
+            let enters = joined.contains(user) && (!new.archived || editor.now.has_rules(V0_5));
             let is_guest =
                 people.is_restricted(user) && (enters || editor.marks.follows(user, room_id));
             if new.private && joined.contains(user) || !new.private && is_guest {

@@ -17,6 +17,13 @@ pub(super) const MESSAGES_MAX: usize = 50;
 const LOOKED_MAX: usize = 200;
 
 impl Overview<'_> {
+    /// Whether a collected mail should begin for `user` at `now_ms`, because a message has been unread since before `old_ms`.
+    pub(crate) fn is_collected_mail_due(self, user: &str, old_ms: u64, now_ms: u64) -> Read<bool> {
+        Ok(!self.0.people.is_quiet(user, now_ms)
+            && !self.0.sites.is_elsewhere(user)
+            && !self.unread_for_mail(user, old_ms)?.is_empty())
+    }
+
     /// The newest messages before the log time `until_ms` of which `user` has had no mail, in their order.
     pub(crate) fn unread_for_mail(self, user: &str, until_ms: u64) -> Read<Vec<Message>> {
         let (state, rights) = (self.0, self.0.rights());

@@ -8,6 +8,7 @@ use crate::domain::content::mail::{Mail, STOP_PATH};
 use crate::domain::ids::partner;
 use crate::domain::{Key, Message};
 use crate::server::chat_state::Overview;
+use crate::server::chat_state::store::Read;
 use crate::visible::visible;
 
 fn one_line(text: &str) -> String {
@@ -17,6 +18,19 @@ fn one_line(text: &str) -> String {
 impl Overview<'_> {
     /// The mail for a `letter` to `user` that has begun, with links to the page at `url`. `None` if there is nothing to say.
     pub(crate) fn mail_for(
+        self,
+        (user, letter): (&str, &Letter),
+        url: &str,
+        key: Option<&Key>,
+    ) -> Read<Option<Mail>> {
+        let unread = match letter.purpose {
+            Purpose::Unread => self.unread_for_mail(user, letter.ms)?,
+            _ => Vec::new(),
+        };
+        Ok(self.compose((user, letter), &unread, url, key))
+    }
+
+    fn compose(
         self,
         (user, letter): (&str, &Letter),
         unread: &[Message],
@@ -55,6 +69,13 @@ impl Overview<'_> {
                 format!("Test mail from {team}"),
                 format!("Mail for your account {user} arrives at this address.\n\n{url}\n"),
             ),
+            Purpose::Notice => (
+                format!("Your address at {team} was changed"),
+                format!(
+                    "The account {user} at {team} no longer has this e-mail address.\n\n\
+                     If you did not change it, somebody knows your password. Ask an admin to reset the password at once.\n\n{url}\n"
+                ),
+            ),
             Purpose::Unread => {
                 let count = match unread.len() {
                     0 => return None,
@@ -71,7 +92,8 @@ impl Overview<'_> {
                 )
             }
         };
-        let (id, to) = (letter.salt.as_ref()?.derive("mail id"), mailbox.own.clone()?.email);
+        let (id, to) =
+            (letter.salt.as_ref()?.derive("mail id"), mailbox.recipient_of(letter)?.clone());
         Some(Mail { id, ms: letter.ms, team, to, subject, body, stop_url })
     }
 

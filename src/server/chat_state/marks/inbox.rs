@@ -16,6 +16,7 @@ use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::messages::revisions::Thread;
 use crate::server::chat_state::rooms::members::MemberNames;
 use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 use crate::server::chat_state::{MarkEditor, People};
 
 /// The most items of an account. The oldest one that was read makes room for another, or else the oldest.
@@ -153,7 +154,7 @@ impl MarkEditor<'_> {
             [self.people.mentioned_in(edited), self.people.mentioned_accounts(edited)]
                 .map(|it| [it, details.grouped.clone()].concat());
         let means_all = |names: &[String]| names.iter().any(|it| it == CHANNEL || it == HERE);
-        if self.now.is_upgraded && names != former {
+        if self.now.has_rules(V0_4) && names != former {
             if !means_all(&names) {
                 self.marks.withdraw_mentions(index, &names);
             } else if !means_all(former) {
@@ -206,7 +207,7 @@ impl MarkEditor<'_> {
     fn remind(&mut self, user: &str, item: &InboxItem) {
         if !self.sites.has_inbox_of(user)
             || !self.rights().is_reader(user, &item.room_id)
-            || self.now.is_migrated && !self.rights().is_notified(user, &item.room_id)
+            || self.now.has_rules(V0_5) && !self.rights().is_notified(user, &item.room_id)
             || self.people.owner_since(user) > Some(item.index)
         {
             return;

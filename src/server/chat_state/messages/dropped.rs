@@ -6,6 +6,7 @@ use super::details::Details;
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::store::{MessageStore, Needs};
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Effect, MessageEditor};
 
 /// The old messages that `entry` drops, and their room; no room means all rooms.
@@ -48,7 +49,7 @@ impl MessageEditor<'_> {
             return Effect::Nothing;
         }
         if let Ok(erase) = entry.content.parse()
-            && self.now.is_upgraded
+            && self.now.has_rules(V0_4)
             && entry.kind() == Kind::Erase
         {
             return self.erase_reactions(&entry.room_id, &erase, seq);

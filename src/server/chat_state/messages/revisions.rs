@@ -8,6 +8,7 @@ use crate::domain::content::{Cause, Edit, Position, React, Reaction, Update};
 use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Kind, Message, TextKind};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Denial, MessageEditor, Noted, Rights};
 
 /// The most different emoji of a message.
@@ -218,7 +219,11 @@ impl MessageEditor<'_> {
         details.last_reply_ms = Some(ms);
         self.messages.revise(&said, &details);
         let participants = [vec![said.sender_id], details.repliers, details.mentioned].concat();
-        Some(Thread { root, participants, in_room: self.now.is_upgraded && goes_to_room(entry) })
+        Some(Thread {
+            root,
+            participants,
+            in_room: self.now.has_rules(V0_4) && goes_to_room(entry),
+        })
     }
 }
 

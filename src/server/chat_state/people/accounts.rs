@@ -28,12 +28,14 @@ use crate::domain::webhook::Webhook;
 use crate::domain::{Index, TokenId};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::mail::Mailbox;
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 
 mod changes;
 pub(crate) mod factor;
 pub(crate) mod logins;
 #[cfg(feature = "sites")]
 mod moving;
+pub(crate) mod ways_in;
 mod webhooks;
 
 /// The most tokens of an account. Those that have expired do not count.
@@ -180,6 +182,11 @@ impl Account {
         token.map(|token| token.invites)
     }
 
+    /// The log time at which the token `id` expires, if it does.
+    pub(crate) fn expiry_of(&self, id: TokenId) -> Option<u64> {
+        self.tokens.get(&id)?.expires_ms
+    }
+
     /// How many of its tokens are valid at the log time `now_ms`.
     pub(crate) fn count_tokens(&self, now_ms: u64) -> usize {
         self.tokens.values().filter(|token| !token.is_over(now_ms)).count()
@@ -290,7 +297,7 @@ impl People {
     pub(crate) fn accepts(&self, user: &str, login: Option<Login>, now_ms: u64) -> bool {
         match (self.account(user), login) {
             (Some(account), Some(login)) => account.accepts(&login, now_ms),
-            (None, None) => !(self.now.is_upgraded && self.is_erasing(user)),
+            (None, None) => !(self.now.has_rules(V0_4) && self.is_erasing(user)),
             _ => false,
         }
     }

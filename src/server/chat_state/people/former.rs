@@ -11,6 +11,7 @@ use super::People;
 use crate::domain::Index;
 use crate::server::chat_state::rooms::old_lists;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Denial, MessageStorage, PeopleEditor};
 
 /// The most removed accounts that are remembered. The one that was removed first makes room for another.
@@ -86,7 +87,7 @@ impl PeopleEditor<'_> {
         self.follow_rights(name);
         self.people.leave_groups(name);
         self.marks.give_back_timers_for(name);
-        if self.now.is_upgraded {
+        if self.now.has_rules(V0_4) {
             self.files.drop_uploads_of(name);
             self.people.removed.former.insert(name.into(), (since, seq));
             if self.people.removed.former.len() > FORMER_MAX {
@@ -99,7 +100,7 @@ impl PeopleEditor<'_> {
 
     /// The same, unless it was removed before. The leader then deletes what it has written.
     pub(crate) fn erase_account(&mut self, name: &str, seq: Index) -> Result<(), Denial> {
-        let (since, until) = if self.now.is_upgraded && !self.people.has_account(name) {
+        let (since, until) = if self.now.has_rules(V0_4) && !self.people.has_account(name) {
             let tenure = self.people.tenure_of(self.messages, name).ok_or(Denial::NoAccount)?;
             // A guest loses the name: see `is_erasing`.
             self.people.sessions.free_name(name);

@@ -29,8 +29,13 @@ impl People {
         if self.team.groups.is_empty() {
             return Vec::new();
         }
+        self.members_of_groups(&self.mentioned_in(msg))
+    }
+
+    /// The members of the groups among `names`, up to the limit of one message.
+    pub(crate) fn members_of_groups(&self, names: &[String]) -> Vec<String> {
         let members: BTreeSet<_> =
-            self.mentioned_in(msg).iter().filter_map(|it| self.group(it)).flatten().collect();
+            names.iter().filter_map(|name| self.group(name)).flatten().collect();
         members.into_iter().take(GROUPED_MAX).cloned().collect()
     }
 

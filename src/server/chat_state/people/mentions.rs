@@ -1,23 +1,30 @@
 //! Which accounts a message mentions.
 
 use super::People;
-use crate::domain::mentions::{CHANNEL, HERE, known_mentions, old, shown_mentions};
+use crate::domain::mentions::{
+    CHANNEL, HERE, Mention, each_mention, exact, known_mentions, names_in, old,
+};
 use crate::domain::{ChatText, Message};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 
 impl People {
     /// The accounts and groups that the CHAT `msg` mentions, and [`CHANNEL`] and [`HERE`].
     pub(crate) fn mentioned_in(&self, msg: &Message) -> Vec<String> {
         let text = ChatText::parse(msg.content.text()).text;
-        if self.now.is_migrated {
+        if self.now.has_rules(V0_5) {
             self.mentions_by_any_name(text)
         } else {
-            self.mentions_by_rules(text, self.now.is_upgraded)
+            self.mentions_by_rules(text, self.now.has_rules(V0_4))
         }
     }
 
-    /// A display name that several accounts have mentions none of them.
     fn mentions_by_any_name(&self, text: &str) -> Vec<String> {
-        shown_mentions(
+        names_in(&self.each_mention(text))
+    }
+
+    /// What each `@` in `text` means from version 0.5 on. A display name that several accounts have mentions none of them.
+    pub(crate) fn each_mention(&self, text: &str) -> Vec<Mention> {
+        each_mention(
             text,
             |name| self.has_account(name) || self.group(name).is_some(),
             |rest| {
@@ -25,6 +32,13 @@ impl People {
                 Some((name.len(), (users.len() == 1).then(|| users[0])))
             },
         )
+    }
+
+    /// `text` without the marks of [exact] mentions, if it has such marks and they change nothing.
+    pub(crate) fn without_needless_marks(&self, text: &str) -> Option<String> {
+        let names = |text| self.mentions_by_any_name(ChatText::parse(text).text);
+        let plain = exact::without_marks(text)?;
+        (names(&plain) == names(text)).then_some(plain)
     }
 
     /// Whether version 0.4, which knows only user names, finds other mentions in the CHAT `msg`.

@@ -54,7 +54,7 @@ impl People {
         &self.restricted
     }
 
-    pub(super) fn shown(&self) -> &ShownNames {
+    pub(crate) fn shown(&self) -> &ShownNames {
         &self.shown
     }
 

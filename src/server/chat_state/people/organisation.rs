@@ -11,6 +11,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::Role;
 use crate::domain::content::home::{Groups, OpenInvitation, TeamChange};
 use crate::domain::{Message, TokenId};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Noted, PeopleEditor};
 
 /// The most invitations that are open at once.
@@ -79,7 +80,7 @@ impl PeopleEditor<'_> {
     /// Applies a TEAM of the session `id`.
     pub(crate) fn change_team(&mut self, entry: &Message, id: &str) -> Noted {
         let Ok(change) = entry.content.parse::<TeamChange>() else { return Ok(false) };
-        if change.needs_migration() && !self.now.is_migrated {
+        if change.needs_migration() && !self.now.has_rules(V0_5) {
             return Ok(false);
         }
         self.people.must_be(Role::Admin, id)?;
@@ -125,7 +126,7 @@ impl PeopleEditor<'_> {
             }
             TeamChange::Invite { id, lasts_ms, uses } => {
                 let expires_ms = self.now.ms.saturating_add(lasts_ms).min(NUMBER_MAX);
-                let by = self.now.is_migrated.then(|| entry.sender_id.clone());
+                let by = self.now.has_rules(V0_5).then(|| entry.sender_id.clone());
                 invitations.entry(id).or_insert(OpenInvitation { expires_ms, uses, used: 0, by });
                 format!("made an invitation for up to {uses}")
             }

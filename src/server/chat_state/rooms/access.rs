@@ -21,6 +21,7 @@ use crate::domain::content::import::Readers;
 use crate::domain::content::{AccessChange, ListedRoom, Notify};
 use crate::domain::ids::partners;
 use crate::server::chat_state::audit::acts;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Now, Rights, RoomEditor};
 
 /// Who may write in a room, among those who may read it.
@@ -81,7 +82,8 @@ impl Access {
     }
 
     pub(crate) fn set_writers(&mut self, writers: Writers, now: Now) {
-        self.stays_read_only = writers == Writers::Nobody && self.is_read_only() && now.is_migrated;
+        self.stays_read_only =
+            writers == Writers::Nobody && self.is_read_only() && now.has_rules(V0_5);
         self.writers = writers;
     }
 
@@ -180,7 +182,7 @@ impl RoomEditor<'_> {
             AccessChange::Public => access.is_private = false,
             // Programs rely on it to shut out all who are not invited, apart from its sender. ROOM keeps the members.
             AccessChange::Private => {
-                if !std::mem::replace(&mut access.is_private, true) || !self.now.is_migrated {
+                if !std::mem::replace(&mut access.is_private, true) || !self.now.has_rules(V0_5) {
                     by.into_iter().for_each(|by| self.change_unrecorded(by, room_id, as_writer));
                     self.drop_uninvited(room_id);
                 }

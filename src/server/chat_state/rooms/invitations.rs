@@ -12,6 +12,7 @@ use super::{RoomRules, Rooms};
 use crate::domain::content::{Create, InboxItem, Invite, Reason, Role, Rule};
 use crate::domain::{Index, Message};
 use crate::server::chat_state::sites::Sites;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Noted, Now, Rights, RoomEditor};
 
 const ADMIT: MemberChange = MemberChange::Admit(Rank::Invited);
@@ -101,7 +102,7 @@ impl RoomEditor<'_> {
         }
         self.people.account(&user).ok_or(Denial::NoAccount)?;
         let is_banned = |it: &RoomRules| it.bans(&user) && !it.has(&Rule::Invited(user.clone()));
-        if !remove && self.now.is_migrated && self.rooms.rules(room_id).is_some_and(is_banned) {
+        if !remove && self.now.has_rules(V0_5) && self.rooms.rules(room_id).is_some_and(is_banned) {
             return Err(Denial::OTHER_BANNED);
         }
         if gives_right {

@@ -14,6 +14,7 @@ use crate::domain::Message;
 use crate::domain::content::Role;
 use crate::domain::content::membership::RoomChange;
 use crate::server::chat_state::audit::acts;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 use crate::server::chat_state::{Denial, Noted, Rights, RoomEditor};
 
 const FORMER_TITLES_MAX: usize = 5;
@@ -69,7 +70,7 @@ impl RoomEditor<'_> {
             return Err(Denial::RoomExists);
         }
         let mut access = self.rooms.access.get(room_id).cloned().unwrap_or_default();
-        if !self.now.is_upgraded {
+        if !self.now.has_rules(V0_4) {
             return Err(Denial::NotAllowed);
         }
         self.rights().check_room_change(id, room_id, &access, &change)?;
@@ -95,7 +96,7 @@ impl RoomEditor<'_> {
             change.default.unwrap_or(access.about.is_default) && access.is_open();
         access.about.description = change.description.unwrap_or(access.about.description);
         if let Some(title) = change.title {
-            access.about.rename(title, access.is_private && self.now.is_migrated);
+            access.about.rename(title, access.is_private && self.now.has_rules(V0_5));
         }
         if change.is_new {
             self.found_room(room_id, Access { is_created: true, ..access }, Some(user));

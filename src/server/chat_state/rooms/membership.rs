@@ -9,6 +9,7 @@ use crate::domain::content::{Follow, Role};
 use crate::domain::ids::partners;
 use crate::domain::{Index, Message};
 use crate::server::chat_state::audit::acts;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Account, Denial, Noted, RoomEditor};
 
 /// What happens to a user in a room.
@@ -38,7 +39,7 @@ impl RoomEditor<'_> {
     /// Makes a `change` that is the user's own affair, or a part of something that has a record.
     pub(crate) fn change_unrecorded(&mut self, user: &str, room_id: &str, change: MemberChange) {
         use MemberChange as C;
-        if !self.now.is_migrated {
+        if !self.now.has_rules(V0_5) {
             return old_lists::change_lists(self, user, room_id, change);
         }
         let is_conversation = partners(room_id).is_some();
@@ -130,7 +131,7 @@ impl RoomEditor<'_> {
 
     /// The account `user` has another role, or was disabled or removed. A restricted guest keeps only the rooms that it was let into.
     pub(crate) fn follow_account(&mut self, user: &str) {
-        if !self.now.is_migrated {
+        if !self.now.has_rules(V0_5) {
             return;
         }
         let (is_gone, is_restricted) =
@@ -188,7 +189,7 @@ impl RoomEditor<'_> {
             return Err(Denial::NO_READER);
         }
         // Clients send it with each join, so it is no error.
-        if self.now.is_migrated && self.rights().reads_as_admin(user, room_id) {
+        if self.now.has_rules(V0_5) && self.rights().reads_as_admin(user, room_id) {
             return Ok(false);
         }
         let was_there =

@@ -8,6 +8,7 @@ use crate::domain::ids::Name;
 use crate::domain::{Index, Message};
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Effect, Noted, RoomEditor};
 
 /// With more rooms than this, the rules of rooms without messages are forgotten [`RULES_KEPT`] entries after the room was
@@ -86,7 +87,7 @@ impl RoomEditor<'_> {
         let (before, mut role) = (rules.clone(), None);
         let is_unknown = |user: &Name| self.people.owner_since(user).is_none();
         let is_outsider =
-            |user: &str| self.now.is_migrated && self.rooms.member(user, room_id).is_none();
+            |user: &str| self.now.has_rules(V0_5) && self.rooms.member(user, room_id).is_none();
         match &change {
             ModeChange::Moderator(user) if is_unknown(user) => return Err(Denial::NoUser),
             ModeChange::Moderator(user)

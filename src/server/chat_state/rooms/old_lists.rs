@@ -12,6 +12,7 @@ use super::access::{Access, Writers};
 use super::members::{Member, MemberNames, Rank};
 use super::membership::MemberChange;
 use crate::domain::Message;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Rights, RoomEditor};
 
 /// Empty after the migration.
@@ -58,14 +59,14 @@ pub(super) fn change_lists(
 
 /// The user who makes a room private becomes its member.
 pub(super) fn admit_closer(editor: &mut RoomEditor, user: &str, room_id: &str) {
-    if !editor.now.is_migrated {
+    if !editor.now.has_rules(V0_5) {
         change_lists(editor, user, room_id, MemberChange::Admit(Rank::Invited));
     }
 }
 
 /// A moderator changes the rules and removes users only where it may write.
 pub(super) fn check_managing(editor: &RoomEditor, entry: &Message, id: &str) -> Result<(), Denial> {
-    if editor.now.is_migrated {
+    if editor.now.has_rules(V0_5) {
         return Ok(());
     }
     editor.rights().check_writing(id, &entry.sender_id, &entry.room_id)

@@ -21,6 +21,7 @@ use crate::domain::checked::NUMBER_MAX;
 use crate::domain::ids::partners;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 
 /// What a subject is. Each needs only those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display, strum::EnumString)]
@@ -360,7 +361,7 @@ impl ReplicatedStorage {
         match &record.value {
             value
                 if let Some((emoji, _)) =
-                    super::emoji::emoji_in(name).filter(|_| self.now.is_migrated) =>
+                    super::emoji::emoji_in(name).filter(|_| self.now.has_rules(V0_5)) =>
             {
                 self.files.install_emoji(&self.people, name, emoji, value);
                 self.sites.notify(Notice::AskAgain(Kind::Home));

@@ -10,6 +10,7 @@ use super::views::Publisher;
 use crate::domain::content::{SharedFile, Upload};
 use crate::server::chat_state::People;
 use crate::server::chat_state::files::Files;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 
 /// The name and the picture in the name of a subject, if that is an emoji's.
 pub(super) fn emoji_in(subject: &str) -> Option<(&str, FileCopy)> {
@@ -72,7 +73,7 @@ impl Publisher<'_> {
             .map(|it| it.0)
             .take_while(|it| it.class == Class::Team);
         let gone = known.filter(|it| {
-            self.now.is_migrated && !present.contains(it) && emoji_in(&it.name).is_some()
+            self.now.has_rules(V0_5) && !present.contains(it) && emoji_in(&it.name).is_some()
         });
         for subject in gone.cloned().collect::<Vec<_>>() {
             self.publish(subject, Value::Removed { is_erased: false });

@@ -192,7 +192,7 @@ impl ReplicatedStorage {
             return;
         }
         if let (Some(logins), Ok(account)) = (logins, self.people.account_mut(&subject.name)) {
-            account.take_logins(*logins, self.now.index);
+            account.take_logins(*logins, self.now);
             self.edit_marks().unpack(&subject.name, marks);
             self.sites.tell_of_accounts();
         }

@@ -19,6 +19,7 @@ use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::rooms::{Rooms, old_lists};
 
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Access, Effect, ReplicatedStorage};
 
 /// The most [causes](Rules::causes) of a room.
@@ -160,7 +161,7 @@ impl Publisher<'_> {
         let writers = BTreeSet::from_iter(self.rooms.with_rank(room_id, Rank::Writer));
         let rules = Rules {
             access,
-            writers: self.now.is_migrated.then_some(writers),
+            writers: self.now.has_rules(V0_5).then_some(writers),
             topic: known.topic,
             has_fixed_topic: known.has_fixed_topic,
             moderators: self.rights().moderators(room_id).cloned().collect(),
@@ -310,7 +311,7 @@ impl ReplicatedStorage {
         let was_private = self.rooms.is_private(room_id);
         let cause =
             rules.causes.last().map_or_else(|| Message::of(Kind::Invite, ""), |(_, it)| it.clone());
-        if self.now.is_migrated {
+        if self.now.has_rules(V0_5) {
             self.edit_rooms().copy_members(room_id, &rules, &cause);
         } else {
             old_lists::copy_lists(&mut self.edit_rooms(), room_id, rules.access, &cause);

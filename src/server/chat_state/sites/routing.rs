@@ -20,6 +20,7 @@ use crate::server::chat_state::mail::MailEntry;
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::people::accounts::logins::LoginEntry;
 use crate::server::chat_state::rooms::members::Member;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Effect, Now, ReplicatedStorage, imports, members_of};
 
 pub(super) const ELSEWHERE: Denial =
@@ -176,7 +177,7 @@ impl Router<'_> {
             T::Noop | T::Forget | T::Erase | T::Upgrade | T::Migrate | T::Members | T::Site => {
                 Route::Local
             }
-            T::Certificate | T::Enrol | T::Mail | T::Settings => Route::Local,
+            T::Certificate | T::Enrol | T::Mail | T::Settings | T::Rules0_6 => Route::Local,
             // Never appended.
             T::Heartbeat | T::Status | T::Discovery | T::Member | T::Users | T::History => {
                 Route::Local
@@ -209,6 +210,9 @@ impl Router<'_> {
             Kind::Login if let Ok(LoginEntry::SignedOn(it)) = entry.content.parse() => {
                 let known = self.0.people.name_of_subject(&it.identity.subject).cloned();
                 known.or(it.link.map(|it| it.0.into())).unwrap_or_default()
+            }
+            Kind::Login if let Ok(LoginEntry::Exchange { name, .. }) = entry.content.parse() => {
+                name.into()
             }
             Kind::Mail if let Ok(MailEntry::Of(name, _)) = entry.content.parse() => name,
             _ => entry.sender_id.clone(),
@@ -264,7 +268,7 @@ impl Router<'_> {
     /// The home of a public room must know when a member with a role leaves it.
     fn route_of_leaving(self, Message { sender_id: user, room_id, .. }: &Message) -> Route {
         let has_role = self.0.rooms.member(user, room_id).unwrap_or_default() != Member::default();
-        if has_role && self.0.now.is_migrated { self.to_room(room_id) } else { Route::Local }
+        if has_role && self.0.now.has_rules(V0_5) { self.to_room(room_id) } else { Route::Local }
     }
 
     pub(crate) fn to_room(self, room_id: &str) -> Route {

@@ -22,6 +22,7 @@ use crate::domain::ids::partners;
 use crate::domain::{ClusterId, Kind};
 
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 use crate::server::chat_state::{Denial, ReplicatedStorage};
 
 pub(crate) use crate::domain::content::sites::Standing;
@@ -160,7 +161,7 @@ impl ReplicatedStorage {
     pub(super) fn turn(&mut self, turn: Turn) -> Result<(), Denial> {
         let own = Class::Site.of(&self.sites.directory.own);
         match (turn, self.sites.standing) {
-            _ if !self.now.is_upgraded => return Err(Denial::NotAllowed),
+            _ if !self.now.has_rules(V0_4) => return Err(Denial::NotAllowed),
             (Turn::Admit { name, site, first, rooms }, Standing::Linked) => {
                 if self.sites.is_empty() && name != first.0 {
                     self.publisher().found(*first, rooms);
@@ -181,7 +182,7 @@ impl ReplicatedStorage {
             (Turn::Remove(name), Standing::Linked | Standing::CatchingUp) => {
                 self.remove_site(&name, true)?;
             }
-            (Turn::Epoch(salt), _) if self.now.is_migrated => {
+            (Turn::Epoch(salt), _) if self.now.has_rules(V0_5) => {
                 let was_upgraded = std::mem::replace(&mut self.sites.is_upgraded, true);
                 self.sites.begin_epoch(self.now, salt);
                 (!was_upgraded).then(|| self.publisher().publish_all());

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::*;
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 
 const USERS: [&str; 4] = ["ann", "bob", "cy", "dee"];
 const ROOMS: [&str; 3] = ["one", "two", "three"];
@@ -74,7 +75,7 @@ fn an_upgrade_gives_nobody_a_right_and_takes_none() {
         assert_eq!(head["version"], 5);
         let mut new = ReplicatedStorage::from_snapshot(snapshot.as_bytes()).unwrap();
         append(&mut new, (Kind::Upgrade, "", ""), json!({}));
-        assert!(new.now.is_upgraded);
+        assert!(new.now.has_rules(V0_4));
         for room in old.rooms.access().keys().map(String::as_str).chain(ROOMS) {
             assert_eq!(
                 old.rights().members(room).to_vec(),

@@ -24,6 +24,8 @@ use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::factor::proof_in;
+use crate::server::chat_state::accounts::ways_in::WayIn;
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ClientLimits, REQUEST_WORK, TELL_WORK};
@@ -31,6 +33,7 @@ use crate::server::core::status::first_page;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::login::password::is_verifier;
+use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::queries::names;
 use crate::server::replicated_log::upkeep::erasure::why_not_erase;
 use crate::server::step::Step;
@@ -45,6 +48,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if let Ok(asked) = msg.content.parse() {
         return engine.handle_own_login(core, request, asked);
     }
+    if let Ok(asked) = msg.content.parse() {
+        return super::own_login::permit_link(engine, core, request, asked);
+    }
     let asked: AccountContent = parse(msg)?;
     let session = &core.author_of(request)?;
     if !request.session.is_empty() {
@@ -57,6 +63,9 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Ok(());
     }
     check_change(&engine.storage, &engine.log, core, msg, &asked)?;
+    if let Some((way, owner)) = way_opened_by(&asked) {
+        must_prove(engine, core, request, way, owner)?;
+    }
     let AccountEntry { webhook, restricted, .. } = parse(msg)?;
     if restricted {
         if !matches!(
@@ -85,10 +94,28 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     engine.submit_change(core, Request { session, ..request }, session, entry)
 }
 
+/// The way in that `change` opens, and the account to which that leads. There is no default, so a new change needs a row.
+fn way_opened_by(change: &AccountContent) -> Option<(WayIn, &Name)> {
+    use AccountContent as A;
+    match change {
+        A::Add { name, .. } | A::Reset { name, .. } => Some((WayIn::Link, name)),
+        A::Token { name, .. } => Some((WayIn::AdminToken, name)),
+        A::Role { name, role } => (*role == Role::Admin).then_some((WayIn::Privilege, name)),
+        A::Disable { name, disabled } => (!disabled).then_some((WayIn::Privilege, name)),
+        A::Remove { .. }
+        | A::Erase { .. }
+        | A::Revoke { .. }
+        | A::Access { .. }
+        | A::List { .. }
+        | A::Listed { .. }
+        | A::Done => None,
+    }
+}
+
 fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
     // An older member would make an ordinary guest.
     let is_early = engine.log.member_before(UPGRADE_SINCE).is_some()
-        && !engine.storage.now.is_upgraded
+        && !engine.storage.now.has_rules(V0_4)
         && entry.content.parse().is_ok_and(|it: AccountEntry| it.restricted);
     if is_early || engine.is_outdated(entry) {
         // It changes nothing then, and tells its server so.

@@ -9,6 +9,7 @@ use crate::domain::content::{MemberContent, Role};
 use crate::domain::request_checks::parse;
 use crate::domain::timestamp::not_before;
 use crate::domain::{Content, Index, Kind, Message};
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
 use crate::server::replicated_log::queries::names::meaning;
 
@@ -81,7 +82,7 @@ pub(super) fn note_members(engine: &mut LogEngine, change: &MemberContent, step:
         MemberContent::Remove { id } => format!("removed the server {id}"),
         _ => return,
     };
-    if engine.storage.now.is_upgraded
+    if engine.storage.now.has_rules(V0_4)
         || engine.storage.count_accounts() > 0 && engine.log.member_before(UPGRADE_SINCE).is_none()
     {
         let mut entry = Message::of(Kind::Audit, "").with_content(&Record::new(act, "", ""));

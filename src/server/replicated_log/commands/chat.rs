@@ -1,5 +1,7 @@
 //! CHAT: a message to a room, or a private message. The core has checked it already.
 
+use std::borrow::Cow;
+
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, must_all_run};
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
@@ -14,12 +16,23 @@ use crate::server::planted;
 use crate::server::replicated_log::blocks::STORE_SINCE;
 use crate::server::replicated_log::services::files;
 
-pub(super) const HANDLER: Handler = Handler {
-    append: |engine, msg| !engine.storage.people.has_stored(msg),
-    is_certain: true,
-    tell,
-    ..PLAIN
-};
+pub(super) const HANDLER: Handler = Handler { append, is_certain: true, tell, ..PLAIN };
+
+fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
+    if let Some(plain) = without_needless_marks(engine, entry.content.text()) {
+        entry.to_mut().content = Content::Text(plain);
+    }
+    !engine.storage.people.has_stored(entry)
+}
+
+/// Leader: `text` with plain spaces after its [exact mentions](crate::domain::mentions::exact), if no display name can take them away.
+pub(super) fn without_needless_marks(engine: &LogEngine, text: &str) -> Option<String> {
+    let plain = engine.storage.people.without_needless_marks(text)?;
+    let mut unapplied = engine.storage.applied() + 1..=engine.log.last();
+    let sets_name =
+        |index| engine.log.log().read(index).is_none_or(|entry| entry.kind() == Kind::Person);
+    (!unapplied.any(sets_name)).then_some(plain)
+}
 
 impl LogEngine {
     /// Submits a client's CHAT. A message that was committed before is acknowledged at once.

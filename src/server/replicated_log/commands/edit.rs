@@ -1,16 +1,18 @@
 //! EDIT: the sender of a message replaces its text. Whether it is the sender is decided when the entry is applied.
 
+use std::borrow::Cow;
+
 use serde::Serialize;
 
 use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
-use crate::domain::Index;
 use crate::domain::content::Edit;
 use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::{Index, Message};
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::core::Request;
 use crate::server::core::limits::REWRITE_WORK;
 
-pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { request, append, tell, ..PLAIN };
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let edit: Edit = parse(request.msg)?;
@@ -18,6 +20,15 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Err(invalid(request.msg, "the text is empty; DELETE removes a message").into());
     }
     engine.change_message(core, request, edit.index, &edit)
+}
+
+fn append(engine: &LogEngine, entry: &mut Cow<Message>) -> bool {
+    if let Ok(Edit { index, text }) = entry.content.parse()
+        && let Some(text) = super::chat::without_needless_marks(engine, &text)
+    {
+        *entry = Cow::Owned(Message::clone(entry).with_content(&Edit { index, text }));
+    }
+    true
 }
 
 impl LogEngine {

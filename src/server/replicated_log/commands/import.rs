@@ -24,6 +24,7 @@ use crate::server::chat_state::Denial;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::imports::item_of;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 use crate::server::chat_state::upgrade::{MIGRATE_SINCE, UPGRADE_SINCE};
 use crate::server::core::{Request, not_ready};
 use crate::server::replicated_log::services::files;
@@ -108,7 +109,7 @@ impl LogEngine {
         {
             return Err(invalid(msg, "there are too many items, or one of them is invalid").into());
         }
-        if !self.storage.now.is_upgraded
+        if !self.storage.now.has_rules(V0_4)
             && items.iter().any(ImportItem::needs_upgrade)
             && self.log.member_before(UPGRADE_SINCE).is_some()
         {
@@ -160,7 +161,7 @@ impl LogEngine {
 }
 
 fn can_migrate(engine: &LogEngine) -> bool {
-    engine.storage.now.is_migrated || engine.log.member_before(MIGRATE_SINCE).is_none()
+    engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none()
 }
 
 /// The page of facts `after` another one, with or without those about `access`.
@@ -178,7 +179,7 @@ fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact
         facts: later.into_iter().take(PAGE_FACTS).collect(),
         file_bytes_max: engine.services.files.free_bytes.map(|_| core.limits.files.bytes_max),
         access,
-        upgraded: storage.now.is_upgraded || engine.log.member_before(UPGRADE_SINCE).is_none(),
+        upgraded: storage.now.has_rules(V0_4) || engine.log.member_before(UPGRADE_SINCE).is_none(),
         ..end
     }
 }

@@ -12,10 +12,12 @@ use crate::domain::content::{Position, Role};
 use crate::domain::request_checks::{check_id, parse};
 use crate::domain::{Kind, Message};
 use crate::server::chat_state::accounts::logins::LoginEntry;
+use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::{Denial, ReplicatedStorage};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
-use crate::server::replicated_log::login::factor;
+use crate::server::replicated_log::login::proof::must_prove;
+use crate::server::replicated_log::login::{factor, move_code};
 use crate::server::replicated_log::services::sign_on;
 use crate::server::step::Step;
 
@@ -42,8 +44,15 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             return Ok(());
         }
         LoginRequest::Show { name } => return show(&engine.storage, core, request, &name),
+        LoginRequest::Depart { name, token } => {
+            return move_code::depart(engine, core, request, name, &token);
+        }
+        LoginRequest::Arrive { code, token } => {
+            return move_code::arrive(engine, core, request, &code, token);
+        }
         LoginRequest::Token { token, device } => {
             must_have_account(&engine.storage, request)?;
+            must_prove(engine, core, request, WayIn::OwnToken, user)?;
             core.may_write(request.session, &msg.message_id, step)?;
             LoginEntry::Token { token, device: device_name(&device) }
         }
@@ -53,6 +62,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let mut entry = Message::of(Kind::Login, user).with_content(&change);
     if is_of_admin(&entry) {
         must_be_admin(&engine.storage, core, request)?;
+        if let LoginEntry::Reset { name } | LoginEntry::Require { name, required: false } = &change
+        {
+            must_prove(engine, core, request, WayIn::Privilege, name)?;
+        }
         entry.position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
     }
     let session = &core.author_of(request)?;
@@ -128,9 +141,13 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
 }
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
-    if let Ok(LoginEntry::SignedOn(signed)) = answer.entry.content.parse() {
-        engine.services.sign_on.applied(answer, signed.identity.name, step);
-    } else {
-        (account::HANDLER.answer)(engine, core, answer, step);
+    match answer.entry.content.parse() {
+        Ok(LoginEntry::SignedOn(signed)) => {
+            engine.services.sign_on.applied(answer, signed.identity.name, step);
+        }
+        Ok(LoginEntry::Exchange { old, new, .. }) => {
+            move_code::answer(core, answer, old, new.is_some(), step);
+        }
+        _ => (account::HANDLER.answer)(engine, core, answer, step),
     }
 }

@@ -160,7 +160,7 @@ pub(super) fn handler_of(msg: &Message) -> &'static Handler {
         T::Status | T::Discovery | T::Hello | T::Ack | T::Error | T::Sync => &PLAIN,
         T::Join | T::Members | T::Election | T::ElectionOk | T::Coordinator => &PLAIN,
         T::MetadataUpdate | T::RequestVote | T::AppendEntries | T::InstallSnapshot => &PLAIN,
-        T::TimeoutNow | T::ReadIndex | T::Update | T::Upgrade | T::Migrate => &PLAIN,
+        T::TimeoutNow | T::ReadIndex | T::Update | T::Upgrade | T::Migrate | T::Rules0_6 => &PLAIN,
     }
 }
 

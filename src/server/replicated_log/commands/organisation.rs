@@ -14,9 +14,13 @@ use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::{Kind, RequestError, Token, TokenId};
 use crate::input::{address::meeting_url, keyword};
+use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::people::groups::GROUP_MEMBERS_MAX;
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::core::{Request, not_ready};
+use crate::server::replicated_log::login::by_address::names_address;
+use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::login::validity::token_time_ms;
 use crate::server::replicated_log::services::files;
 
@@ -60,7 +64,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         }
         change => tidied(change).map_err(|it| invalid(msg, &it))?,
     };
-    if change.needs_migration() && !engine.storage.now.is_migrated {
+    if let TeamChange::Invite { .. } = change {
+        must_prove(engine, core, request, WayIn::Link, "")?;
+    }
+    if change.needs_migration() && !engine.storage.now.has_rules(V0_5) {
         must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
     }
     engine.submit_note(core, request, request.entry(&change), core.presence.count_users())
@@ -105,7 +112,8 @@ pub(crate) fn open_invitation(
     join: &ClientJoin,
 ) -> Result<Option<TokenId>, RequestError> {
     let Request { user, msg, step, .. } = request;
-    let id = join.password.as_deref().and_then(Token::parse).map(|token| token.id());
+    let token = join.password.as_deref().filter(|_| !names_address(msg)).and_then(Token::parse);
+    let id = token.map(|token| token.id());
     if id.is_none_or(|id| {
         !storage.people.open_invitations(token_time_ms(storage, step)).contains_key(&id)
     }) {

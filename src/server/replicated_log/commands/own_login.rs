@@ -12,7 +12,7 @@
 //! The id of such a token [has a mark](TokenId::lasting), by which a new password ends it, while the tokens of bots stay. Version 0.2 lacks
 //! this rule, so no such token is made while one of its servers is a member.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::LogEngine;
 use super::account::operator_session;
@@ -24,14 +24,16 @@ use crate::domain::request_checks::check_id;
 use crate::domain::{Kind, Message, RequestError, TokenId};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::AccountEntry;
+use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::{Account, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::{Core, Handled, Request};
+use crate::server::replicated_log::login::proof::{RECENT_MS, link_id, must_prove};
 
 /// The first release that ends these tokens with the password.
 const LASTING_SINCE: Release = Release(0, 3);
 /// How long a login lasts without use.
-const LASTS_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+pub(crate) const LASTS_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 /// A login is renewed at most this often, so that opening a tab costs no entry.
 const RENEWED_MS: u64 = 12 * 60 * 60 * 1000;
 /// An account with this many valid tokens gets no other lasting login. It is below the limit of all tokens, so that renewals succeed.
@@ -56,7 +58,7 @@ impl LogEngine {
         request: Request,
         asked: OwnLogin,
     ) -> Handled {
-        let Request { conn, session, msg, step, .. } = request;
+        let Request { session, msg, step, .. } = request;
         check_id(msg)?;
         let refused = || Denial::needs(Role::Guest).of(msg);
         let (name, account, used) = self.storage.people.own_login(session).ok_or_else(refused)?;
@@ -76,7 +78,7 @@ impl LogEngine {
             }
             (OwnLogin::Remember { token: Some(id), .. }, None) => {
                 check_space(&self.storage, &self.log, account, msg)?;
-                lasting(name, id.lasting())
+                lasting(name, id.lasting(), LASTS_MS)
             }
             (OwnLogin::Remember { .. }, Some(id)) if id.is_lasting() => {
                 let fresh_until_ms = step.wall_ms.saturating_add(LASTS_MS - RENEWED_MS);
@@ -85,7 +87,8 @@ impl LogEngine {
                     request.reply(core, &AccountContent::Done);
                     return Ok(());
                 }
-                lasting(name, id)
+                // A renewal must not pass for a recent login.
+                lasting(name, id, LASTS_MS - RECENT_MS)
             }
             (OwnLogin::Forget { token: Some(id) }, _)
             | (OwnLogin::Forget { token: None }, Some(id))
@@ -96,16 +99,46 @@ impl LogEngine {
             // The token of a bot must not make one that outlives it.
             _ => return Err(Denial::PROGRAM_TOKEN.of(msg).into()),
         };
-        core.may_write(session, &msg.message_id, step)?;
-        let mut entry = Message::of(Kind::Account, "").with_content(&AccountEntry {
-            change,
-            device,
-            webhook: None,
-            restricted: false,
-        });
-        entry.position = Some(Position::Sequence(self.storage.applied()));
-        self.submit_change(core, request, &operator_session(core, conn), entry)
+        submit(self, core, request, change, device)
     }
+}
+
+/// Submits a `change` of the own tokens as an operator would.
+fn submit(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Request,
+    change: AccountContent,
+    device: String,
+) -> Handled {
+    core.may_write(request.session, &request.msg.message_id, request.step)?;
+    let content = AccountEntry { change, device, webhook: None, restricted: false };
+    let mut entry = Message::of(Kind::Account, "").with_content(&content);
+    entry.position = Some(Position::Sequence(engine.storage.applied()));
+    engine.submit_change(core, request, &operator_session(core, request.conn), entry)
+}
+
+/// The request for a `token` with which the account can be linked to the identity provider, within the next minutes.
+#[derive(Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub(super) enum LinkRequest {
+    Link { token: TokenId },
+}
+
+pub(super) fn permit_link(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Request,
+    LinkRequest::Link { token }: LinkRequest,
+) -> Handled {
+    let Request { session, user, msg, .. } = request;
+    check_id(msg)?;
+    let (name, account) =
+        engine.storage.people.must_be_person(session).map_err(|denial| denial.of(msg))?;
+    must_prove(engine, core, request, WayIn::SignOn, user)?;
+    check_space(&engine.storage, &engine.log, account, msg)?;
+    let change = lasting(name, link_id(core, token), RECENT_MS);
+    submit(engine, core, request, change, "Linking single sign-on".into())
 }
 
 /// `text` as the name of a device.
@@ -130,7 +163,7 @@ fn check_space(
     Err(RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false })
 }
 
-/// The change that makes the token `id` valid for [`LASTS_MS`] from now.
-fn lasting(name: Name, id: TokenId) -> AccountContent {
-    AccountContent::Token { name, token: NewToken { id, lasts_ms: Some(LASTS_MS) } }
+/// The change that makes the token `id` valid for `lasts_ms` from now.
+fn lasting(name: Name, id: TokenId, lasts_ms: u64) -> AccountContent {
+    AccountContent::Token { name, token: NewToken { id, lasts_ms: Some(lasts_ms) } }
 }

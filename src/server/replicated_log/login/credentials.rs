@@ -40,7 +40,7 @@ pub(super) fn proof_of_token(
 ) -> Handled<Option<Proof>> {
     let Request { user, msg, step, .. } = request;
     let wrong = || RequestError::WrongPassword { message_id: msg.message_id.clone() };
-    match token_of(storage, msg, join, step) {
+    match token_of(storage, user, join, step) {
         Some((id, false)) => {
             let token = Some(id);
             storage
@@ -58,12 +58,12 @@ pub(super) fn proof_of_token(
 /// The valid token that a client gave instead of a password, and whether it is an invitation.
 pub(super) fn token_of(
     storage: &ReplicatedStorage,
-    msg: &Message,
+    user: &str,
     join: &ClientJoin,
     step: &Step,
 ) -> Option<(TokenId, bool)> {
     let id = Token::parse(join.password.as_deref()?)?.id();
-    let (account, now_ms) = (storage.account(&msg.sender_id)?, token_time_ms(storage, step));
+    let (account, now_ms) = (storage.account(user)?, token_time_ms(storage, step));
     [id, id.lasting()].into_iter().find_map(|id| Some((id, account.token(&id, now_ms)?)))
 }
 

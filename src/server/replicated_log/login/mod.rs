@@ -26,7 +26,7 @@
 use std::collections::BTreeMap;
 use std::mem;
 use std::net::IpAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use self::credentials::{has_logged_in, passwords_of, proof_of_token, token_of};
 use self::password::{HashJob, Hashed, Proof};
@@ -47,9 +47,12 @@ use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
 use crate::server::replicated_log::commands::organisation::open_invitation;
 use crate::server::step::Step;
 
+pub(crate) mod by_address;
 mod credentials;
 pub(super) mod factor;
+pub(crate) mod move_code;
 pub mod password;
+pub(super) mod proof;
 mod queue;
 mod registrations;
 pub(super) mod validity;
@@ -98,6 +101,8 @@ enum Login {
 #[derive(Debug, Default)]
 pub(crate) struct Logins {
     by_conn: BTreeMap<ConnId, Attempt>,
+    /// When each connection has logged in with the password: see [`proof`].
+    password_proven_at: BTreeMap<ConnId, Instant>,
     /// The number of the last attempt.
     last: u64,
     /// Contains only connections in `by_conn`.
@@ -158,9 +163,10 @@ impl Logins {
         request: Request,
         join: &ClientJoin,
     ) -> Result<(), RequestError> {
-        let Request { conn, msg, step, .. } = request;
+        let Request { conn, user, msg, step, .. } = request;
+        // What the client has typed: the user name or an address.
         let (message_id, name) = (msg.message_id.clone(), &msg.sender_id);
-        let invitation = token_of(storage, msg, join, step).map(|(id, _)| id);
+        let invitation = token_of(storage, user, join, step).map(|(id, _)| id);
         let invitation = invitation.or(open_invitation(storage, core, request, join)?);
         if invitation.is_none() && join.password.as_deref().and_then(Token::parse).is_some() {
             // A token that is not valid is no password either. Nobody can guess one, so this needs no pause.
@@ -182,11 +188,12 @@ impl Logins {
             return Err(logins.refuse(msg, reason, pause));
         }
         let verifier = match invitation {
-            None => storage.account(name).and_then(Account::password).map(String::from),
+            None => storage.account(user).and_then(Account::password).map(String::from),
             Some(_) => None,
         };
         // Where guests are refused, clients must not find out which names have an account.
-        let has_queue = verifier.is_some() || !core.takes_guests();
+        let has_queue =
+            verifier.is_some() || !core.takes_guests() || by_address::names_address(msg);
         let account = if has_queue { name.clone() } else { String::new() };
         let job = HashJob {
             conn,
@@ -248,6 +255,7 @@ impl LogEngine {
             // If it was refused, the account or the owner of the name has changed since the check.
             _ => {}
         }
+        self.logins.password_proven_at.remove(&conn);
         // The id of a session without a secret proves nothing: it may repeat after a disk was replaced.
         let is_own =
             join.secret.is_some() || core.first_client(conn).is_some_and(FirstClient::has_token);
@@ -295,6 +303,9 @@ impl LogEngine {
         let told = if is_changed { core.count_acquaintances(session) } else { 0 };
         if (is_known || proof.is_some()) && !core.may_pay_login(user, told, step) {
             return Err(self.logins.refuse(msg, BUSY_USER, Duration::from_secs(1)).into());
+        }
+        if proof.as_ref().is_some_and(|proof| proof.token.is_none() || proof.verifier.is_some()) {
+            self.logins.password_proven_at.insert(conn, step.now);
         }
         self.place_login(core, request, join, proof);
         Err(Blocked::WaitForAnswer(waits, WAIT_MAX))
@@ -393,6 +404,7 @@ impl LogEngine {
     /// Ends the login of `conn`, because the connection has closed.
     pub(crate) fn forget_login(&mut self, core: &mut Core, conn: ConnId, step: &Step) {
         self.reads.forget(&conn.to_string());
+        self.logins.password_proven_at.remove(&conn);
         let Some(Attempt { request: [_, session, _], login, .. }) =
             self.logins.by_conn.remove(&conn)
         else {

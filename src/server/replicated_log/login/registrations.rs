@@ -100,8 +100,8 @@ pub(crate) fn check_applied_login(
     request: Request,
     epoch: u64,
 ) -> Result<bool, RequestError> {
-    let Request { session, msg, .. } = request;
-    let (message_id, name) = (msg.message_id.clone(), msg.sender_id.clone());
+    let Request { session, user, msg, .. } = request;
+    let (message_id, name) = (msg.message_id.clone(), user.to_string());
     let online = core.presence.get(session);
     if let Some(later) = online.filter(|it| it.epoch > epoch) {
         // The client has connected again, and that entry is applied too.
@@ -134,6 +134,7 @@ pub(crate) fn registers(
 ) -> Result<bool, RequestError> {
     let Request { conn, msg, .. } = request;
     let registers = core.limits.is_registration_open
+        && !super::by_address::names_address(msg)
         && storage.account(&msg.sender_id).is_none()
         && !storage.is_erasing(&msg.sender_id)
         && storage.count_accounts() < core.config.limits.accounts_max;

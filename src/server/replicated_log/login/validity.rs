@@ -8,6 +8,7 @@ use super::{LogEngine, Logins};
 use crate::domain::RequestError;
 use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::core::Core;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::queries::feeds::Feeds;
@@ -73,7 +74,7 @@ fn is_in_closed_room(
 ) -> bool {
     let info = core.presence.get(session);
     let rooms = info.map_or(&[] as &[String], |info| info.rooms.as_slice());
-    (storage.has_access_lists() || storage.now.is_upgraded)
+    (storage.has_access_lists() || storage.now.has_rules(V0_4))
         && rooms.iter().any(|room_id| {
             let is_told =
                 core.is_member_here(session, room_id) || feeds.is_replaying(session, room_id);

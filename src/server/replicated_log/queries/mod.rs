@@ -21,6 +21,7 @@ pub(super) mod home;
 pub(super) mod names;
 pub(super) mod people;
 mod private;
+mod reach;
 pub(super) mod replay;
 pub(super) mod resume;
 pub(super) mod stats;

@@ -6,6 +6,7 @@ use crate::domain::content::resolve::{Meaning, Prefer, Resolve, Resolved, Sought
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{invalid, parse};
 use crate::server::chat_state::Denial;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::is_used;
 
 /// The most names of a request.
@@ -18,6 +19,9 @@ const TITLES_PER_ITEM: usize = 32;
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, .. } = request;
     core.author_of(request)?;
+    if let Ok(asked) = msg.content.parse() {
+        return super::reach::request(engine, core, request, &asked);
+    }
     let Resolve { of, names, prefer } = parse(msg)?;
     if names.len() > NAMES_MAX {
         return Err(invalid(msg, &format!("ask for at most {NAMES_MAX} names")).into());
@@ -26,8 +30,16 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         // An operator's command changes what it finds.
         engine.must_be_current(&conn.to_string(), msg)?;
     }
-    let found =
+    let mut found: Vec<_> =
         names.iter().map(|name| meaning(engine, core, request, (of, name), prefer)).collect();
+    if let ([name], [only]) = (&names[..], &mut found[..])
+        && only.ids.is_empty()
+    {
+        let (people, rooms) = (&engine.storage.people, &engine.storage.rooms);
+        only.was_removed = of == Sought::Person && session.is_empty() && people.knows_account(name);
+        only.is_near_private_title = of == Sought::Room
+            && rooms.private_near(name).any(|id| engine.may_know(core, reader(session), id));
+    }
     charge(engine, core, request, of, names.len());
     request.reply(core, &Resolved { found });
     Ok(())
@@ -65,17 +77,32 @@ pub(crate) fn meaning(
         Sought::Room => (storage.rooms.named(name, prefer, is_known), ""),
         Sought::Person => (storage.people.named(name), ""),
         Sought::Mention if let Some(group) = group_at(engine, user, name) => {
-            return Meaning { chars: group.len() as u64, ids: vec![group] };
+            return Meaning { chars: group.len() as u64, ids: vec![group], ..Meaning::default() };
         }
         Sought::Mention => {
-            let found = storage.people.shown_at(name).filter(|_| storage.now.is_migrated);
+            let found = storage.people.shown_at(name).filter(|_| storage.now.has_rules(V0_5));
             let (shown, users) = found.unwrap_or_default();
             (users.into_iter().cloned().collect(), shown)
         }
     };
     ids.retain(|it| of == Sought::Room || storage.rights().may_know_user(user, it));
     ids.truncate(FOUND_MAX);
-    Meaning { chars: if ids.is_empty() { 0 } else { shown.chars().count() as u64 }, ids }
+    Meaning {
+        chars: if ids.is_empty() { 0 } else { shown.chars().count() as u64 },
+        ids,
+        ..Meaning::default()
+    }
+}
+
+/// Whom `user` may mean by `word` in a search: the people with that first or last name, and a guest or removed account with that user name.
+pub(crate) fn called(engine: &LogEngine, user: &str, word: &str) -> Vec<String> {
+    let known = engine
+        .storage
+        .people
+        .shown()
+        .with_word(word)
+        .filter(|other| engine.storage.rights().may_know_user(user, other));
+    known.take(FOUND_MAX).cloned().chain(Name::is_valid(word).then(|| word.into())).collect()
 }
 
 /// The named group that `text` begins with, if `user` may know one of its members, and no longer display name fits.

@@ -10,12 +10,15 @@ use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Content, Kind, Message, RequestError, Token};
 use crate::server::chat_state::Overview;
+use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::mail::{Change, MailEntry, NO_LINK};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::commands::account::operator_session;
 use crate::server::replicated_log::commands::{Handler, PLAIN, must_have_account};
+use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::replicated_log::queries::history::UNPACK_WORK;
 use crate::server::replicated_log::{LogEngine, Step};
@@ -62,7 +65,13 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     };
     let own =
         |it| must_have_account(&engine.storage, request).map(|()| MailEntry::Of(user.into(), it));
-    let entry = match parse(msg)? {
+    let asked = parse(msg)?;
+    match &asked {
+        R::Set { .. } | R::Remove => must_prove(engine, core, request, WayIn::Address, user)?,
+        R::Invite { name, .. } => must_prove(engine, core, request, WayIn::Link, name)?,
+        _ => {}
+    }
+    let entry = match asked {
         R::Set { email } => own(Change::Set { email })?,
         R::Remove => own(Change::Remove)?,
         R::Collect { on } => own(Change::Collect(on))?,
@@ -161,7 +170,7 @@ fn shown(engine: &LogEngine, core: &Core, session: &str) -> MailAnswer {
 
 /// An older member, which the client's server did not know of, would stop at the entry.
 fn append(engine: &LogEngine, _: &mut Cow<Message>) -> bool {
-    engine.storage.now.is_migrated || engine.log.member_before(MIGRATE_SINCE).is_none()
+    engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none()
 }
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
@@ -183,7 +192,10 @@ pub(crate) fn status(engine: &LogEngine, core: &Core) -> Option<MailStatus> {
         accounts.clone().filter_map(|(name, it)| Some((name, it.own_address()?.refusal.as_ref()?)));
     Some(MailStatus {
         server,
-        waiting: accounts.filter_map(|it| it.1.mail.as_ref()).map(|it| it.owed.len()).sum(),
+        waiting: accounts
+            .filter_map(|it| it.1.mail.as_ref())
+            .map(|mailbox| mailbox.count_letters())
+            .sum(),
         fault: engine.services.mail.fault.clone(),
         refused: refusals.clone().count(),
         refusals: refusals.take(REFUSALS_TOLD).map(|it| (it.0.clone(), it.1.clone())).collect(),

@@ -8,11 +8,13 @@ use crate::domain::content::{Push, PushStatus};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Index, Kind, Message, RequestError};
 use crate::server::chat_state::Effect;
+use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::push::{PushEntry, PushKey, Pushes};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::commands::{Handler, PLAIN, must_all_run, must_have_account};
+use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::pipeline::{Answer, Committed};
 use crate::server::replicated_log::{LogEngine, ReplicatedStorage, Step};
 
@@ -70,6 +72,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             if let Some(fault) = to.fault() {
                 return Err(invalid(msg, &fault).into());
             }
+            must_prove(engine, core, request, WayIn::Subscription, request.user)?;
             if engine.storage.pushes.is_subscribed(&engine.storage.people, session, &to)
                 && engine.forwards.waiting_of(session).0 == 0
             {

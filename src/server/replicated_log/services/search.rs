@@ -166,10 +166,18 @@ fn begin_search(
     };
     let asked: SearchRequest = parse(msg)?;
     engine.must_be_current(session, msg)?;
-    names::charge(engine, core, request, Sought::Room, asked.query.matches([':', '#']).count());
+    let filters = asked.query.matches([':', '#', '@']).count();
+    names::charge(engine, core, request, Sought::Room, filters * if asked.typed { 4 } else { 1 });
     let prefer = if asked.typed { Prefer::Title } else { Prefer::Id };
-    let ids_of = |of, name: &str| names::meaning(engine, core, request, (of, name), prefer).ids;
-    let mut query = Query::resolve(&asked.query, user, asked.utc_offset_min.unwrap_or(0), &ids_of)
+    let ids_of =
+        |of, name: &str| match names::meaning(engine, core, request, (of, name), prefer).ids {
+            ids if ids.is_empty() && of == Sought::Person && asked.typed => {
+                names::called(engine, user, name)
+            }
+            ids => ids,
+        };
+    let utc_offset_min = asked.utc_offset_min.unwrap_or(0);
+    let mut query = Query::resolve(&asked.query, user, utc_offset_min, asked.typed, &ids_of)
         .map_err(|fault| invalid(msg, &fault.to_string()))?;
     // The time of a search must not tell whether a closed room exists, or has a word.
     let names_rooms = !query.rooms.is_empty();

@@ -21,11 +21,13 @@ use crate::domain::request_checks::invalid;
 use crate::domain::{Kind, Message, RequestError, Token, TokenId};
 use crate::fairness::source_of;
 use crate::network::ConnId;
+use crate::server::chat_state::Account;
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::logins::{LoginEntry, SignedOn, Source};
 use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
 use crate::server::replicated_log::commands::account::operator_session;
 use crate::server::replicated_log::commands::own_login::device_name;
+use crate::server::replicated_log::login::proof::link_id;
 use crate::server::replicated_log::login::validity::token_time_ms;
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::replicated_log::{LogEngine, ReplicatedStorage, Step};
@@ -299,7 +301,11 @@ fn entry_of(
         (signed.source, signed.device) = (Source::Browser, device_name(&device));
         if let Some((name, proof)) = link {
             let proof = Token::parse(&proof).ok_or_else(|| invalid(msg, "link has no token"))?;
-            signed.link = Some((name, proof.id()));
+            let now_ms = storage.log_time_ms();
+            let invites = |account: &Account| account.token(&proof.id(), now_ms) == Some(true);
+            let is_invitation = storage.account(&name).is_some_and(invites);
+            let id = if is_invitation { proof.id() } else { link_id(core, proof.id()) };
+            signed.link = Some((name, id));
         }
     }
     let most = core.config.limits.accounts_max;

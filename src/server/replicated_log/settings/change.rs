@@ -14,6 +14,7 @@ use crate::domain::{Content, Kind, Message, RequestError};
 use crate::input::{keyword, trim};
 use crate::server::chat_state::settings::{Choice, Choices, SettingsEntry};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::commands::{Handler, PLAIN, must_all_run};
@@ -90,7 +91,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         request.reply(core, &SettingsAnswer::Checked(checked));
         return Ok(());
     }
-    if !engine.storage.now.is_migrated {
+    if !engine.storage.now.has_rules(V0_5) {
         must_all_run(MIGRATE_SINCE, &engine.storage, &engine.log, msg)?;
     }
     let entry =
@@ -232,7 +233,7 @@ fn outcome_of(
 
 /// An older member, which the operator's server did not know of, would stop at the entry.
 fn append(engine: &LogEngine, _: &mut Cow<Message>) -> bool {
-    engine.storage.now.is_migrated || engine.log.member_before(MIGRATE_SINCE).is_none()
+    engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none()
 }
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {

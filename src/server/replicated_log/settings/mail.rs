@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::domain::content::mail::{Email, Encryption, MailSettings, SmtpServer};
 use crate::domain::content::settings::{NONE, Text};
 use crate::input::address::TypedAddress;
-use crate::input::keyword;
+use crate::input::{has_unit_m, keyword, trim};
 use crate::server::settings::{Retain, parse_age};
 
 const AFTER: Duration = Duration::from_mins(15);
@@ -28,7 +28,7 @@ fn smtp_server(text: &str) -> Result<SmtpServer, String> {
     let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
     let TypedAddress { host, port, .. } = TypedAddress::parse(rest).or(Err(WRONG))?;
     let host = host.trim_matches(['[', ']']).to_ascii_lowercase();
-    if rest.contains("://") || port == Some(0) || host.contains('%') || !host.is_ascii() {
+    if rest.contains("://") || port == Some(0) || host.contains('%') {
         return Err(WRONG.into());
     }
     let encryption = match (scheme, port) {
@@ -53,8 +53,15 @@ impl MailRules {
         match name {
             "smtp-server" => self.server = given.map(smtp_server).transpose()?,
             "smtp-user" => self.user = given.map(String::from),
+            "smtp-password-file" if text.contains('\n') => {
+                return Err("has several lines; it must have the password alone".into());
+            }
             "smtp-password-file" => self.password = given.map(|it| Text(it.into())),
             "mail-from" => self.from = given.map(Email::parse).transpose()?,
+            // Nobody means months here.
+            "mail-after" if has_unit_m(text) => {
+                self.after = Some(parse_age(&format!("{}in", trim(text)))?);
+            }
             "mail-after" => self.after = Some(parse_age(text)?),
             _ => {}
         }

@@ -101,7 +101,9 @@ impl Rules {
                 _ => return Err("is neither open nor closed".into()),
             },
             "passwords" => {
-                self.passwords = keyword(text).parse().or(Err("is none of: yes, no, with-code"))?;
+                let word = yes_or_no(text)
+                    .map_or_else(|_| keyword(text), |yes| if yes { "yes" } else { "no" }.into());
+                self.passwords = word.parse().or(Err("is none of: yes, no, with-code"))?;
             }
             "retain" => self.retain = text.parse()?,
             "retain-room" => {

@@ -4,6 +4,7 @@
 use crate::domain::content::settings::is_of_logins;
 use crate::server::chat_state::settings::{Choice, SiteLogins};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::{LogEngine, settings};
 
 fn of_all_sites(engine: &LogEngine) -> impl Iterator<Item = &SiteLogins> {
@@ -21,6 +22,6 @@ pub(super) fn own(engine: &LogEngine) -> Option<Box<SiteLogins>> {
     let mut choices = settings::choices(engine);
     choices.retain(|name, _| is_of_logins(name));
     let readers = if choices.is_empty() { 0 } else { of_all_sites(engine).count() };
-    (engine.storage.now.is_migrated || engine.log.member_before(MIGRATE_SINCE).is_none())
+    (engine.storage.now.has_rules(V0_5) || engine.log.member_before(MIGRATE_SINCE).is_none())
         .then(|| SiteLogins { choices, readers }.into())
 }

@@ -10,6 +10,7 @@ use crate::domain::{ServerState, Term};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::sites::Change;
 use crate::server::chat_state::sites::standing::Turn;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::step::Step;
 
 /// If the clock leaps by this much between two steps, the machine may have returned to a snapshot with its memory. In milliseconds.
@@ -27,7 +28,7 @@ pub(super) enum Protocol {
 
 impl Protocol {
     pub(super) fn of(storage: &ReplicatedStorage) -> Self {
-        match (storage.sites.is_upgraded(), storage.now.is_migrated) {
+        match (storage.sites.is_upgraded(), storage.now.has_rules(V0_5)) {
             (true, _) => Self::New,
             (_, true) => Self::Ready,
             _ => Self::Old,

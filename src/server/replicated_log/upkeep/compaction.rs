@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 use super::LogEngine;
 use super::copies::Hashes;
 use super::erasure::period_of;
-use crate::domain::{Entry, Index, Kind, Message, NodeId};
+use crate::domain::{Entry, Index, Message, NodeId};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::size_of_entry;
 use crate::server::core::Core;
@@ -219,8 +219,7 @@ impl LogEngine {
 /// A snapshot replaces the [UPGRADE](crate::server::chat_state::upgrade). So a record of that type follows it, which is no entry. It
 /// makes an earlier version refuse the folder before it changes anything.
 fn mark_if_upgraded(storage: &ReplicatedStorage, step: &Step) {
-    if storage.now.is_upgraded {
-        let kind = if storage.now.is_migrated { Kind::Migrate } else { Kind::Upgrade };
+    if let Some(kind) = storage.now.rules.first_entry() {
         step.log.append(&Message::of(kind, ""));
     }
 }

@@ -28,6 +28,7 @@ use crate::domain::raft_content::Erase;
 use crate::domain::{Index, Kind, Message};
 use crate::server::chat_state::messages::dropped::EraseReactions;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Erasure, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
@@ -168,7 +169,7 @@ impl Upkeep {
     ) -> Option<()> {
         let (user, erased) = (&erasure.user, &mut self.erased);
         let next = storage.messages.first_with_reactions(user, &erased.room_id);
-        let Some(room_id) = next.filter(|_| storage.now.is_upgraded).cloned() else {
+        let Some(room_id) = next.filter(|_| storage.now.has_rules(V0_4)).cloned() else {
             let proposed =
                 self.propose_erase(log, core, "", &Erase::Finished(erasure.removed), step)?;
             self.erased = Erased { proposed, ..Erased::default() };

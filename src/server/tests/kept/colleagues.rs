@@ -9,7 +9,9 @@ mod moving;
 mod names;
 mod people;
 mod push;
+mod reach;
 mod rooms;
+mod ways_in;
 
 use serde_json::{Value, json};
 
@@ -82,9 +84,13 @@ impl Team {
     }
 
     fn answer(&mut self, user: &End, kind: &str, room: &str, content: Value) -> Value {
+        let request = format!("{kind} {content}");
         let told = self.send(user, kind, room, content);
         let id = format!("r{}", self.last_id);
-        told.iter().rfind(|it| it["message_id"] == id).unwrap_or_else(|| panic!("{told:?}")).clone()
+        told.iter()
+            .rfind(|it| it["message_id"] == id)
+            .unwrap_or_else(|| panic!("{request}: {told:?}"))
+            .clone()
     }
 
     /// The content of the answer to a request that must succeed.
@@ -97,6 +103,12 @@ impl Team {
     /// The code of the error.
     fn refused(&mut self, user: &End, kind: &str, room: &str, content: Value) -> Value {
         self.answer(user, kind, room, content)["content"]["code"].clone()
+    }
+
+    /// Sets all clocks `ms` ahead, and lets the servers learn that from each other.
+    fn leap(&mut self, ms: u64) {
+        self.cluster.set_wall_ahead(ms);
+        self.cluster.advance(3000);
     }
 
     /// Returns the index of the message.
@@ -151,6 +163,7 @@ fn a_ring_refuses_each_type_and_keeps_the_connection() {
                 | Kind::Upgrade
                 | Kind::Settings
                 | Kind::Migrate
+                | Kind::Rules0_6
                 | Kind::Certificate
                 | Kind::Enrol
                 | Kind::Site

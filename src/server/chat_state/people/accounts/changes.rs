@@ -1,5 +1,6 @@
 //! ACCOUNT, and the login that sets a password: the entries that make and change accounts.
 
+use super::ways_in::Audited;
 use super::{Account, AccountEntry, Login};
 use crate::domain::content::audit::Record;
 use crate::domain::content::{AccessChange, AccountContent, NewLogin, Registration, Role};
@@ -7,6 +8,7 @@ use crate::domain::ids::Name;
 use crate::domain::{Index, Message, TokenId};
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::rooms::old_lists;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 use crate::server::chat_state::{Denial, Effect, PeopleEditor};
 
 impl PeopleEditor<'_> {
@@ -43,7 +45,10 @@ impl PeopleEditor<'_> {
             // With the invitation, or with the password that is replaced.
             (Some(account), token) if account.may_choose_password(token, checked, now_ms) => {
                 account.set_login(&NewLogin::Verifier(verifier), seq, now_ms);
-                account.note_new_login(token, now_ms);
+                account.note_new_login(token, self.now);
+                let change =
+                    token.map_or(Audited::PasswordChanged, |_| Audited::PasswordChosenWithLink);
+                self.audit_way_in(change, user);
                 Ok(Some(Login { checked: seq, token: None }))
             }
             _ => Err(Denial::NotAuthenticated),
@@ -79,7 +84,7 @@ impl PeopleEditor<'_> {
     fn change_account(&mut self, asked: AccountEntry, is_of_operator: bool) -> Result<(), Denial> {
         use AccountContent as A;
         let (seq, now_ms, restricts) =
-            (self.now.index, self.now.ms, asked.restricted && self.now.is_upgraded);
+            (self.now.index, self.now.ms, asked.restricted && self.now.has_rules(V0_4));
         match asked.change {
             A::Add { name, role, login } => match self.people.accounts.get_mut(&*name) {
                 Some(account) if !account.was_made_with(&login) => {
@@ -111,7 +116,7 @@ impl PeopleEditor<'_> {
                 (account.role, account.is_restricted) = new;
                 let act = format!("gave {{user}} the role {}", acts::role_of(account));
                 self.note(&act, &name);
-                (is_news || !self.now.is_migrated).then(|| self.follow_role(&name));
+                (is_news || !self.now.has_rules(V0_5)).then(|| self.follow_role(&name));
             }
             A::Disable { name, disabled } => {
                 let account = self.people.account_mut(&name)?;

@@ -11,6 +11,7 @@ use super::Login;
 use crate::domain::content::Registration;
 use crate::domain::content::login::FactorSecret;
 use crate::domain::{Index, Message, TokenId};
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Denial, PeopleEditor};
 
 /// This many wrong codes in a row begin a pause. Each further one doubles it.
@@ -105,7 +106,7 @@ impl PeopleEditor<'_> {
         let Registration { authenticated, checked, token, .. } = registration;
         let (user, now_ms) = (&entry.sender_id, self.now.ms);
         let has_password = authenticated && (token.is_none() || registration.verifier.is_some());
-        if !has_password || !self.now.is_upgraded {
+        if !has_password || !self.now.has_rules(V0_4) {
             return self.login_of(user, registration, seq);
         }
         let FactorProof { code, replaces, new } = proof_in(entry).unwrap_or_default();

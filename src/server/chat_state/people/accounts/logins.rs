@@ -6,6 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::ways_in::{Audited, WayIn};
 use super::{Account, KnownToken};
 use crate::domain::content::audit::Record;
 use crate::domain::content::login::Passwords;
@@ -14,6 +15,7 @@ use crate::domain::ids::Name;
 use crate::domain::provider::{Identity, Subject};
 use crate::domain::{Index, Message, TokenId};
 use crate::server::chat_state::people::People;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6};
 use crate::server::chat_state::{Denial, Effect, PeopleEditor};
 
 /// The most tokens of an account from each [`Source`]. A further sign-on replaces the one that ends first.
@@ -26,8 +28,10 @@ const FORMER_NAME: Denial =
     Denial::SignOn("a former account had your name; sign on again, and choose another one");
 const OTHER_ACCOUNT: Denial =
     Denial::SignOn("you have another account here already; an admin must remove that one first");
-const NO_LINK: Denial = Denial::SignOn("the invitation or the login of that account has ended");
+const NO_LINK: Denial =
+    Denial::SignOn("the invitation or the permission to link that account has ended");
 const HAS_FACTOR: Denial = Denial::SignOn("an admin must reset the account's second factor first");
+pub(crate) const USED_CODE: Denial = Denial::Forbidden("this code was used already; log in");
 const DISABLED: Denial = Denial::SignOn("your account is disabled");
 
 /// What ties an account to the provider.
@@ -76,6 +80,12 @@ pub(crate) enum LoginEntry {
     },
     Reset {
         name: Name,
+    },
+    /// From a server, for a browser that has followed its account from another site: the token `old` ends, and `new` takes its place.
+    Exchange {
+        name: Name,
+        old: TokenId,
+        new: Option<TokenId>,
     },
     /// In place of an operator's request that came after a later change.
     Outdated,
@@ -134,8 +144,26 @@ impl Account {
 
     /// Ends all logins by the entry `seq`, except for those with tokens from an admin.
     pub(super) fn end_logins(&mut self, seq: Index) {
-        self.tokens.retain(|id, token| !id.is_lasting() && token.source.is_none());
+        self.tokens.retain(|id, token| !WayIn::of_token(*id, token).ends_with_logins());
         self.password_since = seq;
+    }
+
+    /// Whether the account has moved to another site, and `token` was the login of one of its browsers here.
+    pub(crate) fn has_moved_with(&self, token: TokenId, now_ms: u64) -> bool {
+        let is_of_browser = |known| WayIn::of_token(token, known) == WayIn::BrowserLogin;
+        self.has_moved
+            && self.token(&token, now_ms).is_some()
+            && self.tokens.get(&token).is_some_and(is_of_browser)
+    }
+
+    /// Replaces the token `old` by `new`, which then has the same device and expiry. A repeat succeeds.
+    fn exchange(&mut self, old: TokenId, new: Option<TokenId>) -> Result<Effect, Denial> {
+        if new.is_some_and(|id| self.tokens.contains_key(&id)) {
+            return Ok(Effect::Noted);
+        }
+        let known = self.tokens.remove(&old).ok_or(USED_CODE)?;
+        self.tokens.extend(new.map(|id| (id, known)));
+        Ok(Effect::Managed)
     }
 
     pub(super) fn drop_expired(&mut self, now_ms: u64) {
@@ -212,11 +240,15 @@ impl PeopleEditor<'_> {
         let is_admin = session.is_none_or(|it| self.people.account_of(it).1 == Some(Role::Admin));
         let seq = self.now.index;
         let changed = match (entry.content.parse(), session) {
-            _ if !self.now.is_upgraded => Ok(Effect::Nothing),
+            _ if !self.now.has_rules(V0_4) => Ok(Effect::Nothing),
             (Err(_) | Ok(LoginEntry::Outdated), _) => Ok(Effect::Nothing),
             (Ok(LoginEntry::SignedOn(signed)), None) => self.sign_on(signed),
             (Ok(LoginEntry::Token { token, device }), Some(session)) => {
-                self.people.add_own_token(session, token, device)
+                let added = self.people.add_own_token(session, token, device);
+                added.inspect(|_| self.audit_way_in(Audited::OwnTokenMade, &entry.sender_id))
+            }
+            (Ok(LoginEntry::Exchange { name, old, new }), None) if self.now.has_rules(V0_6) => {
+                self.people.account_mut(&name).and_then(|account| account.exchange(old, new))
             }
             (Ok(LoginEntry::Require { name, required }), _) if is_admin => {
                 self.people.account_mut(&name).map(|account| {
@@ -282,7 +314,7 @@ impl PeopleEditor<'_> {
             self.note("linked {user} to the identity provider", name);
         } else if self.people.account(name).is_some() || self.people.is_erasing(name) {
             return Err(NAME_TAKEN);
-        } else if self.now.is_migrated && !self.people.is_for_newcomers(name) {
+        } else if self.now.has_rules(V0_5) && !self.people.is_for_newcomers(name) {
             return Err(FORMER_NAME);
         } else {
             self.add_account(name, Account::new(seq, Role::Member), " by signing on");
@@ -292,7 +324,7 @@ impl PeopleEditor<'_> {
         account.tokens.retain(|_, token| !token.invites);
         account.end_logins(seq);
         (account.verifier, account.factor) = (None, None);
-        account.note_new_login(link.as_ref().map(|it| it.1), self.now.ms);
+        account.note_new_login(link.as_ref().map(|it| it.1), self.now);
         let subject = identity.subject.clone();
         account.linked = Some(Linked { subject, salt: signed.token, until_ms: 0 }.into());
         if account.display_name.is_empty() {

@@ -1,0 +1,68 @@
+//! Exact mentions: a user name that no display name can take away.
+//!
+//! `@max power supply failed` mentions Max Power, if somebody has that display name. A client that means the account `max` ends the name
+//! with a narrow space. No display name has one, because its white space is stored as plain spaces. So all versions since 0.5 find the
+//! same account, and show a readable text.
+//!
+//! The leader [removes](without_marks) these marks unless they change whom the message mentions. So bots nearly always see plain spaces.
+
+/// Ends a user name, and stands for nothing: a hair space.
+pub(crate) const END: char = '\u{200a}';
+/// Ends a user name, and stands for a space: a four-per-em space.
+pub(crate) const SPACE: char = '\u{2005}';
+
+fn is_in_name(c: char) -> bool {
+    c.is_ascii_alphanumeric() || "-_".contains(c)
+}
+
+/// Whether `text` is an `@` and a word that can be a user name.
+#[cfg(feature = "web")]
+pub(crate) fn is_mention_of_name(text: &str) -> bool {
+    text.strip_prefix('@').is_some_and(|name| !name.is_empty() && name.chars().all(is_in_name))
+}
+
+/// `text` without the marks that end its mentions. `None` if it has none.
+pub(crate) fn without_marks(text: &str) -> Option<String> {
+    if text.is_ascii() || !text.contains([END, SPACE]) {
+        return None;
+    }
+    let mut plain = String::with_capacity(text.len());
+    for part in text.split_inclusive([END, SPACE]) {
+        let before = part.strip_suffix([END, SPACE]);
+        match before.filter(|before| before.trim_end_matches(is_in_name).ends_with('@')) {
+            Some(before) => plain.extend([before, if part.ends_with(SPACE) { " " } else { "" }]),
+            None => plain.push_str(part),
+        }
+    }
+    (plain != text).then_some(plain)
+}
+
+/// `text` in which each mention of one of `names` is exact. The error is a name that `text` does not mention.
+#[cfg(all(feature = "replicated-log", feature = "web"))]
+pub(crate) fn with_marks<'a>(text: &str, names: &'a [String]) -> Result<String, &'a String> {
+    use crate::domain::markup::{AtomKind, atoms};
+    let mut missing: Vec<&String> = names.iter().collect();
+    let is_meant = |typed: &str| {
+        missing.retain(|name| *name != typed);
+        names.iter().any(|name| name == typed)
+    };
+    let (mut marked, mut done) = (String::with_capacity(text.len()), 0);
+    for atom in atoms(text, is_meant).iter().filter(|atom| atom.kind == AtomKind::Name) {
+        marked.push_str(&text[done..atom.whole.end]);
+        marked.push(END);
+        done = atom.whole.end;
+    }
+    missing.first().map_or(Ok(marked + &text[done..]), |name| Err(*name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_marks_of_mentions_are_removed() {
+        let marked = "@max\u{2005}power, @bob\u{200a}'s 5\u{2005}kW";
+        assert_eq!(without_marks(marked).unwrap(), "@max power, @bob's 5\u{2005}kW");
+        assert_eq!(without_marks("5\u{2005}kW @max"), None);
+    }
+}

@@ -1,0 +1,53 @@
+//! Exact mentions in a request, and the mentions that have missed somebody in its answer.
+
+use serde_json::Value;
+
+use super::ApiError;
+use super::bot::{Bot, content_of};
+use crate::domain::content::reach::{Missed, Reach, ReachRequest};
+use crate::domain::mentions::exact::with_marks;
+use crate::gateway::web::response::Response;
+
+/// The most names in the field `mentions`.
+const NAMES_MAX: usize = 200;
+/// The longest value of the header, in bytes.
+const HEADER_BYTES_MAX: usize = 2000;
+
+/// `text` in which the mentions of the `listed` users and groups are exact. `listed` is the field `mentions` of a body.
+pub(super) fn exact(text: &str, listed: &Value) -> Result<String, ApiError> {
+    if listed.is_null() {
+        return Ok(text.into());
+    }
+    let plain = |name: &Value| Some(name.as_str()?.trim_start_matches('@').to_ascii_lowercase());
+    let names = listed.as_array().filter(|names| names.len() <= NAMES_MAX);
+    let names: Vec<String> =
+        names.and_then(|names| names.iter().map(plain).collect()).ok_or_else(|| {
+            ApiError::invalid(format!(
+                "mentions must be a list of at most {NAMES_MAX} user or group names"
+            ))
+        })?;
+    with_marks(text, &names).map_err(|name| {
+        ApiError::invalid(format!("mentions lists {name:?}, but the text does not mention it; write @{name} outside of code and links"))
+    })
+}
+
+impl Bot<'_, '_> {
+    /// The mentions in `text` that miss somebody in `room`. The message is stored already, so a failure of this question is no error.
+    pub(super) fn missed_by(&mut self, text: &str, room: &str) -> Vec<Missed> {
+        let answer = ReachRequest::message(text, room).and_then(|request| self.ask(request).ok());
+        answer.and_then(|answer| content_of::<Reach>(&answer).ok()).unwrap_or_default().missed
+    }
+}
+
+/// `response` with the header `Roundtable-Missed`, if anybody was `missed`.
+pub(super) fn with_header(response: Response, missed: &[Missed]) -> Response {
+    if missed.is_empty() {
+        return response;
+    }
+    let sentences = missed.iter().map(Missed::to_string).collect::<Vec<_>>().join("; ");
+    let mut value = deunicode::deunicode(&sentences).replace(|c: char| !c.is_ascii_graphic(), " ");
+    if value.len() > HEADER_BYTES_MAX {
+        value.replace_range(HEADER_BYTES_MAX.., "...");
+    }
+    response.with_header("Roundtable-Missed", &value)
+}

@@ -1,0 +1,264 @@
+//! Files with secrets, in the forms in which people have them.
+//!
+//! ```text
+//!   KEY          [default]                      export AWS_ACCESS_KEY_ID="KEY"        {"AccessKeyId": "KEY", …}
+//!   SECRET       aws_access_key_id = KEY        export AWS_SECRET_ACCESS_KEY=…
+//!                aws_secret_access_key = …                                            or the CSV file of AWS's console
+//! ```
+//!
+//! Promise: a label, a comment or another value never becomes a part of a secret, and no error quotes the file.
+
+use serde_json::Value;
+
+use super::trim;
+
+/// What a label says that its value is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Field {
+    User,
+    Secret,
+    Token,
+}
+
+/// The labels of each field, in small letters and without separators.
+const LABELS: [(Field, &str); 3] = [
+    (Field::User, "accesskeyid accesskey user username"),
+    (Field::Secret, "secretaccesskey secretkey clientsecret secret password pass"),
+    (Field::Token, "sessiontoken securitytoken"),
+];
+
+/// The keys for an object store.
+#[derive(PartialEq, Eq)]
+pub(crate) struct StoreKeys {
+    pub(crate) access: String,
+    pub(crate) secret: String,
+    pub(crate) token: Option<String>,
+}
+
+impl StoreKeys {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+        let fields = labelled(text)?;
+        let (access, secret, token) = if fields.is_empty() {
+            let lines = plain_lines(text);
+            match lines.iter().flat_map(|line| line.split_whitespace()).collect::<Vec<_>>()[..] {
+                [access, secret] => (access.into(), secret.into(), None),
+                [access, secret, token] if lines.len() == 3 => {
+                    (access.into(), secret.into(), Some(token.into()))
+                }
+                _ => return Err(STORE_FORM.into()),
+            }
+        } else {
+            let access = only(&fields, Field::User)?
+                .ok_or("it has no access key, such as aws_access_key_id")?;
+            let secret = only(&fields, Field::Secret)?
+                .ok_or("it has no secret key, such as aws_secret_access_key")?;
+            (access, secret, only(&fields, Field::Token)?)
+        };
+        // The access key and the token go into each URL, so neither may be the secret key of a file that has a further first line.
+        let is_shifted = token.is_some()
+            && ["AKIA", "ASIA"].iter().any(|start| secret.starts_with(start))
+            && secret.len() == 20;
+        let has_space = [&access, &secret]
+            .into_iter()
+            .chain(&token)
+            .any(|word| word.contains(char::is_whitespace));
+        if access.starts_with(['#', '[', '{'])
+            || access.contains(['=', ','])
+            || access.ends_with(':')
+            || is_shifted
+            || has_space
+        {
+            return Err(STORE_FORM.into());
+        }
+        Ok(Self { access, secret, token })
+    }
+
+    /// The plain form: a line for each key.
+    pub(crate) fn to_lines(&self) -> String {
+        [&self.access, &self.secret]
+            .into_iter()
+            .chain(&self.token)
+            .cloned()
+            .collect::<Vec<_>>()
+            .join("\n")
+    }
+}
+
+const STORE_FORM: &str = "it must have two lines, the access key and the secret key, and may have a third with a session token; \
+    or give AWS's credentials file";
+
+/// The one secret in `text`, such as a password. It is empty if `text` is.
+pub(crate) fn secret(text: &str) -> Result<String, String> {
+    if let Some(secret) = only(&labelled(text)?, Field::Secret)? {
+        return Ok(secret);
+    }
+    match plain_lines(text)[..] {
+        [] => Ok(String::new()),
+        [line] => Ok(line.into()),
+        ref lines => Err(format!("it has {} lines; it must have the secret alone", lines.len())),
+    }
+}
+
+/// The user and the password in `text`.
+pub(crate) fn login(text: &str) -> Result<(String, String), String> {
+    let fields = labelled(text)?;
+    match (only(&fields, Field::User)?, only(&fields, Field::Secret)?, &plain_lines(text)[..]) {
+        (Some(user), Some(password), _) => Ok((user, password)),
+        (None, None, [user, password]) => Ok(((*user).into(), (*password).into())),
+        _ => Err("it must have two lines, the user and the password".into()),
+    }
+}
+
+/// The lines of `text` that are neither blank nor comments. A secret may begin with `#`, so a comment needs a space, and a line after it.
+fn plain_lines(text: &str) -> Vec<&str> {
+    let mut lines: Vec<&str> = text.lines().map(trim).filter(|line| !line.is_empty()).collect();
+    if lines.len() > 1 {
+        lines.retain(|line| !line.starts_with("# "));
+    }
+    lines
+}
+
+/// The value of `field`, unless `fields` have several different ones.
+fn only(fields: &[(Field, String)], field: Field) -> Result<Option<String>, String> {
+    let mut values = fields.iter().filter(|(kind, _)| *kind == field).map(|(_, value)| value);
+    let first = values.next();
+    if values.any(|other| Some(other) != first) {
+        return Err("it has several keys or passwords; leave only those that are meant".into());
+    }
+    Ok(first.cloned())
+}
+
+/// The field that `label` names, also after a prefix as in `SMTP_PASSWORD`.
+fn field_of(label: &str) -> Option<Field> {
+    let label = label.trim().trim_matches('"').to_ascii_lowercase();
+    let is_label = label.chars().all(|c| c.is_ascii_alphanumeric() || "_-. $:".contains(c));
+    let words: Vec<&str> = label.split(['_', '-', '.', ' ', ':']).collect();
+    // The longest label counts: `secret_access_key` also ends like `access_key`.
+    let endings = (words.len().saturating_sub(3)..words.len()).map(|first| words[first..].concat());
+    endings.filter(|_| is_label).find_map(|ending| {
+        LABELS
+            .iter()
+            .find(|(_, labels)| labels.split(' ').any(|known| known == ending))
+            .map(|(field, _)| *field)
+    })
+}
+
+/// The values in `text` that have a known label. Empty for the plain form.
+fn labelled(text: &str) -> Result<Vec<(Field, String)>, String> {
+    let mut fields = Vec::new();
+    if let Ok(object @ Value::Object(_)) = serde_json::from_str(trim(text)) {
+        add_json(&object, &mut fields);
+        return Some(fields)
+            .filter(|fields| !fields.is_empty())
+            .ok_or_else(|| "it is JSON without a known name for a key".into());
+    }
+    let lines: Vec<&str> = text.lines().map(trim).filter(|line| !line.is_empty()).collect();
+    let columns: Vec<_> =
+        lines.first().iter().flat_map(|head| head.split(',')).map(field_of).collect();
+    if columns.len() > 1 && columns.contains(&Some(Field::Secret)) && lines.len() > 1 {
+        let cells = lines[1..].iter().flat_map(|row| columns.iter().zip(row.split(',')));
+        return Ok(cells
+            .filter_map(|(field, cell)| Some(((*field)?, unquoted(cell).into())))
+            .collect());
+    }
+    for line in profile(&lines)?.iter().filter(|line| !line.starts_with(['#', ';'])) {
+        let pairs = [line.split_once('='), line.split_once(": ")].into_iter().flatten();
+        let pair = pairs
+            .min_by_key(|(label, _)| label.len())
+            .map(|(label, value)| (field_of(label), unquoted(value)));
+        if let Some((Some(field), value)) =
+            pair.filter(|(_, value)| !value.trim_matches('=').is_empty())
+        {
+            fields.push((field, value.into()));
+        }
+    }
+    Ok(fields)
+}
+
+fn add_json(object: &Value, fields: &mut Vec<(Field, String)>) {
+    for (label, value) in object.as_object().into_iter().flatten() {
+        fields.extend(field_of(label).zip(value.as_str().map(String::from)));
+        add_json(value, fields);
+    }
+}
+
+/// The `lines` of the profile `[default]`, or all of them if there is at most one profile.
+fn profile<'a>(lines: &'a [&'a str]) -> Result<&'a [&'a str], String> {
+    let is_head = |line: &&str| line.starts_with('[') && line.ends_with(']');
+    if lines.iter().filter(|line| is_head(line)).count() < 2 {
+        return Ok(lines);
+    }
+    let default = lines.iter().position(|line| *line == "[default]");
+    let rest = &lines[default.ok_or("it has several profiles, and none is [default]")? + 1..];
+    Ok(rest.split(is_head).next().unwrap_or_default())
+}
+
+/// `value` without its quotes, or else without a comment after it.
+fn unquoted(value: &str) -> &str {
+    let value = value.trim();
+    let quoted = ['"', '\'']
+        .into_iter()
+        .find_map(|quote| Some(value.strip_prefix(quote)?.rsplit_once(quote)?.0));
+    quoted.unwrap_or_else(|| value.split_once(" #").map_or(value, |(before, _)| before.trim_end()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_keys_of_a_store_are_found_in_each_usual_file() {
+        for text in [
+            "KEY\nse/cret=\n",
+            "# the chat's store\nKEY\nse/cret=",
+            "[default]\naws_access_key_id=KEY\naws_secret_access_key=se/cret=",
+            "[other]\naws_access_key_id = A\naws_secret_access_key = B\n[default]\nregion = eu\naws_secret_access_key = se/cret=\naws_access_key_id = KEY",
+            "export AWS_ACCESS_KEY_ID=\"KEY\"\n# AWS_SECRET_ACCESS_KEY=old\nexport AWS_SECRET_ACCESS_KEY='se/cret='",
+            "$Env:AWS_ACCESS_KEY_ID=\"KEY\"\n$Env:AWS_SECRET_ACCESS_KEY=\"se/cret=\"",
+            "Access Key: KEY\nSecret Key: se/cret=",
+            "Access key ID,Secret access key\nKEY,se/cret=",
+            r#"{"url": "https://s3.example", "accessKey": "KEY", "secretKey": "se/cret="}"#,
+        ] {
+            assert_eq!(
+                StoreKeys::parse(text).map(|keys| keys.to_lines()).as_deref(),
+                Ok("KEY\nse/cret="),
+                "{text}"
+            );
+        }
+        let of_sts =
+            r#"{"Credentials": {"AccessKeyId": "K", "SecretAccessKey": "S", "SessionToken": "T"}}"#;
+        assert_eq!(StoreKeys::parse(of_sts).unwrap().to_lines(), "K\nS\nT");
+    }
+
+    #[test]
+    fn a_file_of_another_form_is_refused_without_a_quotation() {
+        for text in [
+            "[default]\nKEY\nhidden",
+            "#comment\nKEY\nhidden",
+            "ID=KEY\nOTHER=hidden",
+            "backup-user\nAKIAIOSFODNN7EXAMPLE\nhidden",
+            "aws_secret_access_key=hidden",
+            "[a]\naws_access_key_id=A\naws_secret_access_key=hidden\n[b]\naws_access_key_id=B",
+        ] {
+            assert!(!StoreKeys::parse(text).err().expect(text).contains("hidden"), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_password_is_one_line_or_has_a_label() {
+        for text in [
+            "p: w=1\n",
+            "# for mail\np: w=1",
+            "SMTP_USER=chat\nSMTP_PASSWORD=p: w=1",
+            "password: p: w=1",
+        ] {
+            assert_eq!(secret(text).as_deref(), Ok("p: w=1"), "{text}");
+        }
+        for whole in ["# 1 fan", "mypassword=1", "[secret]", "password="] {
+            assert_eq!(secret(whole).as_deref(), Ok(whole));
+        }
+        assert!(secret("chat\nhidden").unwrap_err().contains("2 lines"));
+        assert_eq!(login("user=a\npassword=b"), login("a\nb"));
+        assert!(login("# for the proxy\nhidden").is_err());
+    }
+}

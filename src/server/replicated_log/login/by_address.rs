@@ -1,0 +1,34 @@
+//! A login with a confirmed e-mail address in place of the user name.
+//!
+//! Promise: a refusal does not reveal whether an address is known. An unknown address costs the same hash as a wrong password, and the
+//! pauses after wrong guesses count for the address, not for its account.
+
+use crate::domain::Message;
+use crate::domain::content::mail::Email;
+use crate::server::core::{Handled, Request};
+use crate::server::replicated_log::LogEngine;
+
+/// Whether the CLIENT_JOIN `msg` names an address.
+pub(crate) fn names_address(msg: &Message) -> bool {
+    msg.sender_id.contains('@')
+}
+
+/// The user name of the one account that has a password and has confirmed `address`. Without such an account it is the address itself,
+/// which no account can have as its name.
+pub(crate) fn user_of(
+    engine: &mut LogEngine,
+    request: Request,
+    address: &Email,
+) -> Handled<String> {
+    if !engine.logins.by_conn.contains_key(&request.conn) {
+        engine.must_be_current(&request.conn.to_string(), request.msg)?;
+    }
+    let accounts = engine.storage.people.accounts().iter();
+    let owners: Vec<_> = accounts
+        .filter(|(_, account)| account.password().is_some() && account.has_address(address))
+        .collect();
+    Ok(match owners[..] {
+        [(name, _)] => name.clone(),
+        _ => address.as_str().into(),
+    })
+}
