@@ -45,7 +45,7 @@ import * as questions from "./session/questions.js";
 import { Reach } from "./session/reach.js";
 import { Reading } from "./model/reading.js";
 import { LOBBY, Roster, isRoom } from "./model/roster.js";
-import { act, ask, changed, chat, knowsServers, onChange, routineWait } from "./model/state.js";
+import { act, changed, chat, knowsServers, onChange, routineWait } from "./model/state.js";
 import { counted } from "./text/text.js";
 import { offerThemes } from "./shell/theme.js";
 import { clearView, refresh } from "./shell/view.js";
@@ -280,7 +280,7 @@ const outage = new Outage();
 const reach = new Reach(() => chat.session && act(chat.session.put(questions.servers())));
 const entrance = new Entrance({ start, show: showSoon, stop, warn });
 
-const ownAccount = () => ({ ask, me: chat.session.name, role: chat.role, changePassword: (...change) => entrance.changePassword(...change) });
+const ownAccount = () => ({ me: chat.session.name, role: chat.role, changePassword: (...change) => entrance.changePassword(...change) });
 
 $("find").onclick = $("greeting-all").onclick = () => finder.show();
 $("greeting-close").onclick = () => chat.roster.endGreeting();

@@ -2,6 +2,7 @@
 
 import { mailPart } from "./mail.js";
 import { profileForms } from "./profile.js";
+import { askWithProof } from "./proof.js";
 import { Sheet, confirmed, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { isolated } from "../text/text.js";
@@ -13,11 +14,14 @@ const PASSWORD_MIN = 8;
 const DISPLAY_NAME_BYTES_MAX = 200;
 
 /**
- * @param {{ask: Ask, me: string, changePassword: (old: string, chosen: string) => Promise<{code: string, reason: string} | undefined>}} page
+ * @param {{me: string, changePassword: (old: string, chosen: string) => Promise<{code: string, reason: string} | undefined>}} page
  */
-export function showAccount({ ask, me, changePassword }) {
-  new Sheet("Your account").show("Your account", async () => {
+export function showAccount({ me, changePassword }) {
+  const sheet = new Sheet("Your account");
+  const ask = askWithProof(sheet.dialog);
+  sheet.show("Your account", async () => {
     const devices = new Devices(ask);
+    const mail = await mailPart(ask);
     const [{ people }, ways] = await Promise.all([ask("PEOPLE", { names: [me] }), waysOf(ask, me), devices.load()]);
     const changed = async (old, chosen, factor) => {
       const refusal = await changePassword(old, chosen, factor);
@@ -25,14 +29,15 @@ export function showAccount({ ask, me, changePassword }) {
       if (refusal) throw refusal.code === "WRONG_PASSWORD" ? new Error("The current password is wrong.") : refusal;
       // The password is changed even if the list stays old.
       devices.load().catch(() => {});
+      mail.refresh();
       return true;
     };
     return [
       displayNameForm(ask, { name: me, ...people?.[0] }),
       ...profileForms(),
-      ...(await mailPart(ask)),
+      ...mail.parts,
       ...(ways?.linked || ways?.passwords === "no" ? [] : [element("h3", {}, "Password"), passwordForm(me, changed), ...factorPart(ways, changed)]),
-      ...signOnPart(ways, me),
+      ...signOnPart(ways, ask, me),
       element("h3", {}, "Devices"),
       devices.list,
       ...tokenPart(ways, ask, () => devices.load().catch(() => {})),

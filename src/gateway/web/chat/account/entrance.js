@@ -41,7 +41,7 @@ export class Entrance {
 
   // The first moment.
   async open() {
-    arrive();
+    await arrive();
     if (isBackFromProvider()) return this.#signOn();
     const invited = invitation();
     // People keep the link for many as their way into the chat.
@@ -59,7 +59,10 @@ export class Entrance {
     const { name, token, reason } = await finishSignOn();
     if (token) {
       if (invitation()) history.replaceState(null, "", location.pathname);
+      const former = tokenOf(name);
       keepForUser(name, { token, usedAt: Date.now(), hasAccount: true });
+      // A stored session would resume with the former login, which is not recent.
+      if (former) await logOut(name, former);
       return this.#enter(name, { isShown: true });
     }
     await this.open();
@@ -141,7 +144,7 @@ export class Entrance {
   }
 
   // The session has ended, or has found no server for the form. Its unsent messages wait for the next login.
-  ended({ code, reason }) {
+  async ended({ code, reason }) {
     if (this.#change) {
       this.#change.end = { code, reason };
       return;
@@ -150,7 +153,7 @@ export class Entrance {
     const isLoggedOut = token !== undefined && NO_PASSWORD.includes(code);
     if (isLoggedOut && ofUser(name).token === token) keepForUser(name, { token: undefined });
     this.#stop();
-    if (followAccount(name, token, reason)) return;
+    if (await followAccount(name, token, reason)) return;
     if (!hasUnsent(name) && code !== "NAME_IN_USE") forgetSlots(name);
     this.#refuse({ name, code, reason: isLoggedOut ? "Your login has ended. Log in again." : reason });
   }

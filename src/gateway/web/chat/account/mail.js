@@ -9,7 +9,9 @@ import { $, element } from "../widgets/dom.js";
  * @typedef {{email: string, confirmed: boolean, collects: boolean, refusal?: string}} Own
  */
 
-const addressField = (value = "", required = true) => element("input", { name: "email", type: "email", maxLength: 254, value, required });
+// The type "email" would refuse "Anna Berg <anna@example.org>". The servers check the address.
+const addressField = (value = "", required = true) =>
+  element("input", { name: "email", inputMode: "email", autocomplete: "email", autocapitalize: "none", spellcheck: false, value, required });
 
 /** @type {(ask: Ask) => Promise<{offered?: boolean, own?: Own}>} Empty while an older server is a member. */
 const shown = (ask) => ask("MAIL", { kind: "show" }).catch(() => ({}));
@@ -21,18 +23,20 @@ async function askAsStranger(content) {
   return answer;
 }
 
-/** The part of the account's dialog. @param {Ask} ask */
+/** The `parts` for the account's dialog. A new password may need a new confirmation, which `refresh` shows. @param {Ask} ask */
 export async function mailPart(ask) {
   const { offered, own } = await shown(ask);
-  if (offered === undefined) return [];
+  const refresh = () => {};
+  if (offered === undefined) return { parts: [], refresh };
   /** @type {(type: string, text: string) => HTMLElement} */
   const test = (type, text) => form({ name: `test-${type.toLowerCase()}`, verb: `Send a test ${type.toLowerCase()}` }, [hint(text)], () => ask(type, { kind: "test" }).then(() => "It is on its way."));
   const push = [element("h3", {}, "Notifications"), test("PUSH", "A push goes to each device whose bell is on.")];
-  if (!offered && !own) return push;
+  if (!offered && !own) return { parts: push, refresh };
   const [field, state, about] = [addressField(own?.email, false), hint(""), hint("")];
   let collects = false;
   const address = form({ name: "address", verb: "Save" }, [labelled("Your e-mail address", field)], async () => {
-    const now = show(await ask("MAIL", field.value ? { kind: "set", email: field.value } : { kind: "remove" }));
+    const now = show(await ask("MAIL", field.value.trim() ? { kind: "set", email: field.value } : { kind: "remove" }));
+    field.value = now?.email ?? "";
     return now ? "The address is saved." : "The address is removed.";
   });
   const collect = form({ name: "collect", verb: "" }, [about], async () => {
@@ -54,7 +58,7 @@ export async function mailPart(ask) {
     return now;
   };
   show({ own });
-  return [...push, address, state, collect, mail];
+  return { parts: [...push, address, state, collect, mail], refresh: () => void ask("MAIL", { kind: "show" }).then(show, refresh) };
 }
 
 /** The form that mails an invitation to the account `name`, if the chat can. @param {Ask} ask @param {string} name */

@@ -71,7 +71,7 @@ function untilSettled(sheet, title, attempt, view) {
 }
 
 /** @param {Attempt} attempt */
-function askForCode(attempt) {
+export function askForCode(attempt) {
   const field = Object.assign(codeField("code"), { autofocus: true });
   return untilSettled(new Sheet("Second factor"), "Second factor", attempt, async (submit) => [
     form({ name: "code", verb: "Continue", className: "primary" }, [labelled("Code from your app", field)], () => submit({ code: field.value })),
@@ -100,7 +100,8 @@ async function setUp(name, attempt, hasOne) {
   const recovery = Array.from({ length: RECOVERY_CODES }, () => randomHex(10).replace(/.{5}(?!$)/g, "$&-"));
   const [code, former] = [codeField("code"), codeField("former")];
   const outcome = await untilSettled(new Sheet("Second factor"), "Set up a second factor", attempt, async (submit) => {
-    const { reason, rows, key, url } = await askAnyServer({ type: "LOGIN", content: { kind: "qr", name, secret } });
+    // The name only labels the key in the app. After a login with an e-mail address, the page does not know it yet.
+    const { reason, rows, key, url } = await askAnyServer({ type: "LOGIN", content: { kind: "qr", name: name.includes("@") ? "account" : name, secret } });
     if (reason) throw new Error(reason);
     const fields = [labelled("The code that the app shows", code), ...(hasOne ? [labelled("A code of your former app, or a recovery code", former)] : [])];
     const work = () => submit({ code: former.value || undefined, new_factor: { secret, code: code.value, recovery } });

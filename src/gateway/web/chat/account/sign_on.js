@@ -12,7 +12,7 @@ import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { $, element, facts } from "../widgets/dom.js";
 import { deviceName } from "./device.js";
 
-/** @typedef {[string, string]} Link The name of an existing account, and its invitation or this browser's token. */
+/** @typedef {[string, string]} Link The name of an existing account, and its invitation or a token from ACCOUNT `link`. */
 
 const PENDING = `${ALL}.sign-on`;
 const PAGE = new URL(".", location.href).href;
@@ -20,11 +20,10 @@ const INSTALL_MS_MAX = 3000;
 
 /**
  * Leaves the page for the provider, or throws an Error.
- * @param {Link} [link]
- * @param {boolean} [isAgain] Whether the page repeats a login by itself.
- * @param {string} [chosen] The user name that the person has chosen.
+ * @param {{link?: Link, isAgain?: boolean, chosen?: string, isProof?: boolean}} [options] `isAgain`: the page repeats a login by itself.
+ * `chosen`: the user name that the person has chosen. `isProof`: the provider shall ask for the person's credentials again.
  */
-export async function signOn(link, isAgain, chosen) {
+export async function signOn({ link, isAgain, chosen, isProof } = {}) {
   const secret = randomHex(16);
   const { code, reason, url, state } = await askAnyServer({ type: "LOGIN", content: { kind: "begin", secret, redirect: PAGE } });
   if (code) throw new Error(`Single sign-on does not work: ${reason}.`);
@@ -35,7 +34,7 @@ export async function signOn(link, isAgain, chosen) {
   }
   const installed = registration.then((/** @type {unknown} */ made) => made && navigator.serviceWorker.ready);
   await Promise.race([installed, new Promise((resolve) => setTimeout(resolve, INSTALL_MS_MAX))]);
-  location.assign(url);
+  location.assign(isProof ? `${url}&prompt=login` : url);
 }
 
 /** Whether the browser comes from the provider. */
@@ -71,7 +70,7 @@ function chooseName(content, why) {
       const answer = await askAnyServer({ type: "LOGIN", content: { ...content, name: field.value } });
       if (answer.code === "NAME_NEEDED") throw answer;
       // Only the first server knows this sign-on, and not for long.
-      if (answer.code) return signOn(undefined, true, field.value).then(() => "The sign-on begins again.");
+      if (answer.code) return signOn({ isAgain: true, chosen: field.value }).then(() => "The sign-on begins again.");
       resolve(answer);
       sheet.dialog.close();
       return "";
@@ -95,7 +94,7 @@ export async function finishSignOn() {
   if (!code) return { name, token };
   if (!isRepeated || isAgain) return { reason: `The sign-on has failed: ${reason}.` };
   // A server may have died after it had used the code up.
-  return signOn(link, true, chosen).then(
+  return signOn({ link, isAgain: true, chosen }).then(
     () => ({ reason: "A server has failed. The sign-on begins again." }),
     (error) => ({ reason: error.message }),
   );
@@ -120,7 +119,7 @@ function showWays(ways, link) {
     if (button.ariaDisabled) return;
     button.ariaDisabled = "true";
     $("welcome-error").textContent = "";
-    await signOn(link).catch((error) => fault.replaceChildren(error.message));
+    await signOn({ link }).catch((error) => fault.replaceChildren(error.message));
     button.ariaDisabled = null;
   };
   $("use-token").onclick = () => {

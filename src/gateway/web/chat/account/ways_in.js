@@ -1,6 +1,5 @@
 // The parts of the account's dialog about the second factor, single sign-on, and tokens for other clients.
 
-import { ofUser } from "../model/memory.js";
 import { newToken } from "../session/errands.js";
 import { button, confirmed, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
@@ -45,14 +44,18 @@ export function factorPart(ways, change) {
   return [element("h3", {}, "Second factor"), about, place];
 }
 
-/** @type {(ways: Ways | undefined, me: string) => Node[]} */
-export function signOnPart(ways, me) {
+/** @type {(ways: Ways | undefined, ask: Ask, me: string) => Node[]} */
+export function signOnPart(ways, ask, me) {
   if (!ways?.issuer) return [];
   const [title, host] = [element("h3", {}, "Single sign-on"), new URL(ways.issuer).hostname];
   if (ways.linked) return [title, hint(`You sign on with ${host}.`)];
   const work = async () => {
     const question = `Sign on with ${host} from now on? Your password stops working, and your other devices are logged out.`;
-    if (await confirmed(question, "Link account")) await signOn([me, ofUser(me).token ?? ""]);
+    if (!(await confirmed(question, "Link account"))) return undefined;
+    const token = await newToken();
+    if (!token) throw new Error("Single sign-on needs a page with https.");
+    await ask("ACCOUNT", { kind: "link", token: token.id });
+    await signOn({ link: [me, token.text] });
     return undefined;
   };
   return [title, form({ name: "link", verb: "Link account" }, [hint(`Use ${host} in place of a password.`)], work)];

@@ -25,8 +25,9 @@ export class Welcome {
       const typed = $("name").value.trim();
       const name = typed.toLowerCase();
       const chosen = this.#invitation && $("new-password").value;
-      // An account of the first release may have any name: the servers know.
-      if (!isName(name) && (!password || this.#invitation)) this.#refuse("A name has up to 32 letters, digits, - and _, and begins with a letter.");
+      // An account of the first release may have any name, and a login may name an e-mail address: the servers know.
+      if (typed.includes("@") && !password) this.#ask("password");
+      else if (!isName(name) && (!password || this.#invitation)) this.#refuse("A name has up to 32 letters, digits, - and _, and begins with a letter.");
       else if (this.#invitation && [...chosen].length < PASSWORD_MIN) this.#refuse(`A password has at least ${PASSWORD_MIN} characters.`);
       else if (this.#invitation && chosen !== $("new-again").value) this.#refuse("The two passwords differ.");
       else {
@@ -91,6 +92,7 @@ export class Welcome {
     $("use-password").hidden = true;
     $("join").disabled = false;
     $("join").textContent = { name: "Join", password: "Log in", new: "Set password and join" }[what];
+    $("name").labels[0].textContent = what === "password" ? "Your user name or e-mail address" : "Your name";
     const says = { name: "Type a name and start to talk.", password: "Log in to talk with your team.", new: "Welcome! Choose a password." };
     $("who-is-here").textContent = what === "new" && this.#isOpen ? "Welcome! Choose a short user name, such as anna, and a password." : says[what];
     const field = { name: "name", password: $("name").value ? "password" : "name", new: this.#isOpen ? "name" : "new-password" }[what];

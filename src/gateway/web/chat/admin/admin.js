@@ -1,5 +1,6 @@
 // The dialog for admins: people, the team, its groups and emoji, webhooks and the audit trail. The servers check each request.
 
+import { askWithProof } from "../account/proof.js";
 import { auditView } from "./admin_audit.js";
 import { emojiView } from "./admin_emoji.js";
 import { groupsView } from "./admin_groups.js";
@@ -22,20 +23,18 @@ import { isName } from "../text/text.js";
 // The user finds the other rows by typing.
 const ROWS_MAX = 100;
 
-/** @param {{ask: import("../widgets/dialog.js").Ask, me: string}} page */
-export function showAdministration({ ask, me }) {
-  new Administration(ask, me).showPeople();
+/** @param {{me: string}} page */
+export function showAdministration({ me }) {
+  new Administration(me).showPeople();
 }
 
 export class Administration {
   sheet = new Sheet("Administration");
+  ask = askWithProof(this.sheet.dialog);
 
-  /**
-   * @param {import("../widgets/dialog.js").Ask} ask
-   * @param {string} me
-   */
-  constructor(ask, me) {
-    Object.assign(this, { ask, me });
+  /** @param {string} me */
+  constructor(me) {
+    this.me = me;
   }
 
   /** @returns {Promise<object[]>} The `field` of all pages of an answer. */

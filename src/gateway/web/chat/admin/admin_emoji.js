@@ -30,11 +30,12 @@ export function emojiView(admin) {
   const name = element("input", { name: "emoji-name", required: true, autocomplete: "off", autocapitalize: "none", maxLength: 100, placeholder: "our-logo" });
   const picture = element("input", { name: "picture", type: "file", accept: "image/png,image/gif,image/jpeg,image/webp", required: true });
   picture.onchange = () => {
-    name.value ||= picture.files?.[0]?.name.replace(/\.\w+$/, "") ?? "";
+    const words = picture.files?.[0]?.name.replace(/\.\w+$/, "").match(/[\p{Alphabetic}\p{M}\p{N}_+'-]+/gu) ?? [];
+    name.value ||= words.join("-");
   };
   const add = form({ name: "add-emoji", verb: "Add", className: "primary" }, [labelled("Picture", picture), labelled("Name", name)], async () => {
     const [file] = picture.files ?? [];
-    const emoji = `:${name.value.trim().toLowerCase().replace(/^:|:$/g, "").replace(/\s+/g, "-")}:`;
+    const emoji = `:${name.value.trim().normalize().toLowerCase().replace(/^:|:$/g, "").replace(/\s+/g, "-")}:`;
     if (!home.emoji.has(emoji) || (await confirmed(`Replace the picture of ${emoji}?`, "Replace"))) await change(emoji, await uploaded("emoji", await small(file)));
     return undefined;
   });

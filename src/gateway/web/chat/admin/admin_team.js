@@ -16,7 +16,7 @@ function linkForm(admin) {
   return form({ name: "invite-many", verb: "Make the link", className: "primary" }, [labelled("It works for", days), labelled("Number of people", uses)], async () => {
     const token = await newToken();
     if (!token) throw new Error("Invitations need a page with https.");
-    await ask("TEAM", { kind: "invite", id: token.id, lasts_ms: Number(days.value) * 86_400_000, uses: uses.valueAsNumber });
+    await admin.ask("TEAM", { kind: "invite", id: token.id, lasts_ms: Number(days.value) * 86_400_000, uses: uses.valueAsNumber });
     const copy = copyForm("The link for your team", `${chatUrl()}#invitation=:${token.text}`);
     admin.sheet.show("Send this link", () => [copy, hint("Anybody who has it can become a member. It is shown only now.")], () => admin.showTeam());
     return undefined;
@@ -27,7 +27,7 @@ function linkForm(admin) {
 export async function teamView(admin) {
   const { team, meeting = "", invitations = {} } = await ask("HOME");
   const name = element("input", { name: "team", dir: "auto", autocomplete: "off", maxLength: 100, value: team, placeholder: "Roundtable" });
-  const url = element("input", { name: "url", type: "url", autocomplete: "off", value: meeting, placeholder: "https://meet.example.org/" });
+  const url = element("input", { name: "url", inputMode: "url", autocapitalize: "none", autocomplete: "off", value: meeting, placeholder: "https://meet.example.org/" });
   const saveMeeting = () => ask("TEAM", { kind: "meeting", url: url.value }).then(() => (url.value ? "Rooms now have a button for calls." : "Calls are turned off."));
   const rows = Object.entries(invitations).map(([id, { expires_ms: end, uses, used, by }]) => {
     const about = element("p", {}, `Used by ${used} of ${uses}`, element("small", {}, `Until ${shortTime(end)}${by ? ` · made by @${by}` : ""}`));

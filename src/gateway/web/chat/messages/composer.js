@@ -18,13 +18,13 @@ import { Uploads } from "../files/uploads.js";
 
 const LINES_MAX = 12;
 const SUGGESTED_MAX = 8;
-const EVERYBODY = [
-  { text: "@here ", label: "@here", note: "everybody who is here now" },
-  { text: "@channel ", label: "@channel", note: "everybody who has this room" },
-];
+const EVERYBODY = { here: "everybody who is here now", channel: "everybody who has this room" };
 
 // A mention, or the user of a command: up to four words.
 const NAMING = /(?:(?<![a-zA-Z0-9])[@＠]|(?<=^\/(?:msg|invite|kick|op|deop) )(?=\S))((?:[\p{L}\p{M}\p{N}_.'’-]+(?: (?!$)|$)){0,4})$/u;
+
+// This narrow space ends a chosen name, so that no display name can take the mention away: src/domain/mentions/exact.rs.
+const exact = (name) => `@${name}${people.isTeam ? "\u2005" : " "}`;
 
 // The last search for the first word of a name.
 let searched = {};
@@ -41,13 +41,13 @@ async function userNames(before) {
   if (first === typed || searched.first !== first) searched = { first, hasMore: people.search(first) };
   if ((await searched.hasMore) && first !== typed) await people.search(typed);
   const found = people.find(typed).filter((one) => !typed.includes(" ") || folded(one.display_name ?? "").includes(folded(typed)));
-  const groups = [...home.groups].map(([name, users]) => ({ text: `@${name} `, label: `@${name}`, note: counted(users.length, "member") }));
-  const all = whole === words ? [] : [...groups, ...(isConversation ? [] : EVERYBODY)].filter(({ label }) => label.startsWith(`@${typed}`));
+  const groups = [...[...home.groups].map(([name, users]) => [name, counted(users.length, "member")]), ...(isConversation ? [] : Object.entries(EVERYBODY))];
+  const all = whole === words ? [] : groups.filter(([name]) => name.startsWith(typed)).map(([name, note]) => ({ text: exact(name), label: `@${name}`, note }));
   // After a whole name, Enter sends, unless it is also the beginning of another one.
   const begun = [...found.map(({ name }) => `@${name}`), ...all.map(({ label }) => label)].filter((label) => label.startsWith(`@${typed}`));
   if (begun.join() === `@${typed}` || all.some(({ label }) => label === `@${typed}`)) return undefined;
   const others = found.filter(({ name }) => name !== me || name === typed).sort((a, b) => (b.name === typed) - (a.name === typed) || members.has(b.name) - members.has(a.name));
-  const items = others.map(({ name, display_name: shown }) => ({ text: `@${name} `, label: shown ?? name, note: shown ? `@${name}` : "" }));
+  const items = others.map(({ name, display_name: shown }) => ({ text: exact(name), label: shown ?? name, note: shown ? `@${name}` : "" }));
   return { length: whole.length, items: [...items.slice(0, SUGGESTED_MAX - Math.min(all.length, SUGGESTED_MAX / 2)), ...all] };
 }
 

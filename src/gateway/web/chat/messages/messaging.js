@@ -4,22 +4,16 @@ import { callIn } from "./calls.js";
 import { remindOf } from "./timers.js";
 import { mark, markUnread, pin } from "./marking.js";
 import { home } from "../model/home.js";
-import { GROUPS, formatted, isolated } from "../text/text.js";
-import { element } from "../widgets/dom.js";
 import { actionOf, reply, rootOf, wordsOf } from "./commands.js";
 import { withEmoji } from "../text/emoji.js";
 import { copyLink } from "./jump.js";
-import { ASKED_MAX, shownNames } from "../model/names.js";
-import { say, warn } from "../shell/notice.js";
+import { warnOfMissed } from "./missed.js";
+import { warn } from "../shell/notice.js";
 import { sendWithFiles, uploadAgain, uploadOf } from "../files/pending_files.js";
-import { nameOf, people } from "../model/people.js";
-import { act, ask, changed, chat } from "../model/state.js";
+import { people } from "../model/people.js";
+import { act, ask, changed, chat, isModerator } from "../model/state.js";
 
 /** @typedef {import("./composer.js").Composer} Composer @typedef {import("../model/rooms.js").Room} Room */
-
-/** @param {Room} room */
-export const isModerator = (room) =>
-  room.listing?.moderates === true || room.moderators.has(room.me) || (!room.isConversation && ["moderator", "admin"].includes(chat.role));
 
 /** @param {() => void} change changes the unsent messages, which are then stored */
 export function changeUnsent(change) {
@@ -43,60 +37,9 @@ export function send(room, text, root, uploads = [], isInRoom = false) {
     const whole = root ? reply(root, words, isInRoom) : words;
     if (uploads.length > 0) sendWithFiles(room, whole, uploads);
     else act(session.say(room, whole, Date.now()));
-    // It is only a hint.
-    tellOfUnreached(chat.rooms.get(room), wordsOf(words)).catch(() => {});
+    warnOfMissed(room, wordsOf(words));
   });
   return true;
-}
-
-/** What each mention in `text` says, and the users that it can mean. @param {string} text @returns {Promise<{typed: string, ids: string[]}[]>} */
-async function mentionsIn(text) {
-  const rests = [];
-  formatted(text, "", Infinity, undefined, undefined, (rest) => void rests.push(rest));
-  rests.splice(ASKED_MAX);
-  const wordOf = (rest) => /^[\p{L}\p{M}\p{N}_-]*(?:\.[a-z]+)*/u.exec(rest)[0];
-  const candidates = [];
-  for (const rest of rests) formatted(`@${rest}`, "", 1, (name) => void candidates.push(name));
-  await Promise.all([shownNames.learn(rests), people.learn(candidates.slice(0, ASKED_MAX * 2))]);
-  return rests.map((rest) => {
-    const { ids, chars } = shownNames.get(rest) ?? {};
-    if (chars) return { typed: [...rest].slice(0, chars).join(""), ids };
-    const name = formatted(`@${rest}`, "", 1, (one) => home.groups.has(one) || people.knows(one))[0].dataset?.name;
-    return { typed: wordOf(rest), ids: name ? [name] : [] };
-  });
-}
-
-/** Says which mentions in `text` notify nobody, and offers to invite those who are not in the `room`. @param {Room} room @param {string} text */
-async function tellOfUnreached(room, text) {
-  if (!people.isTeam || !chat.roster.isKept || !/[@＠]/.test(text)) return;
-  const found = await mentionsIn(text);
-  const sentences = found.filter(({ ids }) => ids.length !== 1).map(({ typed, ids }) => {
-    const advice = /^(all|every(one|body))$/i.test(typed) ? "@channel notifies all members" : "nobody has this name";
-    return `${isolated(`@${typed}`)} notifies nobody: ${ids.length > 1 ? `choose @${ids.join(" or @")}` : advice}. `;
-  });
-  const users = [...new Set(found.flatMap(({ ids }) => (ids.length === 1 ? ids : [])))].filter((name) => name !== room.me && !GROUPS.includes(name));
-  await people.learn(users);
-  const accounts = users.flatMap((name) => people.accounts.get(name) ?? []);
-  for (const { name, disabled } of accounts) if (disabled) sentences.push(`The account of ${listOf([name])} is disabled. `);
-  const shutOut = accounts.filter((one) => !one.disabled && (room.isLocked || room.isConversation || one.restricted)).map(({ name }) => name);
-  const inside = shutOut.length === 0 || room.isConversation ? chat.members.of(room) : (await ask("ROOMS", undefined, room.id)).rooms[0].invited;
-  const outsiders = shutOut.filter((name) => !inside?.includes(name));
-  const parts = [...new Set(sentences)].slice(0, 3);
-  if (outsiders.length > 0) {
-    parts.push(`${listOf(outsiders)} ${outsiders.length === 1 ? "is" : "are"} not in ${room.isConversation ? "this conversation" : room.title}, and will not be notified. `);
-    const onclick = () => invite(room, outsiders).catch(({ reason }) => warn(`Not invited: ${reason}.`));
-    if (!room.isConversation) parts.push(isModerator(room) ? element("button", { type: "button", onclick }, "Invite") : "Its moderators can invite people.");
-  }
-  if (parts.length > 0) warn(...parts);
-}
-
-const listOf = (names) => names.map((name) => isolated(nameOf(name))).join(", ");
-
-/** @param {Room} room @param {string[]} names */
-export async function invite(room, names) {
-  await Promise.all(names.map((user) => ask("INVITE", { user }, room.id)));
-  say(`You invited ${listOf(names)} to ${room.title}.`);
-  chat.roster.refresher.soon();
 }
 
 /** @param {string} id of a refused message */
@@ -116,7 +59,7 @@ function edit(composer, room, message, text = wordsOf(message.text)) {
     if (typed === wordsOf(message.text ?? "")) return;
     try {
       await ask("EDIT", { index: message.seq, text: await withEmoji(typed) }, room);
-      tellOfUnreached(chat.rooms.get(room), typed).catch(() => {});
+      warnOfMissed(room, typed);
     } catch ({ reason }) {
       // The new text must not be lost.
       const isFree = chat.present.id === room && composer.isIdle;

@@ -10,6 +10,7 @@ import { Sheet, choice, form, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { parse } from "./commands.js";
 import { linkTo } from "./jump.js";
+import { warnOfMissed } from "./missed.js";
 
 /** @typedef {{id?: string, at?: number, text: string, room_id?: string}} Timer A new one has no id, and a reminder has no room. */
 
@@ -69,7 +70,9 @@ export function editTimer({ id, at, text, room_id: room }, done) {
     else await ask("TIMER", { kind: "set", id: randomHex(16), what: room ? "message" : "reminder", ...wish }, room);
     sheet.dialog.close();
     done?.();
-    say(`${room ? "The message will be sent" : "You will be reminded"} on ${shortTime(wish.at)}. You can change that under “Later”.`);
+    const outcome = `${room ? "The message will be sent" : "You will be reminded"} on ${shortTime(wish.at)}. You can change that under “Later”.`;
+    say(outcome);
+    if (room) warnOfMissed(room, wish.text, `${outcome} `);
     return undefined;
   };
   sheet.show(title, () => [form({ name: "timer", verb: id ? "Save" : title, className: "primary" }, [labelled(room ? "Message" : "Of what", words), ...fields], save)]);

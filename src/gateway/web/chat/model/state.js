@@ -27,6 +27,10 @@ export const chat = {
 /** Whether the names and flags of servers mean something to the user: an admin, or somebody who tries a cluster without accounts. */
 export const knowsServers = () => chat.role === "admin" || (document.body.dataset.guests !== "no" && !chat.session?.password && !chat.session?.hasAccount);
 
+/** @param {import("./rooms.js").Room} room */
+export const isModerator = (room) =>
+  room.listing?.moderates === true || room.moderators.has(room.me) || (!room.isConversation && ["moderator", "admin"].includes(chat.role ?? ""));
+
 /** @param {string} reason of a server's error @returns {string} without the advice for operators, unless the user is one */
 export const inPlainWords = (reason) => (knowsServers() ? reason : reason.replace(/ \([^()]*--[a-z][^()]*\)|; [^;]* (--[a-z]|operator)[^;]*/g, ""));
 
@@ -38,13 +42,20 @@ export const act = (step) => chat.connection.do(step);
  * It does neither if the session ends first.
  * @param {string} type @param {object} [content] @param {string} [room] @returns {Promise<any>}
  */
-export function ask(type, content, room) {
-  const { session } = chat;
+export const ask = (type, content, room) => askOver(chat.session && chat.connection, type, content, room);
+
+/**
+ * The same over any `connection`, whose handler settles the `asker` of each event "inquiry".
+ * @param {import("../session/connection.js").Connection | null} connection
+ * @param {string} type @param {any} [content] @param {string} [room] @returns {Promise<any>}
+ */
+export function askOver(connection, type, content, room) {
+  const session = connection?.session;
   const message = { type, room_id: room, content };
   const needed = IN_ROOM.includes(type) && session?.isIn(room) ? room : undefined;
   return new Promise((resolve, reject) => {
     const asker = { resolve, reject };
-    if (session) act(CHANGES.includes(type) && content?.kind !== "list" ? session.submit(message, needed, asker) : session.inquire(message, asker));
+    connection?.do(CHANGES.includes(type) && content?.kind !== "list" ? session.submit(message, needed, asker) : session.inquire(message, asker));
   });
 }
 

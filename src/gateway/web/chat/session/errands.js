@@ -1,4 +1,4 @@
-// Short sessions beside the one of the chat: to log in, to log out, and to deliver what a closed tab has left.
+// Short sessions beside the one of the chat: to log in, to log out, to prove the password, and to deliver what a closed tab has left.
 //
 // The browser never stores a password. The session that has proven it lets a random token log in for 30 days after its last use, and
 // ends. The chat then uses that token, so that a reset or a revocation ends it: src/server/replicated_log/commands/own_login.rs.
@@ -7,6 +7,7 @@ import { Connection } from "./connection.js";
 import { deviceName } from "../account/device.js";
 import { HOME } from "./dial.js";
 import { ofAll } from "../model/memory.js";
+import { askOver } from "../model/state.js";
 import * as questions from "./questions.js";
 import { Session } from "./session.js";
 import { hex, partner, randomHex } from "./session_state.js";
@@ -78,7 +79,7 @@ export async function logIn(name, password, chosen, factor) {
   const session = Object.assign(newSession({ name }, password, chosen), { factor });
   const token = await newToken();
   const remember = changing(session, { kind: "remember", token: token?.id, device: deviceName() });
-  let known = name;
+  let known;
   const result = await run(session, (event, act) => {
     if (event.type === "stranded") return { code: "STRANDED" };
     if (event.type === "paused") return event;
@@ -96,7 +97,30 @@ export async function logIn(name, password, chosen, factor) {
     const answer = remember(event, act);
     return answer?.type === "login" && !answer.reason ? { token: token.text } : answer;
   });
-  return { ...result, name: known };
+  return { ...result, name: known ?? session.name };
+}
+
+// Logs in with `password`, for the requests that need this proof. Resolves to {ask, end, isOpen}, or to a refusal as `logIn` does.
+export function prove(name, password, factor) {
+  const session = Object.assign(newSession({ name }, password), { factor });
+  return new Promise((resolve) => {
+    let onEnd;
+    const ended = new Promise((resolveEnd) => { onEnd = resolveEnd; });
+    const ask = (...request) => Promise.race([askOver(connection, ...request), ended.then((refusal) => Promise.reject(refusal))]);
+    const proven = { ask, isOpen: true, end: () => end({ code: "CANCELLED", reason: "the dialog was closed" }) };
+    const end = (refusal) => {
+      proven.isOpen = false;
+      connection.stop();
+      onEnd(refusal);
+      resolve(refusal);
+    };
+    const connection = new Connection(session, ({ type, code = "STRANDED", reason = "no server can be reached", asker, content, error }) => {
+      if (type === "online") resolve(proven);
+      else if (type === "inquiry") (error ? asker.reject : asker.resolve)(error ?? content);
+      else if (["stranded", "paused", "ended"].includes(type)) end({ code, reason });
+    });
+    connection.start();
+  });
 }
 
 // Revokes `token`. It keeps trying while the page is open.

@@ -288,6 +288,8 @@ export class Session {
     this.#phase = "resuming";
     this.#detours.welcomed();
     this.server = server;
+    // The user may have typed an e-mail address.
+    this.name = content?.user ?? this.name;
     this.design = String(content?.design ?? "");
     this.since ??= content?.log_time;
     this.chatUrl = content?.chat_url;

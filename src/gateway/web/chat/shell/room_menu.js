@@ -7,11 +7,10 @@ import { home } from "../model/home.js";
 import { paged, rowOf, searchField } from "../widgets/paged.js";
 import { Sheet, choice, confirmed, form, hint, labelled, menuButtons, openMenu } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
-import { isModerator } from "../messages/messaging.js";
 import { leaveRoom, mayInvite, showInvitation, talkTo } from "./navigation.js";
 import { say, warn } from "./notice.js";
 import { nameOf, notesOf, people } from "../model/people.js";
-import { ask, chat } from "../model/state.js";
+import { ask, chat, isModerator } from "../model/state.js";
 import { formatted, isolated } from "../text/text.js";
 import { showWriters } from "./writers.js";
 

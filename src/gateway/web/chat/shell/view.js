@@ -9,12 +9,11 @@ import { drawChooser } from "../widgets/chooser.js";
 import { $, write } from "../widgets/dom.js";
 import { showGreeting } from "./greeting.js";
 import { withoutStyles } from "../text/irc_styles.js";
-import { isModerator } from "../messages/messaging.js";
 import { isLooking, jump, mayInvite, showComposer, threadPanel, timeline, uninvite } from "./navigation.js";
 import { clearPanels, kindOf, showMembers, showRooms } from "./panels.js";
 import { nameOf, people } from "../model/people.js";
 import { drawQuoted } from "../messages/quoted.js";
-import { chat, knowsServers } from "../model/state.js";
+import { chat, isModerator, knowsServers } from "../model/state.js";
 import { counted } from "../text/text.js";
 import { whoTypes } from "../messages/typing.js";
 

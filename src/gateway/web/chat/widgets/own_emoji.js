@@ -6,7 +6,7 @@ import { element } from "./dom.js";
 
 const RETRY_MS = 5000;
 // Names in a row. Not in 12:30:45 or fe80::a:1, as in src/domain/emoji.rs.
-const ROW = /((?<![a-zA-Z0-9:])(?::[\p{L}\p{N}_+'-]{1,100}:)+)/u;
+const ROW = /((?<![a-zA-Z0-9:])(?::[\p{Alphabetic}\p{M}\p{N}_+'-]{1,100}:)+)/u;
 
 /** By the number of the file: the address of a copy, which outlives its server. @type {Map<number, Promise<string>>} */
 const copies = new Map();
