@@ -121,6 +121,13 @@ mod simulated {
 
     #[test]
     #[ignore = "make model-test"]
+    fn a_stolen_session_ends_with_the_password() {
+        expect("--on stranger --seeds 10", 0, "stranger: 10 of 10");
+        finds("SessionIsProof", "--on stranger", "the stranger");
+    }
+
+    #[test]
+    #[ignore = "make model-test"]
     fn the_planted_faults_of_sites_are_found() {
         finds("EarlyAck", "--on sites --focus Post,Reconnect --seed 4", "early acknowledgement");
         finds("BornRead", "--on sites --focus Post,MarkRead --seed 3", "born read");

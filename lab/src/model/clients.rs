@@ -38,6 +38,14 @@ impl Clients {
         self.sessions.insert(name.into(), Session::new(name, site, self.count));
     }
 
+    /// Begins the session `key`, in which `name` logs in with the `password` and the `new_password` in `login`.
+    pub(super) fn log_in_with(&mut self, key: &str, name: &str, login: Value) {
+        self.count += 1;
+        self.hang_up(key);
+        self.sessions.insert(key.into(), Session::new(name, 0, self.count));
+        self.session(key).login = login;
+    }
+
     pub(super) fn hang_up(&mut self, name: &str) {
         self.sessions.get_mut(name).into_iter().for_each(|it| it.hang_up(&mut *self.driver));
     }

@@ -34,7 +34,7 @@ pub(crate) struct ModelArgs {
         long,
         value_name = "STAGE,…",
         value_delimiter = ',',
-        default_value = "raft,sequencer,sites"
+        default_value = "raft,sequencer,sites,stranger"
     )]
     on: Vec<Stage>,
     /// The first seed

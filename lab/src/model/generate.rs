@@ -109,6 +109,9 @@ struct Generator {
 
 /// If `focus` names kinds of action, a history has these, and those that none goes without.
 pub(crate) fn draw(stage: Stage, seed: u64, focus: &[String]) -> Story {
+    if stage == Stage::Stranger {
+        return super::stranger::draw(seed);
+    }
     let mut rng = stream(seed, "history", 0);
     let mut urn = Vec::new();
     let configure = Sort::Event(EventKind::Configure);
@@ -217,7 +220,7 @@ impl Generator {
                 {
                     self.situation.chat.apply(who, deed);
                 }
-                Action::Deed(..) => {}
+                Action::Deed(..) | Action::Theft(_) => {}
             }
             let is_free = !matches!(&action, Action::Deed(_, it) if it.new_message().is_some());
             all.push(action);

@@ -7,7 +7,8 @@
 //! ```
 //!
 //! The drivers are [`Simulation`](crate::sim::Simulation) and [`Team`](crate::torture::team::Team).
-//! Reading order: [`chat`], [`story`], [`situation`], [`generate`], [`play`], [`judge`], [`known`].
+//! Reading order: [`chat`], [`story`], [`situation`], [`generate`], [`play`], [`judge`], [`known`]. [`stranger`] has short histories
+//! of its own, about a stolen session.
 
 mod backlog;
 pub(crate) mod chat;
@@ -27,3 +28,4 @@ mod session;
 mod settings;
 mod situation;
 pub(crate) mod story;
+mod stranger;

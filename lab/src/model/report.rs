@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use strum::VariantArray;
+
 use super::generate::Sort;
 use super::play::{Ending, Run};
 use super::story::Stage;
+use super::stranger::StepKind;
 
 /// Who did what, and what the judge has found.
 pub(super) fn narrate(stage: Stage, run: &Run) -> String {
@@ -13,7 +16,11 @@ pub(super) fn narrate(stage: Stage, run: &Run) -> String {
         Stage::Sites => format!("{name} ({} at s{})", it.role, it.home),
         _ => format!("{name} ({})", it.role),
     });
-    let mut lines = vec![format!("  With {}:", people.collect::<Vec<_>>().join(", "))];
+    let people = match stage {
+        Stage::Stranger => "ann, bob and a stranger".into(),
+        _ => people.collect::<Vec<_>>().join(", "),
+    };
+    let mut lines = vec![format!("  With {people}:")];
     for (action, ending) in &run.lines {
         let remark = match ending {
             Ending::Allowed => "",
@@ -33,7 +40,13 @@ pub(super) struct Tally(BTreeMap<&'static str, [usize; 3]>);
 
 impl Tally {
     pub(super) fn new(stages: impl Iterator<Item = Stage>) -> Self {
-        Self(stages.flat_map(Sort::all).map(|it| (it.name(), [0; 3])).collect())
+        let names = stages.flat_map(|stage| -> Vec<&str> {
+            match stage {
+                Stage::Stranger => StepKind::VARIANTS.iter().map(Into::into).collect(),
+                _ => Sort::all(stage).map(Sort::name).collect(),
+            }
+        });
+        Self(names.map(|name| (name, [0; 3])).collect())
     }
 
     pub(super) fn add(&mut self, run: &Run) {
@@ -51,7 +64,7 @@ impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "ACTION        ALLOWED  REFUSED  AVOIDED")?;
         self.0.iter().try_for_each(|(name, [allowed, refused, avoided])| {
-            write!(f, "\n{name:<12} {allowed:>8} {refused:>8} {avoided:>8}")
+            write!(f, "\n{name:<14} {allowed:>6} {refused:>8} {avoided:>8}")
         })
     }
 }

@@ -8,6 +8,7 @@ use super::driver::{CANNOT_RUN, Checked, Driver, Finding};
 use super::known::Known;
 use super::play::{Ending, Run, play};
 use super::story::{Stage, Story};
+use super::stranger;
 use crate::sim::Simulation;
 use crate::testkit::process::{PORT_IS_TAKEN, STARTS_MAX};
 use crate::torture::team::{Bucket, Store, Team};
@@ -47,12 +48,15 @@ impl Runner {
 
     fn run_once(&mut self, story: &Story, avoided: &[&Known]) -> Checked<Run> {
         let driver = self.driver(story)?;
-        let mut run = catch_unwind(AssertUnwindSafe(|| play(story, driver, avoided)))
-            .unwrap_or_else(|_| Run {
-                lines: story.actions.iter().map(|it| (it.clone(), Ending::Unanswered)).collect(),
-                tried: story.actions.clone(),
-                finding: Some(Finding::new("panic", "its message is on standard error")),
-            });
+        let play = || match story.stage {
+            Stage::Stranger => stranger::play(story, driver),
+            _ => play(story, driver, avoided),
+        };
+        let mut run = catch_unwind(AssertUnwindSafe(play)).unwrap_or_else(|_| Run {
+            lines: story.actions.iter().map(|it| (it.clone(), Ending::Unanswered)).collect(),
+            tried: story.actions.clone(),
+            finding: Some(Finding::new("panic", "its message is on standard error")),
+        });
         if self.stop.try_recv() != Err(TryRecvError::Empty) {
             return Err(Finding::new(CANNOT_RUN, "stopped"));
         }

@@ -70,6 +70,8 @@ pub(super) struct Session {
     site: Site,
     /// What its secret is made of.
     label: String,
+    /// The fields of CLIENT_JOIN that prove the name.
+    pub(super) login: Value,
     conn: Option<Conn>,
     connections: usize,
     is_welcome: bool,
@@ -87,7 +89,16 @@ impl Session {
     /// No other session has the same `number`.
     pub(super) fn new(name: &str, site: Site, number: usize) -> Self {
         let (label, screen) = (format!("{name} {number} "), Screen::new(name));
-        Self { name: name.into(), site, label, screen, connections: number, ..Self::default() }
+        let login = json!({"password": token_of(name)});
+        Self {
+            name: name.into(),
+            site,
+            login,
+            label,
+            screen,
+            connections: number,
+            ..Self::default()
+        }
     }
 
     pub(super) fn site(&self) -> Site {
@@ -150,7 +161,8 @@ impl Session {
         self.conn = driver.connect(self.site, self.connections, is_operator);
         let Some(conn) = self.conn.filter(|_| !is_operator) else { return };
         let content = json!({
-            "password": token_of(&self.name), "secret": Secret::named(&self.label), "connection": self.connections,
+            "password": self.login["password"], "new_password": self.login["new_password"],
+            "secret": Secret::named(&self.label), "connection": self.connections,
             "after": self.screen.position(""), "accepts": ["UPDATE", "PRESENCE"], "visits": true,
         });
         driver.send(conn, &json!({"type": "CLIENT_JOIN", "message_id": "hello", "sender_id": self.name, "content": content}));

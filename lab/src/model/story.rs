@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::chat::deed::{Deed, Verb};
 use super::chat::{Chat, Name, Role, Site};
+use super::stranger::{Step, StepKind};
 
 /// The people who are there from the beginning. Their homes are the sites in turn.
 pub(crate) const FOUNDERS: [(&str, Role); 5] = [
@@ -35,6 +36,8 @@ pub(crate) enum Stage {
     Sites,
     /// Real processes, with their files and backups in a bucket; needs `weed`
     Torture,
+    /// One simulated cluster of raft, in which a stranger has a session of an account
+    Stranger,
 }
 
 impl Stage {
@@ -79,6 +82,7 @@ impl Story {
 pub(crate) enum Action {
     Deed(Name, Deed),
     Event(Event),
+    Theft(Step),
 }
 
 /// What an operator does, or what goes wrong.
@@ -170,6 +174,7 @@ impl Action {
         match self {
             Self::Deed(_, deed) => Verb::from(deed).into(),
             Self::Event(event) => EventKind::from(event).into(),
+            Self::Theft(step) => StepKind::from(step).into(),
         }
     }
 }
@@ -178,6 +183,7 @@ impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let event = match self {
             Self::Deed(who, deed) => return write!(f, "{who} {deed}"),
+            Self::Theft(step) => return write!(f, "{step}"),
             Self::Event(event) => event,
         };
         match event {

@@ -50,7 +50,7 @@ const TABLE: &[(&[Kind], Cover)] = &[
     (&[K::Import], Events(&[E::Move])),
     (&[K::Upload, K::FileSynced], Implied("the HTTP API sends them for the deed Upload")),
     (&[K::Erase], Implied("real servers erase deleted texts within seconds")),
-    (&[K::Upgrade, K::Migrate], Implied("each new cluster announces its version")),
+    (&[K::Upgrade, K::Migrate, K::Rules0_6], Implied("each new cluster announces its version")),
     (&[K::LeaveRoom], Left("it ends a subscription and no right; the people of `make sim` send it")),
     (&[K::Forget], Left("the model has no time; `make sim` and `make year` check retention")),
     (&[K::Rename], Left("only guests without an account change their names, and the model has none")),
@@ -94,7 +94,7 @@ fn the_generated_deeds_send_what_the_table_says() {
                     sent.insert((action.name(), frame["type"].as_str().unwrap().to_string()));
                     situation.chat.apply(who, deed);
                 }
-                Action::Deed(..) => {}
+                Action::Deed(..) | Action::Theft(_) => {}
             }
         }
     }

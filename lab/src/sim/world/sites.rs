@@ -4,6 +4,7 @@
 //! The other faults are actions of the history, so that they shrink with it.
 
 mod events;
+mod workers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -13,6 +14,7 @@ use roundtable::server::Design;
 use roundtable::server::settings::{Admission, Retain, UNCOMMITTED_BYTES_MAX};
 use serde_json::Value;
 
+use self::workers::Workers;
 use super::World;
 use crate::model::chat::{Chat, Place, Site};
 use crate::model::driver::{Checked, Conn, Driver, Finding, Machines, Ms};
@@ -43,6 +45,7 @@ pub(crate) struct Simulation {
     next_round: Micros,
     /// Whether all servers were voters at the last round, which came after the last fault.
     has_recovered: bool,
+    workers: Option<Workers>,
 }
 
 fn hosts(site: Site) -> Range<Host> {
@@ -84,6 +87,7 @@ impl Simulation {
             faults_end: 0,
             next_round: 0,
             has_recovered: false,
+            workers: (stage == Stage::Stranger).then(Workers::default),
         }
     }
 
@@ -118,6 +122,9 @@ impl Driver for Simulation {
             self.has_recovered =
                 self.sites.iter().all(|site| Self::complete(&mut self.world, *site));
             self.next_round = now + ROUND;
+        }
+        if let Some(workers) = &mut self.workers {
+            workers.work(&mut self.world);
         }
         while self.world.agenda.now() < now + MOMENT && self.world.goes_on() {}
         self.world.violation.take().map_or(Ok(()), |it| Err(Finding::new(it.invariant, it.detail)))
@@ -215,6 +222,10 @@ impl Driver for Simulation {
             }
         }
         Ok(())
+    }
+
+    fn take_mails(&mut self) -> Vec<(String, String)> {
+        self.workers.iter_mut().flat_map(|workers| workers.mails.drain(..)).collect()
     }
 
     fn machines(&mut self) -> Option<&mut dyn Machines> {
