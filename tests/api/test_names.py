@@ -1,5 +1,6 @@
 """Titles and display names in the HTTP API, the protocol, the search and the commands."""
 
+import contextlib
 import json
 import socket
 import subprocess
@@ -75,6 +76,7 @@ class Names(unittest.TestCase):
         self.assertEqual([pipe("Layofs Q1"), pipe("Layoffs Q1")], [(1, True), (0, False)])
         self.assertEqual([it["name"] for it in self.mika.ask(self.server, "GET", "rooms")[1]["rooms"]], ["hr"])
         self.assertEqual([pipe("fresh"), pipe("fresh"), pipe("Team Room", "guest"), pipe("Team Room")], [(0, True), (0, False)] * 2)
+        self.assertEqual([pipe("ci.prod"), pipe("2027"), pipe("Release notes")], [(0, True)] * 3)
         self.assertIn("makes a public room", self.cluster.operate("user", "add", "hook", "--webhook", "ops").stderr)
         self.assertIn("No record names", self.cluster.operate("audit", "Layofs Q1").stderr)
 
@@ -118,6 +120,21 @@ class Names(unittest.TestCase):
         self.server.start()
         self.cluster.wait()
         self.assertEqual(inboxes(), before)
+
+    def test_a_listed_mention_is_exact_and_the_answer_names_who_is_missed(self):
+        meant, other = self.person("max", "Max"), self.person("mpower", "Max Power")
+
+        def post(room, **body):
+            return self.mika.ask(self.server, "POST", f"rooms/{room}/messages", json.dumps(body), {"Content-Type": "application/json"})
+
+        index = post("plans", text="@max power supply failed", mentions=["max"])[1]["id"]
+        self.assertEqual([[item["index"] for item in self.ask(bot, "INBOX")["content"]["items"]] for bot in (meant, other)], [[index], []])
+        self.assertEqual(post("plans", text="hello", mentions=["max"])[0], 400)
+        room = self.make("board", "Board", private=True)
+        self.assertEqual(post(room, text="@max, look")[1]["missed"], [{"mention": "max", "why": "not_in_room", "users": ["max"]}])
+        with contextlib.closing(self.mika.connect(self.server)) as connection:
+            answer = self.mika.begin(connection, "PATCH", f"rooms/plans/messages/{index}", "@mxa look")
+            self.assertEqual(answer.getheader("Roundtable-Missed"), "@mxa notifies nobody: nobody has this name")
 
     def test_a_display_name_leads_to_its_account(self):
         chloe = self.person("chloe", "Chloé Martin")

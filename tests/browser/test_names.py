@@ -57,6 +57,19 @@ class Team(Case):
         page.wait_for("#title", "Hugo Roth")
         self.warns("ask @Anna Berg first", "Anna Berg is not in this conversation")
 
+    def test_a_chosen_name_is_exact_and_a_group_names_whom_it_misses(self):
+        page = self.page
+        page.type("#field", "@Anna Ko")
+        page.wait_for("#suggestions", "Anna Kowalski")
+        page.type("#field", ENTER + "Berg has called" + ENTER)
+        page.until("anna is mentioned", lambda: page.texts(".body .at") == ["@Anna Kowalski"])
+        self.assertEqual([len(self.ask(name, "INBOX")["items"]) for name in ("anna", "berg")], [1, 0])
+        self.ask("mika", "TEAM", kind="group", name="oncall", members=["hugo", "eve"])
+        self.ask("mika", "ROOM", "plans", private=True)
+        self.warns("@oncall the database is down", "Eve Adler, Hugo Roth are not in #Plans")
+        page.click("#notice button")
+        page.wait_for("#notice", "You invited")
+
     def test_a_slip_hits_nobody_and_a_logout_leaves_no_text(self):
         page = self.page
         self.ask("mika", "ROOM", "plans", title="Merger", description="Takeover")

@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import hashlib
 import http.client
 import json
 import os
@@ -10,7 +11,7 @@ import subprocess
 import time
 
 from tests.harness.browser import PASSWORD
-from tests.harness.servers import DEADLINE
+from tests.harness.servers import DEADLINE, Client
 
 THREE = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
 
@@ -26,6 +27,19 @@ def join(server, name, password=PASSWORD, **more):
     """The code of the refusal, or "in"."""
     answer = ask(server, "CLIENT_JOIN", {"password": password, **more}, name)
     return "in" if answer.get("authenticated") else answer["code"]
+
+
+def new_token():
+    """A token, and the id under which the servers know it."""
+    bits = os.urandom(16)
+    return f"rt-{bits.hex()}", hashlib.sha256(b"roundtable session secret, token\0" + bits).hexdigest()[:32]
+
+
+def make_token(server, name, password, request=("LOGIN", "token")):
+    token, known = new_token()
+    with Client(server, name, password, rooms=()) as client:
+        client.ask(request[0], content={"kind": request[1], "token": known, "device": "IRC"})
+    return token
 
 
 def come_back(server, mock, person, **claims):

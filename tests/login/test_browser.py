@@ -20,8 +20,11 @@ def arrive(browser, selector):
     browser.until(f"{selector} is shown", is_there)
 
 
-def make_token(browser):
+def make_token(browser, code=None):
     browser.type("[name=device]", "IRC on my laptop" + ENTER)
+    if code:
+        browser.type("[name=proof] [name=password]", PASSWORD + ENTER)
+        browser.type("input[name=code]", code + ENTER)
     browser.wait_for(".devices", "IRC on my laptop")
     return browser.js("return document.querySelector('[name=token]').value")
 
@@ -125,6 +128,7 @@ class InBrowser(Case):
         browser.click("#me")
         browser.click("[name=link] button")
         browser.click(".question .danger")
+        browser.type("[name=proof] [name=password]", PASSWORD + ENTER)
         arrive(browser, "body:not(:has(.sheet)) #chat")
         browser.say("linked")
         self.assertEqual(join(chat.servers[0], "ann"), "WRONG_PASSWORD")
@@ -135,6 +139,25 @@ class InBrowser(Case):
         arrive(browser, "#chat")
         browser.say("invited")
         self.assertRegex(chat.operate("user", "list").stdout, r"ann +member +sign-on.*\nbob +member +sign-on.*\n$")
+
+    def test_an_old_sign_on_is_repeated_before_a_token_is_made(self):
+        mock = self.closing(Mock(self.folder()))
+        chat = self.cluster(THREE[:1], *mock.flags, has_key=True)
+        chat.operate("settings", "set", "oidc-login-for=1d")
+        browser = self.browser(chat.url(), authority=save_authority(chat))
+        browser.click("#sign-on")
+        arrive(browser, "#chat")
+        browser.server()
+        # The servers compute the time of a sign-on from its end, so this makes it a day old.
+        chat.operate("settings", "set", "oidc-login-for=2d")
+        browser.click("#me")
+        browser.type("[name=device]", "IRC" + ENTER)
+        browser.wait_for(".question", "needs a recent sign-on")
+        browser.click(".question .danger")
+        arrive(browser, "body:not(:has(.sheet)) #chat")
+        browser.server()
+        browser.click("#me")
+        self.assertEqual(irc(chat.servers[0], "ann", make_token(browser)), "001")
 
     def test_second_factor(self):
         chat = self.cluster(THREE[:1], "--guests", "no", has_key=True)
@@ -149,7 +172,7 @@ class InBrowser(Case):
         browser.type("[name=factor] input", PASSWORD + ENTER)
         app = set_up_factor(browser)
         browser.server()
-        self.assertEqual([irc(server, "ann", it) for it in (PASSWORD, make_token(browser))], ["464", "001"])
+        self.assertEqual([irc(server, "ann", it) for it in (PASSWORD, make_token(browser, app.recovery[1]))], ["464", "001"])
         browser.screenshot("factor-account")
         browser.click(".sheet [title=Close]")
         browser.click("#leave")

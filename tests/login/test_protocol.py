@@ -1,6 +1,5 @@
 """Single sign-on, JWTs and the second factor at real servers, without a browser."""
 
-import hashlib
 import os
 import re
 import shutil
@@ -12,18 +11,20 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest.mock import patch
 
 from tests.harness.browser import PASSWORD, Case
-from tests.harness.doors import THREE, App, ask, come_back, irc, join, post, sign_on
+from tests.harness.doors import (
+    THREE,
+    App,
+    ask,
+    come_back,
+    irc,
+    join,
+    make_token,
+    post,
+    sign_on,
+)
 from tests.harness.providers import AUDIENCE, CLIENT, Key, Mock, flags_for
 from tests.harness.servers import DEADLINE, ENV, PROGRAM, Client, until
 from tests.harness.stores import Relay, write_certificate
-
-
-def make_token(server, name, password, request=("LOGIN", "token")):
-    bits = os.urandom(16)
-    with Client(server, name, password, rooms=()) as client:
-        known = hashlib.sha256(b"roundtable session secret, token\0" + bits).hexdigest()[:32]
-        client.ask(request[0], content={"kind": request[1], "token": known, "device": "IRC"})
-    return f"rt-{bits.hex()}"
 
 
 def browser_token(server, name):
@@ -122,10 +123,12 @@ class SignOn(WithMock):
             self.assertIn("news", [room["room_id"] for room in ann.ask("ROOMS")["content"]["rooms"]])
         self.assertEqual(sign_on(server, mock, "ann", preferred_username="bob")["name"], "ann")
         of_bot, of_browser = self.chat.operate("user", "token", "bob").stdout.strip(), browser_token(server, "bob")
-        for token in ("rt-" + "0" * 32, of_bot, make_token(server, "bob", PASSWORD)):
+        for token in ("rt-" + "0" * 32, of_bot, of_browser, make_token(server, "bob", PASSWORD)):
             self.refused(sign_on(server, mock, "robert", ["bob", token]), "has ended")
-        self.refused(sign_on(server, mock, "ann", ["bob", of_browser]), "another account")
-        self.assertEqual(sign_on(server, mock, "robert", ["bob", of_browser])["name"], "bob")
+        of_link = make_token(server, "bob", PASSWORD, ("ACCOUNT", "link"))
+        self.assertEqual(join(server, "bob", of_link), "WRONG_PASSWORD")
+        self.refused(sign_on(server, mock, "ann", ["bob", of_link]), "another account")
+        self.assertEqual(sign_on(server, mock, "robert", ["bob", of_link])["name"], "bob")
         self.assertEqual([join(server, "bob", it) for it in (PASSWORD, of_browser, of_bot)], ["WRONG_PASSWORD", "WRONG_PASSWORD", "in"])
         invitation = ["cem", self.chat.invite("cem").rpartition(":")[2]]
         self.assertEqual(sign_on(server, mock, "ann", invitation, sub="new")["name"], "cem")

@@ -9,7 +9,7 @@ import re
 import time
 
 from tests.harness.browser import PASSWORD
-from tests.harness.doors import App, join
+from tests.harness.doors import App, ask, join
 from tests.harness.exports import slack
 from tests.harness.servers import DEADLINE, Client, free_port, until
 from tests.mail.post import SECRET, URL, MailCase, Post, link_in, secret_in
@@ -103,6 +103,19 @@ class Mail(MailCase):
         self.assertEqual([join(server, "bob", secret, new_password="another phrase", code=it) for it in (None, app.recovery[1])], ["CODE_NEEDED", "in"])
         self.assertEqual(join(server, "bob", "another phrase"), "CODE_NEEDED")
         self.assertEqual(len(self.post.mails), 3)
+
+    def test_a_confirmed_address_logs_in_and_is_informed_when_it_is_replaced(self):
+        self.start()
+        server = self.chat.servers[0]
+        self.confirm("bob")
+        self.does("alice", "MAIL", kind="set", email="Alice Berg <alice@example.org>")
+        self.assertEqual(ask(server, "CLIENT_JOIN", {"password": PASSWORD}, "Bob@Example.org")["user"], "bob")
+        attempts = [("bob@example.org", "a wrong phrase"), ("alice@example.org", PASSWORD), ("nobody@example.org", PASSWORD)]
+        refusals = [ask(server, "CLIENT_JOIN", {"password": password}, address) for address, password in attempts]
+        self.assertEqual(refusals, [{**refusals[0], "code": "WRONG_PASSWORD"}] * 3)
+        self.does("bob", "MAIL", kind="set", email="robert@example.org")
+        self.assertNotIn("robert", self.post.wait("bob", "was changed").text)
+        self.assertEqual(join(server, "bob@example.org"), "WRONG_PASSWORD")
 
     def test_a_collected_mail_waits_for_the_quiet_hours_and_has_only_what_may_be_read(self):
         self.start()

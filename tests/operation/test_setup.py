@@ -11,6 +11,14 @@ from tests.harness.servers import ENV, PROGRAM, Server, until
 
 
 class Setup(MachineCase):
+    def test_init_repeats_after_the_first_admin_has_left(self):
+        (machine,) = self.machines(1)
+        machine.set_up("init", "--admin", "ann")
+        machine.operate("user", "add", "bob", "--role", "admin", "--bot")
+        machine.operate("user", "remove", "ann")
+        self.assertNotIn("#invitation", machine.set_up("init", "--admin", "ann").stdout)
+        self.assertIn("only the first account", machine.set_up("init", "--admin", "cem", code=2).stderr)
+
     def test_one_command_on_each_machine(self):
         first, second, third = self.machines(3)
         said = first.set_up("init", "--chat-url", "chat.test:8443")

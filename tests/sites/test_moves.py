@@ -10,6 +10,7 @@ from unittest import mock
 
 from tests.harness import servers
 from tests.harness.bots import Bot, save_authority
+from tests.harness.doors import ask, join, make_token, new_token
 from tests.harness.exports import generate
 from tests.harness.offices import PASSWORD, Office, SiteCase, start, wait_for_links
 from tests.harness.servers import Client, until
@@ -153,6 +154,21 @@ class Moves(Offices):
         page.wait_for(".message .body", "before the move")
         page.until("it has the draft", lambda: page.js("return document.querySelector('#field').value") == "a draft")
         page.screenshot("sites-moved")
+
+    def test_the_code_of_a_move_logs_in_once_and_only_at_the_new_site(self):
+        oslo, lyon = self.offices([1, 1])
+        self.person(oslo, "ann")
+        [old_site], [new_site] = oslo.servers, lyon.servers
+        former = make_token(old_site, "ann", PASSWORD, ("ACCOUNT", "remember"))
+        depart = {"kind": "depart", "name": "ann", "token": former}
+        self.assertEqual(ask(old_site, "LOGIN", depart)["code"], "NOT_ALLOWED")
+        oslo.operate("user", "move", "ann", "--to", "lyon")
+        departed = ask(old_site, "LOGIN", depart)
+        (first, first_id), (second, second_id) = new_token(), new_token()
+        arrive = {"kind": "arrive", "code": departed["code"]}
+        self.assertEqual(ask(new_site, "LOGIN", {**arrive, "token": first_id}), {"kind": "arrived", "key": departed["key"], "logged_in": True})
+        self.assertEqual([ask(site, "LOGIN", {**arrive, "token": second_id}).get("key") for site in (new_site, old_site)], [None] * 2)
+        self.assertEqual([join(new_site, "ann", token) for token in (first, second, former)], ["in", "WRONG_PASSWORD", "WRONG_PASSWORD"])
 
     @unittest.skipUnless(os.environ.get("OLD_SITES"), "make upgrade-test builds version 0.4.0")
     def test_released_sites_are_upgraded_in_turn(self):
