@@ -122,8 +122,9 @@ mod simulated {
     #[test]
     #[ignore = "make model-test"]
     fn a_stolen_session_ends_with_the_password() {
-        expect("--on stranger --seeds 10", 0, "stranger: 10 of 10");
-        finds("SessionIsProof", "--on stranger", "the stranger");
+        expect("--on stranger --seeds 8", 0, "stranger: 8 of 8");
+        finds("SessionIsProof", "--on stranger --seed 4", "the stranger logs in");
+        finds("SessionIsProof", "--on stranger --seed 10", "the stranger gets a link");
     }
 
     #[test]

@@ -19,7 +19,7 @@ class Team(Case):
         self.page = self.browser(self.servers.url() + "#plans")
         self.page.log_in("mika", PASSWORD)
 
-    def ask(self, name, kind, room="", **content):
+    def ask(self, name, kind, room="", /, **content):
         with Client(self.servers.servers[0], name, PASSWORD if name == "mika" else self.bots[name].token, []) as client:
             return client.ask(kind, room_id=room, content=content).get("content", {})
 

@@ -499,7 +499,9 @@ class WorkingDay(MailCase, TeamCase):
         jose, self.chat = self.jose, self.servers
         self.turn_on(jose.js("return location.origin + '/'"))
         jose.click("#me")
-        submit(jose, "address", "saved", "jose@example.org")
+        jose.type("[name=address] input", "jose@example.org" + ENTER)
+        jose.type("[name=proof] [name=password]", PASSWORD + "!" + ENTER)
+        jose.wait_for("[name=address] .outcome", "saved")
         jose.go(link_in(self.post.wait("jose", "Confirm")))
         submit(jose, "confirm", "is confirmed")
         jose.js("for (const one of document.querySelectorAll('dialog[open]')) one.close()")

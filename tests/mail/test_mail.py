@@ -173,7 +173,8 @@ class Mail(MailCase):
     def test_wrong_requests_and_settings_are_refused(self):
         self.start(has_key=True)
         for name, content, reason in (
-            ("bob", {"kind": "set", "email": "a@b\r\nBcc: c@d"}, "looks like"),
+            ("bob", {"kind": "set", "email": "a@b\r\nBcc: c"}, "looks like"),
+            ("bob", {"kind": "set", "email": "a@b\r\nBcc: c@d"}, "not several"),
             ("bob", {"kind": "test"}, "confirm your"),
             ("bob", {"kind": "invite", "name": "alice", "email": "a@b"}, "NOT_ALLOWED"),
             ("alice", {"kind": "invite", "name": "bob", "email": "a@b"}, "without a password"),

@@ -63,9 +63,6 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         return Ok(());
     }
     check_change(&engine.storage, &engine.log, core, msg, &asked)?;
-    if let Some((way, owner)) = way_opened_by(&asked) {
-        must_prove(engine, core, request, way, owner)?;
-    }
     let AccountEntry { webhook, restricted, .. } = parse(msg)?;
     if restricted {
         if !matches!(
@@ -83,6 +80,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     if let AccountContent::Access { room, .. } = &asked {
         names::must_be_no_title(engine, core, request, room)?;
+    }
+    // Last, so that nobody types a password for a change that is refused anyway.
+    if let Some((way, owner)) = way_opened_by(&asked) {
+        must_prove(engine, core, request, way, owner)?;
     }
     // Others at the same address can use up the allowance. That must not stop an admin, or the closing of a room.
     if let AccountContent::Access { change: AccessChange::Invite(_), .. } = asked {
