@@ -23,6 +23,8 @@ const PROBE: &str = "probe";
 const STRANGE_PASSWORD: &str = "the stranger's password";
 /// The servers have sent each mail that is due after this time.
 const MAIL_WAIT: Ms = 600;
+/// A server distrusts a leap of its clock until the heartbeats of the others show it, too.
+const CLOCK_WAIT: Ms = 1000;
 /// A new server ends the proof of a password, so ann logs in again.
 const LOGINS_MAX: usize = 10;
 
@@ -119,6 +121,7 @@ impl Player {
             Step::Hour => {
                 self.clients.await_recovery()?;
                 self.clients.driver.perform(&Event::Day)?;
+                self.clients.pause(CLOCK_WAIT)?;
             }
             Step::Steal => {
                 self.loot.push(("ann".into(), self.browser.clone()));
