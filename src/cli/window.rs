@@ -19,7 +19,6 @@ use super::command;
 use super::render::{Style, counted, day, event_line, is_mention, local, message_line, plain};
 use crate::client::{Change, ClientEvent, Delivery, Question};
 use crate::domain::ids::partners;
-use crate::domain::mentions::exact;
 use crate::domain::{ChatText, Message};
 use crate::visible::visible;
 use account::Account;
@@ -362,13 +361,12 @@ impl Window {
         let begun = typed[start..].to_lowercase();
         let people = self.people.names().into_iter().filter(|name| **name != self.username);
         let command = command::split(typed).map(|(word, _)| word);
+        let is_text = matches!(command, None | Some("me" | "reply" | "also" | "edit" | "later"));
+        if let Some(mentions) = self.people.complete_mention(typed).filter(|_| is_text) {
+            return mentions;
+        }
         let all: Vec<String> = match (command, start) {
             (Some(_), 0) => command::words(&self.design).map(|word| format!("{word} ")).collect(),
-            (None | Some("me" | "reply" | "also" | "edit" | "later"), _)
-                if begun.starts_with('@') && self.people.is_answered =>
-            {
-                people.map(|name| format!("@{name}{}", exact::SPACE)).collect()
-            }
             _ if begun.starts_with('@') => people.map(|name| format!("@{name} ")).collect(),
             (Some("join" | "leave" | "who"), _) => {
                 let rooms = self.rooms.iter().chain(&self.listed).chain(&self.account.background);

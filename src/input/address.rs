@@ -81,8 +81,23 @@ pub(crate) fn web_url(text: &str) -> Result<String, String> {
     if authority.contains('@') {
         return Err("give an address without a user or a password before an @".into());
     }
-    let (host, port) = authority.split_at(authority.find(':').unwrap_or(authority.len()));
+    let after_ipv6 = authority.find(']').unwrap_or(0);
+    let port_at = authority[after_ipv6..].find(':').map_or(authority.len(), |at| after_ipv6 + at);
+    let (host, port) = authority.split_at(port_at);
+    let is_slip = ["http", "https"].contains(&&*host.to_ascii_lowercase()) && !path.is_empty();
+    if is_slip || !port.is_empty() && port[1..].parse::<u16>().is_err() {
+        return Err(
+            "give an address such as https://example.org/ or https://example.org:8443/".into()
+        );
+    }
+    let is_host = |host: &String| match host.strip_prefix('[') {
+        Some(address) => address.ends_with(']'),
+        None => {
+            !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c))
+        }
+    };
     let host = ascii_host(host)
+        .filter(is_host)
         .ok_or("give an address whose host has only letters, digits, dots and hyphens")?;
     Ok(format!("{scheme}://{host}{port}{path}/"))
 }
@@ -197,6 +212,16 @@ mod tests {
         );
         assert_eq!(TypedAddress::parse("müller.example:1").unwrap().host, "xn--mller-kva.example");
         assert_eq!(contact("Ops <ops@example.org>").unwrap(), "mailto:ops@example.org");
+        for slip in [
+            "https//a.example",
+            "https:/a.example",
+            "https://https://a.example",
+            "https://a.example,",
+            "a.example:80x",
+        ] {
+            assert!(web_url(slip).is_err(), "{slip}");
+        }
+        assert_eq!(web_url("http://[::1]:7001").unwrap(), "http://[::1]:7001/");
         assert!(!web_url("https://key:secret@s3.example.org").unwrap_err().contains("secret"));
         assert_eq!(
             meeting_url("meet.example.org/?room=").unwrap(),

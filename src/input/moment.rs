@@ -18,8 +18,7 @@ use super::duration;
 const MORNING: Time = Time::constant(9, 0, 0, 0);
 /// The most words of a time.
 const WORDS_MAX: usize = 8;
-const NO_TIME: &str =
-    "begins with no time such as 20m, 17:00, tomorrow 9:00, monday or 2027-03-29 09:00";
+const EXAMPLES: &str = "write one such as 20m, 17:00, tomorrow 9:00, monday or 2027-03-29 09:00";
 
 /// A time, and the words after it.
 struct Moment<'a> {
@@ -33,24 +32,28 @@ struct Moment<'a> {
 
 /// The time that `text` begins with, in milliseconds since 1970, and the rest of `text`.
 pub(crate) fn leading<'a>(text: &'a str, now: &Zoned) -> Result<(u64, &'a str), String> {
-    let (then, rest) = match before_colon(text, now) {
-        Some(found) => found,
-        None => without_colon(text, now)?,
+    let colon = at_colon(text);
+    let ended = colon.and_then(|(time, rest)| {
+        Some((moment(time, now).filter(|found| found.rest.is_empty())?.then, rest))
+    });
+    let (then, rest) = match (ended, colon) {
+        (Some(found), _) => found,
+        (None, Some((time, _))) => without_colon(text, now).map_err(|_| {
+            format!("begins with {time:?}, which is not understood as a time; {EXAMPLES}")
+        })?,
+        (None, None) => without_colon(text, now)?,
     };
     let ms = u64::try_from(then.timestamp().as_millisecond()).ok().filter(|_| then > *now);
     Ok((ms.ok_or("names a time that has passed")?, rest))
 }
 
-/// The time before the first colon that ends a word, if nothing else stands there, and the text after that colon.
-fn before_colon<'a>(text: &'a str, now: &Zoned) -> Option<(Zoned, &'a str)> {
+/// What stands before and after the first colon that ends one of the first words.
+fn at_colon(text: &str) -> Option<(&str, &str)> {
     let mut rest = text;
     for _ in 0..WORDS_MAX {
         let (word, after) = split(rest);
         if word.ends_with(':') {
-            let time = text[..text.len() - after.len()].trim_end().strip_suffix(':')?;
-            return moment(time, now)
-                .filter(|found| found.rest.is_empty())
-                .map(|found| (found.then, after));
+            return Some((text[..text.len() - after.len()].trim_end().strip_suffix(':')?, after));
         }
         rest = after;
     }
@@ -58,7 +61,9 @@ fn before_colon<'a>(text: &'a str, now: &Zoned) -> Option<(Zoned, &'a str)> {
 }
 
 fn without_colon<'a>(text: &'a str, now: &Zoned) -> Result<(Zoned, &'a str), String> {
-    let Moment { then, rest, is_complete, doubtful } = moment(text, now).ok_or(NO_TIME)?;
+    let Moment { then, rest, is_complete, doubtful } = moment(text, now).ok_or_else(|| {
+        format!("begins with no time, or with a day that does not exist; {EXAMPLES}")
+    })?;
     match doubtful.filter(|_| !rest.is_empty()).or_else(|| may_continue(rest, is_complete)) {
         Some(word) => Err(format!(
             "is ambiguous at {word:?}, which may belong to the time or to the text; end the time with a colon, as in \"tomorrow 17:00: TEXT\""

@@ -23,7 +23,7 @@ enum Field {
 /// The labels of each field, in small letters and without separators.
 const LABELS: [(Field, &str); 3] = [
     (Field::User, "accesskeyid accesskey user username"),
-    (Field::Secret, "secretaccesskey secretkey clientsecret secret password pass"),
+    (Field::Secret, "secretaccesskey secretkey clientsecret secret password passwd pass pwd pw"),
     (Field::Token, "sessiontoken securitytoken"),
 ];
 
@@ -94,9 +94,20 @@ pub(crate) fn secret(text: &str) -> Result<String, String> {
     }
     match plain_lines(text)[..] {
         [] => Ok(String::new()),
+        [line] if is_assignment(line) => Err(
+            "it sets a variable that is empty or names no secret; write the secret alone, or as PASSWORD=\"…\"".into(),
+        ),
         [line] => Ok(line.into()),
         ref lines => Err(format!("it has {} lines; it must have the secret alone", lines.len())),
     }
+}
+
+/// Whether `line` looks like `SMTP_KEY=…` or `PASSWORD=`, and not like a secret with an equals sign, as Base64 has.
+fn is_assignment(line: &str) -> bool {
+    line.trim_start_matches("export ").split_once('=').is_some_and(|(label, _)| {
+        let is_variable = label.chars().all(|c| c.is_ascii_uppercase() || c == '_');
+        is_variable && (label.contains('_') || field_of(label).is_some())
+    })
 }
 
 /// The user and the password in `text`.
@@ -169,6 +180,9 @@ fn labelled(text: &str) -> Result<Vec<(Field, String)>, String> {
         if let Some((Some(field), value)) =
             pair.filter(|(_, value)| !value.trim_matches('=').is_empty())
         {
+            if value.starts_with(['"', '\'']) && line.matches(&value[..1]).count() == 1 {
+                return Err("it has a quotation mark that is not closed".into());
+            }
             fields.push((field, value.into()));
         }
     }
@@ -256,6 +270,11 @@ mod tests {
         }
         for whole in ["# 1 fan", "mypassword=1", "[secret]", "password="] {
             assert_eq!(secret(whole).as_deref(), Ok(whole));
+        }
+        for unclear in
+            ["SMTP_PASSWORD=", "PASSWORD=\"\"", "export SMTP_KEY=hidden", "SMTP_PASSWORD=\"hidden"]
+        {
+            assert!(!secret(unclear).unwrap_err().contains("hidden"), "{unclear}");
         }
         assert!(secret("chat\nhidden").unwrap_err().contains("2 lines"));
         assert_eq!(login("user=a\npassword=b"), login("a\nb"));

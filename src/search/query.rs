@@ -129,7 +129,9 @@ impl Query {
                 let (taken, rest) =
                     terms.split_at(if is_typed { words_of_name(terms, ids_of) } else { 1 });
                 let term = taken.join(" ");
-                if query.add_filter(&term.to_ascii_lowercase(), user, offset, ids_of).is_none() {
+                let small = term.to_ascii_lowercase();
+                let is_slip = is_typed && names_no_room(&small, ids_of);
+                if is_slip || query.add_filter(&small, user, offset, ids_of).is_none() {
                     fault_of_filter(&term).filter(|_| is_typed).map_or(Ok(()), Err)?;
                     query.add_phrase(&term, true);
                 }
@@ -273,6 +275,14 @@ fn words_of_name(terms: &[&str], ids_of: Resolver) -> usize {
     (2..=terms.len().min(NAME_WORDS_MAX)).rev().find(is_name).unwrap_or(1)
 }
 
+/// Whether `term` is `in:` with a room that the user does not know. Any user name is valid after `from:`, because guests have messages, too.
+fn names_no_room(term: &str, ids_of: Resolver) -> bool {
+    let name = term.strip_prefix("in:").map(|name| name.trim_start_matches('#'));
+    name.is_some_and(|name| {
+        !name.is_empty() && !name.starts_with('@') && ids_of(Sought::Room, name).is_empty()
+    })
+}
+
 /// Why `term` is no valid filter, if it has the key of one.
 fn fault_of_filter(term: &str) -> Option<QueryFault> {
     Some(QueryFault::Filter(match &*term.split_once(':')?.0.to_ascii_lowercase() {
@@ -280,6 +290,9 @@ fn fault_of_filter(term: &str) -> Option<QueryFault> {
         "in" => "no room or person has the name after in:",
         "has" => "has: takes file or link",
         "after" | "before" => "after: and before: take a date such as 2026-01-31",
+        "-from" | "-in" | "-has" | "on" | "during" | "is" | "to" | "with" => {
+            "the only filters are from:, in:, has:, after: and before:"
+        }
         _ => return None,
     }))
 }
@@ -408,9 +421,16 @@ mod tests {
         };
         let typed = |text| Query::resolve(text, "alice", 0, true, &ids_of);
         assert_eq!(typed("from:Anna Berg budget"), Query::parse("from:aberg budget", "alice", 0));
-        for text in
-            ["after:yesterday", "before:2026-13-01", "has:pdf", "from:Zoë", "in:\"No Room\""]
-        {
+        for text in [
+            "after:yesterday",
+            "before:2026-13-01",
+            "has:pdf",
+            "in:loby",
+            "-from:bob",
+            "on:2026-12-30",
+            "from:Zoë",
+            "in:\"No Room\"",
+        ] {
             assert!(matches!(typed(text), Err(QueryFault::Filter(_))), "{text}");
         }
         assert!(typed("\"after:yesterday\" #12 note:this").is_ok());

@@ -130,6 +130,8 @@ class Names(unittest.TestCase):
         index = post("plans", text="@max power supply failed", mentions=["max"])[1]["id"]
         self.assertEqual([[item["index"] for item in self.ask(bot, "INBOX")["content"]["items"]] for bot in (meant, other)], [[index], []])
         self.assertEqual(post("plans", text="hello", mentions=["max"])[0], 400)
+        self.assertEqual(self.mika.ask(self.server, "PUT", f"rooms/plans/messages/{index}/reactions/thinking_face")[0], 204)
+        self.assertEqual(self.mika.ask(self.server, "GET", f"rooms/plans/messages/{index}")[1]["reactions"][0]["emoji"], "🤔")
         room = self.make("board", "Board", private=True)
         self.assertEqual(post(room, text="@max, look")[1]["missed"], [{"mention": "max", "why": "not_in_room", "users": ["max"]}])
         with contextlib.closing(self.mika.connect(self.server)) as connection:

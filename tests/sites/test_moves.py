@@ -149,10 +149,14 @@ class Moves(Offices):
         page.log_in("ann", PASSWORD)
         page.say("before the move")
         page.type("#field", "a draft")
+        page.new_tab(oslo.url() + "#lobby")
+        page.server()
         oslo.operate("user", "move", "ann", "--to", "lyon")
-        page.until("it is at the new home", lambda: page.js("return location.href") == lyon.url() + "#lobby")
-        page.wait_for(".message .body", "before the move")
-        page.until("it has the draft", lambda: page.js("return document.querySelector('#field').value") == "a draft")
+        for tab in page.call("/window/handles"):
+            page.switch(tab)
+            page.until("it is at the new home", lambda: page.js("return location.href") == lyon.url() + "#lobby")
+            page.wait_for(".message .body", "before the move")
+            page.until("it has the draft", lambda: page.js("return document.querySelector('#field').value") == "a draft")
         page.screenshot("sites-moved")
 
     def test_the_code_of_a_move_logs_in_once_and_only_at_the_new_site(self):

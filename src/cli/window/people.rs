@@ -8,7 +8,7 @@ use crate::cli::args::user::RESTRICTED;
 use crate::cli::render::{columns, plain};
 use crate::domain::content::resolve::only;
 use crate::domain::content::{People, PeopleRequest, Person};
-use crate::domain::mentions::{CHANNEL, HERE, shown_mentions};
+use crate::domain::mentions::{CHANNEL, HERE, exact, shown_mentions};
 use crate::domain::shown_names::{ShownNames, key_of};
 use crate::domain::{Kind, Message};
 
@@ -73,6 +73,23 @@ impl Directory {
         });
         names.retain(|name| [user, CHANNEL, HERE].contains(&name.as_str()));
         names
+    }
+
+    /// Where the last mention in `typed` starts, and the exact mentions that it may become. It is the beginning of a user name or of a
+    /// display name. A whole user name means that user.
+    pub(super) fn complete_mention(&self, typed: &str) -> Option<(usize, Vec<String>)> {
+        let (before, begun) = typed.rsplit_once('@').filter(|_| self.is_answered)?;
+        let (name, key) = (begun.to_lowercase(), key_of(begun));
+        let is_shown = |user: &String| {
+            self.accounts.get(user).is_some_and(|shown| key_of(shown).starts_with(&key))
+        };
+        let is_whole = self.is_user(&name);
+        let users = self.names().into_iter().filter(|user| {
+            if is_whole { **user == name } else { user.starts_with(&name) || is_shown(user) }
+        });
+        let mentions: Vec<String> = users.map(|user| format!("@{user}{}", exact::SPACE)).collect();
+        let starts_word = !before.ends_with(char::is_alphanumeric);
+        (starts_word && !mentions.is_empty()).then_some((before.len(), mentions))
     }
 
     /// The requests that are due.
@@ -175,4 +192,25 @@ fn table(people: &[Person]) -> String {
     });
     let titles = ["USER", "NAME", "ROLE", "", ""].map(String::from);
     columns(&[titles].into_iter().chain(rows).collect::<Vec<_>>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tab_chooses_a_whole_user_name_and_completes_display_names() {
+        let mut directory = Directory { is_answered: true, ..Directory::default() };
+        for (name, shown) in [("max", ""), ("max-power", "Max Power"), ("berg", "Anna Berg")] {
+            directory.accounts.insert(name.into(), shown.into());
+        }
+        let completed = |typed| {
+            let (start, mentions) = directory.complete_mention(typed)?;
+            Some((start, mentions.concat().replace(exact::SPACE, "|")))
+        };
+        assert_eq!(completed("@max"), Some((0, "@max|".into())));
+        assert_eq!(completed("@ma"), Some((0, "@max|@max-power|".into())));
+        assert_eq!(completed("ask @Anna B"), Some((4, "@berg|".into())));
+        assert_eq!([completed("@max, ask b"), completed("mail to x@ma")], [None, None]);
+    }
 }

@@ -42,15 +42,16 @@ pub(crate) fn without_marks(text: &str) -> Option<String> {
 pub(crate) fn with_marks<'a>(text: &str, names: &'a [String]) -> Result<String, &'a String> {
     use crate::domain::markup::{AtomKind, atoms};
     let mut missing: Vec<&String> = names.iter().collect();
-    let is_meant = |typed: &str| {
-        missing.retain(|name| *name != typed);
-        names.iter().any(|name| name == typed)
-    };
     let (mut marked, mut done) = (String::with_capacity(text.len()), 0);
-    for atom in atoms(text, is_meant).iter().filter(|atom| atom.kind == AtomKind::Name) {
-        marked.push_str(&text[done..atom.whole.end]);
-        marked.push(END);
-        done = atom.whole.end;
+    for atom in atoms(text, |typed| names.iter().any(|name| name == typed)) {
+        // A user name has no capital, so `@Max Power` beside `@max` stays a display name.
+        let typed = text[atom.whole.clone()].trim_start_matches(['@', '＠']);
+        if atom.kind == AtomKind::Name && names.iter().any(|name| name == typed) {
+            missing.retain(|name| *name != typed);
+            marked.push_str(&text[done..atom.whole.end]);
+            marked.push(END);
+            done = atom.whole.end;
+        }
     }
     missing.first().map_or(Ok(marked + &text[done..]), |name| Err(*name))
 }
@@ -58,6 +59,17 @@ pub(crate) fn with_marks<'a>(text: &str, names: &'a [String]) -> Result<String, 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    #[cfg(all(feature = "replicated-log", feature = "web"))]
+    fn a_listed_name_leaves_a_display_name_alone() {
+        let names = ["max".to_string()];
+        assert_eq!(
+            with_marks("@max, ask @Max Power", &names).unwrap(),
+            "@max\u{200a}, ask @Max Power"
+        );
+        assert_eq!(with_marks("@Max Power, `@max`", &names), Err(&names[0]));
+    }
 
     #[test]
     fn only_the_marks_of_mentions_are_removed() {

@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::ApiError;
 use super::bot::{Bot, content_of};
 use crate::domain::content::reach::{Missed, Reach, ReachRequest};
+use crate::domain::ids::Name;
 use crate::domain::mentions::exact::with_marks;
 use crate::gateway::web::response::Response;
 
@@ -18,16 +19,19 @@ pub(super) fn exact(text: &str, listed: &Value) -> Result<String, ApiError> {
     if listed.is_null() {
         return Ok(text.into());
     }
-    let plain = |name: &Value| Some(name.as_str()?.trim_start_matches('@').to_ascii_lowercase());
+    let plain = |name: &Value| {
+        let name = name.as_str()?;
+        Some(name.strip_prefix('@').unwrap_or(name).to_string()).filter(|name| Name::is_valid(name))
+    };
     let names = listed.as_array().filter(|names| names.len() <= NAMES_MAX);
     let names: Vec<String> =
         names.and_then(|names| names.iter().map(plain).collect()).ok_or_else(|| {
             ApiError::invalid(format!(
-                "mentions must be a list of at most {NAMES_MAX} user or group names"
+                "mentions must be a list of at most {NAMES_MAX} user names or group names, in small letters; display names do not count"
             ))
         })?;
     with_marks(text, &names).map_err(|name| {
-        ApiError::invalid(format!("mentions lists {name:?}, but the text does not mention it; write @{name} outside of code and links"))
+        ApiError::invalid(format!("mentions lists {name:?}, but the text does not mention it; write @{name} in small letters, outside of code and links"))
     })
 }
 

@@ -64,6 +64,9 @@ const UNDERSTOOD: &str = "
 /// These may be refused, but never read as another time, or as the beginning of the text.
 const HARD: &str = "
     17:00 tomorrow|28 17:00
+    17:00 tomorow|28 17:00
+    17:00 wendesday|31 17:00
+    17:00 Europe/London|27 18:00
     17:00 on Monday|29 17:00
     9:00 next monday|29 09:00
     tomorrow at 5|28 17:00
@@ -187,5 +190,10 @@ fn what_is_no_time_in_the_future_is_refused() {
     {
         assert!(read(typed).is_err(), "{typed}");
     }
+    assert!(
+        read("tomorrow morning: tea")
+            .unwrap_err()
+            .contains("\"tomorrow morning\", which is not understood")
+    );
     assert!(read("17:00 Monday is a holiday").unwrap_err().contains("ambiguous at \"Monday\""));
 }

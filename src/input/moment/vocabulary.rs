@@ -24,6 +24,8 @@ const OF_DAY: &str = "today tomorrow tmrw yesterday next morning lunch lunchtime
     january february march april may june july august september october november december jan feb mar apr jun jul aug sep sept oct nov dec";
 /// These count only after one of [`LINKS`], as in "at five".
 const NUMBERS: &str = "one two three four five six seven eight nine ten eleven twelve morning";
+/// The names of time zones begin so.
+const ZONES: &str = "utc gmt africa/ america/ asia/ atlantic/ australia/ europe/ pacific/";
 /// The most [`LINKS`] in a row.
 const LINKS_MAX: usize = 3;
 
@@ -36,6 +38,13 @@ pub(super) fn weekday(word: &str) -> Option<Weekday> {
     Weekday::Monday.cycle_forward().nth(offset)
 }
 
+/// Whether `word` differs from the name of a day by a slip, such as `tomorow`. A long name may have two slips.
+fn is_mistyped_day(word: &str) -> bool {
+    let mut days =
+        WEEKDAYS.iter().filter_map(|names| names.split(' ').next()).chain(["today", "tomorrow"]);
+    word.len() < 12 && days.any(|day| strsim::osa_distance(day, word) <= day.len() / 4)
+}
+
 /// The word near the start of `text` that may continue the time before it. A time that `is_complete` has its day and its time of day.
 pub(super) fn may_continue(mut text: &str, is_complete: bool) -> Option<&str> {
     for links in 0..=LINKS_MAX {
@@ -44,14 +53,14 @@ pub(super) fn may_continue(mut text: &str, is_complete: bool) -> Option<&str> {
         let word = word
             .trim_start_matches(['(', '+', '~', '@', '-'])
             .trim_end_matches(['.', ',', ':', ')']);
-        let is_of_day = is_among(OF_DAY, word) || weekday(word).is_some();
-        let is_zone_with_offset = word.starts_with("utc") || word.starts_with("gmt");
+        let is_of_day = is_among(OF_DAY, word) || weekday(word).is_some() || is_mistyped_day(word);
+        let is_zone = ZONES.split(' ').any(|start| word.starts_with(start));
         // `@may` is a mention, and `@5` a time.
         let is_mention = typed.starts_with('@') && word.starts_with(char::is_alphabetic);
         if !is_mention
             && (word.starts_with(|c: char| c.is_ascii_digit())
                 || is_among(OF_CLOCK, word)
-                || is_zone_with_offset
+                || is_zone
                 || is_of_day && !is_complete
                 || links > 0 && is_among(NUMBERS, word))
         {

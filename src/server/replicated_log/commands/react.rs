@@ -13,13 +13,26 @@ pub(super) const HANDLER: Handler = Handler { request, ..edit::HANDLER };
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let react: React = parse(request.msg)?;
     let unknown = || invalid(request.msg, UNKNOWN);
-    let emoji = as_reaction(react.emoji.trim()).ok_or_else(unknown)?;
+    let mut emoji = as_reaction(react.emoji.trim()).ok_or_else(unknown)?;
     if emoji.starts_with(':') && engine.storage.files.emoji_named(emoji.trim_matches(':')).is_none()
     {
         engine.must_be_in(core, request)?;
         let details = engine.storage.messages.details(&request.msg.room_id, react.index);
         let given = details.map_err(|_| engine.blocks.wait(request))?.reactions;
-        given.iter().find(|it| it.emoji == emoji).ok_or_else(unknown)?;
+        if given.iter().all(|reaction| reaction.emoji != emoji) {
+            emoji = named_by_slack(&emoji).ok_or_else(unknown)?.into();
+        }
     }
     engine.change_message(core, request, react.index, &React { emoji, ..react })
+}
+
+/// The emoji for a `:name:` that the page also takes, such as `:thinking_face:`.
+#[cfg(feature = "web")]
+fn named_by_slack(name: &str) -> Option<&'static str> {
+    crate::slack_text::emoji(name.trim_matches(':'))
+}
+
+#[cfg(not(feature = "web"))]
+fn named_by_slack(_: &str) -> Option<&'static str> {
+    None
 }

@@ -4,7 +4,7 @@ import { whyNoSocket } from "../session/dial.js";
 import { deliver, logIn, logOut } from "../session/errands.js";
 import { forgetUser, keepForAll, keepForUser, ofAll, ofUser } from "../model/memory.js";
 import { forgetSlots, hasSlots, hasUnsent, leftSlots, newSlot, ownSlot } from "../session/slots.js";
-import { arrive, followAccount } from "./moving.js";
+import { arrive, followAccount, newHomeOf } from "./moving.js";
 import { logInWithFactor } from "./second_factor.js";
 import { finishSignOn, isBackFromProvider } from "./sign_on.js";
 import { Welcome } from "./welcome.js";
@@ -73,7 +73,7 @@ export class Entrance {
   async #resume() {
     const own = await ownSlot();
     const { name, stays } = own ? { name: own.life.name, stays: true } : ofAll();
-    if (!stays) return this.#welcome.show({ name });
+    if (!stays) return this.#welcome.show({ name, reason: newHomeOf(name) && `the account ${name} has moved; log in at ${newHomeOf(name)}` });
     const slot = own ?? (await this.#slotOf(name));
     const isElsewhere = !slot && hasSlots(name) && !tokenOf(name);
     // Only an account can have several sessions.
@@ -90,7 +90,8 @@ export class Entrance {
   async #submit(name, password, chosen) {
     if (!password) return this.#enter(name);
     const { code, reason, token, name: known } = await logInWithFactor(name, password, chosen);
-    if (code) return this.#refuse({ name, code, reason });
+    const advice = code === "WRONG_PASSWORD" && name.includes("@") ? ". An address works only if you have confirmed it at this site; your user name always works" : "";
+    if (code) return this.#refuse({ name, code, reason: reason && reason + advice });
     keepForUser(known, { token, usedAt: Date.now(), hasAccount: true });
     await this.#enter(known, { password: chosen ?? password, isShown: true });
     if (!token) this.chat.warn(`You will have to log in again in another tab and tomorrow: ${reason}.`);
@@ -115,7 +116,7 @@ export class Entrance {
   confirm(name) {
     if (name !== this.#user.name) keepForUser(name, { ...ofUser(this.#user.name), token: undefined });
     this.#user.name = name;
-    keepForAll({ name, stays: true });
+    keepForAll({ name, stays: true, moved: undefined });
     keepForUser(name, { usedAt: Date.now() });
   }
 
@@ -188,7 +189,8 @@ export class Entrance {
     if (this.#user?.slot && this.#user.token && !ofUser(this.#user.name).token) {
       const { name } = this.#user;
       this.#stop();
-      this.#welcome.show({ name, code: "PASSWORD_NEEDED" });
+      if (newHomeOf(name)) location.replace(newHomeOf(name));
+      else this.#welcome.show({ name, code: "PASSWORD_NEEDED" });
     }
     const { name, stays } = ofAll();
     if (!this.#user && stays && tokenOf(name) && this.#welcome.waitsFor(name)) this.#enter(name, { isShown: true });

@@ -63,12 +63,15 @@ export async function followAccount(name, token, reason) {
   const luggage = await encrypt({ drafts: [...drafts], last: ofUser(name).last }, key);
   // Only one code works. If another tab has already left with the drafts, its login counts for this tab, too.
   const hash = ofUser(name).token === token ? `#arrive=${code}:${luggage}` : "";
-  keepForAll({ stays: false });
+  keepForAll({ stays: false, moved: { name, url } });
   forgetUser(name);
   forgetSlots(name);
   location.replace(url + hash);
   return true;
 }
+
+/** The address of the site to which another tab, or this one, has followed `name`. @param {string} name @returns {string | undefined} */
+export const newHomeOf = (name) => (ofAll().moved?.name === name ? ofAll().moved?.url : undefined);
 
 /** A link never replaces the login of somebody else. @param {string} name */
 const isTaken = (name) => ofAll().stays && ofAll().name !== name;

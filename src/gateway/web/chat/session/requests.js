@@ -1,12 +1,14 @@
 // The requests of a session that have no answer yet, and those that wait for the next connection.
 
 // These are sent at once or never. Later they could undo what happened since.
-const SENT_ONCE = ["TOPIC", "MODE", "KICK", "AWAY", "ACCOUNT"];
+const SENT_ONCE = ["TOPIC", "MODE", "KICK", "AWAY", "ACCOUNT", "LOGIN"];
+// These kinds of them change nothing.
+const READING = ["show", "devices"];
 
 /** @typedef {{kind: string, message?: object, asker?: object}} Request Only one with its `message` can be repeated. */
 
 /** @param {Request | undefined} request */
-export const isSentOnce = ({ message } = {}) => SENT_ONCE.includes(message?.type) || (message?.type === "LOGIN" && message.content.kind !== "show");
+export const isSentOnce = ({ message } = {}) => SENT_ONCE.includes(message?.type) && !READING.includes(message.content?.kind);
 
 export class Requests {
   /** @type {Map<string, Request>} */
