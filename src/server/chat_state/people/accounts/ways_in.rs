@@ -17,7 +17,7 @@
 //! | subscription to pushes | any login | that login | nobody | no |
 //!
 //! An account without a password proves a recent sign-on in place of the password. The entries of a login carry the proofs for the
-//! password and the second factor. The client's server [checks](crate::server::replicated_log::login::proof) the other proofs.
+//! password and the second factor. The client's server checks the other proofs, in `replicated_log::login::proof`.
 
 use super::KnownToken;
 use super::logins::Source;
