@@ -14,13 +14,13 @@ pub(crate) mod client;
 mod cluster;
 mod connect;
 pub(crate) mod examples;
-pub(crate) mod files;
+pub(crate) mod offline;
 pub(crate) mod user;
 
 pub(crate) use client::ClientOptions;
 pub use cluster::{Check, ExplainArgs, MemberArgs, MemberCommand, StatusArgs};
 pub use connect::ConnectArgs;
-pub use files::{BackupArgs, KeyCommand, VerifyArgs};
+pub use offline::{BackupArgs, KeyCommand, VerifyArgs};
 pub(crate) use user::{AccountCommand, AddOptions, UserOptions};
 
 /// What the program can do.
@@ -107,7 +107,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         args: super::restore::RestoreArgs,
         #[command(flatten)]
-        source: files::SourceOptions,
+        source: offline::SourceOptions,
     },
     /// Write an archive of the chat, or print all data of one account as JSON lines
     #[cfg(feature = "replicated-log")]
@@ -120,7 +120,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         args: VerifyArgs,
         #[command(flatten)]
-        source: files::SourceOptions,
+        source: offline::SourceOptions,
     },
     /// Create the secret key of a cluster
     #[command(after_help = examples::KEY_EXAMPLES)]

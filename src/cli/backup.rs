@@ -1,7 +1,7 @@
 //! `roundtable backup` copies a data folder while its server runs, and says how to restore it. `roundtable verify` checks one.
 
 use super::Outcome;
-use super::args::files::SourceOptions;
+use super::args::offline::SourceOptions;
 use super::args::{BackupArgs, VerifyArgs};
 use super::output::say;
 use super::render::local;

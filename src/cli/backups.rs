@@ -5,7 +5,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use super::args::files::SourceOptions;
+use super::args::offline::SourceOptions;
 use super::args::{ConnectArgs, Format};
 use super::backup::say_last;
 use super::connect::{Servers, named_cluster};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::args::files::SourceOptions;
+use super::args::offline::SourceOptions;
 use super::backup::say_last;
 use super::output::{json_line, note, say, show};
 use super::render::local;

@@ -1,6 +1,6 @@
 //! `roundtable init` and `roundtable join`: from an installed program to a server that votes.
 //!
-//! Both write the key and the settings into a [`Home`], start the server, and then do what an operator would. Each step looks at what is
+//! Both write the key and the settings into a [`Installation`], start the server, and then do what an operator would. Each step looks at what is
 //! there already, so a command that was interrupted can be repeated.
 
 #![expect(clippy::disallowed_methods, reason = "the shell reads the clock: waiting has a deadline")]
@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 
-use super::args::files::{Choice, SourceOptions};
+use super::args::offline::{Choice, SourceOptions};
 use super::certificates::DomainArgs;
 use super::connect::Servers;
 use super::join_token::{JoinToken, LASTS, no_tls, quoted, random_token};
@@ -39,7 +39,7 @@ use crate::storage::verify;
 use crate::visible::visible;
 
 mod changes;
-mod home;
+mod installation;
 mod machine;
 mod places;
 mod reach;
@@ -48,7 +48,7 @@ mod site;
 mod trust;
 mod voters;
 
-use home::Home;
+use installation::Installation;
 use machine::MachineArgs;
 
 /// How long a step may go without success. Catching up has no limit while the server is connected.
@@ -112,11 +112,11 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         return Err(StartError::Usage("--chat and --generation need --restore".into()));
     }
     let plan = args.domain.plan()?;
-    let mut home = Home::open(args.machine.dir.as_deref())?;
+    let mut install = Installation::open(args.machine.dir.as_deref())?;
     // The variable of this flag may still name the key of another cluster.
     let of_backup =
         args.restore.as_ref().map(|_| given_key(args.key_file.as_deref())).transpose()?.flatten();
-    let key = match (home.key()?, of_backup) {
+    let key = match (install.key()?, of_backup) {
         (Some(own), Some(other)) if own != other => {
             say!("The backup has another key than this machine. The machine keeps its own.");
             own
@@ -124,67 +124,67 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         (own, other) => own.or(other).map_or_else(random_key, Ok)?,
     };
     let args = &match &plan {
-        Some(plan) => trust::with_domain(args, &plan.domain, &mut home, &key)?,
+        Some(plan) => trust::with_domain(args, &plan.domain, &mut install, &key)?,
         None => args.clone(),
     };
-    let typed = places::check(args, &home)?;
-    changes::apply_to_machine(&mut home, &args.machine, typed.clone())?;
-    if home.is_new() {
-        args.machine.describe(&mut home)?;
-        home.adopt(typed.clone())?;
+    let typed = places::check(args, &install)?;
+    changes::apply_to_machine(&mut install, &args.machine, typed.clone())?;
+    if install.is_new() {
+        args.machine.describe(&mut install)?;
+        install.adopt(typed.clone())?;
         if args.restore.is_none() {
-            home.set("bootstrap-expect", "1");
+            install.set("bootstrap-expect", "1");
         }
-        home.check()?;
-    } else if home.changes("advertise") || home.changes("listen") {
-        service::stop(&home)?;
-        say!("The server moves to {}.", home.get("advertise").unwrap_or_default());
+        install.check()?;
+    } else if install.changes("advertise") || install.changes("listen") {
+        service::stop(&install)?;
+        say!("The server moves to {}.", install.get("advertise").unwrap_or_default());
     }
     let waiting =
-        args.restore.as_ref().map(|from| restore_into(&mut home, from, args, &key)).transpose()?;
-    let own = start(&home, &key)?;
-    settle(&mut home, &key, &own)?;
-    if waiting.is_some() || !home.is_new() {
+        args.restore.as_ref().map(|from| restore_into(&mut install, from, args, &key)).transpose()?;
+    let own = start(&install, &key)?;
+    settle(&mut install, &key, &own)?;
+    if waiting.is_some() || !install.is_new() {
         changes::note_waiting(&own, waiting.unwrap_or_default())?;
-        changes::apply_to_chat(&home, &own, typed)?;
+        changes::apply_to_chat(&install, &own, typed)?;
     }
     invite_admin(&own, &args.admin)?;
-    let trusted = trust::establish(&home, &own, plan);
+    let trusted = trust::establish(&install, &own, plan);
     invite_servers(&own, &key)?;
-    let outcome = conclude(&home, &own);
-    places::confirm(&home, &own).and(trusted).map(|()| outcome)
+    let outcome = conclude(&install, &own);
+    places::confirm(&install, &own).and(trusted).map(|()| outcome)
 }
 
 fn restore_into(
-    home: &mut Home,
+    install: &mut Installation,
     from: &Path,
     args: &InitArgs,
     key: &Key,
 ) -> Result<changes::Waiting, StartError> {
-    if home.has_data() {
+    if install.has_data() {
         let problem =
             "has data, so nothing was restored; stop the server, and move it away first".into();
-        let refusal = StartError::Data { path: home.data(), problem, source: None };
-        return home.get("recover").map(|_| changes::Waiting::default()).ok_or(refusal);
+        let refusal = StartError::Data { path: install.data(), problem, source: None };
+        return install.get("recover").map(|_| changes::Waiting::default()).ok_or(refusal);
     }
-    service::prepare_data(home)?;
+    service::prepare_data(install)?;
     let what = RestoreArgs {
         from: from.into(),
-        to: home.data(),
+        to: install.data(),
         until_ms: args.until,
         skip: Vec::new(),
         key_file: args.key_file.clone(),
     };
     let options = SourceOptions {
         choice: args.choice.clone(),
-        bucket: places::for_restore(args, from, home)?,
+        bucket: places::for_restore(args, from, install)?,
     };
-    let restored = restore(&what, &options, Some((home.id()?, key)))?;
-    home.set("cluster", &restored.cluster);
-    home.set("design", &restored.design);
+    let restored = restore(&what, &options, Some((install.id()?, key)))?;
+    install.set("cluster", &restored.cluster);
+    install.set("design", &restored.design);
     let original = restored.verified.cluster_id.unwrap_or_default();
-    home.set("recover", &original.to_string());
-    Ok((changes::inherit(home, restored.of_machine)?, original))
+    install.set("recover", &original.to_string());
+    Ok((changes::inherit(install, restored.of_machine)?, original))
 }
 
 /// Prints a command for each server that is lacking to three.
@@ -201,26 +201,26 @@ fn invite_servers(own: &Servers, key: &Key) -> Result<(), StartError> {
 
 pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
     let token: JoinToken = args.token.parse().map_err(|it: &str| StartError::Usage(it.into()))?;
-    let mut home = Home::open(args.machine.dir.as_deref())?;
-    let (known, others) = (home.key()?, token.servers()?);
+    let mut install = Installation::open(args.machine.dir.as_deref())?;
+    let (known, others) = (install.key()?, token.servers()?);
     if known.as_ref().is_some_and(|key| !token.is_of(key)) {
-        return Err(home.of_another_chat());
+        return Err(install.of_another_chat());
     }
     let status = others.ask(|address, tls| fetch_status(address, "", tls))?;
     if let Some(name) = &args.site {
-        site::check(name, &status, home.is_new())?;
+        site::check(name, &status, install.is_new())?;
     }
     let acme = status.operation.acme.as_ref().filter(|_| args.site.is_none());
-    let machine = args.machine.under(acme.map(|it| &*it.domain), &home);
+    let machine = args.machine.under(acme.map(|it| &*it.domain), &install);
     // All that can be checked without the key comes before the token is used up.
-    let known = known.filter(|_| !home.is_new());
+    let known = known.filter(|_| !install.is_new());
     if known.is_none() {
-        machine.describe(&mut home)?;
-        home.check()?;
-    } else if !home.has_data() {
-        machine.correct(&mut home)?;
+        machine.describe(&mut install)?;
+        install.check()?;
+    } else if !install.has_data() {
+        machine.correct(&mut install)?;
     }
-    let id = home.id()?;
+    let id = install.id()?;
     // A machine with the id of the dead one takes its place anyway.
     let replaced = args.replace.as_ref().filter(|old| **old != id);
     if let Some(old) = replaced {
@@ -228,7 +228,7 @@ pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
     }
     let runs = |it: &ServerStatus| it.id == id && it.state != Liveness::Dead;
     if args.site.is_none()
-        && (known.is_none() || home.changes("id"))
+        && (known.is_none() || install.changes("id"))
         && status.servers.iter().any(runs)
     {
         let problem = format!("a server with the id {id} runs already; choose another --id");
@@ -239,56 +239,56 @@ pub(super) fn join(args: &JoinArgs) -> Result<Outcome, StartError> {
     } else {
         let attempt = random_token()?;
         let (key, shared) = patiently(|| token.redeem(&others, &id, &attempt))?;
-        home.adopt(if args.site.is_some() { site::settings(shared) } else { shared })?;
+        install.adopt(if args.site.is_some() { site::settings(shared) } else { shared })?;
         key
     };
-    changes::apply_to_machine(&mut home, &machine, Shared::new())?;
+    changes::apply_to_machine(&mut install, &machine, Shared::new())?;
     #[cfg(feature = "sites")]
     if let Some(name) = &args.site {
-        return site::begin(name, home, &key, (others, &status));
+        return site::begin(name, install, &key, (others, &status));
     }
     let others = Servers { tls: Some(ClientTls::with_key(&key).map_err(no_tls)?), ..others };
-    enter(home, &key, (&others, &status), replaced)
+    enter(install, &key, (&others, &status), replaced)
 }
 
-/// Starts the server of `home`, and makes it a voter among the `others`, one of which has the `status`.
+/// Starts the server of `install`, and makes it a voter among the `others`, one of which has the `status`.
 fn enter(
-    mut home: Home,
+    mut install: Installation,
     key: &Key,
     (others, status): (&Servers, &ClusterStatus),
     replaced: Option<&NodeId>,
 ) -> Result<Outcome, StartError> {
-    if home.has_data() {
+    if install.has_data() {
         // Before the start: servers of the former chat would find each other, and take messages. The start reports any damage.
-        let stored = verify::<()>(&home.data(), Some(key)).ok();
-        must_be_of(&home, stored.and_then(|it| it.0.cluster_id), status)?;
+        let stored = verify::<()>(&install.data(), Some(key)).ok();
+        must_be_of(&install, stored.and_then(|it| it.0.cluster_id), status)?;
     } else {
         let mut status = status.clone();
         status.servers.retain(|it| Some(&it.id) != replaced);
-        home.set_peers(&status);
+        install.set_peers(&status);
         // With the key, a repeat needs no new token.
-        home.save(key)?;
-        reach::check(&home, others, &status)?;
+        install.save(key)?;
+        reach::check(&install, others, &status)?;
     }
     if let Some(old) = replaced {
         voters::remove(others, old)?;
     }
-    let own = start(&home, key)?;
+    let own = start(&install, key)?;
     let running = patiently(|| own.ask(|address, tls| fetch_status(address, "", tls)))?;
-    must_be_of(&home, running.cluster_id, status)?;
-    voters::become_voter(others, &home.id()?)?;
-    settle(&mut home, key, &own)?;
-    let trusted = trust::extend(&home, &own, status);
+    must_be_of(&install, running.cluster_id, status)?;
+    voters::become_voter(others, &install.id()?)?;
+    settle(&mut install, key, &own)?;
+    let trusted = trust::extend(&install, &own, status);
     if voters::tell(&own)? < 3 {
         say!("Join a third machine. For a new token: roundtable invite --server");
     }
-    let outcome = conclude(&home, &own);
-    places::confirm(&home, &own).and(trusted).map(|()| outcome)
+    let outcome = conclude(&install, &own);
+    places::confirm(&install, &own).and(trusted).map(|()| outcome)
 }
 
-/// Fails if the data of `home`, which has the id `own`, does not belong to `cluster`.
+/// Fails if the data of `install`, which has the id `own`, does not belong to `cluster`.
 fn must_be_of(
-    home: &Home,
+    install: &Installation,
     own: Option<ClusterId>,
     cluster: &ClusterStatus,
 ) -> Result<(), StartError> {
@@ -296,7 +296,7 @@ fn must_be_of(
         let problem =
             "is from before a restore; stop the server, move this folder away, and join again"
                 .into();
-        return Err(StartError::Data { path: home.data(), problem, source: None });
+        return Err(StartError::Data { path: install.data(), problem, source: None });
     }
     Ok(())
 }
@@ -317,23 +317,23 @@ fn not_yet(reason: String) -> AskError {
     std::io::Error::other(reason).into()
 }
 
-fn own_server(home: &Home, key: &Key) -> Result<Servers, StartError> {
+fn own_server(install: &Installation, key: &Key) -> Result<Servers, StartError> {
     Ok(Servers {
-        addresses: vec![home.local_address()],
+        addresses: vec![install.local_address()],
         tls: Some(ClientTls::with_key(key).map_err(no_tls)?),
     })
 }
 
-/// Saves `home`, and starts its server unless that runs. Returns how to reach it.
-fn start(home: &Home, key: &Key) -> Result<Servers, StartError> {
-    home.save(key)?;
-    let own = own_server(home, key)?;
-    service::start(home, || own.ask(|address, tls| fetch_status(address, "", tls)).is_ok())?;
+/// Saves `install`, and starts its server unless that runs. Returns how to reach it.
+fn start(install: &Installation, key: &Key) -> Result<Servers, StartError> {
+    install.save(key)?;
+    let own = own_server(install, key)?;
+    service::start(install, || own.ask(|address, tls| fetch_status(address, "", tls)).is_ok())?;
     Ok(own)
 }
 
 /// Waits until the server takes clients. Then replaces the settings that only its first start needs.
-fn settle(home: &mut Home, key: &Key, own: &Servers) -> Result<(), StartError> {
+fn settle(install: &mut Installation, key: &Key, own: &Servers) -> Result<(), StartError> {
     let status = patiently(|| {
         let status = own.ask(|address, tls| fetch_status(address, "", tls))?;
         match &status.not_ready {
@@ -342,10 +342,10 @@ fn settle(home: &mut Home, key: &Key, own: &Servers) -> Result<(), StartError> {
             None => Ok(status),
         }
     })?;
-    home.unset("recover");
-    home.set("bootstrap-expect", FOUNDERS);
-    home.set_peers(&status);
-    home.save(key)?;
+    install.unset("recover");
+    install.set("bootstrap-expect", FOUNDERS);
+    install.set_peers(&status);
+    install.save(key)?;
     say!("The server {} runs.", status.node);
     Ok(())
 }
@@ -392,8 +392,8 @@ fn invite_admin(own: &Servers, name: &Name) -> Result<(), StartError> {
     Ok(())
 }
 
-fn conclude(home: &Home, own: &Servers) -> Outcome {
-    let key_file = quoted(&home.key_file().to_string_lossy());
+fn conclude(install: &Installation, own: &Servers) -> Outcome {
+    let key_file = quoted(&install.key_file().to_string_lossy());
     say!(
         "\nKeep a copy of {key_file} elsewhere: a backup needs it. For the operator's commands:\n"
     );
@@ -403,13 +403,13 @@ fn conclude(home: &Home, own: &Servers) -> Outcome {
     );
     say!(
         "This machine's settings are in {}. For those of the chat: roundtable settings",
-        home.settings_file().display()
+        install.settings_file().display()
     );
     changes::remind(own);
-    if !home.is_package {
+    if !install.is_package {
         say!(
             "After a reboot, run: roundtable init --dir {}",
-            quoted(&home.folder.to_string_lossy())
+            quoted(&install.folder.to_string_lossy())
         );
     }
     Outcome::Done

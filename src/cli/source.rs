@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use tempfile::TempDir;
 
-use super::args::files::SourceOptions;
+use super::args::offline::SourceOptions;
 use super::output::say;
 use crate::config::stores::Place;
 use crate::domain::Key;

@@ -7,7 +7,7 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
 
 use super::options::{ClientArgs, UserArgs};
 use super::settings::Settings;
-use crate::cli::args::files::SourceOptions;
+use crate::cli::args::offline::SourceOptions;
 use crate::cli::args::user::full_name;
 use crate::cli::args::{
     BackupArgs, Command, ConnectArgs, ExplainArgs, KeyCommand, MemberArgs, MemberCommand,

@@ -39,7 +39,7 @@ mod bundle;
 mod certificate;
 mod chat_files;
 mod emoji;
-mod files;
+mod assets;
 pub mod hosts;
 mod metrics;
 mod proxies;
@@ -296,7 +296,7 @@ impl WebGateway {
         hosts.check(host, None).inspect_err(|reason| self.warn(Mistake::UnknownHost, reason))?;
         let is_file = request.irc_protocol.is_none()
             && request.path.contains('.')
-            && files::find(&request.path).is_some();
+            && assets::find(&request.path).is_some();
         let origin = request.origin.as_deref().filter(|_| !is_file);
         hosts.check(host, origin).inspect_err(|reason| self.warn(Mistake::UnknownOrigin, reason))
     }
@@ -338,9 +338,9 @@ impl WebGateway {
             path if certificate::has(path) => {
                 certificate::answer(head, self.private.as_deref(), status)
             }
-            path => match files::find(path) {
+            path => match assets::find(path) {
                 Some((file, is_fixed)) => {
-                    let facts = files::Facts {
+                    let facts = assets::Facts {
                         takes_guests: status.operation.takes_guests.unwrap_or(!self.refuses_guests),
                         is_proxied: head.is_proxied,
                         offers_authority: self.offers_authority(),

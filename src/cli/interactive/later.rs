@@ -10,7 +10,7 @@ use crate::cli::command::split;
 use crate::cli::output::say;
 use crate::cli::render::{local, plain};
 use crate::cli::window::refusal;
-use crate::domain::content::home::{Home, HomeRequest, TeamChange};
+use crate::domain::content::home::{HomeAnswer, HomeRequest, TeamChange};
 use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::content::timer::{TimerList, TimerRequest};
 use crate::domain::{ChatText, Kind, Message};
@@ -51,7 +51,7 @@ impl TerminalClient {
         self.reply_to(request)?.content.parse().map_err(|_| "the answer cannot be read".into())
     }
 
-    fn home(&self) -> Result<Home, String> {
+    fn home(&self) -> Result<HomeAnswer, String> {
         self.answer_to(Message::of(Kind::Home, "").with_content(&HomeRequest::default()))
     }
 

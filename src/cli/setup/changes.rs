@@ -1,6 +1,6 @@
 //! Settings that `init` and `join` bring to a chat that exists: the flags of a repeated command, and what a backup has.
 
-use super::{Home, MachineArgs, service};
+use super::{Installation, MachineArgs, service};
 use crate::cli::args::Format;
 use crate::cli::connect::Servers;
 use crate::cli::output::say;
@@ -24,44 +24,44 @@ fn chat_of(own: &Servers) -> Result<Chat, StartError> {
 
 /// Gives a machine that is set up the flags in `machine` and `typed` that are its own. If any is new, its server is stopped.
 pub(super) fn apply_to_machine(
-    home: &mut Home,
+    install: &mut Installation,
     machine: &MachineArgs,
     mut typed: Shared,
 ) -> Result<(), StartError> {
-    if home.is_new() {
+    if install.is_new() {
         return Ok(());
     }
     typed.retain(|flag, setting| match setting {
         // The service may write to a folder only after a restart.
         Setting::Value(place) if flag == "backup-to" => {
-            home.is_package
-                && home.get(flag).as_ref() != Some(place)
+            install.is_package
+                && install.get(flag).as_ref() != Some(place)
                 && matches!(Place::parse(place), Ok(Place::Folder(_)))
         }
         _ if is_of_chat(flag) => false,
-        Setting::Value(value) => home.get(flag).as_ref() != Some(value),
+        Setting::Value(value) => install.get(flag).as_ref() != Some(value),
         Setting::File(text) => {
-            home.get(flag)
-                .and_then(|it| std::fs::read_to_string(home.folder.join(it)).ok())
+            install.get(flag)
+                .and_then(|it| std::fs::read_to_string(install.folder.join(it)).ok())
                 .as_ref()
                 != Some(text)
         }
     });
-    machine.must_be_at_home(home)?;
-    typed.extend(machine.new_certificate(home).map(|(flag, it)| (flag.into(), Setting::Value(it))));
+    machine.must_be_at_home(install)?;
+    typed.extend(machine.new_certificate(install).map(|(flag, it)| (flag.into(), Setting::Value(it))));
     if typed.is_empty() {
         return Ok(());
     }
     let flags: Vec<_> = typed.keys().map(|it| format!("--{it}")).collect();
-    home.adopt(typed)?;
-    home.check()?;
-    service::stop(home)?;
+    install.adopt(typed)?;
+    install.check()?;
+    service::stop(install)?;
     say!("The server starts with its new {}.", flags.join(", "));
     Ok(())
 }
 
 /// Sets for the whole chat what was `typed`, if the running server uses something else.
-pub(super) fn apply_to_chat(home: &Home, own: &Servers, typed: Shared) -> Result<(), StartError> {
+pub(super) fn apply_to_chat(install: &Installation, own: &Servers, typed: Shared) -> Result<(), StartError> {
     let texts = typed.into_iter().filter(|it| is_of_chat(&it.0));
     let wanted: Wanted = texts
         .map(|(flag, Setting::Value(it) | Setting::File(it))| (flag, Some(Text(it))))
@@ -70,17 +70,17 @@ pub(super) fn apply_to_chat(home: &Home, own: &Servers, typed: Shared) -> Result
         return Ok(());
     }
     let chat = chat_of(own)?;
-    let new = chat.new_to(&home.id()?, wanted)?;
+    let new = chat.new_to(&install.id()?, wanted)?;
     if new.is_empty() { Ok(()) } else { chat.change(new, Consent::default(), Format::Text) }
 }
 
 /// What a restored chat must not use unasked, with the id of its original.
 pub(super) type Waiting = (Wanted, ClusterId);
 
-/// Gives a new `home` the `values` of the machine that has made its backup, unless it has its own. Returns those that would write to a
+/// Gives a new `install` the `values` of the machine that has made its backup, unless it has its own. Returns those that would write to a
 /// place of the original, or delete messages.
-pub(super) fn inherit(home: &mut Home, mut values: Values) -> Result<Wanted, StartError> {
-    values.retain(|flag, _| home.is_new() && home.get(flag).is_none());
+pub(super) fn inherit(install: &mut Installation, mut values: Values) -> Result<Wanted, StartError> {
+    values.retain(|flag, _| install.is_new() && install.get(flag).is_none());
     let waits =
         |flag: &String, _: &mut Text| PLACES.contains(&&**flag) || RETENTION.contains(&&**flag);
     let waiting = values.extract_if(.., waits).map(|(flag, it)| (flag, Some(it))).collect();
@@ -88,7 +88,7 @@ pub(super) fn inherit(home: &mut Home, mut values: Values) -> Result<Wanted, Sta
         let setting = if is_secret(&flag) { Setting::File(it) } else { Setting::Value(it) };
         (flag, setting)
     });
-    home.adopt(shared.collect()).map(|()| waiting)
+    install.adopt(shared.collect()).map(|()| waiting)
 }
 
 /// Lets the restored chat remember what is `waiting`.

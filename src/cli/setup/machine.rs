@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::{FOUNDERS, Home};
+use super::{FOUNDERS, Installation};
 use crate::config::is_loopback;
 use crate::domain::NodeId;
 use crate::domain::content::certificate::name_at;
@@ -39,32 +39,32 @@ pub(super) struct MachineArgs {
 
 impl MachineArgs {
     /// These options in a chat with a `domain`, where a new machine has a name below that, and the port of HTTPS.
-    pub(super) fn under(&self, domain: Option<&str>, home: &Home) -> Self {
+    pub(super) fn under(&self, domain: Option<&str>, install: &Installation) -> Self {
         let Some(domain) = domain else { return self.clone() };
         let machine = self.id.as_ref().map_or_else(machine_name, NodeId::to_string);
         let label = machine.split('.').next().unwrap_or_default().to_lowercase();
-        let of_id = home.get("id").map(|id| format!("{id}.{domain}:{HTTPS_PORT}").to_lowercase());
-        let follows_id = self.id.is_some() && !home.has_data() && home.get("advertise") == of_id;
+        let of_id = install.get("id").map(|id| format!("{id}.{domain}:{HTTPS_PORT}").to_lowercase());
+        let follows_id = self.id.is_some() && !install.has_data() && install.get("advertise") == of_id;
         let typed = self
             .advertise
             .clone()
-            .or_else(|| (home.is_new() || follows_id).then(|| format!("{label}.{domain}")));
+            .or_else(|| (install.is_new() || follows_id).then(|| format!("{label}.{domain}")));
         let with_port = |it: String| {
             TypedAddress::parse(&it).and_then(|it| it.with_port(Some(HTTPS_PORT))).unwrap_or(it)
         };
         Self { advertise: typed.map(with_port), ..self.clone() }
     }
 
-    /// These options for a `home` whose chat changes from the `former` domain to `domain`. A public name of the operator's choice stays.
+    /// These options for a `install` whose chat changes from the `former` domain to `domain`. A public name of the operator's choice stays.
     pub(super) fn moved(
         &self,
-        home: &Home,
+        install: &Installation,
         former: Option<&str>,
         domain: &str,
     ) -> Result<Self, StartError> {
-        let (id, name) = (home.id()?, home.get("advertise").and_then(|it| name_at(&it)));
+        let (id, name) = (install.id()?, install.get("advertise").and_then(|it| name_at(&it)));
         let below = |domain| format!("{id}.{domain}").to_lowercase();
-        let port = former.map_or(HTTPS_PORT, |_| self.port(home));
+        let port = former.map_or(HTTPS_PORT, |_| self.port(install));
         let follows = former != Some(domain) && name == former.map(below);
         let advertise =
             self.advertise.clone().or(follows.then(|| format!("{}:{port}", below(domain))));
@@ -72,8 +72,8 @@ impl MachineArgs {
     }
 
     /// The port at which people reach the machine.
-    pub(super) fn port(&self, home: &Home) -> u16 {
-        let address = self.advertise.clone().or_else(|| home.get("advertise"));
+    pub(super) fn port(&self, install: &Installation) -> u16 {
+        let address = self.advertise.clone().or_else(|| install.get("advertise"));
         address.and_then(|it| TypedAddress::parse(&it).ok()?.port).unwrap_or(SERVER_PORT)
     }
 
@@ -82,25 +82,25 @@ impl MachineArgs {
         [None, self.id.as_ref().map(NodeId::as_str), self.listen.as_deref()]
     }
 
-    /// Corrects the address of a `home` that no other server depends on. What followed from the old address follows from the new one.
-    pub(super) fn correct(&self, home: &mut Home) -> Result<(), StartError> {
-        let Some(old) = home.get("advertise") else { return Ok(()) };
+    /// Corrects the address of a `install` that no other server depends on. What followed from the old address follows from the new one.
+    pub(super) fn correct(&self, install: &mut Installation) -> Result<(), StartError> {
+        let Some(old) = install.get("advertise") else { return Ok(()) };
         let new = place_at(self.advertise.as_ref().unwrap_or(&old))?;
         for (((flag, old), (_, new)), typed) in
             place_at(&old)?.into_iter().zip(new).zip(self.typed())
         {
-            if typed.is_some() || home.get(flag) == Some(old) {
-                home.set(flag, typed.unwrap_or(&new));
+            if typed.is_some() || install.get(flag) == Some(old) {
+                install.set(flag, typed.unwrap_or(&new));
             }
         }
-        if home.changes("listen") { home.check() } else { Ok(()) }
+        if install.changes("listen") { install.check() } else { Ok(()) }
     }
 
-    /// Gives the new `home` the settings of this machine.
-    pub(super) fn describe(&self, home: &mut Home) -> Result<(), StartError> {
+    /// Gives the new `install` the settings of this machine.
+    pub(super) fn describe(&self, install: &mut Installation) -> Result<(), StartError> {
         let defaults = place_at(&self.advertise.clone().unwrap_or_else(machine_name))?;
         for ((flag, value), typed) in defaults.into_iter().zip(self.typed()) {
-            home.set(flag, typed.unwrap_or(&value));
+            install.set(flag, typed.unwrap_or(&value));
         }
         for (flag, value) in [
             ("design", "raft"),
@@ -108,44 +108,44 @@ impl MachineArgs {
             ("no-discovery", "yes"),
             ("bootstrap-expect", FOUNDERS),
         ] {
-            home.set(flag, value);
+            install.set(flag, value);
         }
-        for (flag, path) in self.new_certificate(home).collect::<Vec<_>>() {
-            home.set(flag, &path);
+        for (flag, path) in self.new_certificate(install).collect::<Vec<_>>() {
+            install.set(flag, &path);
         }
         Ok(())
     }
 
-    /// The files of a certificate that `home` does not have yet, by flag.
+    /// The files of a certificate that `install` does not have yet, by flag.
     pub(super) fn new_certificate(
         &self,
-        home: &Home,
+        install: &Installation,
     ) -> impl Iterator<Item = (&'static str, String)> {
         let typed = [("tls-cert", &self.tls_cert), ("tls-key", &self.tls_key)].into_iter();
         let full = |path: &Option<PathBuf>| {
             Some(std::path::absolute(path.as_ref()?).ok()?.display().to_string())
         };
         let paths = typed.filter_map(move |(flag, path)| Some((flag, full(path)?)));
-        paths.filter(|(flag, path)| home.get(flag).as_ref() != Some(path))
+        paths.filter(|(flag, path)| install.get(flag).as_ref() != Some(path))
     }
 
-    /// Refuses another id or address than that of `home`. A slip there would cut a voter off.
-    pub(super) fn must_be_at_home(&self, home: &Home) -> Result<(), StartError> {
+    /// Refuses another id or address than that of `install`. A slip there would cut a voter off.
+    pub(super) fn must_be_at_home(&self, install: &Installation) -> Result<(), StartError> {
         let whole = |it: &str| {
             TypedAddress::parse(it).ok().map(|it| (it.host, it.port.unwrap_or(SERVER_PORT)))
         };
-        let id = home.id()?;
+        let id = install.id()?;
         if self.id.as_ref().is_some_and(|typed| *typed != id) {
             return Err(StartError::Usage(format!(
                 "this machine is set up as {id}, and keeps that --id; nothing was changed"
             )));
         }
         for (flag, typed) in [("advertise", &self.advertise), ("listen", &self.listen)] {
-            let own = home.get(flag).unwrap_or_default();
+            let own = install.get(flag).unwrap_or_default();
             if typed.as_ref().is_some_and(|typed| whole(typed) != whole(&own)) {
                 return Err(StartError::Usage(format!(
                     "this machine is set up with --{flag} {own:?}; nothing was changed. To move it, stop its server, and change that in {}",
-                    home.settings_file().display()
+                    install.settings_file().display()
                 )));
             }
         }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use clap::{Args as _, FromArgMatches as _};
 
-use super::{Home, InitArgs};
+use super::{Installation, InitArgs};
 use crate::cli::backups::order;
 use crate::cli::connect::Servers;
 use crate::cli::output::say;
@@ -36,10 +36,10 @@ fn doubt_about(typed: &str, has_store: bool) -> Option<&'static str> {
     }
 }
 
-fn fault_of(folder: &Path, home: &Home) -> Option<&'static str> {
-    if folder.starts_with(home.data()) {
+fn fault_of(folder: &Path, install: &Installation) -> Option<&'static str> {
+    if folder.starts_with(install.data()) {
         Some("it is in the data folder, and would be lost with it")
-    } else if home.is_package && NOT_FOR_SERVICE.iter().any(|it| folder.starts_with(it)) {
+    } else if install.is_package && NOT_FOR_SERVICE.iter().any(|it| folder.starts_with(it)) {
         Some("the service cannot keep files there; take a folder such as /var/backups/roundtable")
     } else {
         None
@@ -47,12 +47,12 @@ fn fault_of(folder: &Path, home: &Home) -> Option<&'static str> {
 }
 
 /// A mistake is cheapest before the settings are written. Returns those in `args`, with a folder as its full path.
-pub(super) fn check(args: &InitArgs, home: &Home) -> Result<Shared, StartError> {
+pub(super) fn check(args: &InitArgs, install: &Installation) -> Result<Shared, StartError> {
     let (settings, mut typed) = (&args.stores, args.given.read()?);
     if let Some(Place::Folder(folder)) = &settings.backup_to
         && let Some(Setting::Value(text)) = typed.get("backup-to")
         && let Some(fault) =
-            doubt_about(text, typed.contains_key("s3-endpoint")).or_else(|| fault_of(folder, home))
+            doubt_about(text, typed.contains_key("s3-endpoint")).or_else(|| fault_of(folder, install))
     {
         return Err(StartError::Usage(format!("--backup-to {text}: {fault}")));
     }
@@ -61,13 +61,13 @@ pub(super) fn check(args: &InitArgs, home: &Home) -> Result<Shared, StartError> 
     }
     settings.bucket.outbound.read()?;
     // In a chat that exists, the servers try the places.
-    if home.is_new() {
-        try_out(settings, home)?;
+    if install.is_new() {
+        try_out(settings, install)?;
     }
     Ok(typed)
 }
 
-fn try_out(settings: &StoreSettings, home: &Home) -> Result<(), StartError> {
+fn try_out(settings: &StoreSettings, install: &Installation) -> Result<(), StartError> {
     let stores = settings.open()?;
     let failed = |place: &dyn Objects, error| StartError::Other(format!("{place}: {error}"));
     if let Some(bucket) = stores.files.as_deref() {
@@ -80,7 +80,7 @@ fn try_out(settings: &StoreSettings, home: &Home) -> Result<(), StartError> {
     if let Some(place) = stores.backups.as_ref().map(|it| &*it.to) {
         place.list("probe/").map_err(|it| failed(place, it))?;
         // Root would make folders that the service cannot enter.
-        if place.is_shared() || !home.is_package {
+        if place.is_shared() || !install.is_package {
             try_writing(place).map_err(|it| failed(place, it))?;
         }
     }
@@ -91,30 +91,30 @@ fn try_out(settings: &StoreSettings, home: &Home) -> Result<(), StartError> {
 pub(super) fn for_restore(
     args: &InitArgs,
     from: &Path,
-    home: &Home,
+    install: &Installation,
 ) -> Result<BucketSettings, StartError> {
     let typed = args.given.read()?;
     if let Some(Setting::Value(place)) = typed.get("files-at")
-        && home.get("files-at").map(|it| Place::parse(&it)) != Some(Place::parse(place))
+        && install.get("files-at").map(|it| Place::parse(&it)) != Some(Place::parse(place))
     {
         return Err(StartError::Usage(format!(
             "this machine does not keep its files at {place}; change that in {} first",
-            home.settings_file().display()
+            install.settings_file().display()
         )));
     }
-    if home.is_new() || typed.contains_key("s3-endpoint") || !from.starts_with("s3:") {
+    if install.is_new() || typed.contains_key("s3-endpoint") || !from.starts_with("s3:") {
         return Ok(args.stores.bucket.clone());
     }
     let command = BucketSettings::augment_args(clap::Command::new("init").no_binary_name(true));
     let flags = command.get_arguments().filter_map(clap::Arg::get_long);
-    let words: Vec<_> = flags.filter_map(|it| Some(format!("--{it}={}", home.get(it)?))).collect();
+    let words: Vec<_> = flags.filter_map(|it| Some(format!("--{it}={}", install.get(it)?))).collect();
     let read =
         command.try_get_matches_from(words).and_then(|it| BucketSettings::from_arg_matches(&it));
     read.map_err(|it| StartError::Usage(text_of(&it)))
 }
 
 /// Waits until the server has written to its places, and says whose they are. A later start only warns: it must work while a store is down.
-pub(super) fn confirm(home: &Home, own: &Servers) -> Result<(), StartError> {
+pub(super) fn confirm(install: &Installation, own: &Servers) -> Result<(), StartError> {
     if !super::changes::uses(own, &PLACES) {
         return Ok(());
     }
@@ -124,7 +124,7 @@ pub(super) fn confirm(home: &Home, own: &Servers) -> Result<(), StartError> {
             let problem = format!(
                 "the server runs, but has not written to its place for backups or files: {fault}; it keeps trying; see roundtable settings"
             );
-            if home.is_new() {
+            if install.is_new() {
                 return Err(StartError::Other(problem));
             }
             warn(&problem);

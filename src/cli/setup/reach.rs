@@ -5,7 +5,7 @@
 use std::io::Write as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::{Home, LOOK};
+use super::{Installation, LOOK};
 use crate::cli::backups::order;
 use crate::cli::connect::Servers;
 use crate::cli::warn;
@@ -17,18 +17,18 @@ use crate::network::bind_listener;
 
 /// `cluster` is the status of one of the `others`.
 pub(super) fn check(
-    home: &Home,
+    install: &Installation,
     others: &Servers,
     cluster: &ClusterStatus,
 ) -> Result<(), StartError> {
-    let address = home.get("advertise").and_then(|it| it.parse::<crate::domain::Address>().ok());
-    let Some((address, listen)) = address.zip(home.get("listen")) else {
+    let address = install.get("advertise").and_then(|it| it.parse::<crate::domain::Address>().ok());
+    let Some((address, listen)) = address.zip(install.get("listen")) else {
         warn(
             "these settings lack --advertise or --listen, so the machine's address is not checked",
         );
         return Ok(());
     };
-    let id = home.id()?;
+    let id = install.id()?;
     let live = || cluster.servers.iter().filter(|it| it.state == Liveness::Alive && it.id != id);
     for server in live() {
         fetch_status(&server.address, "", others.tls.as_ref()).map_err(|error| StartError::Other(format!(

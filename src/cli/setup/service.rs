@@ -1,4 +1,4 @@
-//! Starts the server of a [`Home`]: as the package's service, or as a process that outlives this one.
+//! Starts the server of a [`Installation`]: as the package's service, or as a process that outlives this one.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -8,8 +8,8 @@ use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::home::unusable;
-use super::{Home, LOOK};
+use super::installation::unusable;
+use super::{Installation, LOOK};
 use crate::config::stores::Place;
 use crate::error::StartError;
 use crate::storage::files;
@@ -36,8 +36,8 @@ pub(super) fn quoted(value: &str) -> String {
 }
 
 /// Lets the service read the secret file at `path`.
-pub(super) fn let_read(home: &Home, path: &Path) -> Result<(), StartError> {
-    if home.is_package {
+pub(super) fn let_read(install: &Installation, path: &Path) -> Result<(), StartError> {
+    if install.is_package {
         run(Command::new("chgrp").arg(NAME).arg(path))?;
         fs::set_permissions(path, fs::Permissions::from_mode(0o640)).map_err(unusable(path))?;
     }
@@ -55,19 +55,19 @@ fn create_folder(path: &Path) -> Result<(), StartError> {
 }
 
 /// Makes sure that what root restores into the data folder belongs to the service.
-pub(super) fn prepare_data(home: &Home) -> Result<(), StartError> {
-    if home.is_package { create_folder(&home.data()) } else { Ok(()) }
+pub(super) fn prepare_data(install: &Installation) -> Result<(), StartError> {
+    if install.is_package { create_folder(&install.data()) } else { Ok(()) }
 }
 
 /// Starts the server unless it runs, and waits until it `answers`.
-pub(super) fn start(home: &Home, answers: impl Fn() -> bool) -> Result<(), StartError> {
-    if home.is_package {
-        return start_unit(home);
+pub(super) fn start(install: &Installation, answers: impl Fn() -> bool) -> Result<(), StartError> {
+    if install.is_package {
+        return start_unit(install);
     }
     if answers() {
         return Ok(());
     }
-    let log_path = home.folder.join("server.log");
+    let log_path = install.folder.join("server.log");
     let failed = unusable(&log_path);
     let spawn = || {
         let log = files::options().append(true).create(true).open(&log_path)?;
@@ -78,7 +78,7 @@ pub(super) fn start(home: &Home, answers: impl Fn() -> bool) -> Result<(), Start
         {
             command.env_remove(name);
         }
-        command.args(["server", "--config"]).arg(home.settings_file()).current_dir(&home.folder);
+        command.args(["server", "--config"]).arg(install.settings_file()).current_dir(&install.folder);
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).process_group(0).spawn()
     };
     let known = fs::metadata(&log_path).map_or(0, |it| it.len() as usize);
@@ -92,7 +92,7 @@ pub(super) fn start(home: &Home, answers: impl Fn() -> bool) -> Result<(), Start
         }
         std::thread::sleep(LOOK);
     }
-    let pid_path = home.folder.join("server.pid");
+    let pid_path = install.folder.join("server.pid");
     fs::write(&pid_path, format!("{}\n", server.id())).map_err(unusable(&pid_path))
 }
 
@@ -108,24 +108,24 @@ fn cause_in(log: &str) -> String {
 }
 
 /// Stops the server, if it runs. One that `init` or `join` has not started is an error.
-pub(super) fn stop(home: &Home) -> Result<(), StartError> {
-    if home.is_package {
+pub(super) fn stop(install: &Installation) -> Result<(), StartError> {
+    if install.is_package {
         return run(Command::new("systemctl").args(["stop", NAME]));
     }
-    let pid = fs::read_to_string(home.folder.join("server.pid")).unwrap_or_default();
+    let pid = fs::read_to_string(install.folder.join("server.pid")).unwrap_or_default();
     // After a reboot, another program may have that number.
-    let ending = format!("server\0--config\0{}\0", home.settings_file().display());
+    let ending = format!("server\0--config\0{}\0", install.settings_file().display());
     let runs = || {
         fs::read(format!("/proc/{}/cmdline", pid.trim()))
             .is_ok_and(|it| it.ends_with(ending.as_bytes()))
     };
     if let Some(pid) = pid.trim().parse().ok().filter(|_| runs()).and_then(Pid::from_raw) {
-        kill_process(pid, Signal::TERM).map_err(|it| unusable(&home.folder)(it.into()))?;
+        kill_process(pid, Signal::TERM).map_err(|it| unusable(&install.folder)(it.into()))?;
         super::patiently(|| {
             if runs() { Err(super::not_yet("the server does not stop".into())) } else { Ok(()) }
         })?;
     }
-    if std::net::TcpStream::connect(home.local_address()).is_ok() {
+    if std::net::TcpStream::connect(install.local_address()).is_ok() {
         return Err(StartError::Other(
             "the new flags need a restart; stop the server, and repeat this command".into(),
         ));
@@ -133,12 +133,12 @@ pub(super) fn stop(home: &Home) -> Result<(), StartError> {
     Ok(())
 }
 
-fn start_unit(home: &Home) -> Result<(), StartError> {
+fn start_unit(install: &Installation) -> Result<(), StartError> {
     if let Err(error) = create_folder(BACKUPS.as_ref()) {
         crate::cli::warn(&error.to_string());
     }
     // The unit may write only there, and to its data folder.
-    if let Some(Ok(Place::Folder(path))) = home.get("backup-to").map(|it| Place::parse(&it)) {
+    if let Some(Ok(Place::Folder(path))) = install.get("backup-to").map(|it| Place::parse(&it)) {
         create_folder(&path)?;
         let path = quoted(&format!("-{}", path.display()).replace('%', "%%"));
         let write = |()| {

@@ -51,26 +51,26 @@ pub(super) fn settings(mut shared: BTreeMap<String, Setting>) -> BTreeMap<String
 #[cfg(feature = "sites")]
 pub(super) fn begin(
     name: &Name,
-    mut home: super::Home,
+    mut install: super::Installation,
     key: &super::Key,
     (mut first, status): (super::Servers, &ClusterStatus),
 ) -> Result<super::Outcome, StartError> {
     use crate::cli::site::{FIRST_NAME, link};
-    first.tls = super::own_server(&home, key)?.tls;
-    if !home.has_data() {
+    first.tls = super::own_server(&install, key)?.tls;
+    if !install.has_data() {
         // With the key, a repeat needs no new token.
-        home.save(key)?;
+        install.save(key)?;
         // Behind a router, the site gets other addresses later.
-        if super::reach::check(&home, &first, status).is_err() {
+        if super::reach::check(&install, &first, status).is_err() {
             crate::cli::warn(
                 "this machine and the servers of the first site do not all reach each other; check the DNS and the firewall, or give this site's outer addresses to: roundtable site address",
             );
         }
     }
-    let own = super::start(&home, key)?;
-    super::settle(&mut home, key, &own)?;
+    let own = super::start(&install, key)?;
+    super::settle(&mut install, key, &own)?;
 
     super::patiently(|| link((&own, name), (&first, &Name::of_old(FIRST_NAME))))?;
     super::invite_servers(&own, key)?;
-    Ok(super::conclude(&home, &own))
+    Ok(super::conclude(&install, &own))
 }

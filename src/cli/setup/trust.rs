@@ -1,6 +1,6 @@
 //! How browsers come to trust a machine that is set up: by ordered certificates, by the operator's files, or by the cluster's own authority.
 
-use super::{Home, InitArgs, MachineArgs, own_server, patiently};
+use super::{Installation, InitArgs, MachineArgs, own_server, patiently};
 use crate::cli::certificates::{await_orders, send, tell};
 use crate::cli::connect::Servers;
 use crate::cli::explain::look_as_browser;
@@ -17,25 +17,25 @@ use crate::error::StartError;
 pub(super) fn with_domain(
     args: &InitArgs,
     domain: &str,
-    home: &mut Home,
+    install: &mut Installation,
     key: &Key,
 ) -> Result<InitArgs, StartError> {
-    let mut args = InitArgs { machine: args.machine.under(Some(domain), home), ..args.clone() };
-    if !home.is_new() {
-        follow_domain(home, key, &args.machine, domain)?;
+    let mut args = InitArgs { machine: args.machine.under(Some(domain), install), ..args.clone() };
+    if !install.is_new() {
+        follow_domain(install, key, &args.machine, domain)?;
     }
-    args.given.imply("chat-url", page_of(&format!("{domain}:{}", args.machine.port(home)), true));
+    args.given.imply("chat-url", page_of(&format!("{domain}:{}", args.machine.port(install)), true));
     Ok(args)
 }
 
 /// Gives a running server that is alone its address in `domain`, as after a typing error. Others would lose a server that moves.
 fn follow_domain(
-    home: &mut Home,
+    install: &mut Installation,
     key: &Key,
     machine: &MachineArgs,
     domain: &str,
 ) -> Result<(), StartError> {
-    let status = own_server(home, key)?.ask(|address, tls| fetch_status(address, "", tls)).ok();
+    let status = own_server(install, key)?.ask(|address, tls| fetch_status(address, "", tls)).ok();
     let is_alone = |it: &ClusterStatus| {
         it.operation.sites.is_none()
             && it.order.iter().all(|it| it.voters.len() + it.learners.len() == 1)
@@ -44,21 +44,21 @@ fn follow_domain(
     let former = status.operation.acme.map(|it| it.domain);
     if former.as_deref() != Some(domain) {
         // The new address goes into the chat's settings.
-        home.unset("chat-url");
+        install.unset("chat-url");
     }
-    machine.moved(home, former.as_deref(), domain)?.correct(home)
+    machine.moved(install, former.as_deref(), domain)?.correct(install)
 }
 
 /// The end of `init`. Without a `plan` it waits for no order, because a start must work while the certificate authority is down.
-pub(super) fn establish(home: &Home, own: &Servers, plan: Option<Plan>) -> Result<(), StartError> {
+pub(super) fn establish(install: &Installation, own: &Servers, plan: Option<Plan>) -> Result<(), StartError> {
     if let Some(plan) = plan {
-        return order(home, own, Some(plan.domain.clone()), &CertificateRequest::Start(plan));
+        return order(install, own, Some(plan.domain.clone()), &CertificateRequest::Start(plan));
     }
     let status = own.ask(|address, tls| fetch_status(address, "", tls))?;
     if status.operation.acme.is_some() {
         say!("");
         tell(&status);
-    } else if home.get("tls-cert").is_some() {
+    } else if install.get("tls-cert").is_some() {
         warn_as_browser(own, &status);
         say!("\nEach machine that joins needs its certificate, too: add --tls-cert and --tls-key.");
     } else {
@@ -77,18 +77,18 @@ pub(super) fn establish(home: &Home, own: &Servers, plan: Option<Plan>) -> Resul
 }
 
 /// The end of `join`. `other` is the status of a server that was there before.
-pub(super) fn extend(home: &Home, own: &Servers, other: &ClusterStatus) -> Result<(), StartError> {
+pub(super) fn extend(install: &Installation, own: &Servers, other: &ClusterStatus) -> Result<(), StartError> {
     if other.operation.acme.is_some() {
         // The chat's name may have led here before this machine ran.
-        return order(home, own, None, &CertificateRequest::Retry);
+        return order(install, own, None, &CertificateRequest::Retry);
     }
-    if home.get("tls-cert").is_some() {
+    if install.get("tls-cert").is_some() {
         warn_as_browser(own, &own.ask(|address, tls| fetch_status(address, "", tls))?);
     } else if other.certificate_expires_ms.is_some() {
         warn(&format!(
             "{} has a public certificate, and this machine has none, so browsers warn here. Put --tls-cert and --tls-key into {} and restart it, or let the chat order its own: roundtable certificates start",
             other.node,
-            home.settings_file().display()
+            install.settings_file().display()
         ));
     }
     Ok(())
@@ -96,13 +96,13 @@ pub(super) fn extend(home: &Home, own: &Servers, other: &ClusterStatus) -> Resul
 
 /// Sends `request`, and fails unless `domain` and this machine's name then have their certificates.
 fn order(
-    home: &Home,
+    install: &Installation,
     own: &Servers,
     domain: Option<String>,
     request: &CertificateRequest,
 ) -> Result<(), StartError> {
     patiently(|| send(own, request))?;
-    let (status, address) = (await_orders(own)?, home.get("advertise").unwrap_or_default());
+    let (status, address) = (await_orders(own)?, install.get("advertise").unwrap_or_default());
     let name = name_at(&address);
     if name.is_none() {
         warn(&format!(

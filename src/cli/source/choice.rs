@@ -1,6 +1,6 @@
 //! Chooses one of the generations in a place. It never guesses between chats.
 
-use crate::cli::args::files::Choice;
+use crate::cli::args::offline::Choice;
 use crate::cli::render::{columns, local};
 use crate::cli::warn;
 use crate::config::stores::Place;

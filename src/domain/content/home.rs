@@ -165,7 +165,7 @@ pub(crate) struct Link {
 /// HOME, the answer.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Home {
+pub(crate) struct HomeAnswer {
     pub(crate) team: String,
     /// The file of each of the team's emoji.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

@@ -7,7 +7,7 @@ use super::bot::content_of;
 use super::call::Call;
 use super::messages::{Change, draft_of};
 use super::{Answer, ApiError, json, view};
-use crate::domain::content::home::{Home, HomeRequest};
+use crate::domain::content::home::{HomeAnswer, HomeRequest};
 use crate::domain::content::timer::{NO_TIMER, TimerList, TimerRequest};
 use crate::domain::{Kind, Message};
 
@@ -58,7 +58,7 @@ pub(super) fn cancel(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
 pub(super) fn groups(call: &mut Call) -> Result<Answer, ApiError> {
     let mut bot = call.bot()?;
     bot.catch_up()?;
-    let home: Home =
+    let home: HomeAnswer =
         content_of(&bot.ask(Message::of(Kind::Home, "").with_content(&HomeRequest::default()))?)?;
     Ok(json(200, &json!({ "groups": home.groups })).into())
 }

@@ -8,7 +8,7 @@ use jiff::fmt::rfc2822::DateTimePrinter;
 use serde_json::json;
 use tungstenite::handshake::derive_accept_key;
 
-use super::files::{Facts, File};
+use super::assets::{Facts, File};
 use super::hosts::KnownHosts;
 use super::request::{Fault, HEAD_BYTES_MAX, Head, Request};
 use crate::domain::content::ClusterStatus;

@@ -12,9 +12,9 @@ use rustls::server::NoClientAuth;
 use super::accepting;
 use super::inspection::validity;
 
-mod files;
+mod loading;
 
-use files::read;
+use loading::read;
 
 /// The certificate for browsers, and other clients that do not know the cluster's authority.
 #[derive(Debug)]
@@ -67,7 +67,7 @@ impl PublicCertificate {
 
 /// The configuration with the certificate in the `texts` of the files at `paths`, and when it expires.
 fn parse(paths: [&Path; 2], texts: &[Vec<u8>; 2]) -> io::Result<(Arc<ServerConfig>, Duration)> {
-    let certificate = files::parse(paths, texts)?;
+    let certificate = loading::parse(paths, texts)?;
     let damaged = |error| io::Error::other(format!("{}: {error}", paths[0].display()));
     let expires = Duration::from_millis(validity(&certificate.0[0]).map_err(damaged)?.end);
     Ok((accepting(Arc::new(NoClientAuth), &certificate)?.into(), expires))

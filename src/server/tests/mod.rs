@@ -6,7 +6,7 @@ mod clients;
 mod contradictions;
 mod founding;
 mod history;
-mod kept;
+mod features;
 mod keys;
 mod liar;
 mod limits;

@@ -3,7 +3,7 @@
 use super::history::{PAGE_BYTES, UNPACK_WORK};
 use super::{Core, Handled, LogEngine, Request};
 use crate::domain::Index;
-use crate::domain::content::home::{Card, Home, HomeRequest};
+use crate::domain::content::home::{Card, HomeAnswer, HomeRequest};
 use crate::domain::content::{HistoryPage, InboxRequest, Role};
 use crate::domain::request_checks::parse;
 use crate::domain::stamped_chat::as_shown;
@@ -22,7 +22,7 @@ const PAGE_MESSAGES: usize = 20;
 pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, user, msg, step } = request;
     let (HomeRequest { thread, link, emoji }, storage) = (parse(msg)?, &engine.storage);
-    let mut home = Home { team: storage.people.team_name().into(), ..Home::default() };
+    let mut home = HomeAnswer { team: storage.people.team_name().into(), ..HomeAnswer::default() };
     if emoji {
         home.emoji = storage.files.emoji().map(|(name, file)| (name.clone(), file)).collect();
     }

@@ -37,7 +37,7 @@ const PACKAGE_FOLDER: &str = "/etc/roundtable";
 const PACKAGE_DATA: &str = "/var/lib/roundtable";
 
 /// See the module. Changes stay in memory until they are [saved](Self::save).
-pub(super) struct Home {
+pub(super) struct Installation {
     pub(super) folder: PathBuf,
     pub(super) is_package: bool,
     /// The settings as they were found: the lines of `local.env`, or the fields of `settings.json`.
@@ -65,7 +65,7 @@ fn assignment(flag: &str) -> String {
     format!("ROUNDTABLE_{}=", flag.to_uppercase().replace('-', "_"))
 }
 
-impl Home {
+impl Installation {
     /// That in `dir`, or else that of the package. Refuses data whose key or settings are missing.
     pub(super) fn open(dir: Option<&Path>) -> Result<Self, StartError> {
         let package = Path::new(PACKAGE_FOLDER);
@@ -83,7 +83,7 @@ impl Home {
         }
         let (lines, fields, changes, files) = Default::default();
         let folder = folder.canonicalize().map_err(failed)?;
-        let mut home = Self {
+        let mut install = Self {
             folder,
             is_package: dir.is_none(),
             lines,
@@ -93,22 +93,22 @@ impl Home {
             is_new: true,
             _lock: lock,
         };
-        home.read().map_err(unusable(&home.settings_file()))?;
-        home.follow_move()?;
-        if home.has_data() && (home.is_new || home.key()?.is_none()) {
+        install.read().map_err(unusable(&install.settings_file()))?;
+        install.follow_move()?;
+        if install.has_data() && (install.is_new || install.key()?.is_none()) {
             let problem = format!(
                 "has data, but {} lacks its key or settings; put them back, or move the data away",
-                home.folder.display()
+                install.folder.display()
             );
-            return Err(StartError::Data { path: home.data(), problem, source: None });
+            return Err(StartError::Data { path: install.data(), problem, source: None });
         }
-        if !home.is_new {
+        if !install.is_new {
             say!("This machine is set up already.");
-        } else if !home.is_package {
-            home.set("data", &home.data().to_string_lossy());
-            home.set("key-file", &home.key_file().to_string_lossy());
+        } else if !install.is_package {
+            install.set("data", &install.data().to_string_lossy());
+            install.set("key-file", &install.key_file().to_string_lossy());
         }
-        Ok(home)
+        Ok(install)
     }
 
     fn read(&mut self) -> io::Result<()> {

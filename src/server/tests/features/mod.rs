@@ -1,4 +1,4 @@
-//! Deletion, history and statistics in the designs with one order, and who may use them.
+//! The features of the designs with a replicated log: accounts, rights, deletion, history and statistics.
 
 mod access;
 mod accounts;
