@@ -53,7 +53,7 @@ pub fn web(data: &[u8]) {
     }
     crate::gateway::api::play(data);
     #[cfg(feature = "oidc")]
-    crate::network::oidc::claims::play(data);
+    crate::server::workers::sign_on::oidc::claims::play(data);
     let decode = |bytes: usize| {
         let mut decoder = Decoder::new(4096);
         decoder.upgrade();

@@ -94,6 +94,7 @@ compile_error!("a server needs a design: choose the feature `ring`, `replicated-
 #[cfg(any(test, fuzzing))]
 extern crate self as roundtable;
 
+mod backoff;
 pub mod cli;
 pub mod client;
 mod compat;

@@ -23,6 +23,8 @@ const LARGE_TYPES: &[(&str, usize)] = &[
     ("server::LogEngine", 109),
     ("server::RaftNode", 161),
 ];
+/// How many functions take all of such a type as an argument. These numbers may only fall, too.
+const WHOLE_ARGUMENTS: &[(&str, usize)] = &[("Core", 413), ("LogEngine", 185)];
 /// The most methods of `ReplicatedStorage` besides the released ones, with the functions that take all of it mutably.
 const STATE_METHODS_MAX: usize = 60;
 /// The public items that no release has, sorted. Add one only if a user of the library needs it: the next release freezes it.
@@ -39,7 +41,7 @@ const FLOORS: [&[&str]; 6] = [
     &["engine core"],
     &["ring", "replicated_log"],
     &["server_node"],
-    &["threads"],
+    &["threads workers"],
 ];
 
 fn root() -> &'static Path {
@@ -412,4 +414,33 @@ fn the_state_leaves_the_work_to_its_parts() {
     let code = program_code();
     let others: usize = code.iter().map(|it| it.1.matches("mut ReplicatedStorage").count()).sum();
     assert!((20..=STATE_METHODS_MAX).contains(&(own + others)), "{own} methods, {others} others");
+}
+
+#[test]
+fn no_more_functions_take_all_of_a_large_type() {
+    let code = program_code();
+    let signatures = code.iter().flat_map(|(_, code)| code.split("fn ").skip(1));
+    let signatures: Vec<_> = signatures.filter_map(|rest| rest.split(['{', ';']).next()).collect();
+    let count = |name: &str| {
+        let takes = |signature: &str| {
+            let mut arguments = signature.split(": &").skip(1);
+            arguments.any(|rest| words(rest.trim_start_matches("mut ")).next() == Some(name))
+        };
+        signatures.iter().filter(|signature| takes(signature)).count()
+    };
+    let counts: Vec<_> = WHOLE_ARGUMENTS.iter().map(|(name, _)| (*name, count(name))).collect();
+    assert_eq!(
+        counts, WHOLE_ARGUMENTS,
+        "pass only the parts that a function needs, and note here when a number falls"
+    );
+}
+
+#[test]
+fn only_the_appender_proposes_entries() {
+    let proposes = |code: &str| code.contains(".propose(") || code.contains("::propose");
+    let callers = program_code()
+        .into_iter()
+        .filter(|(path, code)| !path.contains("/consensus/") && proposes(code));
+    let paths: Vec<_> = callers.map(|(path, _)| path).collect();
+    assert_eq!(paths, ["server/replicated_log/pipeline/appender.rs"]);
 }

@@ -140,8 +140,11 @@ pub(super) fn init(args: &InitArgs) -> Result<Outcome, StartError> {
         service::stop(&install)?;
         say!("The server moves to {}.", install.get("advertise").unwrap_or_default());
     }
-    let waiting =
-        args.restore.as_ref().map(|from| restore_into(&mut install, from, args, &key)).transpose()?;
+    let waiting = args
+        .restore
+        .as_ref()
+        .map(|from| restore_into(&mut install, from, args, &key))
+        .transpose()?;
     let own = start(&install, &key)?;
     settle(&mut install, &key, &own)?;
     if waiting.is_some() || !install.is_new() {

@@ -16,6 +16,7 @@ use crossbeam_channel::{Sender, after, select, tick};
 use log::debug;
 
 use super::shared::{Inner, State};
+use crate::backoff;
 use crate::error::StartError;
 
 /// The first delay before a retry. Later delays double.
@@ -39,26 +40,27 @@ pub const TICK_INTERVAL: Duration = Duration::from_millis(500);
 /// Delays that double, with a random part so that the clients of a dead server do not all return at once.
 #[derive(Debug)]
 pub struct Backoff {
-    wait: Duration,
+    waits: backoff::Backoff,
     rng: fastrand::Rng,
 }
 
 impl Backoff {
     /// Begins with the shortest delay. `seed` determines the random part.
     pub fn new(seed: u64) -> Self {
-        Self { wait: BACKOFF_MIN, rng: fastrand::Rng::with_seed(seed) }
+        Self {
+            waits: backoff::Backoff::new(BACKOFF_MIN, BACKOFF_MAX),
+            rng: fastrand::Rng::with_seed(seed),
+        }
     }
 
     /// Makes the next delay the shortest again.
     pub fn reset(&mut self) {
-        self.wait = BACKOFF_MIN;
+        self.waits.reset();
     }
 
     /// Returns between half of the current delay and all of it. The next delay is twice as long.
     pub fn next_wait(&mut self) -> Duration {
-        let wait = self.wait.mul_f64(0.5 + self.rng.f64() / 2.0);
-        self.wait = (self.wait * 2).min(BACKOFF_MAX);
-        wait
+        self.waits.fail().mul_f64(0.5 + self.rng.f64() / 2.0)
     }
 }
 

@@ -33,15 +33,17 @@ use crate::network::tls::PrivateCertificates;
 use crate::network::{TCPConnection, TlsSettings};
 use crate::trace::live::Watch;
 
+mod assets;
 pub(crate) mod body;
 #[cfg(feature = "tls")]
 mod bundle;
 mod certificate;
 mod chat_files;
 mod emoji;
-mod assets;
 pub mod hosts;
 mod metrics;
+#[cfg(test)]
+mod page_types_test;
 mod proxies;
 pub mod request;
 pub(super) mod response;

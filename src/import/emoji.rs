@@ -9,6 +9,7 @@ use crate::domain::content::import::{EMOJI_UPLOADER, ImportItem};
 use crate::domain::content::{Upload, media_of};
 use crate::domain::emoji::{OWN_MAX, PICTURE_BYTES_MAX, own_name};
 use crate::domain::ids::Name;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 
 pub(super) fn send_all(sender: &mut Sender) -> Result<(), ImportError> {
     let Sender { plan, export, link, file_bytes_max, .. } = sender;
@@ -31,7 +32,7 @@ pub(super) fn send_all(sender: &mut Sender) -> Result<(), ImportError> {
                 "pictures of emoji whose names the team has or had"
             }
             None => "emoji whose names are not valid here, or are those of standard emoji",
-            _ if !plan.is_migrated => "emoji, which need version 0.5 on all servers",
+            _ if plan.rules < V0_5 => "emoji, which need version 0.5 on all servers",
             _ if plan.emoji.len() >= OWN_MAX => "emoji after the first 2,000",
             _ if size > most => "emoji above 512 KiB or --file-bytes-max",
             _ if media_of(&bytes).is_none() => "emoji that are no PNG, GIF, JPEG or WebP pictures",

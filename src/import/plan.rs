@@ -18,6 +18,7 @@ use crate::domain::content::timer::Timer;
 use crate::domain::content::{Profile, Role};
 use crate::domain::ids::{Name, conversation, partner};
 use crate::domain::mentions::{CHANNEL, HERE};
+use crate::server::chat_state::upgrade::RulesVersion::{self, V0_3, V0_4, V0_5};
 use crate::visible::visible;
 
 /// The end of the year 9999, in milliseconds since 1970.
@@ -34,10 +35,8 @@ pub(super) struct Plan {
     /// The new people and rooms, each before its first use.
     pub(super) items: Vec<ImportItem>,
     pub(super) report: Report,
-    /// Whether all servers run version 0.4.
-    pub(super) is_upgraded: bool,
-    /// The same for 0.5.
-    pub(super) is_migrated: bool,
+    /// The latest rules that all servers know.
+    pub(super) rules: RulesVersion,
     /// The names of the emoji that the cluster has.
     pub(super) emoji: BTreeSet<String>,
     /// By the source of a room: the number of its imported posts that this run has not met yet.
@@ -131,8 +130,8 @@ impl<'a> Planner<'a> {
         user_names.taken.extend(accounts.iter().cloned().chain([CHANNEL, HERE].map(String::from)));
         Ok(Self {
             plan: Plan {
-                is_upgraded: survey.upgraded,
-                is_migrated: survey.migrated,
+                rules: [V0_3, V0_4, V0_5]
+                    [usize::from(survey.upgraded) + usize::from(survey.migrated)],
                 emoji: std::mem::take(&mut survey.emoji),
                 unmet: std::mem::take(&mut survey.posts),
                 roles: std::mem::take(&mut survey.roles),
@@ -153,7 +152,7 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn finish(mut self) -> Result<(Plan, Spool), ImportError> {
-        let Plan { items, report, is_upgraded, is_migrated, last_ms, .. } = &mut self.plan;
+        let Plan { items, report, rules, last_ms, .. } = &mut self.plan;
         // An account's list of rooms has a limit, and archived rooms must not fill it.
         items.sort_by_key(|item| match item {
             ImportItem::Room(room) => room.archived,
@@ -161,7 +160,7 @@ impl<'a> Planner<'a> {
             // One that is due fires at once, so it follows all rooms.
             item => matches!(item, ImportItem::Timer(..)),
         });
-        for _ in items.extract_if(.., |it| !*is_migrated && it.needs_migration()) {
+        for _ in items.extract_if(.., |it| *rules < V0_5 && it.needs_migration()) {
             report.lost.add("required factors, marks of bots, timers, named groups and the team's name, which need version 0.5 on all servers", "");
         }
         for item in &mut *items {
@@ -169,7 +168,7 @@ impl<'a> Planner<'a> {
                 outline.as_of_ms = *last_ms;
             }
         }
-        for _ in items.extract_if(.., |it| !*is_upgraded && it.needs_upgrade()) {
+        for _ in items.extract_if(.., |it| *rules < V0_4 && it.needs_upgrade()) {
             report.left_out.add(
                 "titles, descriptions and changed rights, which need version 0.4 on all servers",
                 "",
@@ -214,12 +213,12 @@ impl<'a> Planner<'a> {
             PersonKind::Bot => Some(Limit::Bot),
         };
         let limits = of_kind.into_iter().chain(person.needs_factor.then_some(Limit::Factor));
-        let Plan { items, report, roles, demoted, is_migrated, .. } = &mut self.plan;
+        let Plan { items, report, roles, demoted, rules, .. } = &mut self.plan;
         let here = roles.get(name).copied().unwrap_or(Role::Member);
         // Of the roles, only that of a restricted guest follows a later export.
         if let Some((role, false)) = person.role
             && role != here
-            && *is_migrated
+            && *rules >= V0_5
             && self.accounts.contains(name)
         {
             let what =
@@ -287,7 +286,7 @@ impl Sink for Planner<'_> {
             let name = same.unwrap_or_else(|| self.new_user_name(&person));
             self.plan.report.added.people += 1;
             if is_guest && !exists {
-                let what = if self.plan.is_upgraded {
+                let what = if self.plan.rules >= V0_4 {
                     "guests, who see only their own rooms"
                 } else {
                     "guests, as disabled accounts, because version 0.3 would show them all public rooms"
@@ -301,7 +300,7 @@ impl Sink for Planner<'_> {
                 display_name: one_line(&person.display_name, Profile::TEXT_BYTES_MAX),
                 role,
                 unrestricted: role == Role::Guest && !is_restricted,
-                disabled: is_guest && !self.plan.is_upgraded || person.kind == PersonKind::Former,
+                disabled: is_guest && self.plan.rules < V0_4 || person.kind == PersonKind::Former,
             }));
             Some(name)
         };

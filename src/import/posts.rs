@@ -17,6 +17,7 @@ use crate::domain::ids::Name;
 use crate::server::chat_state::files::{NAME_BYTES_MAX, OF_MESSAGE_MAX};
 use crate::server::chat_state::messages::pins::PINS_MAX;
 use crate::server::chat_state::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};
+use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 
 mod postponed;
 
@@ -125,7 +126,7 @@ impl Sender<'_> {
             let message = ImportedPost {
                 files,
                 pinned: part == 0 && post.is_pinned && self.may_pin(number),
-                in_room: post.is_in_room && self.is_upgraded(),
+                in_room: post.is_in_room && self.takes_pins(),
                 room: self.plan.rooms[number].source.clone(),
                 key,
                 after: last.replace(key),
@@ -155,14 +156,14 @@ impl Sender<'_> {
     }
 
     /// Whether the servers know pins, and replies that also go to the room. If not, one of them is reported.
-    fn is_upgraded(&mut self) -> bool {
-        if !self.plan.is_upgraded {
+    fn takes_pins(&mut self) -> bool {
+        if self.plan.rules < V0_4 {
             self.plan.report.left_out.add(
                 "pins, and copies of replies in their rooms, which need version 0.4 on all servers",
                 "",
             );
         }
-        self.plan.is_upgraded
+        self.plan.rules >= V0_4
     }
 
     fn may_pin(&mut self, number: usize) -> bool {
@@ -171,7 +172,7 @@ impl Sender<'_> {
         if room.pins > PINS_MAX {
             self.plan.report.left_out.add("pins above the limit of a room", &room.name);
         }
-        room.pins <= PINS_MAX && self.is_upgraded()
+        room.pins <= PINS_MAX && self.takes_pins()
     }
 
     /// The root of the thread of `post`, whose part has this `key`.

@@ -61,9 +61,6 @@ pub mod interfaces;
 
 pub mod health_check;
 
-#[cfg(feature = "acme")]
-pub(crate) mod acme;
-
 #[cfg(any(
     feature = "acme",
     feature = "import",
@@ -72,14 +69,6 @@ pub(crate) mod acme;
     feature = "s3"
 ))]
 pub(crate) mod http_client;
-
-#[cfg(feature = "push")]
-pub(crate) mod push;
-#[cfg(feature = "mail")]
-pub(crate) mod smtp;
-
-#[cfg(feature = "oidc")]
-pub(crate) mod oidc;
 
 pub use batch::{Batch, Inbound};
 pub use connection_manager::ConnectionManager;

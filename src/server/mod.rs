@@ -1,6 +1,6 @@
 //! The server: [`ServerNode`] and its parts.
 //!
-//! Must not know (outside [`threads`]): sockets, files, clocks, threads. Each part receives `now` and a message or a
+//! Must not know (outside [`threads`] and `workers`): sockets, files, clocks, threads. Each part receives `now` and a message or a
 //! tick, and does I/O only through [`Transport`](crate::network::Transport), [`Network`](crate::network::Network) and
 //! [`Storage`](crate::storage::Storage).
 //!
@@ -37,6 +37,8 @@ pub mod settings;
 pub mod planted;
 pub(crate) mod terms;
 pub mod threads;
+#[cfg(feature = "replicated-log")]
+pub(crate) mod workers;
 
 #[cfg(any(test, fuzzing))]
 #[cfg_attr(not(test), expect(dead_code, reason = "most of it is for tests"))]

@@ -41,14 +41,17 @@ pub(super) fn apply_to_machine(
         _ if is_of_chat(flag) => false,
         Setting::Value(value) => install.get(flag).as_ref() != Some(value),
         Setting::File(text) => {
-            install.get(flag)
+            install
+                .get(flag)
                 .and_then(|it| std::fs::read_to_string(install.folder.join(it)).ok())
                 .as_ref()
                 != Some(text)
         }
     });
     machine.must_be_at_home(install)?;
-    typed.extend(machine.new_certificate(install).map(|(flag, it)| (flag.into(), Setting::Value(it))));
+    typed.extend(
+        machine.new_certificate(install).map(|(flag, it)| (flag.into(), Setting::Value(it))),
+    );
     if typed.is_empty() {
         return Ok(());
     }
@@ -61,7 +64,11 @@ pub(super) fn apply_to_machine(
 }
 
 /// Sets for the whole chat what was `typed`, if the running server uses something else.
-pub(super) fn apply_to_chat(install: &Installation, own: &Servers, typed: Shared) -> Result<(), StartError> {
+pub(super) fn apply_to_chat(
+    install: &Installation,
+    own: &Servers,
+    typed: Shared,
+) -> Result<(), StartError> {
     let texts = typed.into_iter().filter(|it| is_of_chat(&it.0));
     let wanted: Wanted = texts
         .map(|(flag, Setting::Value(it) | Setting::File(it))| (flag, Some(Text(it))))
@@ -79,7 +86,10 @@ pub(super) type Waiting = (Wanted, ClusterId);
 
 /// Gives a new `install` the `values` of the machine that has made its backup, unless it has its own. Returns those that would write to a
 /// place of the original, or delete messages.
-pub(super) fn inherit(install: &mut Installation, mut values: Values) -> Result<Wanted, StartError> {
+pub(super) fn inherit(
+    install: &mut Installation,
+    mut values: Values,
+) -> Result<Wanted, StartError> {
     values.retain(|flag, _| install.is_new() && install.get(flag).is_none());
     let waits =
         |flag: &String, _: &mut Text| PLACES.contains(&&**flag) || RETENTION.contains(&&**flag);

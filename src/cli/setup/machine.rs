@@ -43,8 +43,10 @@ impl MachineArgs {
         let Some(domain) = domain else { return self.clone() };
         let machine = self.id.as_ref().map_or_else(machine_name, NodeId::to_string);
         let label = machine.split('.').next().unwrap_or_default().to_lowercase();
-        let of_id = install.get("id").map(|id| format!("{id}.{domain}:{HTTPS_PORT}").to_lowercase());
-        let follows_id = self.id.is_some() && !install.has_data() && install.get("advertise") == of_id;
+        let of_id =
+            install.get("id").map(|id| format!("{id}.{domain}:{HTTPS_PORT}").to_lowercase());
+        let follows_id =
+            self.id.is_some() && !install.has_data() && install.get("advertise") == of_id;
         let typed = self
             .advertise
             .clone()

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use clap::{Args as _, FromArgMatches as _};
 
-use super::{Installation, InitArgs};
+use super::{InitArgs, Installation};
 use crate::cli::backups::order;
 use crate::cli::connect::Servers;
 use crate::cli::output::say;
@@ -51,8 +51,8 @@ pub(super) fn check(args: &InitArgs, install: &Installation) -> Result<Shared, S
     let (settings, mut typed) = (&args.stores, args.given.read()?);
     if let Some(Place::Folder(folder)) = &settings.backup_to
         && let Some(Setting::Value(text)) = typed.get("backup-to")
-        && let Some(fault) =
-            doubt_about(text, typed.contains_key("s3-endpoint")).or_else(|| fault_of(folder, install))
+        && let Some(fault) = doubt_about(text, typed.contains_key("s3-endpoint"))
+            .or_else(|| fault_of(folder, install))
     {
         return Err(StartError::Usage(format!("--backup-to {text}: {fault}")));
     }
@@ -107,7 +107,8 @@ pub(super) fn for_restore(
     }
     let command = BucketSettings::augment_args(clap::Command::new("init").no_binary_name(true));
     let flags = command.get_arguments().filter_map(clap::Arg::get_long);
-    let words: Vec<_> = flags.filter_map(|it| Some(format!("--{it}={}", install.get(it)?))).collect();
+    let words: Vec<_> =
+        flags.filter_map(|it| Some(format!("--{it}={}", install.get(it)?))).collect();
     let read =
         command.try_get_matches_from(words).and_then(|it| BucketSettings::from_arg_matches(&it));
     read.map_err(|it| StartError::Usage(text_of(&it)))

@@ -78,7 +78,10 @@ pub(super) fn start(install: &Installation, answers: impl Fn() -> bool) -> Resul
         {
             command.env_remove(name);
         }
-        command.args(["server", "--config"]).arg(install.settings_file()).current_dir(&install.folder);
+        command
+            .args(["server", "--config"])
+            .arg(install.settings_file())
+            .current_dir(&install.folder);
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).process_group(0).spawn()
     };
     let known = fs::metadata(&log_path).map_or(0, |it| it.len() as usize);

@@ -1,6 +1,6 @@
 //! How browsers come to trust a machine that is set up: by ordered certificates, by the operator's files, or by the cluster's own authority.
 
-use super::{Installation, InitArgs, MachineArgs, own_server, patiently};
+use super::{InitArgs, Installation, MachineArgs, own_server, patiently};
 use crate::cli::certificates::{await_orders, send, tell};
 use crate::cli::connect::Servers;
 use crate::cli::explain::look_as_browser;
@@ -24,7 +24,8 @@ pub(super) fn with_domain(
     if !install.is_new() {
         follow_domain(install, key, &args.machine, domain)?;
     }
-    args.given.imply("chat-url", page_of(&format!("{domain}:{}", args.machine.port(install)), true));
+    args.given
+        .imply("chat-url", page_of(&format!("{domain}:{}", args.machine.port(install)), true));
     Ok(args)
 }
 
@@ -50,7 +51,11 @@ fn follow_domain(
 }
 
 /// The end of `init`. Without a `plan` it waits for no order, because a start must work while the certificate authority is down.
-pub(super) fn establish(install: &Installation, own: &Servers, plan: Option<Plan>) -> Result<(), StartError> {
+pub(super) fn establish(
+    install: &Installation,
+    own: &Servers,
+    plan: Option<Plan>,
+) -> Result<(), StartError> {
     if let Some(plan) = plan {
         return order(install, own, Some(plan.domain.clone()), &CertificateRequest::Start(plan));
     }
@@ -77,7 +82,11 @@ pub(super) fn establish(install: &Installation, own: &Servers, plan: Option<Plan
 }
 
 /// The end of `join`. `other` is the status of a server that was there before.
-pub(super) fn extend(install: &Installation, own: &Servers, other: &ClusterStatus) -> Result<(), StartError> {
+pub(super) fn extend(
+    install: &Installation,
+    own: &Servers,
+    other: &ClusterStatus,
+) -> Result<(), StartError> {
     if other.operation.acme.is_some() {
         // The chat's name may have led here before this machine ran.
         return order(install, own, None, &CertificateRequest::Retry);

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, RecvTimeoutError, never};
 
 use super::Failure;
+use crate::backoff::Backoff;
 
 const ATTEMPTS_MAX: u32 = 8;
 
@@ -22,7 +23,7 @@ pub(crate) fn stop_with(stop: Receiver<()>) {
 /// The attempts of one request.
 #[derive(Clone, Debug)]
 pub(crate) struct Repeats {
-    first_pause: Duration,
+    backoff: Backoff,
     patience: Duration,
     failures: u32,
     first_failure: Option<Instant>,
@@ -32,7 +33,8 @@ impl Repeats {
     /// All pauses together take about one `timeout`, unless the server asks for more. No attempt begins later than `patience` after the
     /// first failure.
     pub(crate) fn new(timeout: Duration, patience: Duration) -> Self {
-        Self { first_pause: timeout / 100, patience, failures: 0, first_failure: None }
+        let backoff = Backoff::new(timeout / 100, Duration::MAX);
+        Self { backoff, patience, failures: 0, first_failure: None }
     }
 
     /// Calls `attempt` until it succeeds, fails permanently, or a bound is reached.
@@ -59,13 +61,13 @@ impl Repeats {
         }
     }
 
-    pub(super) fn forget_failures(&mut self) {
+    pub(crate) fn forget_failures(&mut self) {
         (self.failures, self.first_failure) = (0, None);
     }
 
     /// Counts a failure after which the server has `asked` for a pause. `chance` is between 0 and 1.
-    fn pause(&mut self, asked: Duration, now: Instant, chance: f64) -> Option<Duration> {
-        let backoff = self.first_pause * (1 << self.failures);
+    pub(crate) fn pause(&mut self, asked: Duration, now: Instant, chance: f64) -> Option<Duration> {
+        let backoff = self.backoff.after(self.failures);
         self.failures = ATTEMPTS_MAX.min(self.failures + 1);
         let pause = asked.saturating_add(backoff.mul_f64(f64::midpoint(1.0, chance)));
         let left = self.patience.checked_sub(now - *self.first_failure.get_or_insert(now))?;

@@ -1,12 +1,15 @@
 //! Applies an entry: makes sure that it counts once, and passes it on to the part that it changes.
 
+use std::collections::BTreeSet;
+
 use super::effect::noted;
 use super::firing::is_fired;
 use super::messages::Conversion;
 use super::messages::dropped::needs_of_dropping;
 use super::store::{MessageStore, Read};
-use super::upgrade::RulesVersion::{V0_4, V0_5, V0_6};
+use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6};
 use super::{Denial, Effect, Noted, ReplicatedStorage, Rights};
+use crate::domain::mentions::HERE;
 use crate::domain::raft_content::Erase;
 use crate::domain::{Entry, Index, Kind, Message, timestamp};
 
@@ -59,6 +62,26 @@ impl ReplicatedStorage {
         applied
     }
 
+    /// [Applies](Self::apply_entry) the next entry on a running server. `present` lists the users in a room, whom `@here` mentions.
+    /// Presence also follows from the entries alone, but the server's core keeps it.
+    pub(crate) fn apply_among(
+        &mut self,
+        entry: &Entry,
+        present: impl Fn(&str) -> BTreeSet<String>,
+    ) -> Effect {
+        let applied = self.apply_entry(entry);
+        let is_of_sites = entry.kind() == Kind::Site || matches!(applied, Effect::Deferred(_));
+        let own = (applied == Effect::Stored && !is_of_sites).then_some(entry);
+        let stored = own.into_iter().chain(self.sites.stored_entries().filter(|_| is_of_sites));
+        let chats = stored.filter(|msg| msg.kind() == Kind::Chat && self.now.has_rules(V0_3));
+        let says_here =
+            |msg: &&Entry| self.people.mentioned_in(msg).iter().any(|name| name == HERE);
+        for chat in chats.filter(says_here).cloned().collect::<Vec<_>>() {
+            self.edit_marks().mention_here(&chat, present(&chat.room_id));
+        }
+        applied
+    }
+
     /// Makes the change of `entry`, with all that follows from it.
     pub(super) fn carry_out(&mut self, entry: &Entry, before_ms: u64) -> Effect {
         self.trail.act_as(&self.people, &entry.sender_id);
@@ -85,7 +108,10 @@ impl ReplicatedStorage {
         let id = entry.session.as_deref();
         Some(match entry.kind() {
             T::Noop => {
-                Conversion::of(entry).into_iter().for_each(|it| self.messages.convert(it));
+                if let Some(conversion) = Conversion::of(entry) {
+                    self.messages.convert(conversion);
+                    self.now.note_conversion();
+                }
                 self.begin_term(entry)
             }
             T::Erase if let Ok(Erase::Finished(removed)) = entry.content.parse() => {
@@ -171,7 +197,7 @@ impl ReplicatedStorage {
             if let Some(applied) = id.and_then(|id| it.people.unless_new(entry, id)) {
                 return applied;
             }
-            if !it.messages.has_teams() {
+            if !it.now.has_rules(V0_3) {
                 return Effect::Refused(Denial::NotAllowed);
             }
             let applied = change(it, id);
@@ -256,7 +282,7 @@ impl ReplicatedStorage {
         let effect = self.edit_messages().say(entry, seq, id);
         if effect == Effect::Stored {
             self.people.remember(entry, id);
-            if self.messages.has_teams() {
+            if self.now.has_rules(V0_3) {
                 self.people.remember_key(entry, seq);
             }
         }

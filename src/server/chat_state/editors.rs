@@ -71,7 +71,7 @@ impl ReplicatedStorage {
         MessageEditor { messages, files, marks, trail, people, rooms, sites, now: *now }
     }
 
-    pub(crate) fn edit_marks(&mut self) -> MarkEditor<'_> {
+    pub(super) fn edit_marks(&mut self) -> MarkEditor<'_> {
         let Self { marks, people, rooms, messages, sites, now, .. } = self;
         MarkEditor { marks, people, rooms, messages, sites, now: *now }
     }

@@ -21,7 +21,7 @@ use super::rooms::membership::MemberChange;
 use super::store::{MessageStore, Needs, Read};
 use super::upgrade::RulesVersion::{V0_4, V0_5};
 use super::{
-    Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Overview, People,
+    Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Now, Overview, People,
     PeopleEditor, ReplicatedStorage, RoomEditor,
 };
 use crate::domain::content::audit::Record;
@@ -263,11 +263,7 @@ impl Imports {
             .patiently(|| self.root_of(editor.messages, &post))
             .unwrap_or_default();
         let said = Message {
-            content: Content::Text(content_of(
-                &post,
-                root.map(|(_, index)| index),
-                editor.now.has_rules(V0_4),
-            )),
+            content: Content::Text(content_of(&post, root.map(|(_, index)| index), editor.now)),
             session: Some(post.room.clone()),
             seq: Some(seq),
             ..Message::of(Kind::Chat, &*post.by)
@@ -433,11 +429,12 @@ impl ReplicatedStorage {
 }
 
 /// The content of the CHAT that `post` becomes, with the tags that a client would have sent.
-fn content_of(post: &ImportedPost, root: Option<Index>, is_upgraded: bool) -> String {
+fn content_of(post: &ImportedPost, root: Option<Index>, now: Now) -> String {
     let files = post.files.iter().map(Index::to_string).collect::<Vec<_>>().join(",");
     let reply = root.map(|index| format!("+draft/reply={index}"));
     let files = (!files.is_empty()).then(|| format!("+roundtable/files={files}"));
-    let in_room = root.filter(|_| post.in_room && is_upgraded).map(|_| ChatText::IN_ROOM.into());
+    let in_room =
+        root.filter(|_| post.in_room && now.has_rules(V0_4)).map(|_| ChatText::IN_ROOM.into());
     let tags = &reply.into_iter().chain(in_room).chain(files).collect::<Vec<_>>().join(";");
     let kind = if post.action { TextKind::Action } else { TextKind::Words };
     ChatText { tags, kind, text: &post.text }.to_string()

@@ -99,13 +99,6 @@ pub(crate) struct Now {
     pub(crate) rules: upgrade::RulesVersion,
 }
 
-impl Now {
-    /// Whether the rules of `version`, or later ones, are in force.
-    pub(crate) fn has_rules(self, version: upgrade::RulesVersion) -> bool {
-        self.rules >= version
-    }
-}
-
 /// The messages, sessions and accounts after the applied entries.
 #[derive(Clone, Debug, Default)]
 pub struct ReplicatedStorage {

@@ -1,5 +1,7 @@
 //! What stands for the state of sites in a program that is built without them.
 
+use std::slice::Iter;
+
 use serde::{Deserialize, Deserializer, Serialize, de::Error};
 
 use super::store::Read;
@@ -26,6 +28,10 @@ impl Sites {
 
     pub(super) fn first_group_number(&self, now: Now, _: &Message) -> Index {
         now.index
+    }
+
+    pub(super) fn stored_entries(&self) -> Iter<'_, Entry> {
+        [].iter()
     }
 
     pub(super) fn decides(&self, _room_id: &str) -> bool {

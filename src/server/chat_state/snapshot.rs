@@ -44,7 +44,7 @@ use super::rooms::members::Members;
 use super::rooms::{RoomRules, Rooms};
 use super::settings::ChatSettings;
 use super::sites::Sites;
-use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_6};
+use super::upgrade::RulesVersion::{V0_2, V0_4, V0_5, V0_6};
 use super::{Access, Account, Erasure, Now, People, ReplicatedStorage, Session};
 use crate::domain::checked::from_json;
 use crate::domain::content::SessionPresence;
@@ -365,7 +365,7 @@ impl ReplicatedStorage {
             VERSION => V0_6,
             VERSION_OF_0_5 => V0_5,
             VERSION_WITH_LISTS | VERSION_WITHOUT_SITES => V0_4,
-            _ => V0_3,
+            _ => V0_2,
         };
         let now = Now { index: head.applied, ms: head.log_time_ms, rules };
         let removed = RemovedAccounts { former: head.former, erasures: head.erasures };
@@ -415,6 +415,7 @@ impl ReplicatedStorage {
         }
         let messages = rooms.finish().map_err(|reason| SnapshotError { line: 1, reason })?;
         storage.messages = messages.with_notes(head.team.pins, head.forgotten_ms);
+        storage.messages.has_shared_blocks().then(|| storage.now.note_conversion());
         Ok(storage)
     }
 }

@@ -18,7 +18,7 @@ use super::imports::item_of;
 use super::messages::revisions::goes_to_room;
 use super::people::accounts::AccountEntry;
 use super::rooms::old_lists;
-use super::{Effect, Overview, ReplicatedStorage};
+use super::{Effect, Now, Overview, ReplicatedStorage};
 use crate::domain::content::Registration;
 use crate::domain::content::import::ImportItem;
 use crate::domain::content::{AccountContent, FileSynced, Release, Role};
@@ -36,6 +36,8 @@ pub(crate) const RULES_0_6_SINCE: Release = Release(0, 6);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RulesVersion {
     #[default]
+    V0_2,
+    /// Details of messages, and the rooms of accounts. They begin with the first [conversion](super::messages::Conversion).
     V0_3,
     V0_4,
     V0_5,
@@ -46,7 +48,7 @@ impl RulesVersion {
     /// The type of the entry with which these rules begin.
     pub(crate) fn first_entry(self) -> Option<Kind> {
         match self {
-            Self::V0_3 => None,
+            Self::V0_2 | Self::V0_3 => None,
             V0_4 => Some(Kind::Upgrade),
             V0_5 => Some(Kind::Migrate),
             V0_6 => Some(Kind::Rules0_6),
@@ -91,19 +93,7 @@ impl Overview<'_> {
             }
             Kind::Edit if self.0.marks.has_new_mentions(&self.0.people, entry) => true,
             Kind::FileSynced => entry.content.parse().is_ok_and(|it: FileSynced| it.in_bucket),
-            Kind::Audit
-            | Kind::Certificate
-            | Kind::Enrol
-            | Kind::Room
-            | Kind::Login
-            | Kind::Mail
-            | Kind::Pin
-            | Kind::Mark
-            | Kind::Profile
-            | Kind::Settings
-            | Kind::Team
-            | Kind::Timer
-            | Kind::Site => true,
+            _ if entry.rules().since >= Some(UPGRADE_SINCE) => true,
             Kind::ClientJoin if super::accounts::factor::proof_in(entry).is_some() => true,
             Kind::Account => entry.content.parse().is_ok_and(|it: AccountEntry| {
                 it.restricted || matches!(it.change, Remove { .. } | Erase { .. })
@@ -115,6 +105,18 @@ impl Overview<'_> {
             },
             _ => KeyedId::parse(&entry.message_id).is_some(),
         }
+    }
+}
+
+impl Now {
+    /// Whether the rules of `version`, or later ones, are in force.
+    pub(crate) fn has_rules(self, version: RulesVersion) -> bool {
+        self.rules >= version
+    }
+
+    /// The history has shared blocks, so the rules of version 0.3 are in force.
+    pub(super) fn note_conversion(&mut self) {
+        self.rules = self.rules.max(RulesVersion::V0_3);
     }
 }
 

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use crate::backoff::Backoff;
 use crate::domain::{Address, NodeId};
 
 /// The pause after the first failed dial; it doubles up to [`DIAL_PAUSE_MAX`].
 const DIAL_PAUSE: Duration = Duration::from_millis(20);
 /// The longest pause between two dials of an address.
 const DIAL_PAUSE_MAX: Duration = Duration::from_secs(2);
+const REDIAL: Backoff = Backoff::new(DIAL_PAUSE, DIAL_PAUSE_MAX);
 /// How long an address that a user typed is dialled. It may be wrong.
 const TRY_OUT: Duration = Duration::from_secs(60);
 /// How long an address from a datagram is dialled. A real server will announce itself again.
@@ -45,7 +47,7 @@ pub struct Dials {
 #[derive(Debug)]
 struct Dial {
     at: Instant,
-    pause: Duration,
+    backoff: Backoff,
     under_way: bool,
     /// When to give up.
     until: Option<Instant>,
@@ -88,7 +90,7 @@ impl Dials {
     pub fn want_again(&mut self, address: &str, now: Instant) {
         self.want(address, now);
         if let Some(dial) = self.wanted.get_mut(address).filter(|dial| dial.at > now + DIAL_PAUSE) {
-            (dial.at, dial.pause) = (now + DIAL_PAUSE, DIAL_PAUSE);
+            (dial.at, dial.backoff) = (now + DIAL_PAUSE, REDIAL);
         }
     }
 
@@ -98,7 +100,7 @@ impl Dials {
             self.make_room();
             let dial = Dial {
                 at: now + pause,
-                pause: DIAL_PAUSE,
+                backoff: REDIAL,
                 under_way: false,
                 until: None,
                 wanted_by: WantedBy::Servers,
@@ -113,7 +115,7 @@ impl Dials {
             return;
         }
         let others = self.wanted.iter().filter(|(address, _)| !self.seeds.contains(*address));
-        let hopeless = others.max_by_key(|(_, dial)| (!dial.under_way, dial.pause, dial.at));
+        let hopeless = others.max_by_key(|(_, dial)| (!dial.under_way, dial.backoff.next, dial.at));
         if let Some(address) = hopeless.map(|(address, _)| address.clone()) {
             self.wanted.remove(&address);
         }
@@ -218,8 +220,7 @@ impl Dials {
     pub fn failed(&mut self, address: &str, now: Instant) {
         if let Some(dial) = self.wanted.get_mut(address) {
             dial.under_way = false;
-            dial.at = now + dial.pause;
-            dial.pause = (dial.pause * 2).min(DIAL_PAUSE_MAX);
+            dial.at = now + dial.backoff.fail();
         }
     }
 
@@ -238,7 +239,7 @@ impl Dials {
         }
         self.known.insert(address.into(), id.clone());
         if let Some(dial) = self.wanted.get_mut(address) {
-            (dial.pause, dial.until) = (DIAL_PAUSE, None);
+            (dial.backoff, dial.until) = (REDIAL, None);
             if dial.wanted_by == WantedBy::Stranger {
                 dial.wanted_by = WantedBy::Servers;
             }

@@ -22,15 +22,9 @@ use std::time::{Duration, Instant};
 use super::upkeep::Upkeep;
 use super::{LogEngine, LogReplica, ReplicatedStorage};
 use crate::domain::content::Release;
-use crate::domain::keyed_id::KeyedId;
-use crate::domain::webhook::OfWebhook;
-use crate::domain::{Index, Kind, Message, NodeId, RequestError};
+use crate::domain::{NodeId, RequestError};
 use crate::network::ConnId;
-use crate::server::chat_state::Overview;
-use crate::server::chat_state::messages::revisions::target_of;
-use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
 use crate::server::chat_state::store::{Count, MessageStore};
-use crate::server::chat_state::upgrade::{MIGRATE_SINCE, RULES_0_6_SINCE, UPGRADE_SINCE};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Blocked, Core, Request};
 use crate::server::step::Step;
@@ -54,10 +48,6 @@ const READ_BYTES: usize = 512 << 10;
 /// What the engine has asked of the store.
 #[derive(Debug, Default)]
 pub(super) struct Blocks {
-    /// The size of blocks that this server proposes as the leader; `None`: [`BLOCK_BYTES`].
-    block_bytes: Option<usize>,
-    /// Leader: the index of its last [`Conversion`].
-    converted: Index,
     /// Takes the blocks of other servers if the log has no store.
     stand_in: MemoryStore,
     /// The number of jobs without an answer.
@@ -177,7 +167,7 @@ impl LogEngine {
 
     /// See [`ServerNode::tune_history`](crate::server::ServerNode::tune_history).
     pub(in crate::server) fn tune_history(&mut self, block_bytes: usize, cache_bytes: usize) {
-        self.blocks.block_bytes = Some(block_bytes);
+        self.pipeline.appender.block_bytes = Some(block_bytes);
         self.storage.messages.cache().set_bytes_max(cache_bytes);
     }
 }
@@ -292,81 +282,6 @@ impl Keeper<'_> {
         if !batch.is_empty() {
             (blocks.is_writing, blocks.write_at) = (true, None);
             blocks.submit(Job::Write(batch), step);
-        }
-    }
-
-    /// Leader: converts the next part of the history to shared blocks, once a room is long enough and all members know them. Until then
-    /// each server can go back to version 0.2.
-    pub(super) fn convert_when_due(&mut self, step: &Step) {
-        let block_bytes = self.blocks.block_bytes.unwrap_or(BLOCK_BYTES);
-        let is_under_way =
-            (self.storage.applied() + 1..=self.log.last()).contains(&self.blocks.converted);
-        if is_under_way
-            || self.storage.old_names.are_in_use()
-            || self.log.member_before(STORE_SINCE).is_some()
-            || !self.storage.messages.needs_conversion(block_bytes)
-        {
-            return;
-        }
-        self.convert(step);
-    }
-
-    /// Leader: appends the entries that switch on what `entry`, which follows, needs.
-    pub(super) fn upgrade_for(&mut self, entry: &Message, step: &Step) {
-        let (state, all_run) = (Overview(self.storage), |it| self.log.member_before(it).is_none());
-        let earlier = if state.needs_migration(entry) && all_run(MIGRATE_SINCE) {
-            Some((Kind::Migrate, "0.5"))
-        } else {
-            (state.needs_upgrade(entry) && all_run(UPGRADE_SINCE)).then_some((Kind::Upgrade, "0.4"))
-        };
-        let latest = (state.needs_rules_0_6(entry) && all_run(RULES_0_6_SINCE))
-            .then_some((Kind::Rules0_6, "0.6"));
-        let upgrade = |kind| Message::of(kind, self.log.membership.node_id.as_str());
-        let upgrades: Vec<_> = earlier
-            .into_iter()
-            .chain(latest)
-            .map(|(kind, version)| (upgrade(kind), version))
-            .collect();
-        self.begin_teams_for(upgrades.first().map_or(entry, |(first, _)| first), step);
-        for (upgrade, version) in upgrades {
-            if let Some(index) = self.log.propose(upgrade, step) {
-                log::info!("from entry {index} on the log needs version {version}");
-            }
-        }
-    }
-
-    /// Leader: appends the first conversion if `entry`, which follows, needs these features. A second one does no harm.
-    fn begin_teams_for(&mut self, entry: &Message, step: &Step) {
-        let is_new_chat = || {
-            (target_of(entry).is_some()
-                || KeyedId::parse(&entry.message_id).is_some()
-                || self.storage.count_accounts() > 0
-                    && !self.storage.people.mentioned_accounts(entry).is_empty())
-                && self.log.why_not_all_run(STORE_SINCE).is_none()
-        };
-        let is_webhook = || {
-            entry.kind() == Kind::Account
-                && matches!(entry.content.parse(), Ok(OfWebhook { webhook: Some(_) }))
-        };
-        if !self.storage.messages.has_teams()
-            && (entry.rules().since.is_some() || is_new_chat() || is_webhook())
-        {
-            self.convert(step);
-        }
-    }
-
-    fn convert(&mut self, step: &Step) {
-        let block_bytes = self.blocks.block_bytes.unwrap_or(BLOCK_BYTES);
-        let entry = Message::of(Kind::Noop, self.log.membership.node_id.as_str());
-        let Some(index) = self.log.propose(entry.with_id(Conversion { block_bytes }.id()), step)
-        else {
-            return;
-        };
-        self.blocks.converted = index;
-        if !self.storage.messages.has_shared_blocks() {
-            log::info!(
-                "from entry {index} on old messages move to the store, which version 0.2 cannot read"
-            );
         }
     }
 }

@@ -16,7 +16,7 @@
 //! | `pipeline`, [`forwarding`] | the path of every command: to the leader, into the log, and back to the clients |
 //! | `commands` | one file for each command |
 //! | `queries` | history, statistics, and what else only reads |
-//! | `services` | search, files and push |
+//! | `services` | the requests about search, files, push, mail, certificates and sign-on; their threads are in `workers` |
 //! | `settings` | the chat's settings and the machine's |
 //! | `sites` | the links to other clusters of the same chat |
 //! | `notices` | what a client gets only if it has asked for it |
@@ -65,6 +65,8 @@ pub(super) use services::search::SearchJob;
 pub use upkeep::compaction::SnapshotCounts;
 #[cfg(any(feature = "search", feature = "web"))]
 pub(super) use upkeep::erasure::period_ms;
+#[cfg(any(feature = "acme", feature = "push"))]
+pub(super) use upkeep::is_due;
 
 /// The state of a server with a replicated log, besides the parts that every server has.
 #[derive(Debug)]
@@ -90,7 +92,7 @@ pub struct LogEngine {
     pub(super) services: services::Services,
     pub(super) feeds: queries::feeds::Feeds,
     upkeep: upkeep::Upkeep,
-    clocks: upkeep::clocks::Clocks,
+    pub(super) clocks: upkeep::clocks::Clocks,
     copies: upkeep::copies::Copies,
     blocks: blocks::Blocks,
     lookups: commands::delete::Lookups,

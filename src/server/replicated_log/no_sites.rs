@@ -49,4 +49,13 @@ pub(super) fn chosen_logins(_: &LogEngine) -> impl Iterator<Item = (&String, &Ch
     std::iter::empty()
 }
 
-pub(super) fn begin_epoch(_: &mut LogEngine, _: &Step) {}
+#[derive(Debug, Default)]
+pub(super) struct Epoch;
+
+impl Epoch {
+    pub(super) fn due_entry<S, L>(&self, _: &S, _: &L, _: &Step) -> Option<Message> {
+        None
+    }
+
+    pub(super) fn note_begun<L>(&self, _: &L) {}
+}

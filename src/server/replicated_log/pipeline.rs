@@ -1,7 +1,7 @@
 //! The path of a command through the replicated log, from the client to its answer.
 //!
 //! ```text
-//!   client ─▶ submit ─▶ forward ─▶ pass_on ──▶ leader: handle_forwarded ─▶ append ─▶ RaftNode::propose
+//!   client ─▶ submit ─▶ forward ─▶ pass_on ──▶ leader: handle_forwarded ─▶ Appender ─▶ RaftNode::propose
 //!   members ◀─ tell ◀── apply ◀─── settle_log ◀─────────────────────────── RaftNode::take_committed
 //!   client ◀── answer
 //! ```
@@ -17,7 +17,6 @@ use super::commands::{handler_after, handler_of};
 use super::forwarding::{ForwardReceiver, Outgoing};
 use crate::domain::message::ENVELOPE_BYTES;
 use crate::domain::message::kind::Forwarded;
-use crate::domain::timestamp::not_before;
 use crate::domain::{Entry, Index, Message, NodeId, RequestError};
 use crate::network::{ConnId, Frames};
 use crate::server::chat_state::{Effect, SESSION_IDS_MAX};
@@ -26,9 +25,11 @@ use crate::server::core::{Core, Handled, PeerMessage, Request, not_ready};
 use crate::server::step::Step;
 
 mod answers;
+mod appender;
 mod changes;
 
 pub(crate) use answers::Answer;
+pub(crate) use appender::Appender;
 pub(super) use changes::is_late;
 
 /// A session never has more unacknowledged messages than message ids that are remembered.
@@ -39,6 +40,7 @@ const _: () = assert!(WAITING_BYTES_MAX / WAITING_MESSAGE_BYTES < SESSION_IDS_MA
 pub(super) struct Pipeline {
     /// Leader: takes the entries that servers forward.
     intake: ForwardReceiver,
+    pub(super) appender: appender::AppenderNotes,
     /// The changes that were applied lately.
     recent: changes::RecentChanges,
     /// Entries up to here were acknowledged before they were committed (`--ack leader`).
@@ -133,6 +135,10 @@ impl Drop for Applying {
 }
 
 impl LogEngine {
+    pub(crate) fn appender(&mut self) -> Appender<'_> {
+        Appender { storage: &self.storage, log: &mut self.log, notes: &mut self.pipeline.appender }
+    }
+
     /// Queues `entry` for the leader, if the sender of `request` may write now. It counts as `bytes` of the sender's allowance.
     pub(super) fn submit(
         &mut self,
@@ -217,10 +223,7 @@ impl LogEngine {
         {
             return true;
         }
-        // First, because that entry may fill the log.
-        self.keeper().upgrade_for(&msg, step);
-        super::sites::begin_epoch(self, step);
-        if !step.log.takes_more() || !self.log.takes_proposals() {
+        if !self.appender().prepare_for(&msg, step) {
             self.pipeline.intake.refused(from);
             return false;
         }
@@ -229,8 +232,7 @@ impl LogEngine {
         }
         let mut entry = msg.into_owned();
         (entry.seq, entry.term, entry.position, entry.arrival) = (None, None, None, None);
-        entry.timestamp = Some(not_before(self.storage.log_time_ms(), step.wall_ms));
-        self.log.propose(entry, step).is_some()
+        self.appender().stamp_and_append(entry, step).is_some()
     }
 
     /// Finishes a batch of steps: forwards what waits for the leader, sends the log's messages, and applies committed entries.
@@ -294,7 +296,10 @@ impl LogEngine {
             unsent.room_id.clone_from(&entry.room_id);
         }
         (handler.prepare)(self, core, entry, step);
-        let applied = self.storage.apply_entry(entry);
+        let present = |room_id: &str| {
+            core.presence.sessions_in(room_id).map(|(_, info)| info.user.clone()).collect()
+        };
+        let applied = self.storage.apply_among(entry, present);
         self.note_applied(entry);
         let outgoing = entry.duplicate_key().and_then(|(session, message_id)| {
             self.pipeline.intake.done(session, message_id);

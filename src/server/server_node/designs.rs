@@ -18,7 +18,6 @@ use {
     crate::server::replicated_log::LogEngine,
     crate::server::replicated_log::login::by_address,
     crate::server::replicated_log::login::password::{HashJob, Hashed},
-    crate::server::replicated_log::services::simulated_mail,
     crate::server::step::Step,
 };
 
@@ -106,13 +105,6 @@ impl ServerNode {
         };
         let user = by_address::user_of(engine, request, &address)?;
         Ok(Some((Message { sender_id: address.as_str().into(), ..request.msg.clone() }, user)))
-    }
-
-    /// Takes one step of sending mail, if this server leads, and returns the address and the text of a mail that is ready. Only for
-    /// simulations, which have no thread for mail.
-    pub fn simulate_mail(&mut self, salt: [u8; 16], step: &Step) -> Option<(String, String)> {
-        let (engine, core) = self.parts::<LogEngine>()?;
-        simulated_mail::advance(engine, core, salt, step)
     }
 
     /// The next password to check, on a worker thread, which then calls [`hashed`](Self::hashed).

@@ -9,17 +9,10 @@
 //!   timeout-checker┤
 //!   log-writer ────┤
 //!   hasher-<n> ────┤  one for every two cores
-//!   searcher ──────┤  answers SEARCH from the index that `indexer` fills
-//!   push ──────────┤  on the leader, starts a `pusher` for each notification
-//!   sign-on ───────┤  with --oidc-issuer, starts a `verifier` for each login; `provider` renews the keys
-//!   acme ──────────┤  loads the ordered certificates; on the leader, starts `acme-order`
 //!   reach ─────────┤  with a key: connects to a machine that is about to join
-//!   settings ──────┤  gives the chat's new settings to the other threads
 //!   log-reader ────┤
 //!   store ─────────┤  reads and writes old messages
-//!   files ─────────┤  fetches and removes the files that users share
-//!   bucket ────────┤  with --files-at: moves files to the object store, and removes them there
-//!   backup ────────┤  with --backup-to
+//!   (workers) ─────┤  the background jobs of `server/workers/`: mail, push, certificates, files, search and others
 //!   backlog ───────┤  continues work that did not fit into a step
 //!   time-sync ─────┤  with --ntp
 //!   health-check ──┘  with the design raft
@@ -70,8 +63,6 @@ use address::AddressWatch;
 use stepping::StepCombiner;
 use tracing::Tracing;
 
-#[cfg(feature = "acme")]
-mod acme;
 mod address;
 #[cfg(all(feature = "replicated-log", feature = "web"))]
 mod api;
@@ -80,8 +71,6 @@ mod certificate;
 mod connections;
 mod discovery;
 mod elections;
-#[cfg(all(feature = "replicated-log", feature = "web"))]
-mod files;
 mod first;
 #[cfg(feature = "replicated-log")]
 mod hasher;
@@ -89,17 +78,7 @@ mod health_check;
 #[cfg(feature = "irc")]
 mod irc;
 mod log_threads;
-#[cfg(feature = "mail")]
-mod mail;
-#[cfg(feature = "push")]
-mod push;
 mod reach;
-#[cfg(feature = "search")]
-mod search;
-#[cfg(feature = "replicated-log")]
-mod settings;
-#[cfg(feature = "oidc")]
-mod sign_on;
 mod stepping;
 mod time_sync;
 mod tracing;
@@ -163,22 +142,22 @@ pub struct RunningServer {
 }
 
 /// Both ends of a queue.
-type Queue<T> = (Sender<T>, Receiver<T>);
+pub(super) type Queue<T> = (Sender<T>, Receiver<T>);
 
 /// The state that all threads share.
 #[derive(Debug)]
-struct Shell {
+pub(super) struct Shell {
     /// Rank 2: taken before all other locks, except for a lock of `combiner`.
-    node: Mutex<ServerNode>,
+    pub(super) node: Mutex<ServerNode>,
     /// Decides which thread steps next, and which one settles.
     combiner: StepCombiner,
     /// Notified after each step, for threads that wait for a state of the node.
     stepped: Condvar,
-    cm: Arc<ConnectionManager>,
+    pub(super) cm: Arc<ConnectionManager>,
     log: FileLog,
     refusers: Refusers,
     udp: Option<(UDPHandler, u16)>,
-    threads: Threads,
+    pub(super) threads: Threads,
     /// The messages for `election`.
     elections: Queue<(ConnId, Message)>,
     /// Wakes a hasher. If it is full, all of them are awake and will look for jobs anyway.
@@ -192,9 +171,9 @@ struct Shell {
     #[cfg(feature = "irc")]
     irc: IrcGateway,
     #[cfg(feature = "web")]
-    web: WebGateway,
+    pub(super) web: WebGateway,
     #[cfg(all(feature = "replicated-log", feature = "web"))]
-    uploads: Mutex<Option<Arc<files::Kept>>>,
+    pub(super) uploads: Mutex<Option<Arc<super::workers::files::Kept>>>,
 }
 
 impl ServerNode {
@@ -367,16 +346,8 @@ impl RunningServer {
         #[cfg(feature = "deadlock-detection")]
         spawn("deadlock-watch", watch_for_deadlocks)?;
         spawn("log-reader", Shell::read_log)?;
-        #[cfg(feature = "push")]
-        push::start(shell)?;
-        #[cfg(feature = "mail")]
-        mail::start(shell)?;
-        #[cfg(feature = "search")]
-        data.map_or(Ok(()), |data| search::start(shell, data))?;
-        #[cfg(all(feature = "replicated-log", feature = "web"))]
-        data.map_or(Ok(()), |data| files::start(shell, data))?;
         #[cfg(feature = "replicated-log")]
-        settings::start(shell)?;
+        super::workers::start(shell, data)?;
         for (name, listener, is_for_irc) in
             [("tcp-accept", Some(listener), false), ("irc-accept", irc_listener, true)]
         {
@@ -431,7 +402,7 @@ impl RunningServer {
 
 impl Shell {
     /// Stops the node. Only the first reason is kept.
-    fn fail(&self, reason: String) {
+    pub(super) fn fail(&self, reason: String) {
         let _ = self.failures.0.try_send(reason);
     }
 
@@ -442,13 +413,11 @@ impl Shell {
             let shell = self.clone();
             self.threads.spawn("certificate", move || shell.watch_certificate(&certificate))?;
         }
-        #[cfg(feature = "acme")]
-        acme::start(self)?;
         self.spawn_ticker("reach", reach::INTERVAL, Self::reach_machine)
     }
 
     /// Starts a thread that calls `tick` every `interval`.
-    fn spawn_ticker(
+    pub(super) fn spawn_ticker(
         self: &Arc<Self>,
         name: &str,
         interval: Duration,

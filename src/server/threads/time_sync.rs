@@ -10,6 +10,7 @@ use rsntp::{Config, KissCode, LeapIndicator, ProtocolError, SntpClient};
 use rsntp::{SynchronizationError, SynchronizationResult};
 
 use super::Shell;
+use crate::backoff::Backoff;
 use crate::domain::timestamp::AHEAD_MS_MAX;
 use crate::network::outgoing::is_timeout;
 use crate::server::core::time_sync::TimeAnswer;
@@ -69,9 +70,9 @@ struct Source {
     /// The time until it may be asked.
     wait: Duration,
     /// The pause after its next answer.
-    interval: Duration,
+    interval: Backoff,
     /// The pause after its next failure.
-    retry: Duration,
+    retry: Backoff,
 }
 
 /// Which time server is asked when. The one that answered last comes first.
@@ -80,8 +81,9 @@ struct Schedule(VecDeque<Source>);
 
 impl Schedule {
     fn of(addresses: Vec<String>) -> Self {
-        let (wait, interval, retry) = (Duration::ZERO, INTERVAL, RETRY_INTERVAL);
-        let source = |address| Source { address, wait, interval, retry };
+        let [interval, retry] =
+            [INTERVAL, RETRY_INTERVAL].map(|first| Backoff::new(first, INTERVAL_MAX));
+        let source = |address| Source { address, wait: Duration::ZERO, interval, retry };
         Self(addresses.into_iter().map(source).collect())
     }
 
@@ -94,21 +96,20 @@ impl Schedule {
     }
 
     fn put_back(&mut self, mut source: Source, outcome: Outcome) {
-        let doubled = |pause: Duration| (pause * 2).min(INTERVAL_MAX);
         if outcome == Outcome::Answered {
-            (source.wait, source.retry) = (source.interval, RETRY_INTERVAL);
+            (source.wait, source.retry.next) = (source.interval.next, RETRY_INTERVAL);
             self.0.iter_mut().for_each(|other| other.wait = other.wait.max(source.wait));
             return self.0.push_front(source);
         }
         if outcome == Outcome::TooOften {
-            source.interval = doubled(source.interval);
+            source.interval.fail();
         }
-        if source.interval > INTERVAL {
+        if source.interval.has_failed() {
             // It has asked for fewer queries, and that includes retries.
-            source.retry = source.retry.max(source.interval);
+            source.retry.next = source.retry.next.max(source.interval.next);
         }
-        source.wait = if outcome == Outcome::Denied { DENIED_INTERVAL } else { source.retry };
-        source.retry = doubled(source.retry);
+        let retry = source.retry.fail();
+        source.wait = if outcome == Outcome::Denied { DENIED_INTERVAL } else { retry };
         self.0.push_back(source);
     }
 }

@@ -16,7 +16,7 @@ use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::messages::revisions::Thread;
 use crate::server::chat_state::rooms::members::MemberNames;
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_4, V0_5};
 use crate::server::chat_state::{MarkEditor, People};
 
 /// The most items of an account. The oldest one that was read makes room for another, or else the oldest.
@@ -30,7 +30,7 @@ impl Marks {
         }
         if entry.kind() == Kind::Chat {
             let text = ChatText::parse(entry.content.text()).text;
-            return people.mentions_by_rules(text, true) != people.mentions_by_rules(text, false);
+            return people.mentions_by_rules(text, V0_4) != people.mentions_by_rules(text, V0_3);
         }
         entry.content.parse().is_ok_and(|Edit { index, text }| {
             text.contains(['@', '＠']) || !self.items_at(index).is_empty()

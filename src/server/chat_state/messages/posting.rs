@@ -5,6 +5,7 @@ use crate::domain::content::TopicChange;
 use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::firing::{is_fired, is_reminder};
 use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::upgrade::RulesVersion::V0_3;
 use crate::server::chat_state::{Effect, MessageEditor};
 
 impl MessageEditor<'_> {
@@ -13,21 +14,14 @@ impl MessageEditor<'_> {
         if let Err(denial) = self.rights().check_writing(id, &entry.sender_id, &entry.room_id) {
             return Effect::Refused(denial);
         }
-        let files = match self
-            .messages
-            .has_teams()
-            .then(|| self.files.attach(self.people, entry, seq))
-            .transpose()
-        {
-            Ok(files) => files.unwrap_or_default(),
-            Err(refusal) => return Effect::Refused(refusal),
-        };
+        let has_details = self.now.has_rules(V0_3);
+        let files =
+            match has_details.then(|| self.files.attach(self.people, entry, seq)).transpose() {
+                Ok(files) => files.unwrap_or_default(),
+                Err(refusal) => return Effect::Refused(refusal),
+            };
 
-        let thread = if self.messages.has_teams() {
-            self.join_thread(entry, seq, self.now.ms)
-        } else {
-            None
-        };
+        let thread = has_details.then(|| self.join_thread(entry, seq, self.now.ms)).flatten();
         let in_room = thread.as_ref().is_some_and(|it| it.in_room);
         let details = Details {
             thread: thread.as_ref().map(|it| it.root),
@@ -42,7 +36,7 @@ impl MessageEditor<'_> {
         // Not the entry's own time: a new leader does not know the timestamps of entries that its predecessor has not
         // committed.
         self.messages.store_with(seq, entry, self.now.ms, &details);
-        if self.messages.has_teams() && !self.people.accounts().is_empty() {
+        if has_details && !self.people.accounts().is_empty() {
             self.edit_marks().announce(entry, thread, &details.grouped);
         }
         Effect::Stored

@@ -21,12 +21,6 @@ impl MessageStorage {
         self.summary(room_id).is_some()
     }
 
-    /// Whether the state has details of messages, and the rooms of accounts. Version 0.2 lacks both, and derives neither from a CHAT. So they
-    /// begin at one entry on every server: the first [conversion](super::Conversion), which precedes the first entry that needs them.
-    pub(crate) fn has_teams(&self) -> bool {
-        self.has_shared_blocks()
-    }
-
     /// The time of the last message that was dropped, in milliseconds since 1970.
     pub(crate) fn forgotten_ms(&self) -> u64 {
         self.forgotten_ms

@@ -52,7 +52,7 @@ impl MessageStorage {
         &self,
         entry: &'a Message,
     ) -> Option<(Option<&'a str>, Needs)> {
-        let target = target_of(entry).filter(|_| self.has_teams())?;
+        let target = target_of(entry).filter(|_| self.has_shared_blocks())?;
         Some((Some(&entry.room_id), Needs::Entry(target)))
     }
 

@@ -5,7 +5,7 @@ use crate::domain::mentions::{
     CHANNEL, HERE, Mention, each_mention, exact, known_mentions, names_in, old,
 };
 use crate::domain::{ChatText, Message};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
+use crate::server::chat_state::upgrade::RulesVersion::{self, V0_4, V0_5};
 
 impl People {
     /// The accounts and groups that the CHAT `msg` mentions, and [`CHANNEL`] and [`HERE`].
@@ -14,7 +14,7 @@ impl People {
         if self.now.has_rules(V0_5) {
             self.mentions_by_any_name(text)
         } else {
-            self.mentions_by_rules(text, self.now.has_rules(V0_4))
+            self.mentions_by_rules(text, self.now.rules)
         }
     }
 
@@ -45,12 +45,12 @@ impl People {
     pub(crate) fn mentions_by_display_name(&self, msg: &Message) -> bool {
         let text = ChatText::parse(msg.content.text()).text;
         !self.accounts.is_empty()
-            && self.mentions_by_any_name(text) != self.mentions_by_rules(text, true)
+            && self.mentions_by_any_name(text) != self.mentions_by_rules(text, V0_4)
     }
 
-    pub(crate) fn mentions_by_rules(&self, text: &str, is_upgraded: bool) -> Vec<String> {
+    pub(crate) fn mentions_by_rules(&self, text: &str, rules: RulesVersion) -> Vec<String> {
         let is_known = |name: &str| [CHANNEL, HERE].contains(&name) || self.has_account(name);
-        if is_upgraded {
+        if rules >= V0_4 {
             return known_mentions(text, is_known);
         }
         old::mentions(text).into_iter().filter(|name| is_known(name)).collect()

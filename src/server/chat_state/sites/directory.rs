@@ -236,7 +236,7 @@ impl Sites {
         directory
             .placing(subject)
             .is_some_and(|it| it.home == directory.own && !it.tenure.is_frozen)
-            && !(self.is_upgraded && subject.class == Class::Room && lacks_room())
+            && !(self.has_rules(V0_5) && subject.class == Class::Room && lacks_room())
     }
 }
 
@@ -281,7 +281,7 @@ impl Stamps<'_> {
 
     /// A version above `known`. Its random part tells two branches apart.
     fn version_after(self, known: Stamp) -> Stamp {
-        let chance = if self.sites.is_upgraded {
+        let chance = if self.sites.has_rules(V0_5) {
             self.sites.epochs.draw(self.now.index, 0, 1 << 20)
         } else {
             0
@@ -302,7 +302,7 @@ impl Stamps<'_> {
             .get(subject)
             .map(|it| Record::clone(it))
             .unwrap_or_default();
-        let lineage = self.sites.is_upgraded.then(|| known.lineage());
+        let lineage = self.sites.has_rules(V0_5).then(|| known.lineage());
         Record { version: self.next_version(subject), lineage, ..known }
     }
 
@@ -311,8 +311,8 @@ impl Stamps<'_> {
         let known = self.sites.directory.records.get(subject);
         // An emoji or a group has no fields, and may return after its removal.
         let is_emoji = subject.class == Class::Team && !subject.name.is_empty();
-        let known =
-            known.filter(|_| self.sites.is_upgraded && !is_emoji && record.version < NUMBER_MAX);
+        let known = known
+            .filter(|_| self.sites.has_rules(V0_5) && !is_emoji && record.version < NUMBER_MAX);
         let Some(both) = known.map(|it| record.joined(it)).filter(|it| *it != **record) else {
             return record.clone();
         };
@@ -337,7 +337,7 @@ impl ReplicatedStorage {
 
     pub(super) fn move_home(&mut self, subject: &Subject, home: String) {
         let mut record = Record { home, ..self.stamps().next_record(subject) };
-        if self.sites.is_upgraded {
+        if self.sites.has_rules(V0_5) {
             record.tenure = record.tenure.following();
         }
         self.take_record(subject, &record.into());
@@ -386,7 +386,7 @@ impl ReplicatedStorage {
         }
         let Some(former) = former.filter(|_| subject.class < Class::Rules) else { return };
         if former.home != record.home && matches!(subject.class, Class::Person | Class::Room) {
-            if subject.class == Class::Person && self.sites.is_upgraded {
+            if subject.class == Class::Person && self.sites.has_rules(V0_5) {
                 self.edit_people().follow_home(name, &former.home);
                 self.pushes.end_subscriptions(&self.people);
                 self.sites.tell_of_accounts();

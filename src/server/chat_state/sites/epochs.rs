@@ -11,6 +11,7 @@ use crate::domain::Index;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::hash::hash_of;
 use crate::server::chat_state::Now;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 
 /// An epoch begins between one and two of these above the known stamps. Stamps stay below 2⁵³ for four million epochs.
 const LEAP: Stamp = 1 << 30;
@@ -50,7 +51,7 @@ impl Sites {
         let copied = self.cursors.values().map(|it| it.0);
         let known = copied.fold(self.epochs.stamp(now.index), Stamp::max);
         let leap =
-            if self.is_upgraded { LEAP + self.epochs.draw(now.index, salt, LEAP) } else { 0 };
+            if self.has_rules(V0_5) { LEAP + self.epochs.draw(now.index, salt, LEAP) } else { 0 };
         let stamp = above(known, now.ms, leap);
         self.epochs.0.push((now.index, stamp - now.index));
     }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use super::directory::{Class, Directory, Subject, Value};
 use super::views::Publisher;
 use crate::server::chat_state::People;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 
 const MEETING: &str = "meeting";
 
@@ -38,7 +39,7 @@ impl People {
 impl Publisher<'_> {
     /// Writes these records, as the first site. What has ended gets an empty text.
     pub(super) fn publish_groups(&mut self) {
-        if !self.sites.is_upgraded {
+        if !self.sites.has_rules(V0_5) {
             return;
         }
         let known = self.sites.directory.records.keys().take_while(|it| it.class <= Class::Team);

@@ -10,6 +10,7 @@ use crate::domain::Message;
 use crate::server::chat_state::rooms::members::{Member, Members, Rank};
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::rooms::old_lists;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Rights, RoomEditor};
 
 impl Sites {
@@ -22,7 +23,7 @@ impl Sites {
     pub(crate) fn admits(&self, rights: Rights, session: &str, user: &str, room_id: &str) -> bool {
         let homes =
             [Class::Person.of(user), Class::Room.of(room_id)].map(|it| self.directory.home(&it));
-        self.is_upgraded && homes[0] != homes[1] && rights.moderates(session, room_id)
+        self.has_rules(V0_5) && homes[0] != homes[1] && rights.moderates(session, room_id)
     }
 
     /// Whether the record of the account `user` lists `room_id`.
@@ -61,7 +62,7 @@ impl RoomEditor<'_> {
             }
         }
         let is_group = self.rooms.group_members(room_id).is_some();
-        let closes = self.sites.is_upgraded && !was_private && self.rooms.is_private(room_id);
+        let closes = self.sites.has_rules(V0_5) && !was_private && self.rooms.is_private(room_id);
         for (user, rank) in ranks {
             self.put_member(&user, room_id, Some(Member { rank, moderates: false }));
             if !former.contains_key(&user) && !is_group && self.people.has_account(&user) {
@@ -75,7 +76,7 @@ impl RoomEditor<'_> {
             // Their sites have learnt earlier that the room is public.
             let (users, sites) = (self.people.accounts().keys(), self.sites);
             let joined = users.filter(|it| {
-                (sites.is_upgraded || sites.is_elsewhere(it)) && sites.has_joined(it, room_id)
+                (sites.has_rules(V0_5) || sites.is_elsewhere(it)) && sites.has_joined(it, room_id)
             });
             joined.for_each(|user| self.enter(user, room_id));
         }

@@ -13,6 +13,7 @@ use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
 use crate::server::chat_state::files::Owner;
 use crate::server::chat_state::messages::details::{Details, Origin};
 use crate::server::chat_state::store::{Item, MessageStore};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
@@ -23,7 +24,8 @@ const PROMPT_MS: u64 = 1000;
 impl Mirror<'_> {
     /// `written_ms`, if that is well before `stored_ms`.
     fn if_late(&self, written_ms: Option<u64>, stored_ms: u64) -> Option<u64> {
-        written_ms.filter(|it| self.sites.is_upgraded && it.saturating_add(PROMPT_MS) < stored_ms)
+        written_ms
+            .filter(|it| self.sites.has_rules(V0_5) && it.saturating_add(PROMPT_MS) < stored_ms)
     }
 
     /// The message that was just stored in `room_id` has waited in an outbox since `written_ms`.
@@ -111,7 +113,9 @@ impl Mirror<'_> {
     ) -> Details {
         let RowMarks { edited_ms, mut reactions, pinned, grouped } = marks;
         reactions.retain_mut(|reaction| {
-            reaction.by.retain(|it| !self.sites.is_upgraded || !self.sites.directory.is_erased(it));
+            reaction
+                .by
+                .retain(|it| !self.sites.has_rules(V0_5) || !self.sites.directory.is_erased(it));
             !reaction.by.is_empty()
         });
         self.messages.unpin(room_id, index);
@@ -235,7 +239,7 @@ impl ReplicatedStorage {
         }
         self.sites.cursors.insert(room_id.into(), (row.stamp, self.now.index));
         self.publisher().note_behind(&subject);
-        if self.sites.is_upgraded
+        if self.sites.has_rules(V0_5)
             && self.sites.directory.is_own(&subject)
             && row.stamp >= self.sites.epochs.stamp(self.now.index)
         {

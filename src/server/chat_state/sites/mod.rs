@@ -42,6 +42,7 @@ use self::references::FileCopy;
 use self::rows::Row;
 use self::standing::{Standing, Turn};
 use super::store::{MessageStore, Needs, Read};
+use super::upgrade::RulesVersion;
 use super::{Denial, Effect, Now, ReplicatedStorage};
 use crate::domain::{Entry, Index, Kind, Message};
 
@@ -83,8 +84,8 @@ pub(crate) struct Sites {
     /// The sites that the leader does not reach, each with the log time since which that is known.
     unreachable: BTreeMap<String, u64>,
     /// Whether all sites run version 0.5, whose rules apply from then on. See [`Turn::Epoch`].
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_upgraded: bool,
+    #[serde(default, rename = "is_upgraded", skip_serializing_if = "std::ops::Not::not")]
+    has_rules_0_5: bool,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     abandoned: Branches,
     /// Whether an entry is being decided here. Its result is published even while the site catches up.
@@ -193,8 +194,9 @@ impl Sites {
         self.standing
     }
 
-    pub(crate) fn is_upgraded(&self) -> bool {
-        self.is_upgraded
+    /// Whether the rules of `version`, or later ones, are in force between the sites.
+    pub(crate) fn has_rules(&self, version: RulesVersion) -> bool {
+        version <= if self.has_rules_0_5 { RulesVersion::V0_5 } else { RulesVersion::V0_4 }
     }
 
     pub(crate) fn outbox(&self) -> &Outbox {
@@ -207,6 +209,14 @@ impl Sites {
 
     pub(crate) fn unreachable(&self) -> &BTreeMap<String, u64> {
         &self.unreachable
+    }
+
+    /// The entries that the last applied entry has stored on behalf of other sites, or with their consent.
+    pub(super) fn stored_entries(&self) -> impl Iterator<Item = &Entry> {
+        self.untold.notices.iter().filter_map(|notice| match notice {
+            Notice::Like(entry, Effect::Stored) => Some(entry),
+            _ => None,
+        })
     }
 
     /// For the engine, which takes it.

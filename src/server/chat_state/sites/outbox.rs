@@ -25,6 +25,7 @@ use crate::server::chat_state::files::HELD;
 use crate::server::chat_state::firing::is_fired;
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
@@ -135,10 +136,10 @@ impl Stamps<'_> {
             number,
             oldest: self.sites.outbox.find(subject, |_| true).unwrap_or(number),
             seen: is_late.then_some(*seen),
-            epoch: self.sites.is_upgraded.then(|| self.sites.epochs.of(number)),
+            epoch: self.sites.has_rules(V0_5).then(|| self.sites.epochs.of(number)),
             about: self
                 .identity_at(&entry.room_id, index_named_by(entry))?
-                .filter(|_| self.sites.is_upgraded),
+                .filter(|_| self.sites.has_rules(V0_5)),
             is_firm: self.sites.outbox.firm.contains_key(&number),
             target: self.stamp_named_by(entry)?,
             files: self.files.uploads_of(self.people, entry),
@@ -193,10 +194,10 @@ impl ReplicatedStorage {
             }
         });
         let known = known.or_else(|| self.people.unless_new_key(entry));
-        let is_upgraded = self.sites.is_upgraded;
+        let has_rules_0_5 = self.sites.has_rules(V0_5);
         let withdrawal = Withdrawal::of(entry)
-            .filter(|it| is_upgraded && it.lowers(&self.people, &subject.name));
-        let may_wait = is_upgraded && is_talk(entry) || withdrawal.is_some();
+            .filter(|it| has_rules_0_5 && it.lowers(&self.people, &subject.name));
+        let may_wait = has_rules_0_5 && is_talk(entry) || withdrawal.is_some();
         if let Some(effect) =
             known.or_else(|| self.sites.why_no_writes(&subject, may_wait).map(Effect::Refused))
         {
@@ -227,7 +228,7 @@ impl ReplicatedStorage {
             (entry.kind() == Kind::Kick)
                 .then(|| self.sites.notify(Notice::Like(entry.clone(), Effect::Noted)));
             self.sites.tell_of_accounts();
-        } else if is_upgraded {
+        } else if has_rules_0_5 {
             self.files.keep_uploads(&self.people, entry, HELD);
         }
         if ChatFault::EarlyAck.is_planted() {
@@ -256,13 +257,13 @@ impl ReplicatedStorage {
         let effect = match verdict {
             Err(denial) => Effect::Refused(denial),
             // Its session may have ended while it has waited.
-            Ok(()) if self.sites.is_upgraded || is_fired(&entry) => {
+            Ok(()) if self.sites.has_rules(V0_5) || is_fired(&entry) => {
                 self.decide_for_sender(subject, &entry, written_ms, is_firm)
             }
             Ok(()) => self.decide(subject, &entry, self.now.ms),
         };
         if let Some(id) = session_of(&entry)
-            && self.sites.is_upgraded
+            && self.sites.has_rules(V0_5)
             && is_remembered(&entry)
             && effect.refusal().is_none()
         {

@@ -17,6 +17,7 @@ use crate::domain::ids::partners;
 use crate::domain::provider;
 use crate::domain::{Entry, Kind, Message};
 use crate::server::chat_state::files::{Files, Owner};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Account, Effect, People, PeopleEditor, ReplicatedStorage, Rights};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -82,7 +83,7 @@ impl Publisher<'_> {
         let subject = Class::Person.of(name);
         let (sites, former) = (&*self.sites, self.sites.directory.person(name));
         // What people do for themselves never waits. It is merged with what this site may lack.
-        let merges = sites.is_upgraded && sites.standing != Standing::Removed;
+        let merges = sites.has_rules(V0_5) && sites.standing != Standing::Removed;
         if !(sites.publishes(&subject) || merges && sites.directory.is_own(&subject)) {
             return;
         }
@@ -162,7 +163,8 @@ impl ReplicatedStorage {
         (account.role, account.is_restricted, account.is_disabled) =
             (person.role, person.is_restricted, person.is_disabled);
         account.display_name.clone_from(&person.display_name);
-        if self.sites.is_upgraded && (person.subject.is_some() || self.sites.is_elsewhere(name)) {
+        if self.sites.has_rules(V0_5) && (person.subject.is_some() || self.sites.is_elsewhere(name))
+        {
             account.copy_subject(person.subject.as_ref());
         }
         let is_changed = former.as_ref() != Some(&account);
@@ -189,8 +191,11 @@ impl ReplicatedStorage {
             .difference(&person.rooms)
             .for_each(|it| self.edit_rooms().copy_leaving(name, it));
         for room_id in &person.rooms {
-            let kick =
-                self.sites.directory.last_kick(name, room_id).filter(|_| self.sites.is_upgraded);
+            let kick = self
+                .sites
+                .directory
+                .last_kick(name, room_id)
+                .filter(|_| self.sites.has_rules(V0_5));
             if kick.as_ref() <= person.kicks.get(room_id) {
                 self.edit_rooms().enter(name, room_id);
             }
@@ -214,10 +219,10 @@ impl ReplicatedStorage {
 
     /// An account has left all access lists. Its texts leave the outbox, too.
     pub(super) fn note_removed_account(&mut self) {
-        let sites = &mut self.sites;
+        let (has_withdrawals, sites) = (self.sites.has_rules(V0_5), &mut self.sites);
         let is_gone = |it: &Entry| {
             sites.directory.is_removed(&Class::Person.of(&it.sender_id))
-                && !(sites.is_upgraded && Withdrawal::of(it).is_some())
+                && !(has_withdrawals && Withdrawal::of(it).is_some())
         };
         for subject in sites.outbox.queues.keys().cloned().collect::<Vec<_>>() {
             while let Some(number) = sites.outbox.find(&subject, is_gone) {

@@ -125,7 +125,7 @@ impl Publisher<'_> {
         }
         let (subject, dropped) = (Class::Rules.of(room_id), self.dropped_now(room_id));
         if partners(room_id).is_some() {
-            if self.sites.is_upgraded && dropped.0 > 0 {
+            if self.sites.has_rules(V0_5) && dropped.0 > 0 {
                 self.publish(subject, Value::Rules(Rules { dropped, ..Rules::default() }.into()));
             }
             return;
@@ -142,7 +142,7 @@ impl Publisher<'_> {
         );
         for (_, cause) in causes
             .iter_mut()
-            .filter(|it| self.sites.is_upgraded && !self.people.has_account(&it.1.sender_id))
+            .filter(|it| self.sites.has_rules(V0_5) && !self.people.has_account(&it.1.sender_id))
         {
             // A KICK outlasts its sender, without that name and text: the site of its user may not have it yet.
             if let Some(user) = kicked_by(cause) {
@@ -191,7 +191,7 @@ impl Publisher<'_> {
             .unwrap_or(Audience { others: Some(0), ..Audience::default() });
         // A first copy must not wait for a row of another branch.
         let ends = former.sites.values_mut().chain(&mut former.others);
-        ends.filter(|_| self.sites.is_upgraded).for_each(|it| *it = last.min(*it));
+        ends.filter(|_| self.sites.has_rules(V0_5)).for_each(|it| *it = last.min(*it));
         if self.rights().may_read("", room_id) {
             return Audience { others: former.others.or(Some(last)), ..former };
         }
@@ -205,7 +205,7 @@ impl Publisher<'_> {
             .former
             .iter()
             .chain([&about.title])
-            .filter(|it| self.sites.is_upgraded && !it.is_empty());
+            .filter(|it| self.sites.has_rules(V0_5) && !it.is_empty());
         Audience { sites: sites.collect(), others: None, titles: titles.cloned().collect() }
     }
 
@@ -223,8 +223,8 @@ impl ReplicatedStorage {
         self.sites.untold.subjects.extend([rules.clone(), Class::Rows.of(room_id)]);
         if !directory.is_held_by(&rules, &directory.own) {
             self.sites.directory.records.remove(&rules);
-            (!self.sites.is_upgraded).then(|| self.mirror().drop_room(room_id));
-        } else if self.sites.is_upgraded && self.rooms.is_closed(room_id) {
+            (!self.sites.has_rules(V0_5)).then(|| self.mirror().drop_room(room_id));
+        } else if self.sites.has_rules(V0_5) && self.rooms.is_closed(room_id) {
             self.install_rules(room_id);
         }
         if self.stamps().version(&rules) == 0 && self.sites.directory.holders(&rules).is_some() {
@@ -254,7 +254,7 @@ impl ReplicatedStorage {
             it.class == Class::Room && record.home == directory.own && lacks_rules(&it.name)
         });
         let lost = own.map(|(it, _)| Class::Rules.of(&it.name)).filter(|it| {
-            sites.is_upgraded
+            sites.has_rules(V0_5)
                 && !sites.unreachable.keys().any(|site| directory.is_held_by(it, site))
         });
         for subject in lost.collect::<Vec<_>>() {
@@ -270,9 +270,9 @@ impl ReplicatedStorage {
         if self.stamps().last_stamp(room_id) < rules.dropped.0 {
             self.sites.cursors.insert(room_id.into(), (rules.dropped.0, self.now.index));
         }
-        let is_upgraded = self.sites.is_upgraded;
+        let has_rules_0_5 = self.sites.has_rules(V0_5);
         let is_news = |version: Stamp| match former {
-            Some(Record { value: Value::Rules(it), .. }) if is_upgraded => {
+            Some(Record { value: Value::Rules(it), .. }) if has_rules_0_5 => {
                 it.causes.iter().all(|it| it.0 != version)
             }
             _ => former.is_some_and(|it| it.version < version),
@@ -295,7 +295,7 @@ impl ReplicatedStorage {
     /// Makes the state agree with the rules of `room_id`, unless it is closed for its first copy.
     pub(super) fn install_rules(&mut self, room_id: &str) {
         let is_home =
-            self.sites.is_upgraded && self.sites.directory.is_own(&Class::Room.of(room_id));
+            self.sites.has_rules(V0_5) && self.sites.directory.is_own(&Class::Room.of(room_id));
         let waits = self.rooms.is_closed(room_id)
             && !is_home
             && self.stamps().last_stamp(room_id) < self.sites.directory.end_of_first_copy(room_id);

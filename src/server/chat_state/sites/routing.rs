@@ -64,7 +64,7 @@ impl Sites {
 
     /// Whether this site takes the free name `subject` without the first one. A group's name follows from its members, so it cannot clash.
     pub(super) fn grants_itself(&self, subject: &Subject, entry: &Message) -> bool {
-        self.is_upgraded
+        self.has_rules(V0_5)
             && self.standing == Standing::Linked
             && subject.class == Class::Room
             && entry.kind() == Kind::Create
@@ -239,7 +239,7 @@ impl Router<'_> {
             }
         };
         match entry.kind() {
-            Kind::Login if sites.is_upgraded && sites.is_elsewhere(&name) => Err(ELSEWHERE),
+            Kind::Login if sites.has_rules(V0_5) && sites.is_elsewhere(&name) => Err(ELSEWHERE),
             _ if sites.directory.is_frozen(&Class::Person.of(&name)) && !is_harmless() => {
                 Err(MOVING)
             }
@@ -249,7 +249,9 @@ impl Router<'_> {
 
     fn route_of_team(self, change: &TeamChange) -> Route {
         match change {
-            TeamChange::Group { .. } | TeamChange::Meeting { .. } if !self.0.sites.is_upgraded => {
+            TeamChange::Group { .. } | TeamChange::Meeting { .. }
+                if !self.0.sites.has_rules(V0_5) =>
+            {
                 Route::Refused(Denial::Site("this needs version 0.5 at all sites"))
             }
             _ if change.is_for_all() => Route::Home(Class::Team.of("")),
@@ -378,7 +380,7 @@ impl ReplicatedStorage {
         };
         if self.sites.directory.home(&subject).is_none() {
             // A room that is not made gets no home.
-            if self.sites.is_upgraded
+            if self.sites.has_rules(V0_5)
                 && matches!(entry.kind(), Kind::Room | Kind::Create)
                 && !leaves(entry)
                 && let Some(Err(denial)) =
@@ -393,7 +395,7 @@ impl ReplicatedStorage {
                 self.grant(&subject, own);
             }
         }
-        let is_urgent = self.sites.is_upgraded
+        let is_urgent = self.sites.has_rules(V0_5)
             && self.sites.standing == Standing::CatchingUp
             && self.sites.is_in_charge(&subject)
             && Withdrawal::of(entry).is_some_and(|it| {
@@ -415,7 +417,7 @@ impl ReplicatedStorage {
             self.people.accounts().len(),
             self.sites.directory.value(subject) == Some(&Value::Granted),
         );
-        self.sites.is_deciding = self.sites.is_upgraded;
+        self.sites.is_deciding = self.sites.has_rules(V0_5);
         let effect = self.carry_out(entry, before_ms);
         if is_new || !is_talk(entry) {
             self.publisher().publish_subject(subject, (effect == Effect::Noted).then_some(entry));
@@ -452,7 +454,7 @@ impl ReplicatedStorage {
             Kind::Away | Kind::Profile | Kind::ClientJoin => {
                 self.publisher().publish_person(&entry.sender_id);
             }
-            Kind::Login | Kind::Account if self.sites.is_upgraded => {
+            Kind::Login | Kind::Account if self.sites.has_rules(V0_5) => {
                 let name = Router(self).account_of(entry);
                 self.publisher().publish_person(&name);
             }

@@ -14,6 +14,7 @@ use crate::domain::ids::partners;
 use crate::domain::{ChatText, Index, Kind, Message};
 use crate::server::chat_state::messages::details::{Details, Origin};
 use crate::server::chat_state::store::{Item, MessageStore, Read, Seek};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 
 /// The most rows of a page.
 const PAGE_ROWS: usize = 256;
@@ -76,7 +77,7 @@ impl Row {
     /// Whether it is the next one for a site that has the room up to the stamp `last`.
     pub(crate) fn continues(&self, last: Stamp, sites: &Sites) -> bool {
         // A stamp in between is that of another branch.
-        (self.after..self.stamp).contains(&last) && (self.after == last || !sites.is_upgraded)
+        (self.after..self.stamp).contains(&last) && (self.after == last || !sites.has_rules(V0_5))
     }
 
     /// Its text, and its approximate size in bytes.
@@ -176,7 +177,7 @@ impl Stamps<'_> {
     /// The next rows of `room_id` for a site that has it up to the stamp `after`, and was promised it up to `promised`.
     pub(crate) fn rows_after(self, room_id: &str, after: Stamp, promised: Stamp) -> Read<Vec<Row>> {
         let is_home = self.sites.directory.is_own(&Class::Room.of(room_id));
-        if self.sites.is_upgraded && !self.knows(room_id, after)? {
+        if self.sites.has_rules(V0_5) && !self.knows(room_id, after)? {
             return Ok(Vec::new());
         }
         // Only the home can vouch for a gap.

@@ -110,7 +110,7 @@ impl Publisher<'_> {
         self.sites.intake.forget(name);
         if name == self.sites.directory.own {
             self.begin(Standing::Removed);
-        } else if self.sites.is_upgraded {
+        } else if self.sites.has_rules(V0_5) {
             self.follow_tenure(&Class::Site.of(name));
         }
     }
@@ -126,7 +126,7 @@ impl Publisher<'_> {
     /// Another site had more of `subject`. If this is its home, it may lack more, and decides nothing until it has compared.
     pub(super) fn note_behind(&mut self, subject: &Subject) {
         let sites = &mut *self.sites;
-        if sites.is_upgraded
+        if sites.has_rules(V0_5)
             && sites.standing == Standing::Linked
             && sites.directory.is_own(subject)
         {
@@ -183,12 +183,12 @@ impl ReplicatedStorage {
                 self.remove_site(&name, true)?;
             }
             (Turn::Epoch(salt), _) if self.now.has_rules(V0_5) => {
-                let was_upgraded = std::mem::replace(&mut self.sites.is_upgraded, true);
+                let was_upgraded = std::mem::replace(&mut self.sites.has_rules_0_5, true);
                 self.sites.begin_epoch(self.now, salt);
                 (!was_upgraded).then(|| self.publisher().publish_all());
             }
             (Turn::Move(subject, to), Standing::Linked | Standing::CatchingUp)
-                if self.sites.is_upgraded =>
+                if self.sites.has_rules(V0_5) =>
             {
                 self.publisher().order_move(&subject, &to)?;
                 self.trail.note_always(moves::act_of(&subject, &to));
@@ -258,7 +258,7 @@ impl ReplicatedStorage {
             ));
         }
         self.sites.directory.site(name).ok_or(Denial::Site("there is no site with this name"))?;
-        if is_lost && self.sites.is_upgraded && !self.sites.unreachable.contains_key(name) {
+        if is_lost && self.sites.has_rules(V0_5) && !self.sites.unreachable.contains_key(name) {
             self.sites.untold.doubted.push(name.into());
             return Err(Denial::Site(STILL_HEARD));
         }

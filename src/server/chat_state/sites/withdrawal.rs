@@ -20,6 +20,7 @@ use crate::domain::{Kind, Message};
 use crate::server::chat_state::files::RESERVED_MS;
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::rooms::membership::MemberChange;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Effect, People, PeopleEditor, ReplicatedStorage, Rights};
 use crate::server::planted::ChatFault;
 
@@ -204,7 +205,7 @@ impl ReplicatedStorage {
         number: Stamp,
         entry: &Message,
     ) -> bool {
-        if self.sites.is_upgraded {
+        if self.sites.has_rules(V0_5) {
             self.files.keep_uploads(&self.people, entry, self.now.ms + RESERVED_MS);
         }
         if self.sites.outbox.firm.remove(&number).is_none() {

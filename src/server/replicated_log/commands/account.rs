@@ -17,7 +17,6 @@ use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN, must_all_run};
 use crate::domain::content::{AccessChange, AccountContent, NewLogin, OUTDATED, Position, Role};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::timestamp::not_before;
 use crate::domain::webhook::{Listed, Webhook, WebhookStatus};
 use crate::domain::{Content, Entry, Kind, Message, RequestError, Secret};
 use crate::network::ConnId;
@@ -193,9 +192,8 @@ impl LogEngine {
     pub(crate) fn change_accounts(&mut self, change: &AccountContent, step: &Step) {
         let mut entry = Message::of(Kind::Account, "").with_content(change);
         entry.session = Some("operator".into());
-        entry.timestamp =
-            Some(not_before(self.storage.log_time_ms(), self.clocks.corrected(step).wall_ms));
-        self.log.propose(entry, step);
+        let step = &self.clocks.corrected(step);
+        self.appender().append_own(entry, step);
     }
 }
 

@@ -7,7 +7,6 @@ use crate::domain::content::audit::{AuditPage, AuditRequest, Record};
 use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::{MemberContent, Role};
 use crate::domain::request_checks::parse;
-use crate::domain::timestamp::not_before;
 use crate::domain::{Content, Index, Kind, Message};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
@@ -85,10 +84,8 @@ pub(super) fn note_members(engine: &mut LogEngine, change: &MemberContent, step:
     if engine.storage.now.has_rules(V0_4)
         || engine.storage.count_accounts() > 0 && engine.log.member_before(UPGRADE_SINCE).is_none()
     {
-        let mut entry = Message::of(Kind::Audit, "").with_content(&Record::new(act, "", ""));
-        entry.timestamp =
-            Some(not_before(engine.storage.log_time_ms(), engine.clocks.corrected(step).wall_ms));
-        engine.keeper().upgrade_for(&entry, step);
-        engine.log.propose(entry, step);
+        let entry = Message::of(Kind::Audit, "").with_content(&Record::new(act, "", ""));
+        let step = &engine.clocks.corrected(step);
+        engine.appender().append_own(entry, step);
     }
 }

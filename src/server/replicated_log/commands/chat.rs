@@ -5,11 +5,11 @@ use std::borrow::Cow;
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, must_all_run};
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::mentions::HERE;
 use crate::domain::stamped_chat::push_entry;
 use crate::domain::{Chat, ChatText, Content, Kind, Message, RequestError};
 use crate::server::chat_state::Effect;
 use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::upgrade::RulesVersion::V0_3;
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
@@ -120,19 +120,12 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied != Effect::Stored {
         return;
     }
-    if engine.storage.messages.has_teams() {
-        if engine.storage.people.mentioned_in(entry).iter().any(|name| name == HERE) {
-            let users = core.presence.sessions_in(&entry.room_id).map(|(_, it)| it.user.clone());
-            engine.storage.edit_marks().mention_here(entry, users.collect());
-        }
-        if !ChatText::parse(entry.content.text()).tags.is_empty()
-            || !engine.storage.sites.is_empty()
-        {
-            // The blocks of a reply and its root were just made, and are in memory.
-            let updates =
-                engine.storage.messages.updates_before(&entry.room_id, engine.storage.applied());
-            done.send_updates(engine, core, updates.unwrap_or_default());
-        }
+    let has_tags = || !ChatText::parse(entry.content.text()).tags.is_empty();
+    if engine.storage.now.has_rules(V0_3) && (has_tags() || !engine.storage.sites.is_empty()) {
+        // The blocks of a reply and its root were just made, and are in memory.
+        let updates =
+            engine.storage.messages.updates_before(&entry.room_id, engine.storage.applied());
+        done.send_updates(engine, core, updates.unwrap_or_default());
     }
     if let Some(frames) = done.frames_for_room(engine, core) {
         frames.push(|out| push_entry(entry, Some(engine.storage.log_time_ms()), out));

@@ -18,6 +18,7 @@ use crate::domain::request_checks::{check_id, check_name, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Entry, Kind, Message, RequestError};
 use crate::server::chat_state::rooms::RoomRules;
+use crate::server::chat_state::upgrade::RulesVersion::V0_3;
 use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
@@ -236,7 +237,7 @@ pub(super) fn must_all_run(
     log: &LogReplica,
     msg: &Message,
 ) -> Result<(), RequestError> {
-    let is_in_use = since <= STORE_SINCE && storage.messages.has_teams();
+    let is_in_use = since <= STORE_SINCE && storage.now.has_rules(V0_3);
     let Some(reason) = (!is_in_use).then(|| log.why_not_all_run(since)).flatten() else {
         return Ok(());
     };

@@ -27,6 +27,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use super::password::HashJob;
+use crate::backoff::Backoff;
 use crate::fairness::FairQueue;
 use crate::network::ConnId;
 
@@ -151,7 +152,7 @@ impl Guesses {
         let (count, until) = self.wrong.entry(key).or_insert((0, now));
         *count = if now < *until + GUESS_KEPT { count.saturating_add(1) } else { 1 };
         let doublings = count.checked_sub(free + 1);
-        let pause = doublings.map(|n| PAUSE_MIN.saturating_mul(1 << n.min(16)).min(PAUSE_MAX));
+        let pause = doublings.map(|count| Backoff::new(PAUSE_MIN, PAUSE_MAX).after(count));
         *until = now + pause.unwrap_or_default();
     }
 }

@@ -42,7 +42,7 @@ fn answer(_: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
 }
 
 /// With `--recover` the server has the id of the former cluster for a moment.
-fn cluster_of(engine: &LogEngine, core: &Core) -> Option<ClusterId> {
+pub(crate) fn cluster_of(engine: &LogEngine, core: &Core) -> Option<ClusterId> {
     engine.log.cluster_id().filter(|id| Some(*id) != core.config.recover)
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn mark_of(key: &Key) -> String {
 }
 
 /// The chat's name, and those of the live servers.
-fn wanted(plan: &Plan, core: &Core) -> Vec<String> {
+pub(crate) fn wanted(plan: &Plan, core: &Core) -> Vec<String> {
     let mut names: Vec<_> =
         core.live_addresses().iter().filter_map(|it| name_at(&it.address)).collect();
     names.push(plan.domain.clone());
@@ -76,36 +76,4 @@ pub(crate) fn describe(engine: &LogEngine, core: &Core, status: &mut ClusterStat
         left_to: Some(owner).filter(|it| Some(*it) != cluster_of(engine, core)),
         names: wanted(plan, core).into_iter().map(|it| state.status(it, &mark, now_ms)).collect(),
     });
-}
-
-/// The right of a leader to order. It ends with its term, and with a change of the plan.
-#[cfg(feature = "acme")]
-#[derive(PartialEq)]
-pub(crate) struct Mandate {
-    term: crate::domain::Term,
-    pub(crate) plan: Plan,
-}
-
-#[cfg(feature = "acme")]
-impl Mandate {
-    pub(crate) fn of(engine: &LogEngine, core: &Core) -> Option<Self> {
-        let ((plan, owner), term) = engine.storage.certificates.plan().zip(engine.log.term())?;
-        let leads = engine.log.state() == crate::server::ServerState::Leader;
-        (leads && cluster_of(engine, core) == Some(owner))
-            .then(|| Self { term: term.clone(), plan: plan.clone() })
-    }
-
-    /// The name whose attempt has been due for the longest time.
-    pub(crate) fn due(&self, engine: &LogEngine, core: &Core, step: &Step) -> Option<String> {
-        let (mark, now_ms) = (mark_of(core.config.key.as_ref()?), time_of(engine, step));
-        let due_ms = |it: &String| engine.storage.certificates.due_ms(it, &mark, now_ms);
-        wanted(&self.plan, core).into_iter().min_by_key(due_ms).filter(|it| due_ms(it) <= now_ms)
-    }
-}
-
-/// The timestamp that an entry gets now.
-#[cfg(any(feature = "acme", feature = "mail"))]
-pub(crate) fn time_of(engine: &LogEngine, step: &Step) -> u64 {
-    let clock_ms = engine.clocks.corrected(step).wall_ms;
-    crate::domain::timestamp::not_before(engine.storage.log_time_ms(), clock_ms)
 }

@@ -11,7 +11,6 @@ pub(crate) mod mail;
 pub(super) mod push;
 pub(crate) mod search;
 pub(crate) mod sign_on;
-pub(crate) mod simulated_mail;
 
 /// See the module.
 #[derive(Debug, Default)]

@@ -2,7 +2,8 @@
 //!
 //! The cluster has no key until somebody asks for it. Then the server that is asked submits the one that its shell has drawn.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
+use std::time::{Duration, Instant};
 
 use crate::domain::content::{Push, PushStatus};
 use crate::domain::request_checks::{check_id, invalid, parse};
@@ -18,6 +19,9 @@ use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::pipeline::{Answer, Committed};
 use crate::server::replicated_log::{LogEngine, ReplicatedStorage, Step};
 
+/// How long a user has to read a message. The page reports what was read every 5 s.
+const DELAY: Duration = Duration::from_secs(7);
+
 pub(crate) const HANDLER: Handler = Handler { request, tell, answer, ..PLAIN };
 
 /// What the thread `push` tells the engine. It is not replicated.
@@ -26,9 +30,13 @@ pub(crate) struct PushNotes {
     /// A random key, in case the cluster has none. `None` if this server cannot push.
     drawn: Option<PushKey>,
     /// The devices whose last push has failed.
-    failing: u64,
+    pub(crate) failing: u64,
     /// The attempts that have failed since the start.
-    failures: u64,
+    pub(crate) failures: u64,
+    /// The applied index at each tick of the last [`DELAY`], and the index before those. Followers note them too, so that a new leader
+    /// need not wait.
+    recent: VecDeque<(Instant, Index)>,
+    pub(crate) due: Index,
     /// For the thread: the subscriptions that are owed a test.
     pub(crate) tests: BTreeSet<Index>,
 }
@@ -39,9 +47,12 @@ impl PushNotes {
         self.drawn = Some(drawn);
     }
 
-    /// The last push to `failing` devices has failed, and there were `failures` since the last report.
-    pub(crate) fn report(&mut self, failing: u64, failures: u64) {
-        (self.failing, self.failures) = (failing, self.failures + failures);
+    pub(crate) fn tick(&mut self, applied: Index, is_leader: bool, now: Instant) {
+        self.failing *= u64::from(is_leader);
+        self.recent.push_back((now, applied));
+        while let Some((_, index)) = self.recent.pop_front_if(|(at, _)| now >= *at + DELAY) {
+            self.due = index;
+        }
     }
 
     pub(super) fn status(&self, storage: &ReplicatedStorage) -> PushStatus {

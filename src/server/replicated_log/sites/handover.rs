@@ -37,7 +37,7 @@ impl Handover {
         self.moving = moving;
         self.packing.retain(|it, _| self.moving.contains(it));
         for subject in stranded {
-            cx.propose(Change::Turn(Turn::Move(subject, cx.own().clone())));
+            cx.append(Change::Turn(Turn::Move(subject, cx.own().clone())));
         }
     }
 

@@ -136,7 +136,7 @@ impl Inbox {
     }
 
     /// Appends what is ready.
-    pub(super) fn propose(&mut self, mesh: &Mesh, cx: &mut Context) {
+    pub(super) fn append_ready(&mut self, mesh: &Mesh, cx: &mut Context) {
         let applied = cx.storage().applied();
         let has_parcels = matches!(self.lanes.keys().next_back(), Some(LaneId::Parcel(_)));
         let looks = has_parcels && is_due(&mut self.files_look_at, FILES_LOOK, cx.step.now);
@@ -164,7 +164,7 @@ impl Inbox {
                         continue;
                     }
                     Some(Localised::Ready(change)) => {
-                        let Some(index) = cx.propose(*change) else { break };
+                        let Some(index) = cx.append(*change) else { break };
                         lane.proposed = index;
                     }
                     Some(Localised::Known) => {}

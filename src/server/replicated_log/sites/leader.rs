@@ -13,7 +13,6 @@ use super::protocol::Protocol;
 use super::requests::Requests;
 use super::{LogEngine, orders, pasts};
 use crate::domain::content::sites::{LinkState, LinkStatus};
-use crate::domain::timestamp::not_before;
 use crate::domain::{Index, Message, Term};
 use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
@@ -55,14 +54,12 @@ impl Context<'_> {
     }
 
     /// The entry is then applied, or this server stops leading.
-    pub(super) fn propose(&mut self, change: Change) -> Option<Index> {
-        self.append(change.into_entry())
+    pub(super) fn append(&mut self, change: Change) -> Option<Index> {
+        self.append_entry(change.into_entry())
     }
 
-    pub(super) fn append(&mut self, entry: Message) -> Option<Index> {
-        let timestamp = Some(not_before(self.storage().log_time_ms(), self.step.wall_ms));
-        self.may_propose()
-            .then(|| self.engine.log.propose(Message { timestamp, ..entry }, self.step))?
+    pub(super) fn append_entry(&mut self, entry: Message) -> Option<Index> {
+        self.engine.appender().append_own(entry, self.step)
     }
 
     /// Whether this cluster has another id than the site that it was.
@@ -193,7 +190,7 @@ impl Leader {
                 Some(())
             }
             Packet::Removed(record) => {
-                cx.propose(Change::Record(Class::Site.of(cx.own()), record)).and(None)
+                cx.append(Change::Record(Class::Site.of(cx.own()), record)).and(None)
             }
             _ => None,
         }
@@ -216,12 +213,12 @@ impl Leader {
     fn upgrade(&mut self, cx: &mut Context) {
         let turn = Change::Turn(Turn::Epoch(cx.step.wall_ms));
         if self.protocol == Protocol::Old {
-            cx.engine.keeper().upgrade_for(&turn.into_entry(), cx.step);
+            cx.engine.appender().upgrade_for(&turn.into_entry(), cx.step);
         } else if cx.directory().first() == cx.own() {
             cx.directory().others().for_each(|site| self.mesh.need(site, cx));
             if cx.directory().others().all(|it| self.mesh.protocols.get(it) > Some(&Protocol::Old))
             {
-                cx.propose(turn);
+                cx.append(turn);
             }
         }
     }
@@ -251,7 +248,7 @@ impl Leader {
         if cx.is_restored() {
             if cx.storage().sites.standing() != Standing::Restored {
                 log::warn!("{}", Standing::Restored.meaning());
-                self.first_index = cx.propose(Change::Turn(Turn::Restored)).unwrap_or(applied);
+                self.first_index = cx.append(Change::Turn(Turn::Restored)).unwrap_or(applied);
             }
             return;
         }
@@ -274,7 +271,7 @@ impl Leader {
         if self.withdrawn <= applied {
             self.withdrawn = pasts::withdraw(cx).unwrap_or(0);
         }
-        self.inbox.propose(&self.mesh, cx);
+        self.inbox.append_ready(&self.mesh, cx);
         for (site, link) in &mut self.mesh.links {
             link.send_pages(site, cx);
             link.send_outcomes(site, cx);
@@ -303,7 +300,7 @@ impl Leader {
         let Some(known) = cx.directory().site(cx.own()) else { return };
         let site = orders::own_site(cx.engine, cx.core);
         if site != *known {
-            cx.propose(Change::Turn(Turn::Describe(site)));
+            cx.append(Change::Turn(Turn::Describe(site)));
         }
         cx.directory()
             .orphans()
@@ -326,7 +323,7 @@ impl Leader {
         };
         let is_quiet = cx.directory().others().chain(self.mesh.links.keys()).all(is_compared);
         self.quiet_beats = if is_quiet { self.quiet_beats + 1 } else { 0 };
-        if self.quiet_beats >= QUIET_BEATS && cx.propose(Change::Turn(Turn::CaughtUp)).is_some() {
+        if self.quiet_beats >= QUIET_BEATS && cx.append(Change::Turn(Turn::CaughtUp)).is_some() {
             self.quiet_beats = 0;
             log::warn!(
                 "has copied from other sites what it lacked of its own rooms and accounts; logins and marks are not among that"

@@ -14,6 +14,7 @@ use crate::server::chat_state::sites::directory::{Class, Record, Value};
 use crate::server::chat_state::sites::outbox::RemoteRequest;
 use crate::server::chat_state::sites::references::{FileCopy, with_references};
 use crate::server::chat_state::sites::rows::{Body, Row};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::replicated_log::services::files::is_durable;
 
 /// How long a home waits for the files of a new message before it refuses it.
@@ -138,14 +139,14 @@ impl Localiser<'_, '_> {
     ) -> Option<bool> {
         let storage =
             (self.is_settled || entry.kind() != Kind::Delete).then_some(self.cx.storage())?;
-        let (index, is_upgraded) =
-            (storage.stamps().index_named_by(entry, *target).ok()?, storage.sites.is_upgraded());
+        let (index, has_rules_0_5) =
+            (storage.stamps().index_named_by(entry, *target).ok()?, storage.sites.has_rules(V0_5));
         let index = self.target(&entry.room_id, index, about.as_ref(), 0)?;
         if self.files(&entry.sender_id, files, true).is_none() {
             if self.cx.step.now
-                < self.arrival.at + if is_upgraded { FETCH_MAX } else { BLOCKING_FETCH_MAX }
+                < self.arrival.at + if has_rules_0_5 { FETCH_MAX } else { BLOCKING_FETCH_MAX }
             {
-                return is_upgraded.then_some(false);
+                return has_rules_0_5.then_some(false);
             }
             files.clear();
         }
@@ -181,7 +182,7 @@ impl Localiser<'_, '_> {
                     until_ms: rules.dropped.1,
                 };
                 self.cx
-                    .append(
+                    .append_entry(
                         Message::of(Kind::Erase, "")
                             .in_room(name)
                             .with_content(&Erase::Old(forget)),
@@ -210,7 +211,7 @@ impl Localiser<'_, '_> {
                     source: self.arrival.from.clone(),
                     file: file.clone(),
                 };
-                *self.files_proposed = self.cx.propose(reserve)?;
+                *self.files_proposed = self.cx.append(reserve)?;
                 return None;
             };
             are_durable &= is_durable(self.cx.engine, upload);

@@ -15,6 +15,7 @@ use crate::network::ConnId;
 use crate::server::chat_state::sites::directory::{Class, Record, Value};
 use crate::server::chat_state::sites::standing::{Standing, Turn};
 use crate::server::chat_state::sites::{Change, Sites};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::core::Core;
 use crate::server::step::Step;
 
@@ -140,7 +141,7 @@ impl Mesh {
         let is_news = self.protocols.insert(name.clone(), protocol) != Some(protocol);
         match (Protocol::of(cx.storage()), protocol) {
             (own, other) if (own == Protocol::New) == (other == Protocol::New) => return Ok(()),
-            (Protocol::Ready, _) => _ = cx.propose(Change::Turn(Turn::Epoch(cx.step.wall_ms))),
+            (Protocol::Ready, _) => _ = cx.append(Change::Turn(Turn::Epoch(cx.step.wall_ms))),
             (_, Protocol::Old) if is_news => {
                 log::warn!("the site {name} gets no link until all its servers run version 0.5");
             }
@@ -184,7 +185,7 @@ impl Mesh {
         self.links.insert(name.clone(), link);
         if cx.storage().sites.unreachable().contains_key(name) {
             log::info!("the site {name} can be reached again");
-            cx.propose(Change::Reach(name.clone(), true));
+            cx.append(Change::Reach(name.clone(), true));
         }
     }
 
@@ -225,7 +226,7 @@ impl Mesh {
             !is_served && cx.directory().site(site).is_some()
         });
         let is_sought =
-            |since: Instant| now >= since + DETOUR_AFTER && cx.storage().sites.is_upgraded();
+            |since: Instant| now >= since + DETOUR_AFTER && cx.storage().sites.has_rules(V0_5);
         let seeks: Vec<_> =
             self.absent.iter().filter(|it| is_sought(it.1.0)).map(|it| it.0.clone()).collect();
         let heard = self.links.iter().filter(|it| it.1.detour.is_none());
@@ -273,7 +274,7 @@ impl Mesh {
         let changed = lost.chain(self.links.keys().filter(|site| is_marked(site)));
         for site in changed.cloned().collect::<Vec<_>>() {
             let is_reached = self.links.contains_key(&site);
-            cx.propose(Change::Reach(site, is_reached));
+            cx.append(Change::Reach(site, is_reached));
         }
     }
 }

@@ -55,7 +55,7 @@ pub(super) use hints::hear;
 use leader::{Context, Leader};
 use link::Envelope;
 pub(super) use orders::describe;
-pub(super) use protocol::begin_epoch;
+pub(super) use protocol::Epoch;
 
 pub(super) const HANDLER: Handler =
     Handler { request, tell: clients::tell, answer: orders::answer, ..PLAIN };
@@ -70,7 +70,6 @@ pub(crate) struct Links {
     removals: BTreeMap<(ConnId, String), Option<(Subject, Answer)>>,
     /// The links that the leader has reported last.
     report: Vec<LinkStatus>,
-    epoch: protocol::Epoch,
     /// When it next looks for clients that have waited for long.
     tell_at: Option<std::time::Instant>,
 }
@@ -117,7 +116,7 @@ pub(super) fn settle(engine: &mut LogEngine, core: &mut Core, step: &Step) {
         return;
     }
     let (untold, last) = (std::mem::take(engine.storage.sites.untold()), engine.log.last());
-    begin_epoch(engine, step);
+    engine.appender().begin_epoch(step);
     clients::tell_waiting(engine, core, step);
     orders::answer_removals(engine, core, step);
     as_leader(engine, core, step, |leader, cx| leader.settle(untold, cx));

@@ -24,6 +24,7 @@ use crate::server::chat_state::sites::standing::{Site, Turn};
 use crate::server::chat_state::sites::survey::Survey;
 use crate::server::chat_state::sites::views::Router;
 use crate::server::chat_state::sites::{Change, SiteEntry};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Effect};
 use crate::server::core::{Core, Handled, Request, not_ready};
 use crate::server::design::Design;
@@ -160,7 +161,7 @@ fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>
         Order::Move { .. } if sites.is_empty() => {
             return Err(Denial::Site("this cluster is no site"));
         }
-        Order::Remove { .. } | Order::Move { .. } if !sites.is_upgraded() => {
+        Order::Remove { .. } | Order::Move { .. } if !sites.has_rules(V0_5) => {
             return Err(Denial::Site("a hand-over needs version 0.5 on all servers of all sites"));
         }
         Order::Remove { name, .. } => {

@@ -24,6 +24,7 @@ use crate::server::chat_state::sites::branches::Stray;
 use crate::server::chat_state::sites::directory::Class;
 use crate::server::chat_state::sites::{Change, Stamp};
 use crate::server::chat_state::store::{Item, MessageStore, Seek};
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::planted::ChatFault;
 
 /// The most messages of a room that a step withdraws.
@@ -162,7 +163,7 @@ impl Home<'_, '_> {
     fn next(&mut self, word: &Word) -> Option<Next> {
         let (storage, room_id) = (self.cx.storage(), self.room_id);
         let (stamps, rows) = (storage.stamps(), Class::Rows.of(room_id));
-        if !storage.sites.is_upgraded()
+        if !storage.sites.has_rules(V0_5)
             || !self.cx.directory().is_own(&rows)
             || ChatFault::SamePast.is_planted()
         {
@@ -232,14 +233,14 @@ fn answer(
         }
         Word::Rewind { base, last, .. } if proposed.is_none() => {
             let base = Some((base, stamps.index_up_to(room_id, base).ok()?));
-            *proposed = cx.propose(Change::Rewind { room_id: room_id.into(), last, base });
+            *proposed = cx.append(Change::Rewind { room_id: room_id.into(), last, base });
             return None;
         }
         Word::Drop(last) => {
             // What an earlier owner of a name has written is at this site alone.
             let mut users = partners(room_id).into_iter().flat_map(<[&str; 2]>::from);
             if last == version && last > 0 && !users.any(|it| storage.people.has_namesake(it)) {
-                cx.propose(Change::Rewind { room_id: room_id.into(), last, base: None })?;
+                cx.append(Change::Rewind { room_id: room_id.into(), last, base: None })?;
             }
             return Some(Next::Done);
         }
@@ -263,5 +264,5 @@ pub(super) fn withdraw(cx: &mut Context) -> Option<Index> {
             break;
         }
     }
-    due.into_iter().map_while(|it| cx.propose(it)).last()
+    due.into_iter().map_while(|it| cx.append(it)).last()
 }

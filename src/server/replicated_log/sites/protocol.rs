@@ -5,12 +5,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::LogEngine;
-use crate::domain::{ServerState, Term};
+use crate::domain::{Message, ServerState, Term};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::sites::Change;
 use crate::server::chat_state::sites::standing::Turn;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::consensus::LogReplica;
 use crate::server::step::Step;
 
 /// If the clock leaps by this much between two steps, the machine may have returned to a snapshot with its memory. In milliseconds.
@@ -28,7 +28,7 @@ pub(super) enum Protocol {
 
 impl Protocol {
     pub(super) fn of(storage: &ReplicatedStorage) -> Self {
-        match (storage.sites.is_upgraded(), storage.now.has_rules(V0_5)) {
+        match (storage.sites.has_rules(V0_5), storage.now.has_rules(V0_5)) {
             (true, _) => Self::New,
             (_, true) => Self::Ready,
             _ => Self::Old,
@@ -38,20 +38,26 @@ impl Protocol {
 
 /// The term in which this server has begun the present epoch, and the time of its last step.
 #[derive(Debug, Default)]
-pub(super) struct Epoch(Option<Term>, u64);
+pub(crate) struct Epoch(Option<Term>, u64);
 
-/// Begins an epoch if this server is a new leader. It is called before anything is appended.
-pub(crate) fn begin_epoch(engine: &mut LogEngine, step: &Step) {
-    if !engine.storage.sites.is_upgraded() || engine.log.state() != ServerState::Leader {
-        return;
+impl Epoch {
+    /// The entry that begins an epoch, if this server is a new leader.
+    pub(crate) fn due_entry(
+        &mut self,
+        storage: &ReplicatedStorage,
+        log: &LogReplica,
+        step: &Step,
+    ) -> Option<Message> {
+        if !storage.sites.has_rules(V0_5) || log.state() != ServerState::Leader {
+            return None;
+        }
+        let last_ms = std::mem::replace(&mut self.1, step.wall_ms);
+        self.0.take_if(|_| last_ms.abs_diff(step.wall_ms) > LEAP_MS);
+        let is_due = self.0.as_ref() != log.term() && step.log.takes_more();
+        is_due.then(|| Change::Turn(Turn::Epoch(step.wall_ms)).into_entry())
     }
-    let (Epoch(term, last_ms), log) = (&mut engine.services.sites.epoch, &mut engine.log);
-    term.take_if(|_| last_ms.abs_diff(step.wall_ms) > LEAP_MS);
-    *last_ms = step.wall_ms;
-    if term.as_ref() != log.term()
-        && step.log.takes_more()
-        && log.propose(Change::Turn(Turn::Epoch(step.wall_ms)).into_entry(), step).is_some()
-    {
-        *term = log.term().cloned();
+
+    pub(crate) fn note_begun(&mut self, log: &LogReplica) {
+        self.0 = log.term().cloned();
     }
 }

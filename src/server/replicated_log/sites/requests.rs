@@ -45,7 +45,7 @@ impl Requests {
             });
         for number in decided.map(|(number, _)| *number).collect::<Vec<_>>() {
             self.released.extend(
-                cx.propose(Change::Release(subject.clone(), number))
+                cx.append(Change::Release(subject.clone(), number))
                     .map(|index| (subject.clone(), index)),
             );
         }
@@ -59,7 +59,7 @@ impl Requests {
             Some(link) if self.claimed.insert(subject.clone()) => {
                 link.send(Packet::Direct(Versions::new(), claim), cx.step);
             }
-            None if first == cx.own() && self.claimed.insert(subject) => _ = cx.propose(claim),
+            None if first == cx.own() && self.claimed.insert(subject) => _ = cx.append(claim),
             _ => {}
         }
     }

@@ -16,10 +16,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use super::Appender;
 use crate::domain::content::{Release, StorageStatus, TermStart};
 use crate::domain::{Index, Kind, Message, NodeId};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::step::Step;
 
@@ -121,11 +121,11 @@ impl Copies {
     /// Leader: starts the hash chain again if a server has lost it in version 0.1, once no member runs that version.
     pub(crate) fn start_chain_if_lost(
         &mut self,
-        storage: &ReplicatedStorage,
-        log: &mut LogReplica,
+        appender: &mut Appender,
         core: &Core,
         step: &Step,
     ) {
+        let (storage, log) = (appender.storage, &appender.log);
         let is_lost = storage.chain_start().is_none_or(|since| {
             self.said.values().any(|said| said.head.is_none() && said.applied >= since)
         });
@@ -135,7 +135,7 @@ impl Copies {
         }
         let start = TermStart { starts_chain: true, ..TermStart::default() };
         let entry = Message::of(Kind::Noop, core.server_id.as_str()).with_content(&start);
-        if let Some(index) = log.propose(entry, step) {
+        if let Some(index) = appender.append_own(entry, step) {
             self.restarted = index;
             log::info!("the hash chain starts at entry {index}: all servers have it now");
         }

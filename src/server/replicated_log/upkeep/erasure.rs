@@ -22,14 +22,14 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use super::Upkeep;
+use super::Appender;
 use crate::domain::content::Release;
 use crate::domain::raft_content::Erase;
 use crate::domain::{Index, Kind, Message};
+use crate::server::chat_state::Erasure;
 use crate::server::chat_state::messages::dropped::EraseReactions;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
-use crate::server::chat_state::{Erasure, ReplicatedStorage};
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::settings::NodeConfig;
@@ -76,18 +76,18 @@ pub(crate) fn why_not_erase(log: &LogReplica) -> Option<String> {
     log.why_not_all_run(ERASE_SINCE)
 }
 
-impl Upkeep {
+impl Erased {
     /// Leader: appends an ERASE in `room_id`, if all servers know that type. Returns its index.
-    pub(crate) fn propose_erase(
+    pub(crate) fn append_erase(
         &mut self,
-        log: &mut LogReplica,
+        appender: &mut Appender,
         core: &Core,
         room_id: &str,
         erase: &impl Serialize,
         step: &Step,
     ) -> Option<Index> {
-        if let Some(reason) = why_not_erase(log) {
-            if !std::mem::replace(&mut self.erased.has_warned, true) {
+        if let Some(reason) = why_not_erase(appender.log) {
+            if !std::mem::replace(&mut self.has_warned, true) {
                 log::warn!(
                     "cannot drop messages for --retain-room or of a removed account: {reason}"
                 );
@@ -96,44 +96,39 @@ impl Upkeep {
         }
         let entry = Message::of(Kind::Erase, core.server_id.as_str()).in_room(room_id);
         let entry = Message { session: Some("operator".into()), ..entry.with_content(erase) };
-        log.propose(entry, step)
+        appender.append_own(entry, step)
     }
 
     /// Leader: deletes the next messages or reactions of a removed account.
-    pub(crate) fn erase_next(
-        &mut self,
-        storage: &ReplicatedStorage,
-        log: &mut LogReplica,
-        core: &Core,
-        step: &Step,
-    ) {
-        let is_due = storage.applied() >= self.erased.proposed;
+    pub(crate) fn erase_next(&mut self, appender: &mut Appender, core: &Core, step: &Step) {
+        let storage = appender.storage;
+        let is_due = storage.applied() >= self.proposed;
         let Some(erasure) = storage.next_erasure().filter(|_| is_due).cloned() else { return };
-        if self.erased.of.as_ref() != Some(&erasure) {
-            self.erased = Erased { of: Some(erasure.clone()), ..Erased::default() };
+        if self.of.as_ref() != Some(&erasure) {
+            *self = Erased { of: Some(erasure.clone()), ..Erased::default() };
         }
-        if self.erased.is_at_reactions {
-            self.erase_reactions(storage, log, core, &erasure, step);
+        if self.is_at_reactions {
+            self.erase_reactions(appender, core, &erasure, step);
         } else {
-            self.erase_messages(storage, log, core, &erasure, step);
+            self.erase_messages(appender, core, &erasure, step);
         }
     }
 
     fn erase_messages(
         &mut self,
-        storage: &ReplicatedStorage,
-        log: &mut LogReplica,
+        appender: &mut Appender,
         core: &Core,
         erasure: &Erasure,
         step: &Step,
     ) {
-        let first = WhichRooms::FirstOf { user: &erasure.user, from: &self.erased.room_id };
+        let storage = appender.storage;
+        let first = WhichRooms::FirstOf { user: &erasure.user, from: &self.room_id };
         let Some(room_id) = storage.messages.history().rooms(first).next().cloned() else {
-            self.erased =
+            *self =
                 Erased { is_at_reactions: true, of: Some(erasure.clone()), ..Erased::default() };
             return;
         };
-        let after = if room_id == self.erased.room_id { self.erased.up_to } else { 0 };
+        let after = if room_id == self.room_id { self.up_to } else { 0 };
         let (mut own, mut read, mut bytes, mut last) = (Vec::new(), 0, 0, None);
         let page = storage.messages.page(&room_id, after.max(erasure.since), |seq, msg| {
             if seq > erasure.removed {
@@ -145,11 +140,11 @@ impl Upkeep {
             read < READ_MAX && bytes < READ_BYTES_MAX && own.len() < ERASED_MAX
         });
         for seq in own {
-            let erased = self.propose_erase(log, core, &room_id, &Erase::Message(seq), step);
+            let erased = self.append_erase(appender, core, &room_id, &Erase::Message(seq), step);
             let Some(proposed) = erased else { return };
-            self.erased.proposed = proposed;
+            self.proposed = proposed;
         }
-        (self.erased.room_id, self.erased.up_to) = match last {
+        (self.room_id, self.up_to) = match last {
             Some(last) => (room_id, last),
             // The next tick finds the block in memory.
             None if page.is_err() => return,
@@ -161,26 +156,25 @@ impl Upkeep {
     /// Returns `None` if it must go on at the same place at the next tick, because a block is not in memory or the log is full.
     fn erase_reactions(
         &mut self,
-        storage: &ReplicatedStorage,
-        log: &mut LogReplica,
+        appender: &mut Appender,
         core: &Core,
         erasure: &Erasure,
         step: &Step,
     ) -> Option<()> {
-        let (user, erased) = (&erasure.user, &mut self.erased);
-        let next = storage.messages.first_with_reactions(user, &erased.room_id);
+        let (user, storage) = (&erasure.user, appender.storage);
+        let next = storage.messages.first_with_reactions(user, &self.room_id);
         let Some(room_id) = next.filter(|_| storage.now.has_rules(V0_4)).cloned() else {
             let proposed =
-                self.propose_erase(log, core, "", &Erase::Finished(erasure.removed), step)?;
-            self.erased = Erased { proposed, ..Erased::default() };
+                self.append_erase(appender, core, "", &Erase::Finished(erasure.removed), step)?;
+            *self = Erased { proposed, ..Erased::default() };
             return Some(());
         };
-        if erased.room_id != room_id {
-            (erased.room_id, erased.up_to) = (room_id.clone(), 0);
+        if self.room_id != room_id {
+            (self.room_id, self.up_to) = (room_id.clone(), 0);
         }
-        let found = storage.messages.next_reactions(&room_id, user, erased.up_to).ok()?;
-        let Some((own, last)) = found.filter(|_| erased.up_to < erasure.removed) else {
-            erased.room_id.push('\0');
+        let found = storage.messages.next_reactions(&room_id, user, self.up_to).ok()?;
+        let Some((own, last)) = found.filter(|_| self.up_to < erasure.removed) else {
+            self.room_id.push('\0');
             return Some(());
         };
         let own: Vec<_> = own.into_iter().filter(|it| it.seq() < erasure.removed).collect();
@@ -189,10 +183,10 @@ impl Upkeep {
             // The message comes first, because a new leader finds it only through the note of the change.
             for index in BTreeSet::from([entry.about(), entry.seq()]) {
                 let erase = EraseReactions { reactions_of: user.clone(), index };
-                self.erased.proposed = self.propose_erase(log, core, &room_id, &erase, step)?;
+                self.proposed = self.append_erase(appender, core, &room_id, &erase, step)?;
             }
-            self.erased.up_to = entry.seq();
+            self.up_to = entry.seq();
         }
-        (own.len() <= ERASED_MAX / 2).then(|| self.erased.up_to = last)
+        (own.len() <= ERASED_MAX / 2).then(|| self.up_to = last)
     }
 }

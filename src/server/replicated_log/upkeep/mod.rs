@@ -14,6 +14,7 @@ use self::copies::Hashes;
 use self::erasure::Erased;
 use super::blocks::Blocks;
 use super::commands::member::{forget_removed, part_when_removed};
+use super::pipeline::Appender;
 use super::{LogEngine, refuse_all, settings};
 use crate::domain::{Entry, Index, NodeId, Term};
 use crate::server::ServerState;
@@ -87,7 +88,7 @@ impl Upkeep {
 }
 
 /// Whether the time `at` has come. It is then moved by `interval`.
-pub(super) fn is_due(at: &mut Option<Instant>, interval: Duration, now: Instant) -> bool {
+pub(crate) fn is_due(at: &mut Option<Instant>, interval: Duration, now: Instant) -> bool {
     let is_due = at.is_none_or(|at| now >= at);
     if is_due {
         *at = Some(now + interval);
@@ -112,14 +113,18 @@ impl LogEngine {
             self.log.give_up_lead(step);
         }
         self.upkeep.tell_what_is_missing(&self.log, &self.blocks, step.now);
-        if self.log.state() == ServerState::Leader {
+        let is_leader = self.log.state() == ServerState::Leader;
+        self.services.push.tick(self.storage.applied(), is_leader, step.now);
+        if is_leader {
             if is_due(&mut self.upkeep.forget_at, LOOK_INTERVAL, step.now) {
                 self.forget_when_due(core, step);
             }
-            self.upkeep.fire_timers(&self.storage, &mut self.log, step);
-            self.upkeep.erase_next(&self.storage, &mut self.log, core, step);
-            self.copies.start_chain_if_lost(&self.storage, &mut self.log, core, step);
-            self.keeper().convert_when_due(step);
+            let Self { storage, log, pipeline, .. } = self;
+            let appender = &mut Appender { storage, log, notes: &mut pipeline.appender };
+            self.upkeep.fire_timers(appender, step);
+            self.upkeep.erased.erase_next(appender, core, step);
+            self.copies.start_chain_if_lost(appender, core, step);
+            appender.convert_when_due(step);
         }
         self.keeper().read_next_blocks(step);
         if is_due(&mut self.upkeep.correct_at, LOOK_INTERVAL, step.now) {

@@ -20,9 +20,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::LogEngine;
 use super::clocks::Clocks;
 use super::erasure::{period_ms, period_of};
+use super::{Appender, LogEngine};
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Entry, Index, Kind, Message};
 use crate::server::chat_state::store::{Count, End, MessageStore, Oldest, Read, WhichRooms};
@@ -52,8 +52,7 @@ impl LogEngine {
             period_of(step.wall_ms, config) > period_of(self.storage.log_time_ms(), config);
         let must_compact = self.upkeep.compaction.needs_entry(&self.storage);
         if is_quiet && (is_new_period || must_compact || self.logins.expires_by(step.wall_ms)) {
-            let timestamp = Some(step.wall_ms);
-            self.log.propose(Message { timestamp, ..Message::of(Kind::Noop, me) }, step);
+            self.appender().append_own(Message::of(Kind::Noop, me), step);
         }
         // Applying the entry may need such a block, and would stop all later ones.
         if self.count_missing_blocks() > 0 {
@@ -68,13 +67,15 @@ impl LogEngine {
         let each =
             all.iter().map(|it| to_forget(&self.storage, &self.clocks, it.retain, config, step));
         if let Some(forget) = each.min_by_key(|it| it.as_ref().map(|it| it.up_to)).flatten() {
-            self.log.propose(Message::of(Kind::Forget, me).with_content(&forget), step);
+            self.appender().append_own(Message::of(Kind::Forget, me).with_content(&forget), step);
         }
         for (room_id, age) in room_ages(&all) {
             if let Some(forget) =
                 to_forget_in(&self.storage, &self.clocks, room_id, age, config, step)
             {
-                self.upkeep.propose_erase(&mut self.log, core, room_id, &Erase::Old(forget), step);
+                let Self { storage, log, pipeline, .. } = self;
+                let appender = &mut Appender { storage, log, notes: &mut pipeline.appender };
+                self.upkeep.erased.append_erase(appender, core, room_id, &Erase::Old(forget), step);
             }
         }
     }

@@ -9,6 +9,7 @@ use crate::domain::{Message, NodeId};
 use crate::network::transport::OWN_ADDR;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::MessageStore;
+use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::settings::Admission;
 use crate::server::test_cluster::{End, TestCluster, config};
 
@@ -84,7 +85,7 @@ impl World {
         let mut world = Self::apart(sites, servers, seed);
         (1..sites).for_each(|site| world.link(site));
         world.until("all have the present rules", |it| {
-            (1..sites).all(|site| it.state(site).sites.is_upgraded())
+            (1..sites).all(|site| it.state(site).sites.has_rules(V0_5))
         });
         world.agree();
         world

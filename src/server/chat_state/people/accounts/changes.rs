@@ -8,7 +8,7 @@ use crate::domain::ids::Name;
 use crate::domain::{Index, Message, TokenId};
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::rooms::old_lists;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_4, V0_5};
 use crate::server::chat_state::{Denial, Effect, PeopleEditor};
 
 impl PeopleEditor<'_> {
@@ -66,7 +66,7 @@ impl PeopleEditor<'_> {
             (AccountContent::Access { room, change }, _) => {
                 let mut rooms = self.edit_rooms();
                 rooms.change_access(session, room, change).map(|()| match change {
-                    _ if !rooms.messages.has_teams() => {}
+                    _ if !rooms.now.has_rules(V0_3) => {}
                     AccessChange::Invite(user) => rooms.tell_invited(user, room, entry),
                     _ => rooms.marks.note_access_changed(room),
                 })

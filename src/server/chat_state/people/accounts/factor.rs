@@ -7,7 +7,10 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use std::time::Duration;
+
 use super::Login;
+use crate::backoff::Backoff;
 use crate::domain::content::Registration;
 use crate::domain::content::login::FactorSecret;
 use crate::domain::{Index, Message, TokenId};
@@ -16,8 +19,7 @@ use crate::server::chat_state::{Denial, PeopleEditor};
 
 /// This many wrong codes in a row begin a pause. Each further one doubles it.
 const WRONG_MAX: u32 = 5;
-const PAUSE_MS_MIN: u64 = 30_000;
-const PAUSE_MS_MAX: u64 = 60 * 60 * 1000;
+const PAUSES: Backoff = Backoff::new(Duration::from_secs(30), Duration::from_hours(1));
 
 /// See the module.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,7 +85,7 @@ impl Factor {
             Code::Wrong if is_open => {
                 self.wrong = self.wrong.saturating_add(1);
                 if let Some(doublings) = self.wrong.checked_sub(WRONG_MAX) {
-                    let pause_ms = (PAUSE_MS_MIN << doublings.min(16)).min(PAUSE_MS_MAX);
+                    let pause_ms = PAUSES.after(doublings).as_millis() as u64;
                     self.paused_until_ms = now_ms.saturating_add(pause_ms);
                 }
                 return Err(Denial::WrongCode);

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{bounded, unbounded};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 use super::{Queue, Shell};
 use crate::domain::content::SearchPage;
@@ -52,14 +52,13 @@ struct Search {
     is_damaged: AtomicBool,
 }
 
-/// Starts both threads, if the design has a replicated log. `data` is the data folder.
+/// Starts both threads. `data` is the data folder.
 pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> std::io::Result<()> {
     let wake = bounded(1);
-    let serve = |(engine, _): (&mut LogEngine, _)| {
+    let cache = shell.with_engine(|engine, _| {
         engine.services.search.serve(wake.0.clone());
         engine.storage.messages.cache().clone()
-    };
-    let Some(cache) = shell.node.lock().parts().map(serve) else { return Ok(()) };
+    });
     let (complete, is_damaged) = Default::default();
     let search =
         Search { shell: shell.clone(), cache, wake, readers: unbounded(), complete, is_damaged };
@@ -72,11 +71,7 @@ pub(super) fn start(shell: &Arc<Shell>, data: &Path) -> std::io::Result<()> {
 impl Search {
     /// Reads the node under its lock. Then a thread that waits gets the lock, because this one soon asks again.
     fn look<R>(&self, look: impl FnOnce(&LogEngine, &Core) -> R) -> R {
-        let node = self.shell.node.lock();
-        let engine = node.log_engine().expect("these threads start only with a replicated log");
-        let seen = look(engine, &node.core);
-        MutexGuard::unlock_fair(node);
-        seen
+        self.shell.with_engine(|engine, core| look(engine, core))
     }
 
     /// Like [`look`](Self::look), but reads the blocks of old messages that it misses, without the lock. Fails if one cannot be read.

@@ -18,8 +18,8 @@ use crate::threads::Threads;
 
 /// What a [`FileService`] borrows.
 #[derive(Debug)]
-pub(in super::super) struct Kept {
-    pub(in super::super) folder: Uploads,
+pub(in crate::server) struct Kept {
+    pub(in crate::server) folder: Uploads,
     data: PathBuf,
     checks: Arc<Checks>,
     cache: Option<Cache>,
@@ -35,9 +35,6 @@ pub(in super::super) struct Kept {
 /// Starts `files` and `courier`, if the design has a replicated log. `data` is the data folder. The places follow with the first [`switch`].
 pub(in super::super) fn start(shell: &Arc<Shell>, data: &Path) -> io::Result<()> {
     let (folder, (wake, woken)) = (Uploads::in_folder(data), bounded(1));
-    if shell.node.lock().log_engine().is_none() {
-        return Ok(());
-    }
     if let Err(error) = folder.remove_parts() {
         log::warn!("cannot remove unfinished files: {error}");
     }
@@ -133,7 +130,7 @@ fn spawn(
 
 impl Shell {
     /// `None` if this server stores no files.
-    pub(in super::super) fn kept(&self) -> Option<Arc<Kept>> {
+    pub(in crate::server) fn kept(&self) -> Option<Arc<Kept>> {
         self.uploads.lock().clone()
     }
 }

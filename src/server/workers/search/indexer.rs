@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 
 use super::Search;
 use super::parts::{READ_MAX, WINDOW, changed_rooms, next_part, origin_at};
+use crate::backoff::Backoff;
 use crate::domain::Index;
 use crate::search::index::{self, IndexError, Progress, Writer};
 use crate::server::replicated_log::period_ms;
@@ -53,7 +54,7 @@ struct Pace {
 impl Search {
     /// The body of `indexer`.
     pub(super) fn keep_index(&self, folder: &Path) {
-        let (threads, mut pause) = (&self.shell.threads, ROUND_PAUSE);
+        let (threads, mut retry) = (&self.shell.threads, Backoff::new(ROUND_PAUSE, RETRY_MAX));
         let mut is_suspect = false;
         loop {
             let begin = Instant::now();
@@ -64,7 +65,7 @@ impl Search {
             *self.complete.lock() = None;
             self.hand_over(None);
             if begin.elapsed() > 6 * RETRY_MAX {
-                (pause, is_suspect) = (ROUND_PAUSE, false);
+                (retry.next, is_suspect) = (ROUND_PAUSE, false);
             }
             let path = folder.display();
             let error = if error.is_of_system() {
@@ -75,6 +76,7 @@ impl Search {
             // A single failed read looks like damage, so SQLite has to report that twice.
             is_suspect =
                 !is_suspect && matches!(error, IndexError::Sql(_)) && !error.is_of_system();
+            let mut pause = retry.fail();
             if is_suspect || error.is_of_system() {
                 pause = pause.min(REOPEN_MAX);
                 log::warn!("the search index {path} is opened again in {pause:?}: {error}");
@@ -86,7 +88,6 @@ impl Search {
             if !threads.wait(pause) {
                 return;
             }
-            pause = RETRY_MAX.min(pause * 5);
         }
     }
 

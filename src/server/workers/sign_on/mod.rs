@@ -7,11 +7,13 @@ use std::time::Duration;
 
 use super::Shell;
 use crate::domain::provider::Verdict;
-use crate::network::oidc::Provider;
 use crate::server::core::Core;
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::services::sign_on::{Job, SignOns};
 use crate::server::step::Step;
+use oidc::Provider;
+
+pub(crate) mod oidc;
 
 /// How often `provider` looks whether something is due.
 const TICK: Duration = Duration::from_secs(5);

@@ -12,13 +12,14 @@ use sha2::{Digest, Sha256};
 use ureq::Agent;
 use ureq::unversioned::transport::DefaultConnector;
 
-use super::http_client;
+use super::{Attempt, PushSettings, Pusher, addresses, encryption};
 use crate::domain::content::{Notification, Subscription};
-use crate::domain::outbound::Outbound;
+use crate::network::http_client;
+use crate::server::chat_state::push::PushKey;
+use crate::server::workers::carrier::Client;
 
-mod addresses;
-mod encryption;
-
+/// If this variable is 1, the server pushes to loopback and nowhere else. For tests.
+const LOOPBACK_VARIABLE: &str = "ROUNDTABLE_PUSH_TO_LOOPBACK";
 /// How long after its message a notification is of use, in milliseconds.
 pub(crate) const LASTS_MS: u64 = 24 * 60 * 60 * 1000;
 /// The longest time of an attempt.
@@ -43,13 +44,12 @@ pub(crate) enum Outcome {
     Refused(String),
 }
 
-/// Draws a key: its secret, and its public part in base64url.
-pub(crate) fn draw_key() -> std::io::Result<([u8; 32], String)> {
+pub(super) fn draw_key() -> std::io::Result<PushKey> {
     loop {
         let mut secret = [0; 32];
         getrandom::fill(&mut secret).map_err(|error| std::io::Error::other(error.to_string()))?;
         if let Ok(key) = SigningKey::from_slice(&secret) {
-            return Ok((secret, public_part(&key)));
+            return Ok(PushKey { secret, public: public_part(&key) });
         }
     }
 }
@@ -58,25 +58,18 @@ fn public_part(key: &SigningKey) -> String {
     BASE64URL_NOPAD.encode(key.verifying_key().to_sec1_point(false).as_bytes())
 }
 
-/// A client of push services. Its clones share their connections.
-#[derive(Clone)]
-pub(crate) struct PushClient {
+/// A client of push services. It reaches only public addresses.
+pub(super) struct PushClient {
     agent: Agent,
     /// With a proxy: its agent, and the domains that are reached through it.
     proxied: Option<(Agent, &'static [&'static str])>,
-    secret: [u8; 32],
-    /// Where a service can reach the operator. Without it, the address of the page is given.
-    contact: Option<String>,
+    settings: PushSettings,
 }
 
-impl PushClient {
-    /// One that signs with `secret`. It reaches only public addresses, or for tests only `loopback`.
-    pub(crate) fn new(
-        secret: [u8; 32],
-        contact: Option<String>,
-        outbound: &Outbound,
-        loopback: bool,
-    ) -> Self {
+impl Client<Pusher> for PushClient {
+    fn new(settings: &PushSettings) -> Self {
+        let loopback = std::env::var_os(LOOPBACK_VARIABLE).is_some_and(|value| value == "1");
+        let outbound = &settings.outbound;
         let config =
             || http_client::config(outbound).timeout_global(Some(TIMEOUT)).https_only(true);
         let domains = if loopback { &["localhost"] } else { addresses::OF_BROWSERS };
@@ -90,18 +83,13 @@ impl PushClient {
                 resolver,
             ),
             proxied: outbound.proxy.as_ref().map(|_| (config().build().into(), domains)),
-            secret,
-            contact,
+            settings: settings.clone(),
         }
     }
 
-    /// Sends `notification`, and waits for the answer. `now_ms` is the time since 1970.
-    pub(crate) fn send(
-        &self,
-        to: &Subscription,
-        notification: &Notification,
-        now_ms: u64,
-    ) -> Outcome {
+    fn send(&self, attempt: &Attempt) -> Outcome {
+        let (to, notification, now_ms) =
+            (&attempt.device.to, &attempt.notification, attempt.now_ms);
         let Some(body) = encrypted(to, notification) else { return Outcome::Gone };
         let Some(authorization) = self.authorization(to, now_ms) else {
             return Outcome::Refused("the cluster's key for pushes is damaged".into());
@@ -132,14 +120,16 @@ impl PushClient {
             Err(error) => Outcome::Later(error.to_string(), Duration::ZERO),
         }
     }
+}
 
+impl PushClient {
     /// The signed token for the service of `to`. It stays the same for an hour, so that the service can remember its check.
     fn authorization(&self, to: &Subscription, now_ms: u64) -> Option<String> {
-        let key = SigningKey::from_slice(&self.secret).ok()?;
+        let key = SigningKey::from_slice(&self.settings.secret).ok()?;
         let host = to.service().strip_suffix(":443").unwrap_or(to.service());
         let expires = (now_ms / HOUR_MS + 12) * HOUR_MS / 1000;
         let mut claims = json!({ "aud": format!("https://{host}"), "exp": expires });
-        let contact = self.contact.as_deref().unwrap_or(&to.origin);
+        let contact = self.settings.contact.as_deref().unwrap_or(&to.origin);
         if !contact.is_empty() {
             claims["sub"] = contact.into();
         }

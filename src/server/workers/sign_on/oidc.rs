@@ -18,11 +18,11 @@ use ureq::http::Response;
 use ureq::{Agent, Body};
 
 use self::claims::Purpose;
-use super::http_client::{self, Failure, Repeats};
 use crate::domain::Secret;
 use crate::domain::content::login::SignOn;
 use crate::domain::outbound::Outbound;
 use crate::domain::provider::{Identity, ProviderSettings, Rejection, Verdict, is_safe_url};
+use crate::network::http_client::{self, Failure, Repeats};
 
 pub(crate) mod claims;
 mod person;

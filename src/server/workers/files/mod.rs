@@ -38,7 +38,8 @@ mod places;
 
 use cache::Cache;
 use checks::Checks;
-pub(super) use places::{Kept, start, switch};
+pub(in crate::server) use places::Kept;
+pub(super) use places::{start, switch};
 
 /// How long an upload waits for a majority. Its client then repeats it.
 const MAJORITY_WAIT: Duration = Duration::from_secs(120);
@@ -72,8 +73,7 @@ struct FileService<'a> {
 impl Shell {
     /// Tells the engine about the folder, under the node's lock.
     fn tell_files(&self, tell: impl FnOnce(&mut files::LocalFiles)) {
-        let mut node = self.node.lock();
-        tell(&mut node.parts::<LogEngine>().expect("only it has files").0.services.files);
+        self.with_engine(|engine, _| tell(&mut engine.services.files));
     }
 }
 
@@ -193,8 +193,7 @@ impl Files for FileService<'_> {
 impl FileService<'_> {
     /// Reads the node under its lock.
     fn look<R>(&self, look: impl FnOnce(&LogEngine, &Core) -> R) -> R {
-        let node = self.shell.node.lock();
-        look(node.log_engine().expect("only a replicated log has files"), &node.core)
+        self.shell.with_engine(|engine, core| look(engine, core))
     }
 
     /// Waits until `find` finds something, but at most for `patience`.

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use super::FileService;
 use super::orders::{ORDER_INTERVAL, SURVEY_INTERVAL, now_ms};
+use crate::backoff::Backoff;
 use crate::domain::ClusterId;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::operation::{BackupStatus, Progress, Task};
@@ -91,9 +92,8 @@ impl FileService<'_> {
 impl Schedule<'_> {
     fn run(mut self) {
         let (threads, interval) = (self.server.in_use, (self.plan.every / 4).min(LOOK_INTERVAL));
-        let (mut look_at, mut retry, mut saved) =
-            (Instant::now(), FIRST_RETRY, self.ledger.clone());
-        let mut ordered = None;
+        let (mut look_at, mut saved) = (Instant::now(), self.ledger.clone());
+        let (mut retry, mut ordered) = (Backoff::new(FIRST_RETRY, LOOK_INTERVAL), None);
         while threads.wait(ORDER_INTERVAL) {
             if ordered.is_none()
                 && let Some(order) = self.server.next_order(is_backup)
@@ -122,10 +122,9 @@ impl Schedule<'_> {
             self.tell();
             let mut rest = interval;
             if self.ledger.fault.is_some() {
-                rest = retry.min(interval).max(begin.elapsed().min(SURVEY_INTERVAL));
-                retry = (2 * retry).min(LOOK_INTERVAL);
+                rest = retry.fail().min(interval).max(begin.elapsed().min(SURVEY_INTERVAL));
             } else {
-                retry = FIRST_RETRY;
+                retry.reset();
             }
             match (&ordered, done.unwrap_or_else(|error| Progress::Failed(error.to_string()))) {
                 (Some(_), Progress::Working) => rest = SECOND,

@@ -12,7 +12,7 @@ use crate::objects::generations::{Backups, Generation, MACHINE_SETTINGS, Manifes
 use crate::objects::{BackupPlan, Objects};
 use crate::server::replicated_log::offline::Restorable;
 use crate::server::replicated_log::settings::backups_kept_by_others;
-use crate::server::threads::files::Reach;
+use crate::server::workers::files::Reach;
 use crate::storage::backup::{NeededFiles, copy_folder};
 use crate::storage::files::if_present;
 use crate::storage::uploads::Uploads;

@@ -13,7 +13,9 @@ use lettre::transport::smtp::client::{SmtpConnection, TlsParameters};
 use lettre::transport::smtp::extension::ClientId;
 use lettre::transport::smtp::{Error, commands};
 
+use super::{Attempt, Mailer};
 use crate::domain::content::mail::{Encryption, Mail, MailSettings, SmtpServer};
+use crate::server::workers::carrier::Client;
 
 /// How long the server may be silent. Some check a mail for spam before they answer.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -36,19 +38,32 @@ fn reason(error: &dyn std::error::Error) -> String {
     error.to_string().chars().take(REASON_CHARS_MAX).map(plain).collect()
 }
 
-pub(crate) fn send(settings: &MailSettings, mail: Mail) -> Result<(), Failure> {
-    let message = message_of(settings, mail).map_err(|it| Failure::Refused(reason(&*it)))?;
-    let mut conn = begin(settings, &message).map_err(|it| Failure::Server(reason(&it)))?;
-    let sent = conn
-        .command(commands::Rcpt::new(message.envelope().to()[0].clone(), Vec::new()))
-        .and_then(|_| conn.command(commands::Data))
-        .and_then(|_| conn.message(&message.formatted()));
-    // The answer to QUIT changes nothing.
-    let _ = conn.set_timeout(Some(Duration::from_secs(1)));
-    conn.abort();
-    sent.map(drop).map_err(|it| {
-        if it.is_permanent() { Failure::Refused(reason(&it)) } else { Failure::Later(reason(&it)) }
-    })
+pub(crate) struct Smtp(MailSettings);
+
+impl Client<Mailer> for Smtp {
+    fn new(settings: &MailSettings) -> Self {
+        Self(settings.clone())
+    }
+
+    fn send(&self, Attempt { mail, .. }: &Attempt) -> Result<(), Failure> {
+        let settings = &self.0;
+        let message = message_of(settings, mail).map_err(|it| Failure::Refused(reason(&*it)))?;
+        let mut conn = begin(settings, &message).map_err(|it| Failure::Server(reason(&it)))?;
+        let sent = conn
+            .command(commands::Rcpt::new(message.envelope().to()[0].clone(), Vec::new()))
+            .and_then(|_| conn.command(commands::Data))
+            .and_then(|_| conn.message(&message.formatted()));
+        // The answer to QUIT changes nothing.
+        let _ = conn.set_timeout(Some(Duration::from_secs(1)));
+        conn.abort();
+        sent.map(drop).map_err(|it| {
+            if it.is_permanent() {
+                Failure::Refused(reason(&it))
+            } else {
+                Failure::Later(reason(&it))
+            }
+        })
+    }
 }
 
 /// Connects, logs in, and names the sender.
@@ -69,7 +84,7 @@ fn begin(settings: &MailSettings, message: &Message) -> Result<SmtpConnection, E
     Ok(conn)
 }
 
-fn message_of(settings: &MailSettings, mail: Mail) -> Result<Message, Box<dyn std::error::Error>> {
+fn message_of(settings: &MailSettings, mail: &Mail) -> Result<Message, Box<dyn std::error::Error>> {
     let header =
         |name, text: &str| HeaderValue::new(HeaderName::new_from_ascii_str(name), text.into());
     // A reader would decode `=?…?=`, also to a line break.
@@ -84,10 +99,10 @@ fn message_of(settings: &MailSettings, mail: Mail) -> Result<Message, Box<dyn st
         .raw_header(header("MIME-Version", "1.0"))
         .header(ContentType::TEXT_PLAIN)
         .header(ContentTransferEncoding::QuotedPrintable);
-    if let Some(url) = mail.stop_url {
+    if let Some(url) = &mail.stop_url {
         builder = builder
             .raw_header(header("List-Unsubscribe", &format!("<{url}>")))
             .raw_header(header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click"));
     }
-    Ok(builder.body(mail.body)?)
+    Ok(builder.body(mail.body.clone())?)
 }

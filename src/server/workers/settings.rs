@@ -8,7 +8,6 @@ use std::time::Duration;
 use super::Shell;
 use crate::domain::Index;
 use crate::domain::content::settings::{Values, is_of_provider, is_of_stores};
-use crate::server::core::Core;
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::settings::{InUse, Trial, follow, may_be_outdated};
 use crate::server::settings::Outside;
@@ -23,7 +22,7 @@ struct Switcher {
     recovered: Index,
 }
 
-/// Starts the thread, if the design has a replicated log and the server has flags.
+/// Starts the thread, if the server has flags.
 pub(super) fn start(shell: &Arc<Shell>) -> io::Result<()> {
     let found = shell.step(|node, step| {
         let (engine, core) = node.parts::<LogEngine>()?;
@@ -52,14 +51,8 @@ fn noted<T: Default>(made: Result<T, String>, values: Values) -> (T, InUse) {
 }
 
 impl Switcher {
-    fn with<R>(&self, body: impl FnOnce(&mut LogEngine, &mut Core) -> R) -> R {
-        let mut node = self.shell.node.lock();
-        let (engine, core) = node.parts().expect("`settings` starts only with a replicated log");
-        body(engine, core)
-    }
-
     fn round(&self) -> io::Result<()> {
-        let (provider, stores, url, trial) = self.with(|engine, core| {
+        let (provider, stores, url, trial) = self.shell.with_engine(|engine, core| {
             let stores = engine.services.settings.new_for_stores();
             let stores = stores.filter(|_| !may_be_outdated(engine, self.recovered));
             let settings = &mut engine.services.settings;
@@ -73,25 +66,25 @@ impl Switcher {
         url.inspect(|it| self.shell.web.certify(it));
         if let Some(values) = provider {
             let (provider, in_use) = noted(self.outside.provider(&values), values);
-            self.with(|engine, core| {
+            self.shell.with_engine(|engine, core| {
                 core.limits.provider = provider;
                 (engine.services.sign_on.jobs, engine.services.sign_on.problem) = (None, None);
             });
             #[cfg(feature = "oidc")]
             super::sign_on::start(&self.shell)?;
-            self.with(|engine, _| engine.services.settings.provider = in_use);
+            self.shell.with_engine(|engine, _| engine.services.settings.provider = in_use);
         }
         if let Some(values) = stores {
             let (stores, in_use) = noted(self.outside.stores(&values), values);
             #[cfg(feature = "web")]
             super::files::switch(&self.shell, stores)?;
-            self.with(|engine, _| engine.services.settings.stores = in_use);
+            self.shell.with_engine(|engine, _| engine.services.settings.stores = in_use);
         }
         let Some(trial) = trial else { return Ok(()) };
         let own = self.clone();
         self.shell.threads.spawn("trial", move || {
             let outcome = own.try_out(&trial);
-            own.with(|engine, _| {
+            own.shell.with_engine(|engine, _| {
                 let is_same =
                     |it: &&mut Trial| it.attempt == trial.attempt && it.values == trial.values;
                 if let Some(known) = engine.services.settings.trials.iter_mut().find(is_same) {
@@ -109,8 +102,8 @@ impl Switcher {
         {
             #[cfg(feature = "oidc")]
             {
-                let outbound = self.with(|_, core| core.limits.outbound.clone());
-                let provider = crate::network::oidc::Provider::new(settings, &outbound);
+                let outbound = self.shell.with_engine(|_, core| core.limits.outbound.clone());
+                let provider = super::sign_on::oidc::Provider::new(settings, &outbound);
                 provider.keep_up();
                 provider.problem().map_or(Ok(()), Err)?;
             }

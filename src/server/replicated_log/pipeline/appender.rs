@@ -1,0 +1,141 @@
+//! The only way into the log. An [`Appender`] does four things for each entry, whether a client has sent it or the leader has made it:
+//!
+//! 1. It first appends the entries that switch on the [rules](crate::server::chat_state::upgrade) that the entry needs.
+//! 2. At a site, a new leader first begins an epoch.
+//! 3. It checks that the log has space.
+//! 4. It gives the entry its timestamp.
+
+use crate::domain::keyed_id::KeyedId;
+use crate::domain::timestamp::not_before;
+use crate::domain::webhook::OfWebhook;
+use crate::domain::{Index, Kind, Message};
+use crate::server::chat_state::messages::revisions::target_of;
+use crate::server::chat_state::messages::{BLOCK_BYTES, Conversion};
+use crate::server::chat_state::upgrade::RulesVersion::V0_3;
+use crate::server::chat_state::upgrade::{MIGRATE_SINCE, RULES_0_6_SINCE, UPGRADE_SINCE};
+use crate::server::chat_state::{Overview, ReplicatedStorage};
+use crate::server::consensus::LogReplica;
+use crate::server::replicated_log::blocks::STORE_SINCE;
+use crate::server::replicated_log::sites::Epoch;
+use crate::server::step::Step;
+
+/// What an [`Appender`] remembers.
+#[derive(Debug, Default)]
+pub(crate) struct AppenderNotes {
+    /// The size of blocks that this server proposes as the leader; `None`: [`BLOCK_BYTES`].
+    pub(crate) block_bytes: Option<usize>,
+    /// The index of its last [`Conversion`].
+    converted: Index,
+    epoch: Epoch,
+}
+
+/// Appends entries on the leader. Each `step` must have the [corrected](crate::server::replicated_log::upkeep::clocks) time.
+pub(crate) struct Appender<'a> {
+    pub(crate) storage: &'a ReplicatedStorage,
+    pub(crate) log: &'a mut LogReplica,
+    pub(crate) notes: &'a mut AppenderNotes,
+}
+
+impl Appender<'_> {
+    /// Appends an entry that the leader has made. `None` if the log cannot take it now, or this server does not lead.
+    pub(crate) fn append_own(&mut self, entry: Message, step: &Step) -> Option<Index> {
+        (step.log.takes_more() && self.prepare_for(&entry, step))
+            .then(|| self.stamp_and_append(entry, step))?
+    }
+
+    /// Appends the entries that must precede `entry`, and returns whether the log then has space for `entry`.
+    pub(super) fn prepare_for(&mut self, entry: &Message, step: &Step) -> bool {
+        self.upgrade_for(entry, step);
+        self.begin_epoch(step);
+        step.log.takes_more() && self.log.takes_proposals()
+    }
+
+    pub(super) fn stamp_and_append(&mut self, entry: Message, step: &Step) -> Option<Index> {
+        let timestamp = Some(not_before(self.storage.log_time_ms(), step.wall_ms));
+        self.log.propose(Message { timestamp, ..entry }, step)
+    }
+
+    /// Begins an epoch if this server is the new leader of a site.
+    pub(crate) fn begin_epoch(&mut self, step: &Step) {
+        if let Some(entry) = self.notes.epoch.due_entry(self.storage, self.log, step)
+            && self.log.propose(entry, step).is_some()
+        {
+            self.notes.epoch.note_begun(self.log);
+        }
+    }
+
+    /// Converts the next part of the history to shared blocks, once a room is long enough and all members know them. Until then
+    /// each server can go back to version 0.2.
+    pub(crate) fn convert_when_due(&mut self, step: &Step) {
+        let block_bytes = self.notes.block_bytes.unwrap_or(BLOCK_BYTES);
+        let is_under_way =
+            (self.storage.applied() + 1..=self.log.last()).contains(&self.notes.converted);
+        if is_under_way
+            || self.storage.old_names.are_in_use()
+            || self.log.member_before(STORE_SINCE).is_some()
+            || !self.storage.messages.needs_conversion(block_bytes)
+        {
+            return;
+        }
+        self.convert(step);
+    }
+
+    /// Appends the entries that switch on what `entry`, which follows, needs.
+    pub(crate) fn upgrade_for(&mut self, entry: &Message, step: &Step) {
+        let (state, all_run) = (Overview(self.storage), |it| self.log.member_before(it).is_none());
+        let earlier = if state.needs_migration(entry) && all_run(MIGRATE_SINCE) {
+            Some((Kind::Migrate, "0.5"))
+        } else {
+            (state.needs_upgrade(entry) && all_run(UPGRADE_SINCE)).then_some((Kind::Upgrade, "0.4"))
+        };
+        let latest = (state.needs_rules_0_6(entry) && all_run(RULES_0_6_SINCE))
+            .then_some((Kind::Rules0_6, "0.6"));
+        let upgrade = |kind| Message::of(kind, self.log.membership.node_id.as_str());
+        let upgrades: Vec<_> = earlier
+            .into_iter()
+            .chain(latest)
+            .map(|(kind, version)| (upgrade(kind), version))
+            .collect();
+        self.convert_for(upgrades.first().map_or(entry, |(first, _)| first), step);
+        for (upgrade, version) in upgrades {
+            if let Some(index) = self.log.propose(upgrade, step) {
+                log::info!("from entry {index} on the log needs version {version}");
+            }
+        }
+    }
+
+    /// Appends the first conversion if `entry`, which follows, needs the rules of version 0.3. A second one does no harm.
+    fn convert_for(&mut self, entry: &Message, step: &Step) {
+        let is_new_chat = || {
+            (target_of(entry).is_some()
+                || KeyedId::parse(&entry.message_id).is_some()
+                || self.storage.count_accounts() > 0
+                    && !self.storage.people.mentioned_accounts(entry).is_empty())
+                && self.log.why_not_all_run(STORE_SINCE).is_none()
+        };
+        let is_webhook = || {
+            entry.kind() == Kind::Account
+                && matches!(entry.content.parse(), Ok(OfWebhook { webhook: Some(_) }))
+        };
+        if !self.storage.now.has_rules(V0_3)
+            && (entry.rules().since.is_some() || is_new_chat() || is_webhook())
+        {
+            self.convert(step);
+        }
+    }
+
+    fn convert(&mut self, step: &Step) {
+        let block_bytes = self.notes.block_bytes.unwrap_or(BLOCK_BYTES);
+        let entry = Message::of(Kind::Noop, self.log.membership.node_id.as_str());
+        let Some(index) = self.log.propose(entry.with_id(Conversion { block_bytes }.id()), step)
+        else {
+            return;
+        };
+        self.notes.converted = index;
+        if !self.storage.messages.has_shared_blocks() {
+            log::info!(
+                "from entry {index} on old messages move to the store, which version 0.2 cannot read"
+            );
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! The background jobs of a server with a replicated log. Each has a folder with its threads and its protocol client.
+//!
+//! | job | runs on | threads |
+//! |---|---|---|
+//! | `mail` | the leader | `mail`, and one for each request to the SMTP server |
+//! | `push` | the leader | `push`, and one for each request to a push service |
+//! | `certificates` | the leader | `acme`, and one for each request; on each server, `acme-tls` loads the results |
+//! | `sign_on` | each server | `provider` renews the keys; `sign-on` starts a `verifier` for each login |
+//! | `files` | each server | `files` fetches and removes shared files; `bucket` with `--files-at`; `backup` with `--backup-to` |
+//! | `search` | each server | `indexer` fills the index, and `searcher` answers from it |
+//! | [`settings`] | each server | `settings` gives the chat's new settings to the other jobs |
+//!
+//! The leader's jobs are state machines without I/O: see `leader`. Their threads, in `carrier`, only carry requests and answers.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use parking_lot::MutexGuard;
+
+use super::core::Core;
+use super::replicated_log::LogEngine;
+use super::threads::{Queue, Shell};
+
+#[cfg(any(feature = "acme", feature = "mail", feature = "push"))]
+mod carrier;
+#[cfg(feature = "acme")]
+pub(crate) mod certificates;
+#[cfg(feature = "web")]
+pub(super) mod files;
+#[cfg(any(feature = "acme", feature = "mail", feature = "push"))]
+pub(super) mod leader;
+#[cfg(feature = "mail")]
+pub(super) mod mail;
+#[cfg(feature = "push")]
+pub(super) mod push;
+#[cfg(feature = "search")]
+mod search;
+mod settings;
+#[cfg(feature = "oidc")]
+pub(crate) mod sign_on;
+
+/// Starts the jobs, if the design has a replicated log. `data` is the data folder.
+pub(super) fn start(shell: &Arc<Shell>, data: Option<&Path>) -> io::Result<()> {
+    if shell.node.lock().log_engine().is_none() {
+        return Ok(());
+    }
+    #[cfg(feature = "push")]
+    push::start(shell)?;
+    #[cfg(feature = "mail")]
+    carrier::start::<mail::Mailer, mail::Smtp>(shell, "mail")?;
+    #[cfg(feature = "acme")]
+    certificates::start(shell)?;
+    #[cfg(feature = "search")]
+    data.map_or(Ok(()), |data| search::start(shell, data))?;
+    #[cfg(feature = "web")]
+    data.map_or(Ok(()), |data| files::start(shell, data))?;
+    settings::start(shell)
+}
+
+impl Shell {
+    /// Runs `body` under the node's lock. A waiting thread gets the lock next, because a worker may ask again at once.
+    fn with_engine<R>(&self, body: impl FnOnce(&mut LogEngine, &mut Core) -> R) -> R {
+        let mut node = self.node.lock();
+        let (engine, core) = node.parts().expect("workers start only with a replicated log");
+        let result = body(engine, core);
+        MutexGuard::unlock_fair(node);
+        result
+    }
+}
