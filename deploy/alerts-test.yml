@@ -101,3 +101,14 @@ tests:
       - eval_time: 20m
         expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         exp_samples: [{ labels: '{alertname="RoundtableBackupOld", instance="n1"}', value: 1 }]
+
+  - name: the mail server refuses the sender from the fifth minute on
+    interval: 1m
+    input_series:
+      - { series: 'roundtable_ready{job="roundtable", instance="n1"}', values: "1x30" }
+      - { series: 'roundtable_mail_failing{job="roundtable", instance="n1"}', values: "0x4 1x25" }
+    promql_expr_test:
+      - { eval_time: 15m, expr: 'ALERTS{alertstate="firing"}', exp_samples: [] }
+      - eval_time: 25m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples: [{ labels: '{alertname="RoundtableMailFailing", instance="n1"}', value: 1 }]

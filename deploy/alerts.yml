@@ -137,6 +137,14 @@ groups:
           summary: "{{ $labels.instance }} knows of no recent backup, or its backups fail."
           remedy: Run `roundtable explain` for the reason. Check the place in `--backup-to`.
 
+      - alert: RoundtableMailFailing
+        expr: roundtable_mail_failing{job="roundtable"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot hand mails to the SMTP server, so they wait."
+          remedy: Run `roundtable explain` for the server's reply. Check that server, and the settings `smtp-server`, `smtp-user` and `mail-from`.
+
       - alert: RoundtableSiteUnreachable
         expr: roundtable_site_unreachable{job="roundtable"} == 1
         for: 2m

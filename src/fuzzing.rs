@@ -155,6 +155,8 @@ pub fn files(data: &[u8]) {
 pub fn values(data: &[u8]) {
     #[cfg(feature = "tls")]
     let _ = crate::network::tls::inspection::sight_of(&[data.into()], "chat.test");
+    #[cfg(feature = "acme")]
+    crate::network::tls::ordered::renewal_id(&data.into());
     let Ok(text) = input::text::decode(data) else { return };
     #[cfg(feature = "acme")]
     if let Ok(name) = crate::cli::certificates::domain(&text) {
@@ -195,6 +197,8 @@ pub fn values(data: &[u8]) {
     if let Ok(keys) = input::secret_file::StoreKeys::parse(&text) {
         assert!(keys.to_lines().lines().count() <= 3);
     }
+    #[cfg(feature = "mail")]
+    crate::server::workers::mail::refusal::is_about_mail(&text);
     if let Ok(email) = crate::domain::content::mail::Email::parse(&text) {
         assert_eq!(crate::domain::content::mail::Email::parse(email.as_str()), Ok(email));
     }

@@ -1,4 +1,4 @@
-//! `roundtable certificates`: starts, lists, retries and stops the cluster's orders through ACME.
+//! `roundtable certificates`: starts, lists, retries, renews and stops the cluster's orders through ACME.
 
 #![expect(clippy::disallowed_methods, reason = "the shell reads the clock: waiting has a deadline")]
 
@@ -125,6 +125,8 @@ enum Action {
     Start(DomainArgs),
     /// Repeat the failed orders now, and wait for them
     Retry,
+    /// Replace all certificates now, for example after a revocation, and wait for the new ones
+    Renew,
     /// Neither order nor use these certificates any more
     Stop,
 }
@@ -133,6 +135,7 @@ pub(super) fn run(args: &CertificatesArgs) -> Result<Outcome, StartError> {
     let request = match &args.what {
         None | Some(Action::List) => None,
         Some(Action::Retry) => Some(CertificateRequest::Retry),
+        Some(Action::Renew) => Some(CertificateRequest::Renew),
         Some(Action::Stop) => Some(CertificateRequest::Stop),
         Some(Action::Start(flags)) => {
             let missing = || StartError::Usage("name the chat: --domain NAME".into());
@@ -155,9 +158,10 @@ pub(super) fn run(args: &CertificatesArgs) -> Result<Outcome, StartError> {
         _ => {}
     }
     let failed = tell(&status);
-    match (new_chat_url(&status), request) {
-        // Only now, so that a mistyped name locks nobody out.
-        (Some(url), Some(CertificateRequest::Start(plan))) if !failed.contains(&&*plan.domain) => {
+    // Only a name with a certificate, so that a mistyped name locks nobody out.
+    let has_certificate = status.operation.acme.iter().any(|acme| !failed.contains(&&*acme.domain));
+    match (new_chat_url(&status).filter(|_| has_certificate), request) {
+        (Some(url), Some(CertificateRequest::Start(_))) => {
             let wanted = [("chat-url".into(), Some(Text(url)))].into();
             Chat::find(servers, None)?.change(wanted, Consent::default(), Format::Text)?;
         }

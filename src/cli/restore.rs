@@ -257,6 +257,14 @@ pub(super) fn local_ms(text: &str) -> Result<u64, String> {
         let time = text.parse::<jiff::civil::DateTime>().ok().filter(|_| !text.contains('['))?;
         time.to_zoned(jiff::tz::TimeZone::system()).ok()
     };
+    if let Some(zone) = std::env::var_os("TZ").filter(|_| jiff::tz::TimeZone::try_system().is_err())
+        && text.parse::<jiff::Timestamp>().is_err()
+    {
+        return Err(format!(
+            "TZ={} names no time zone; correct it, or give an offset such as +01:00",
+            zone.display()
+        ));
+    }
     let zoned = || text.parse::<jiff::Zoned>().ok().or_else(local).map(|it| it.timestamp());
     let time = text.parse::<jiff::Timestamp>().ok().or_else(zoned);
     let ms = time.and_then(|time| time.as_millisecond().try_into().ok());

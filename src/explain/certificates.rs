@@ -72,19 +72,35 @@ pub(crate) fn failed_order(status: &NameStatus, now_ms: u64) -> Option<Finding> 
         });
     };
     let old = left_ms.map(|it| format!(" The old one stays, and expires in {}.", span(it)));
-    let check = if fault.contains("does not answer") || fault.contains("authority answers") {
-        "Check that the servers reach the certificate authority: --acme-directory, --acme-ca and --http-proxy.".into()
-    } else {
-        format!(
-            "Check that every DNS record of {name} (A and AAAA) leads to a running server of this chat, and that port 443 is open there."
-        )
-    };
+    let check = advice_for(name, fault);
     Some(Finding::trouble(
         format!("{name} got no new certificate: {fault}.{}", old.unwrap_or_default()),
         format!(
             "{check} The next attempt is in {next}. For an earlier one, up to five in an hour: roundtable certificates retry"
         ),
     ))
+}
+
+/// What an operator can do about the `fault` of an order for `name`. A refusal ends with its type from RFC 8555, in brackets.
+fn advice_for(name: &str, fault: &str) -> String {
+    let kind =
+        fault.strip_suffix(')').and_then(|text| text.rsplit_once('(')).map_or("", |(_, kind)| kind);
+    match kind {
+        "rateLimited" => "Wait: the certificate authority limits its orders, or is too busy.".into(),
+        "externalAccountRequired" | "invalidContact" | "userActionRequired" => {
+            "This certificate authority wants an account that the chat cannot give. Choose another --acme-directory.".into()
+        }
+        "rejectedIdentifier" | "unsupportedIdentifier" => format!("This certificate authority does not issue for {name}. Choose another name or --acme-directory."),
+        "caa" => format!("Let the CAA records of {name} and of its parent domains allow this certificate authority."),
+        _ if ["connection", "dns", "tls", "incorrectResponse"].contains(&kind)
+            || ["resolve", "challenge", "acme-tls", "ALPN"].iter().any(|word| fault.contains(word) && !fault.contains("offers no")) => {
+            format!("Check that every DNS record of {name} (A and AAAA) leads to a running server of this chat, and that port 443 is open there.")
+        }
+        _ if fault.contains("does not answer") || fault.contains("authority answers 4") => {
+            "Check that the servers reach the certificate authority: --acme-directory, --acme-ca and --http-proxy.".into()
+        }
+        _ => "No setting of the chat is known to cause this. If it lasts, look at the certificate authority's status page.".into(),
+    }
 }
 
 /// What is wrong with the `seen` certificates at `now_ms`. Servers with the same fault share a finding.
@@ -186,6 +202,32 @@ mod tests {
             let findings = judge(&[(&status, "a.test".into(), Ok(sight))], today * day);
             let text: String = findings.into_iter().map(|it| it.what).collect();
             assert_eq!(text.trim_start_matches("The certificate for a.test on n1 "), expected);
+        }
+    }
+
+    #[test]
+    fn only_a_failed_validation_gets_the_advice_about_dns() {
+        for (fault, advice) in [
+            ("says: 192.0.2.1: Timeout during connect (connection)", "DNS record"),
+            (
+                "says: Incorrect validation certificate for tls-alpn-01 challenge (unauthorized)",
+                "DNS record",
+            ),
+            ("says: Could not resolve hostname (malformed)", "DNS record"),
+            ("says: Service busy; retry later. (rateLimited)", "Wait"),
+            ("says: No key (externalAccountRequired)", "wants an account"),
+            ("says: Forbidden by policy (rejectedIdentifier)", "does not issue"),
+            ("says: CAA record prevents issuance (caa)", "CAA"),
+            ("says: Error finalizing order (serverInternal)", "status page"),
+            ("says: Order's status is pending (orderNotReady)", "status page"),
+            ("answers 503 Service Unavailable", "status page"),
+            ("does not answer (Connection refused)", "--acme-directory"),
+        ] {
+            assert!(
+                advice_for("a.test", &format!("the certificate authority {fault}"))
+                    .contains(advice),
+                "{fault}"
+            );
         }
     }
 

@@ -128,6 +128,25 @@ impl Failure {
         }
     }
 
+    /// Like [`unanswered`](Self::unanswered), for a request of `agent` to `url`. If no connection came about, a proxy on the way is named.
+    pub(crate) fn unreached(who: &str, (agent, url): (&Agent, &str), error: Error) -> Self {
+        let is_proxied = agent
+            .config()
+            .proxy()
+            .is_some_and(|proxy| !proxy.is_no_proxy(&url.parse().unwrap_or_default()));
+        let is_unconnected = match &error {
+            Error::Io(error) => matches!(
+                error.kind(),
+                ErrorKind::ConnectionRefused
+                    | ErrorKind::HostUnreachable
+                    | ErrorKind::NetworkUnreachable
+            ),
+            other => matches!(other, Error::HostNotFound | Error::ConnectionFailed),
+        };
+        let proxy = format!("the proxy (--http-proxy) for {who}");
+        Self::unanswered(if is_proxied && is_unconnected { &proxy } else { who }, error)
+    }
+
     /// The server `who` has sent no answer, or only a part.
     pub(crate) fn unanswered(who: &str, error: impl Into<Error>) -> Self {
         let (may_pass, words) = match error.into() {

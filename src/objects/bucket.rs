@@ -117,9 +117,10 @@ impl Bucket {
             Method::Put | Method::Post => self.send_signed(method, request, request.body),
             _ => self.send_signed(method, request, ()),
         };
-        match answer.map_err(|error| Failure::unanswered(WHO, error))? {
+        let url = self.address.base_url().as_str();
+        match answer.map_err(|error| Failure::unreached(WHO, (&self.agent, url), error))? {
             answer if answer.status().is_success() => Ok(answer),
-            answer => Err(answers::refusal(answer, self.address.region())),
+            answer => Err(answers::refusal(answer, &self.address, request.name.is_none())),
         }
     }
 

@@ -230,6 +230,15 @@ def one_disk_has_no_room_for_a_file(fires):
     resize("16m", *PORTS)
 
 
+@fault("MailFailing")
+def the_mail_server_is_down(fires):
+    operator = ["--key-file", "key", "--connect", EVERYONE]
+    run("roundtable", "settings", "set", "smtp-server=plain://127.0.0.1:25", "mail-from=chat@chat.test", "chat-url=https://chat.test", *operator)
+    run("roundtable", "user", "add", "anna", "--mail", "anna@chat.test", *operator)
+    fires()
+    run("roundtable", "settings", "set", "smtp-server=none", *operator)
+
+
 @fault("SiteUnreachable")
 def another_site_is_down(fires):
     for node in PORTS:

@@ -25,10 +25,10 @@ logging.getLogger("mail.log").disabled = True
 
 
 class Post:
-    """`fates` has the next answers to each address. While `is_held` is set, a mail arrives and gets no answer."""
+    """`fates` has the next answers to each address. While `is_held` is set, a mail arrives and gets no answer. A `refusal` meets all mails."""
 
     def __init__(self, certificate, scheme="smtp"):
-        self.mails, self.fates, self.is_held = [], {}, threading.Event()
+        self.mails, self.fates, self.is_held, self.refusal = [], {}, threading.Event(), None
         tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
         tls.load_cert_chain(certificate)
         ways = {"smtp": {"tls_context": tls, "require_starttls": True, "auth_required": True}, "smtps": {"ssl_context": tls}, "plain": {}}
@@ -43,9 +43,12 @@ class Post:
     def check(self, *given):
         return AuthResult(success=tuple(given[-1]) == (b"chat", SECRET.encode()), handled=False)
 
-    async def handle_DATA(self, _server, _session, envelope):
+    async def handle_DATA(self, _server, session, envelope):
+        if self.refusal:
+            return self.refusal
         mail = email.message_from_bytes(envelope.content, policy=email.policy.default)
         [mail.recipient], mail.text = envelope.rcpt_tos, mail.get_content().replace("\r\n", "\n")
+        mail.peer = session.peer
         fate = (self.fates.get(mail.recipient) or ["250 OK"]).pop(0)
         self.mails.append(mail)
         while self.is_held.is_set():

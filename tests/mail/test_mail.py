@@ -21,6 +21,11 @@ def quotes(mail):
 
 
 class Mail(MailCase):
+    def metrics(self):
+        with contextlib.closing(http.client.HTTPConnection(self.chat.servers[0].address, timeout=DEADLINE)) as link:
+            link.request("GET", "/metrics")
+            return link.getresponse().read().decode()
+
     def across_a_failover(self, name, subject, cause):
         """Kills the leader while the mail server has not answered, and returns the repeat."""
         self.post.is_held.set()
@@ -65,6 +70,21 @@ class Mail(MailCase):
         self.explains("alice: permanent error (550): no such mailbox")
         self.assertIn("550", self.does("alice", "MAIL", kind="show")["content"]["own"]["refusal"])
         self.assertEqual(len(self.post.to("alice")), 1)
+
+    def test_a_refused_sender_pauses_all_mails_which_then_share_a_connection(self):
+        self.start()
+        names = [f"person{number}" for number in range(5)]
+        self.post.refusal = "554 5.2.252 SendAsDenied"
+        for name in names:
+            self.chat.operate("user", "add", name, "--mail", f"{name}@example.org")
+        self.explains("SendAsDenied. Mails that wait: 5")
+        self.assertEqual(self.chat.run("explain", "--check", "--connect", self.chat.servers[0].address, check=False).returncode, 1)
+        self.assertIn("\nroundtable_mail_failing 1\n", self.metrics())
+        self.post.refusal = None
+        self.set("mail-from=allowed@example.org")
+        mails = [self.post.wait(name, "invited") for name in names]
+        self.assertLessEqual(len({mail.peer for mail in mails}), 2, "a retry may come before the new setting")
+        until("the metric is back", lambda: "\nroundtable_mail_failing 0\n" in self.metrics())
 
     def test_mail_waits_for_a_dead_wrong_or_slow_server_and_no_message_does(self):
         self.start()

@@ -17,6 +17,8 @@ pub(crate) enum CertificateRequest {
     Start(Plan),
     /// Ends the pauses after failed attempts.
     Retry,
+    /// Replaces all certificates now.
+    Renew,
     /// The cluster `from`, which has ordered the certificates before a restore, is gone.
     TakeOver {
         from: ClusterId,

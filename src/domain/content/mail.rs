@@ -101,6 +101,10 @@ pub(crate) enum MailRequest {
         name: Name,
         email: Email,
     },
+    /// An admin asks what has become of that invitation.
+    Delivery {
+        name: Name,
+    },
     Show,
     Forgot {
         email: Email,
@@ -125,6 +129,12 @@ pub(crate) struct MailAnswer {
     pub(crate) own: Option<OwnAddress>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) messages: Vec<Message>,
+    /// Whether a mail to that account has yet to be handed to the mail server.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) queued: bool,
+    /// For an admin: why the invitation was given up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) refusal: Option<String>,
 }
 
 /// An address as its owner sees it.

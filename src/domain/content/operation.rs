@@ -17,6 +17,9 @@ pub(crate) struct Operation {
     /// For this server's page: the chat's own rule for guests.
     #[serde(skip)]
     pub(crate) takes_guests: Option<bool>,
+    /// For this server's metrics, if it leads a chat that sends mail: whether mails wait after a failure.
+    #[serde(skip)]
+    pub(crate) mail_fails: Option<bool>,
     /// The name of the team, for the login page.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) team: String,

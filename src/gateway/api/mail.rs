@@ -1,5 +1,5 @@
 //! The link that ends the collected mails (RFC 8058). A mail program POSTs to it. A GET changes nothing, because scanners follow
-//! links: it leads to the page, which asks the servers.
+//! links: it leads to the page, which asks for a click.
 
 use std::sync::Arc;
 

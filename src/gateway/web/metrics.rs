@@ -127,7 +127,7 @@ impl Page {
         add("site_outbox", "Entries that wait for another site.", |it| it.outbox as f64);
     }
 
-    /// The disk, the bucket and the backups.
+    /// The disk, mail, the bucket and the backups.
     fn add_operation(&mut self, status: &ClusterStatus) {
         if let Some(disk) = status.operation.disk {
             self.gauge("disk_free_bytes", "Free space for the data folder.", disk.free_mib << 20);
@@ -136,6 +136,9 @@ impl Page {
                 "Size of the disk of the data folder.",
                 disk.size_mib << 20,
             );
+        }
+        if let Some(fails) = status.operation.mail_fails {
+            self.gauge("mail_failing", "Whether mails wait after a failure.", u8::from(fails));
         }
         if let Some(bucket) = &status.operation.bucket {
             self.gauge(

@@ -127,7 +127,9 @@ impl Fetcher {
             if let Some(range) = range_from(offset) {
                 request = request.header("Range", range);
             }
-            let answer = request.call().map_err(|error| Failure::unanswered(WHO, error))?;
+            let answer = request
+                .call()
+                .map_err(|error| Failure::unreached(WHO, (&self.agent, &address), error))?;
             let is_page = header(&answer, "content-type").starts_with("text/html")
                 && !header(&answer, "content-disposition").starts_with("attachment")
                 && size.is_none_or(|size| answer.body().content_length() != Some(size));

@@ -122,9 +122,35 @@ pub(crate) fn check_issued(key: &Key, name: &str, issued: (&str, &str)) -> io::R
     validity(&chain[0]).map_err(io::Error::other)
 }
 
+/// The id of `certificate` in RFC 9773: the key identifier of its issuer, and its serial number.
+pub(crate) fn renewal_id(certificate: &CertificateDer) -> Option<String> {
+    // After this object identifier come an octet string, a sequence and the key identifier, each with a length of one byte.
+    const AUTHORITY_KEY: [u8; 5] = [6, 3, 0x55, 0x1d, 0x23];
+    let start =
+        certificate.windows(AUTHORITY_KEY.len()).position(|bytes| bytes == AUTHORITY_KEY)?;
+    let [4, _, 0x30, _, 0x80, length, rest @ ..] = &certificate[start + AUTHORITY_KEY.len()..]
+    else {
+        return None;
+    };
+    let parsed = webpki::EndEntityCert::try_from(certificate).ok()?;
+    let parts = [rest.get(..usize::from(*length))?, parsed.serial()];
+    Some(parts.map(|part| data_encoding::BASE64URL_NOPAD.encode(part)).join("."))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_id_for_renewal_information_is_that_of_the_example_in_rfc_9773() {
+        let mut params = CertificateParams::new(["example.com".into()]).unwrap();
+        let key_id = hex::decode("69885b6b87464041e1b37b847ba0ae2cde01c8d4").unwrap();
+        params.key_identifier_method = rcgen::KeyIdMethod::PreSpecified(key_id);
+        params.use_authority_key_identifier_extension = true;
+        params.serial_number = Some(rcgen::SerialNumber::from_slice(&[0x87, 0x65, 0x43, 0x21]));
+        let certificate = params.self_signed(&pair_of(&Key::new([1; 32]), "").unwrap()).unwrap();
+        assert_eq!(renewal_id(certificate.der()).unwrap(), "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE");
+    }
 
     #[test]
     fn a_certificate_for_another_name_or_key_is_not_taken() {

@@ -13,6 +13,8 @@ use crate::network::http_client::{Failure, header};
 
 /// The longest document, in bytes. A page has 1,000 keys of at most 1 KiB, which encoding may triple.
 const BYTES_MAX: u64 = 4 << 20;
+/// Stores refuse a signature when the clocks differ by 15 minutes, and some earlier.
+const CLOCK_ERROR_MAX: Duration = Duration::from_mins(5);
 /// The codes after which a repeat may succeed, whatever their status is.
 const TEMPORARY: [&str; 5] =
     ["BadDigest", "IncompleteBody", "OperationAborted", "RequestTimeout", "SlowDown"];
@@ -48,8 +50,19 @@ fn word(text: Option<&str>) -> String {
     text.unwrap_or_default().chars().take_while(is_plain).take(64).collect()
 }
 
-/// The failure that `answer` reports, with the flag that may mend it. The request was signed for `own_region`.
-pub(super) fn refusal(answer: Response<Body>, own_region: &str) -> Failure {
+/// The failure that `answer` reports, with the flag that may mend it. The request was for the `bucket` itself, or for an object.
+pub(super) fn refusal(
+    answer: Response<Body>,
+    bucket: &rusty_s3::Bucket,
+    is_for_bucket: bool,
+) -> Failure {
+    let (own_region, name) = (bucket.region(), bucket.name());
+    let names_bucket_twice =
+        is_for_bucket && bucket.base_url().path().ends_with(&format!("/{name}/{name}/"));
+    let date = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(header(&answer, "date"));
+    let is_clock_wrong = date.is_ok_and(|date| {
+        date.duration_until(jiff::Timestamp::now()).unsigned_abs() > CLOCK_ERROR_MAX
+    });
     let mut failure = Failure::refused(WHO, &answer);
     let of_header = word(Some(header(&answer, "x-amz-bucket-region")));
     let fields = read(answer, "Error", |root| {
@@ -68,6 +81,11 @@ pub(super) fn refusal(answer: Response<Body>, own_region: &str) -> Failure {
         (_, "InvalidAccessKeyId", _) => "; check --s3-credentials",
         (_, "SignatureDoesNotMatch", _) => "; check --s3-credentials and --s3-region",
         (_, "RequestTimeTooSkewed", _) => "; check the clock of this machine",
+        // For a signed URL, stores report a wrong clock only as a denied access.
+        (Some(403), ..) if is_clock_wrong => {
+            "; the clocks of this machine and of the store differ by more than 5 minutes"
+        }
+        (Some(404), ..) if names_bucket_twice => "; leave the bucket's name out of --s3-endpoint",
         (Some(300..=400), _, Some(region)) => {
             &format!("; give --s3-region {region}, and the --s3-endpoint of that region")
         }

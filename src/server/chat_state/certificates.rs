@@ -1,11 +1,11 @@
 //! CERTIFICATE: the certificates that the cluster has ordered, and its attempts.
 //!
 //! ```text
-//!   Begin ──▶ Challenge ──▶ Finalize ──▶ Issued        the leader commits each of the first three before it sends the request
-//!     └──────────┴─────────────┴───────▶ Failed
+//!   Begin ──▶ Order ──▶ Challenge ──▶ Finalized ──▶ Issued
+//!     └─────────┴───────────┴─────────────┴───────▶ Failed        the next attempt resumes the order
 //! ```
 //!
-//! So a restart or a new leader forgets no attempt, and the [`schedule`] holds. Each name has its own certificate, so that none blocks
+//! So a restart or a new leader forgets no attempt and no order, and the [`schedule`] holds. Each name has its own certificate, so that none blocks
 //! another. Nothing here is secret: private keys are derived from the cluster's key.
 
 use std::collections::BTreeMap;
@@ -13,11 +13,12 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::audit::Trail;
-use super::upgrade::RulesVersion::V0_5;
+use super::upgrade::RulesVersion::{V0_5, V0_6};
 use super::{Denial, Effect, Now};
 use crate::domain::content::audit::Record;
 use crate::domain::content::certificate::{CertificateRequest, NameStatus, Plan};
 use crate::domain::{ClusterId, Message};
+pub(crate) use schedule::Order;
 use schedule::{Attempts, WEEK_MS};
 
 mod schedule;
@@ -26,6 +27,7 @@ mod tests;
 
 /// The most names that are remembered. Let's Encrypt issues 50 new certificates for a domain in a week.
 const NAMES_MAX: usize = 40;
+const AT_ONCE: Option<u64> = Some(0);
 
 /// See the module.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -42,6 +44,9 @@ struct Named {
     /// The key authorization with which all servers answer the certificate authority.
     challenge: Option<String>,
     attempts: Attempts,
+    /// When the certificate authority wants the certificate renewed, or [`AT_ONCE`] after an operator's request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    renew_ms: Option<u64>,
 }
 
 /// A certificate. Times are in milliseconds since 1970.
@@ -72,6 +77,24 @@ pub(crate) enum CertificateEntry {
         name: String,
         stage: Stage,
     },
+    /// The certificate authority suggests to renew the certificate with this `salt` at this time.
+    Renewal {
+        name: String,
+        salt: String,
+        at_ms: u64,
+    },
+}
+
+impl CertificateEntry {
+    /// Version 0.5 cannot parse these entries, and refuses them. So all servers do until the rules of 0.6 begin.
+    fn needs_rules_0_6(&self) -> bool {
+        matches!(
+            self,
+            Self::Renewal { .. }
+                | Self::Attempt { stage: Stage::Order(_), .. }
+                | Self::Asked { request: CertificateRequest::Renew, .. }
+        )
+    }
 }
 
 /// How far an attempt is.
@@ -79,8 +102,12 @@ pub(crate) enum CertificateEntry {
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Stage {
     Begin,
+    /// The URL of a new order, or `None` when the last order can never give a certificate.
+    Order(Option<String>),
     Challenge(String),
-    Finalize,
+    /// The certificate authority has issued the certificate, which now counts against the weekly limit.
+    #[serde(rename = "finalize")]
+    Finalized,
     Issued(Held),
     /// The certificate authority may have asked for a pause.
     Failed {
@@ -110,12 +137,26 @@ impl Certificates {
         self.names.iter().map(|(name, it)| (&**name, self.owner.and(it.challenge.as_deref())))
     }
 
+    /// The same, if it is also from the present certificate authority.
+    pub(crate) fn current(&self, name: &str, key_mark: &str) -> Option<&Held> {
+        self.held(name, key_mark)
+            .filter(|held| self.plan.iter().any(|plan| plan.directory == held.directory))
+    }
+
+    /// The order that the next attempt for `name` resumes.
+    pub(crate) fn order(&self, name: &str, now_ms: u64) -> Option<&Order> {
+        self.names.get(name)?.attempts.order(now_ms)
+    }
+
+    pub(crate) fn renew_ms(&self, name: &str) -> Option<u64> {
+        self.names.get(name)?.renew_ms
+    }
+
     /// When the next attempt for `name` may begin.
     pub(crate) fn due_ms(&self, name: &str, key_mark: &str, now_ms: u64) -> u64 {
-        let is_current = |it: &&Held| self.plan.iter().any(|plan| plan.directory == it.directory);
-        let held = self.held(name, key_mark).filter(is_current);
+        let valid = self.current(name, key_mark).map(|held| held.from_ms..held.until_ms);
         match self.names.get(name) {
-            Some(it) => it.attempts.due_ms(held.map(|it| it.from_ms..it.until_ms), now_ms),
+            Some(named) => named.attempts.due_ms(valid, named.renew_ms, now_ms),
             None if self.names.len() < NAMES_MAX => 0,
             None => self.names.values().map(Named::kept_until_ms).min().unwrap_or_default(),
         }
@@ -129,7 +170,14 @@ impl Certificates {
             until_ms: self.held(&name, key_mark).map(|it| it.until_ms),
             next_ms: (due_ms > now_ms && !is_running).then_some(due_ms),
             fault: match attempts {
-                Some(it) => it.fault(now_ms),
+                Some(attempts) => attempts.fault(now_ms).or_else(|| {
+                    let is_held_up =
+                        self.renew_ms(&name) == AT_ONCE && due_ms > now_ms && !is_running;
+                    is_held_up.then(|| {
+                        "a limit of the certificate authority would be exceeded (rateLimited)"
+                            .into()
+                    })
+                }),
                 None => {
                     (due_ms > now_ms).then(|| format!("the chat has {NAMES_MAX} names already"))
                 }
@@ -140,12 +188,23 @@ impl Certificates {
 
     /// Applies a CERTIFICATE.
     pub(super) fn apply(&mut self, trail: &mut Trail, now: Now, entry: &Message) -> Effect {
-        match entry.content.parse().ok().filter(|_| now.has_rules(V0_5)) {
+        let is_known = |entry: &CertificateEntry| {
+            now.has_rules(if entry.needs_rules_0_6() { V0_6 } else { V0_5 })
+        };
+        match entry.content.parse().ok().filter(is_known) {
             Some(CertificateEntry::Asked { cluster, request }) => {
                 trail.note(self.change(cluster, request).map(|act| Record::new(act, "", "")));
             }
             Some(CertificateEntry::Attempt { name, stage }) if !self.is_empty() => {
                 self.advance(name, stage, now.ms);
+            }
+            Some(CertificateEntry::Renewal { name, salt, at_ms }) => {
+                let is_about = |named: &&mut Named| named.held.iter().any(|held| held.salt == salt);
+                if let Some(named) = self.names.get_mut(&name).filter(is_about)
+                    && named.renew_ms != AT_ONCE
+                {
+                    named.renew_ms = Some(at_ms.max(1));
+                }
             }
             _ => return Effect::Refused(Denial::NotAllowed),
         }
@@ -174,6 +233,13 @@ impl Certificates {
                 self.owner = Some(cluster);
                 Some(format!("took over the certificates of the chat {from}"))
             }
+            CertificateRequest::Renew if self.owner == Some(cluster) => {
+                for named in self.names.values_mut() {
+                    named.renew_ms = AT_ONCE;
+                    named.attempts.drop_issued_order();
+                }
+                Some("asked for new certificates".into())
+            }
             CertificateRequest::Stop => {
                 self.owner.take().map(|_| "stopped ordering certificates".into())
             }
@@ -185,11 +251,16 @@ impl Certificates {
         self.names.retain(|other, it| *other == name || it.kept_until_ms() > now_ms);
         let named = self.names.entry(name).or_default();
         named.attempts.note(&stage, now_ms);
-        named.challenge = None;
         match stage {
+            // The validation of a resumed order may be under way.
+            Stage::Begin if named.attempts.order(now_ms).is_some() => {}
             Stage::Challenge(answer) => named.challenge = Some(answer),
-            Stage::Issued(held) => named.held = Some(held),
-            Stage::Begin | Stage::Finalize | Stage::Failed { .. } => {}
+            Stage::Issued(held) => {
+                (named.held, named.renew_ms, named.challenge) = (Some(held), None, None);
+            }
+            Stage::Begin | Stage::Order(_) | Stage::Finalized | Stage::Failed { .. } => {
+                named.challenge = None;
+            }
         }
     }
 }

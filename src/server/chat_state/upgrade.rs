@@ -10,8 +10,8 @@
 //! A MIGRATE does the same for version 0.5, and includes the UPGRADE. It turns the [old lists](super::rooms::old_lists) of each room into
 //! records of its members.
 //!
-//! A `RULES_0_6` follows a MIGRATE. It brings the rules for the [ways into an account](super::accounts::ways_in), and the reminder about
-//! the people whom a scheduled message has missed.
+//! A `RULES_0_6` follows a MIGRATE. It brings the rules for the [ways into an account](super::accounts::ways_in), the reminder about
+//! the people whom a scheduled message has missed, and the orders and renewals of [certificates](super::certificates).
 
 use self::RulesVersion::{V0_4, V0_5, V0_6};
 use super::imports::item_of;
@@ -75,7 +75,7 @@ impl Overview<'_> {
     pub(crate) fn needs_rules_0_6(self, entry: &Message) -> bool {
         match entry.kind() {
             _ if self.0.now.has_rules(V0_6) => false,
-            Kind::Login | Kind::Mail | Kind::Timer => true,
+            Kind::Certificate | Kind::Login | Kind::Mail | Kind::Timer => true,
             Kind::ClientJoin if self.0.now.has_rules(V0_5) => {
                 entry.content.parse().is_ok_and(|login: Registration| login.verifier.is_some())
             }

@@ -11,7 +11,7 @@
 //! order rebuilds the same log, removals included. Old entries are [packed](EntryLog::pack), for followers that lag: they
 //! then take much less memory.
 //!
-//! Source: Ongaro and Ousterhout (2014), section 5.3; design rule "tails are cut only where they conflict".
+//! Source: Ongaro and Ousterhout (2014), section 5.3: a tail is cut only where it conflicts.
 
 use std::collections::VecDeque;
 

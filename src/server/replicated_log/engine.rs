@@ -328,6 +328,8 @@ impl Engine for LogEngine {
         super::services::certificates::describe(self, core, status);
         self.services.describe(&self.storage, status);
         status.operation.settings = settings::describe(self, core);
+        let mail = status.operation.settings.as_ref().and_then(|report| report.mail.as_ref());
+        status.operation.mail_fails = mail.map(|mail| mail.fault.is_some());
         status.operation.takes_guests = core.limits.guests_of_chat;
         status.operation.sites = sites::describe(self);
         let is_alone = status.rooms.len() == 1;

@@ -12,7 +12,7 @@
 //! the leader takes only the next number. So a later message never overtakes an earlier one of its session, whatever
 //! was lost or refused. A repeated message is recognized by (session, `message_id`).
 //!
-//! Source: design rule "messages of one session appear in a room in the order sent, across reconnects".
+//! Promise: the messages of one session appear in a room in the order sent, also across reconnects.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;

@@ -24,3 +24,5 @@ mod sites;
 mod strangers;
 mod tampered;
 mod work;
+#[cfg(all(feature = "acme", feature = "mail", feature = "push"))]
+mod workers;

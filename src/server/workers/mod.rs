@@ -31,7 +31,7 @@ pub(super) mod files;
 #[cfg(any(feature = "acme", feature = "mail", feature = "push"))]
 pub(super) mod leader;
 #[cfg(feature = "mail")]
-pub(super) mod mail;
+pub(crate) mod mail;
 #[cfg(feature = "push")]
 pub(super) mod push;
 #[cfg(feature = "search")]

@@ -1,7 +1,8 @@
 //! When the next attempt for a name is due.
 //!
 //! Promise: at most five failed validations in an hour and five certificates in a week, which are the limits of Let's Encrypt for one
-//! name. A request whose result is unknown counts. For certificates of less than half a week, two lifetimes take the place of the week.
+//! name. A validation whose result is unknown counts, and a certificate counts once it is known to be issued.
+//! For certificates of less than half a week, two lifetimes take the place of the week.
 
 use std::ops::Range;
 
@@ -41,13 +42,33 @@ pub(super) struct Attempts {
     validations: Vec<u64>,
     /// Whether the last of them belongs to the open attempt.
     validates: bool,
-    /// The last requests that may have issued a certificate.
+    /// When the last certificates were issued.
     issues: Vec<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    order: Option<Order>,
+}
+
+/// An order at the certificate authority whose certificate the cluster does not have yet.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Order {
+    pub(crate) url: String,
+    placed_ms: u64,
+    pub(crate) is_issued: bool,
 }
 
 impl Attempts {
     pub(super) fn last_ms(&self) -> u64 {
         self.last_ms
+    }
+
+    /// The open order. Let's Encrypt forgets one after a week.
+    pub(super) fn order(&self, now_ms: u64) -> Option<&Order> {
+        self.order.as_ref().filter(|order| now_ms < order.placed_ms.saturating_add(WEEK_MS))
+    }
+
+    /// An operator who wants a new certificate must not get one that was issued earlier, and perhaps revoked.
+    pub(super) fn drop_issued_order(&mut self) {
+        self.order.take_if(|order| order.is_issued);
     }
 
     pub(super) fn urge(&mut self) {
@@ -71,24 +92,40 @@ impl Attempts {
         match stage {
             Stage::Begin => (self.begun, self.asked_ms) = (self.begun + 1, 0),
             Stage::Challenge(_) => count(&mut self.validations),
-            Stage::Finalize => {
+            Stage::Order(url) => {
+                self.order =
+                    url.clone().map(|url| Order { url, placed_ms: now_ms, is_issued: false });
+            }
+            Stage::Finalized => {
+                self.order.iter_mut().for_each(|order| order.is_issued = true);
                 self.validations.pop_if(|_| self.validates);
                 count(&mut self.issues);
             }
-            Stage::Issued(_) => (self.begun, self.fault) = (0, None),
+            Stage::Issued(_) => (self.begun, self.fault, self.order) = (0, None, None),
             Stage::Failed { reason, pause_ms } => {
                 (self.fault, self.asked_ms) = (Some(reason.clone()), WEEK_MS.min(*pause_ms));
             }
         }
-        (self.last_ms, self.is_urged) = (now_ms, false);
+        (self.last_ms, self.is_urged) = (now_ms, matches!(stage, Stage::Order(None)));
         self.validates = matches!(stage, Stage::Challenge(_));
-        self.is_open = !matches!(stage, Stage::Issued(_) | Stage::Failed { .. });
+        self.is_open =
+            !matches!(stage, Stage::Issued(_) | Stage::Order(None) | Stage::Failed { .. });
     }
 
-    /// When the next one may begin, if the present certificate is `valid` in that time. It is renewed after two thirds.
-    pub(super) fn due_ms(&self, valid: Option<Range<u64>>, now_ms: u64) -> u64 {
+    /// When the next one may begin, if the present certificate is `valid` in that time. It is renewed at `renew_ms`, but after four
+    /// fifths of its lifetime at the latest. Without `renew_ms` it is renewed after two thirds.
+    pub(super) fn due_ms(
+        &self,
+        valid: Option<Range<u64>>,
+        renew_ms: Option<u64>,
+        now_ms: u64,
+    ) -> u64 {
         let lifetime = valid.as_ref().map_or(WEEK_MS, |it| it.end.saturating_sub(it.start));
-        let renewal = valid.as_ref().map_or(0, |it| it.end - lifetime / 3);
+        let renewal = valid.as_ref().map_or(0, |valid| {
+            renew_ms.map_or(valid.end - lifetime / 3, |ms| ms.min(valid.end - lifetime / 5))
+        });
+        let is_issued = self.order(now_ms).is_some_and(|order| order.is_issued);
+        let issues = if is_issued { &[][..] } else { &self.issues };
         // A time far ahead is from a clock that was wrong.
         let after = |ms: u64, pause: u64| if ms > now_ms + 24 * HOUR_MS { 0 } else { ms + pause };
         let free = |times: &[u64], window: u64| match times {
@@ -99,7 +136,7 @@ impl Attempts {
         renewal
             .max(after(self.last_ms, pause.max(self.asked_ms)))
             .max(free(&self.validations, HOUR_MS + STAGE_MS_MAX))
-            .max(free(&self.issues, (WEEK_MS + STAGE_MS_MAX).min(2 * lifetime)))
+            .max(free(issues, (WEEK_MS + STAGE_MS_MAX).min(2 * lifetime)))
             .min(NUMBER_MAX)
     }
 
@@ -107,6 +144,10 @@ impl Attempts {
     fn pause_ms(&self, left_ms: Option<u64>) -> u64 {
         if self.begun == 0 || self.is_urged {
             return 0;
+        }
+        if self.is_open && self.order.is_some() {
+            // The leader has changed during the attempt.
+            return PAUSE_MS_LEAST;
         }
         let pause = PAUSES_MS[self.begun.min(PAUSES_MS.len()) - 1];
         left_ms.map_or(pause, |left| (left / 4).clamp(PAUSE_MS_LEAST, pause))

@@ -46,7 +46,7 @@ fn the_limits_hold_whenever_the_leader_crashes_and_however_often_an_operator_ret
             }
             now = state.due_ms(NAME, "key", now).max(now + 1);
             let stages =
-                [Stage::Begin, Stage::Challenge("x".into()), Stage::Finalize, issued(now, "lost")];
+                [Stage::Begin, Stage::Challenge("x".into()), Stage::Finalized, issued(now, "lost")];
             let reached = [1, 2, 2, 2, 2, 2, 3, 4][rng.usize(..8)];
             let end = (reached < 4 && rng.bool()).then(|| failed(0));
             for stage in stages.into_iter().take(reached).chain(end) {

@@ -5,15 +5,16 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use crate::domain::content::Role;
 use crate::domain::content::mail::{Email, MailAnswer, MailRequest, MailStatus};
 use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::stamped_chat::as_shown;
 use crate::domain::{Content, Kind, Message, RequestError, Token};
-use crate::server::chat_state::Overview;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::mail::{Change, MailEntry, NO_LINK};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::{Account, Overview};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::commands::account::operator_session;
@@ -80,6 +81,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             core.author_of(request)?;
             MailEntry::Of(name.into(), Change::Invite { email })
         }
+        R::Delivery { name } => return delivery(engine, core, request, &name),
         R::Preview => return preview(engine, core, request),
         R::Forgot { email } if shown(engine, core, "").offered => {
             engine.may_forward(session, &msg.message_id)?;
@@ -159,12 +161,33 @@ fn preview(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     Ok(())
 }
 
+fn delivery(engine: &LogEngine, core: &Core, request: Request, name: &str) -> Handled {
+    let people = &engine.storage.people;
+    people.must_be(Role::Admin, request.session).map_err(|denial| denial.of(request.msg))?;
+    // The refusal may quote the address, which only its owner sees once the invitation is used.
+    let invited = people.account(name).filter(|account| !account.has_owner());
+    let refusal = invited.and_then(|account| account.own_address()?.refusal.clone());
+    request.reply(
+        core,
+        &MailAnswer { queued: has_queued_mail(invited), refusal, ..shown(engine, core, "") },
+    );
+    Ok(())
+}
+
+fn has_queued_mail(account: Option<&Account>) -> bool {
+    account
+        .and_then(|account| account.mail.as_ref())
+        .is_some_and(|mailbox| !mailbox.owed.is_empty())
+}
+
 fn shown(engine: &LogEngine, core: &Core, session: &str) -> MailAnswer {
     let people = &engine.storage.people;
+    let account = people.account(people.account_of(session).0);
     MailAnswer {
         offered: matches!(engine.services.settings.mail(core), Ok(Some(_))),
-        own: people.account(people.account_of(session).0).and_then(|it| it.own_address().cloned()),
-        messages: Vec::new(),
+        own: account.and_then(|account| account.own_address().cloned()),
+        queued: has_queued_mail(account),
+        ..MailAnswer::default()
     }
 }
 

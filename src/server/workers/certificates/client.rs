@@ -22,13 +22,15 @@ use super::{AcmeSettings, Orderer, Request, Resource};
 use crate::domain::content::certificate::PEM_BYTES_MAX;
 use crate::network::http_client::{self, Failure, header, retry_after, time_for};
 use crate::network::tls::ordered::{
-    DerivedKey, answers_challenge, chain_in, check_issued, signing_request,
+    DerivedKey, answers_challenge, chain_in, check_issued, renewal_id, signing_request,
 };
 use crate::server::chat_state::certificates::Held;
 use crate::server::replicated_log::services::certificates::mark_of;
 use crate::server::workers::carrier::Client;
 
 const WHO: &str = "the certificate authority";
+/// The longest URL of an order, in bytes. It goes into the log.
+const URL_BYTES_MAX: usize = 2000;
 
 /// See the module.
 pub(super) struct AcmeClient {
@@ -49,11 +51,11 @@ struct Session {
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(clippy::struct_field_names, reason = "they are those of RFC 8555")]
 struct Directory {
     new_nonce: String,
     new_account: String,
     new_order: String,
+    renewal_info: Option<String>,
 }
 
 /// The answer to a request that has succeeded.
@@ -80,6 +82,9 @@ impl Client<Orderer> for AcmeClient {
     }
 
     fn send(&self, request: &Request) -> Result<Resource, Failure> {
+        if let Request::RenewalInfo { .. } = request {
+            return Session::open(&self.settings)?.exchange(request, &self.settings);
+        }
         let kept =
             self.session.lock().take().filter(|_| !matches!(request, Request::NewOrder { .. }));
         let mut session = kept.map_or_else(|| Session::open(&self.settings), Ok)?;
@@ -104,7 +109,8 @@ impl Session {
         let key = DerivedKey::new(key, "acme account v1").map_err(failed)?;
         let mut session =
             Self { agent, key, directory: Directory::default(), account: None, nonce: None };
-        session.directory = session.read(session.agent.get(&plan.directory).call())?.json()?;
+        session.directory =
+            session.read(&plan.directory, session.agent.get(&plan.directory).call())?.json()?;
         Ok(session)
     }
 
@@ -124,9 +130,27 @@ impl Session {
                     .then(Resource::default)
                     .ok_or_else(|| Failure::temporary("a server lacks the challenge"));
             }
-            Request::NewOrder { name } => {
-                let order = json!({"identifiers": [{"type": "dns", "value": name}]});
-                self.post(&self.directory.new_order.clone(), Some(&order))?
+            Request::NewOrder { name, replaces } => {
+                let mut order = json!({"identifiers": [{"type": "dns", "value": name}]});
+                if let Some((_, id)) =
+                    replaces.as_ref().and_then(|chain| self.renewal_address(chain))
+                {
+                    order["replaces"] = id.into();
+                }
+                let placed = self.post(&self.directory.new_order.clone(), Some(&order))?;
+                let has_url = (1..=URL_BYTES_MAX).contains(&placed.location.len());
+                has_url.then_some(placed).ok_or_else(|| {
+                    Failure::permanent(format!(
+                        "{WHO} does not answer in ACME (the order has no URL)"
+                    ))
+                })?
+            }
+            Request::RenewalInfo { held, .. } => {
+                let Some((base, id)) = self.renewal_address(&held.chain) else {
+                    return Ok(Resource::default());
+                };
+                let url = format!("{}/{id}", base.trim_end_matches('/'));
+                self.read(&url, self.agent.get(&url).call())?
             }
             Request::ReadOrder(url) | Request::ReadAuthorization(url) => self.post(url, None)?,
             Request::Validate(url) => self.post(url, Some(&json!({})))?,
@@ -136,18 +160,18 @@ impl Session {
             }
             Request::Download { url, name, salt } => {
                 let (chain, salt) = (self.post(url, None)?.body, salt.clone());
-                let valid = check_issued(&settings.key, name, (&chain, &salt)).map_err(unusable)?;
                 let (key_mark, directory) =
                     (mark_of(&settings.key), settings.plan.directory.clone());
-                let held = Held {
+                let issued = check_issued(&settings.key, name, (&chain, &salt)).map(|valid| Held {
                     chain,
                     salt,
                     key_mark,
                     directory,
                     from_ms: valid.start,
                     until_ms: valid.end,
-                };
-                return Ok(Resource { issued: Some(held), ..Resource::default() });
+                });
+                let issued = Some(issued.map_err(|error| unusable(error).reason));
+                return Ok(Resource { issued, ..Resource::default() });
             }
         };
         let mut resource: Resource = answer.json()?;
@@ -157,6 +181,11 @@ impl Session {
             .iter_mut()
             .for_each(|challenge| challenge.token.extend([".", &thumbprint]));
         Ok(Resource { url: answer.location, pause: answer.pause, ..resource })
+    }
+
+    /// Where the certificate authority gives renewal information, and the id of `chain` there.
+    fn renewal_address(&self, chain: &str) -> Option<(String, String)> {
+        Some((self.directory.renewal_info.clone()?, renewal_id(&chain_in(chain).ok()?[0])?))
     }
 
     /// Sends `payload`, or without one reads `url`. First finds or creates the account.
@@ -171,7 +200,7 @@ impl Session {
 
     fn post_signed(&mut self, url: &str, payload: Option<&Value>) -> Result<Answer, Failure> {
         if self.nonce.is_none() {
-            self.read(self.agent.head(&self.directory.new_nonce).call())?;
+            self.read(url, self.agent.head(&self.directory.new_nonce).call())?;
         }
         let mut head = json!({"alg": "ES256", "nonce": self.nonce.take(), "url": url});
         match &self.account {
@@ -183,7 +212,10 @@ impl Session {
         let signature: Signature = self.key.signer.sign(format!("{head}.{payload}").as_bytes());
         let signature = BASE64URL_NOPAD.encode(&signature.to_bytes());
         let body = json!({"protected": head, "payload": payload, "signature": signature});
-        self.read(self.agent.post(url).content_type("application/jose+json").send(body.to_string()))
+        self.read(
+            url,
+            self.agent.post(url).content_type("application/jose+json").send(body.to_string()),
+        )
     }
 
     /// The members are in the order that a thumbprint needs (RFC 7638).
@@ -193,8 +225,13 @@ impl Session {
         json!({"crv": "P-256", "kty": "EC", "x": x, "y": y})
     }
 
-    fn read(&mut self, answer: Result<Response<Body>, ureq::Error>) -> Result<Answer, Failure> {
-        let mut answer = answer.map_err(|error| Failure::unanswered(WHO, error))?;
+    fn read(
+        &mut self,
+        url: &str,
+        answer: Result<Response<Body>, ureq::Error>,
+    ) -> Result<Answer, Failure> {
+        let mut answer =
+            answer.map_err(|error| Failure::unreached(WHO, (&self.agent, url), error))?;
         self.nonce =
             Some(header(&answer, "replay-nonce").to_string()).filter(|nonce| !nonce.is_empty());
         let body = answer.body_mut().with_config().limit(PEM_BYTES_MAX as u64).read_to_string();
@@ -205,10 +242,14 @@ impl Session {
             return Ok(Answer { body, location: header(&answer, "location").into(), pause });
         }
         let mut failure = Failure::refused(WHO, &answer);
+        if failure.status == Some(404) && self.account.is_some() {
+            // Let's Encrypt reads from replicas, which may not have a new order or certificate yet.
+            failure.pause = Some(pause);
+        }
         if let Ok(problem) = serde_json::from_str::<Problem>(&body.unwrap_or_default()) {
             failure.reason = problem.to_string();
             match problem.kind() {
-                "badNonce" => failure.pause = Some(Duration::ZERO),
+                "badNonce" | "orderNotReady" => failure.pause = Some(Duration::ZERO),
                 "rateLimited" if pause.is_zero() => failure.pause = Some(Duration::from_secs(3600)),
                 _ => {}
             }

@@ -1,6 +1,7 @@
 //! Orders and renews the cluster's certificates through ACME.
 //!
-//! The leader's [`Orderer`] chooses the next name and runs one [attempt](order) at a time. The [`client`] signs and sends its requests.
+//! The leader's [`Orderer`] chooses the next name and runs one [attempt](order) at a time. It also asks for [renewal] information.
+//! The [`client`] signs and sends its requests.
 //! On each server, the thread `acme-tls` passes the replicated certificates and challenges to TLS.
 
 use std::sync::Arc;
@@ -22,6 +23,7 @@ pub(crate) use order::{Request, Resource};
 
 mod client;
 mod order;
+mod renewal;
 
 /// Starts both threads, if the server has a key.
 pub(super) fn start(shell: &Arc<Shell>) -> std::io::Result<()> {
@@ -54,6 +56,7 @@ pub(crate) struct AcmeSettings {
 pub(crate) struct Orderer {
     settings: AcmeSettings,
     attempt: Option<Attempt>,
+    inquiries: renewal::Inquiries,
 }
 
 impl Worker for Orderer {
@@ -68,7 +71,7 @@ impl Worker for Orderer {
     }
 
     fn new(settings: AcmeSettings) -> Self {
-        Self { settings, attempt: None }
+        Self { settings, attempt: None, inquiries: renewal::Inquiries::default() }
     }
 
     fn advance(&mut self, leader: &mut Leader<Self>) -> Read<()> {
@@ -78,9 +81,13 @@ impl Worker for Orderer {
         }
         let (mark, now_ms) = (mark_of(&self.settings.key), leader.now_ms);
         let due_ms = |name: &String| leader.state.certificates.due_ms(name, &mark, now_ms);
-        let next = wanted(&self.settings.plan, leader.core).into_iter().min_by_key(due_ms);
-        let next = next.filter(|name| due_ms(name) <= now_ms);
-        self.attempt = next.map(|name| Attempt::begin(name, &self.settings, leader));
+        let names = wanted(&self.settings.plan, leader.core);
+        let next =
+            names.iter().min_by_key(|name| due_ms(name)).filter(|name| due_ms(name) <= now_ms);
+        match next {
+            Some(name) => self.attempt = Some(Attempt::begin(name.clone(), &self.settings, leader)),
+            None => self.inquiries.send_next(names, &mark, leader),
+        }
         Ok(())
     }
 
@@ -92,6 +99,9 @@ impl Worker for Orderer {
     ) {
         let answer =
             answer.unwrap_or_else(|| Err(Failure::temporary("the request has had no result")));
+        if let Request::RenewalInfo { name, held } = request {
+            return self.inquiries.answered(name, held.salt, answer, leader);
+        }
         self.attempt =
             self.attempt.take().and_then(|attempt| attempt.answered(request, answer, leader));
     }

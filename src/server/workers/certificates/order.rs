@@ -8,16 +8,20 @@
 //!   processing  ─▶ read the order again
 //!   valid       ─▶ download
 //! ```
+//!
+//! The order's URL is in the log, and the private key follows from that URL. So the next attempt of any leader resumes the order.
 
 use std::fmt;
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
 
+use super::renewal::Window;
 use super::{AcmeSettings, Orderer};
 use crate::domain::{Kind, Message};
 use crate::network::http_client::{Failure, Repeats};
 use crate::server::chat_state::certificates::{CertificateEntry, Held, Stage};
+use crate::server::replicated_log::services::certificates::mark_of;
 use crate::server::workers::leader::Leader;
 
 /// How long the certificate authority may work on a validation, or on the certificate.
@@ -34,8 +38,10 @@ const REASON_CHARS_MAX: usize = 500;
 /// What the [client](super::client) does next. A certificate's private key follows from its `salt`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Request {
+    /// It `replaces` a certificate (PEM).
     NewOrder {
         name: String,
+        replaces: Option<String>,
     },
     ReadOrder(String),
     ReadAuthorization(String),
@@ -48,6 +54,10 @@ pub(crate) enum Request {
         url: String,
     },
     Validate(String),
+    RenewalInfo {
+        name: String,
+        held: Box<Held>,
+    },
     Finalize {
         url: String,
         name: String,
@@ -60,7 +70,7 @@ pub(crate) enum Request {
     },
 }
 
-/// An order, an authorization, a challenge or a certificate.
+/// An order, an authorization, a challenge, a certificate, or renewal information.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Resource {
@@ -75,11 +85,14 @@ pub(crate) struct Resource {
     pub(crate) url: String,
     /// The client completes a challenge's token to the key authorization.
     pub(crate) token: String,
+    #[serde(rename = "suggestedWindow")]
+    pub(crate) window: Option<Window>,
     /// When to ask again.
     #[serde(skip)]
     pub(crate) pause: Duration,
+    /// The certificate, or why it cannot be used.
     #[serde(skip)]
-    pub(crate) issued: Option<Held>,
+    pub(crate) issued: Option<Result<Held, String>>,
 }
 
 /// An error of ACME.
@@ -116,9 +129,21 @@ pub(super) struct Attempt {
     repeats: Repeats,
     /// When the last stage was committed.
     stage_began: Instant,
-    has_challenge: bool,
-    is_validating: bool,
+    validation: Validation,
+    /// Whether the certificate has been counted against the weekly limit.
     is_counted: bool,
+    /// Whether an earlier attempt has placed the order.
+    is_resumed: bool,
+    /// Whether the order can never give a certificate.
+    is_dead: bool,
+}
+
+/// How far this attempt has got with the challenge.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Validation {
+    Unknown,
+    Spread,
+    Requested,
 }
 
 impl Attempt {
@@ -128,20 +153,25 @@ impl Attempt {
         leader: &mut Leader<Orderer>,
     ) -> Self {
         log::info!("ordering a certificate for {name} from {}", settings.plan.directory);
-        let (order, authorization, has_challenge, is_validating, is_counted) = Default::default();
-        let (next, stage_began) =
-            (Some((Request::NewOrder { name: name.clone() }, leader.now)), leader.now);
-        let repeats = Repeats::new(settings.outbound.timeout, settings.outbound.timeout);
+        let certificates = &leader.state.certificates;
+        let open = certificates.order(&name, leader.now_ms);
+        let replaces =
+            certificates.current(&name, &mark_of(&settings.key)).map(|held| held.chain.clone());
+        let first = open.map_or_else(
+            || Request::NewOrder { name: name.clone(), replaces },
+            |order| Request::ReadOrder(order.url.clone()),
+        );
         let mut attempt = Self {
             name,
-            order,
-            authorization,
-            next,
-            repeats,
-            stage_began,
-            has_challenge,
-            is_validating,
-            is_counted,
+            order: open.map(|order| order.url.clone()).unwrap_or_default(),
+            authorization: String::new(),
+            next: Some((first, leader.now)),
+            repeats: Repeats::new(settings.outbound.timeout, settings.outbound.timeout),
+            stage_began: leader.now,
+            validation: Validation::Unknown,
+            is_counted: open.is_some_and(|order| order.is_issued),
+            is_resumed: open.is_some(),
+            is_dead: false,
         };
         attempt.commit(Stage::Begin, leader);
         attempt
@@ -164,14 +194,22 @@ impl Attempt {
             Ok(resource) => self.after_success(request, resource, leader),
             Err(failure) => self.after_failure(request, failure, leader.now),
         };
-        let (request, pause) = next.unwrap_or_else(|failure| {
-            let reason: String = failure.reason.chars().take(REASON_CHARS_MAX).collect();
-            log::warn!("no new certificate for {}: {reason:?}", self.name);
-            let pause_ms = failure.pause.unwrap_or_default().as_millis().min(u32::MAX.into());
-            self.commit(Stage::Failed { reason, pause_ms: pause_ms as u64 }, leader);
-            None
-        })?;
+        let (request, pause) = next.map_err(|failure| self.fail(failure, leader)).ok()??;
         Some(Self { next: Some((request, leader.now + pause)), ..self })
+    }
+
+    fn fail(&mut self, failure: Failure, leader: &mut Leader<Orderer>) {
+        if self.is_dead {
+            self.commit(Stage::Order(None), leader);
+            if self.is_resumed && self.validation == Validation::Unknown {
+                // That order had failed or expired before this attempt. The next attempt is due at once.
+                return;
+            }
+        }
+        let reason: String = failure.reason.chars().take(REASON_CHARS_MAX).collect();
+        log::warn!("no new certificate for {}: {reason:?}", self.name);
+        let pause_ms = failure.pause.unwrap_or_default().as_millis().min(u32::MAX.into());
+        self.commit(Stage::Failed { reason, pause_ms: pause_ms as u64 }, leader);
     }
 
     fn commit(&mut self, stage: Stage, leader: &mut Leader<Orderer>) {
@@ -191,6 +229,7 @@ impl Attempt {
         };
         if matches!(request, NewOrder { .. }) {
             self.order.clone_from(&resource.url);
+            self.commit(Stage::Order(Some(self.order.clone())), leader);
         }
         if !matches!(request, ReadOrder(_) | ReadAuthorization(_)) {
             self.repeats.forget_failures();
@@ -200,20 +239,24 @@ impl Attempt {
         let poll = resource.pause.clamp(POLL, WORK_TIME_MAX / 3).max(waited / 4);
         let next = match (request, &*resource.status) {
             (Download { .. }, _) => {
+                let issued = resource.issued.unwrap_or_else(|| Err(String::new()));
+                self.is_dead = issued.is_err();
+                self.commit(Stage::Issued(issued.map_err(Failure::permanent)?), leader);
                 log::info!("{name} has a new certificate");
-                resource
-                    .issued
-                    .into_iter()
-                    .for_each(|held| self.commit(Stage::Issued(held), leader));
                 return Ok(None);
             }
             (Probe { url, .. }, _) => (Validate(url), Duration::ZERO),
             (Validate(_), _) => {
-                self.is_validating = true;
+                self.validation = Validation::Requested;
                 (ReadAuthorization(self.authorization.clone()), POLL)
             }
             (ReadAuthorization(_), "valid") => (ReadOrder(self.order.clone()), Duration::ZERO),
-            (_, "valid") => (Download { url: resource.certificate, name, salt }, Duration::ZERO),
+            (_, "valid") => {
+                if !std::mem::replace(&mut self.is_counted, true) {
+                    self.commit(Stage::Finalized, leader);
+                }
+                (Download { url: resource.certificate, name, salt }, Duration::ZERO)
+            }
             (_, "pending" | "ready" | "processing") if waited > WORK_TIME_MAX => {
                 return Err(failure_of(resource));
             }
@@ -224,13 +267,13 @@ impl Attempt {
                 (ReadAuthorization(url), if is_repeat { poll } else { Duration::ZERO })
             }
             (NewOrder { .. } | ReadOrder(_), "ready") => {
-                if !std::mem::replace(&mut self.is_counted, true) {
-                    self.commit(Stage::Finalize, leader);
-                }
                 (Finalize { url: resource.finalize, name, salt }, Duration::ZERO)
             }
             (_, "pending" | "ready" | "processing") => (ReadOrder(self.order.clone()), poll),
-            _ => return Err(failure_of(resource)),
+            _ => {
+                self.is_dead = true;
+                return Err(failure_of(resource));
+            }
         };
         Ok(Some(next))
     }
@@ -247,12 +290,13 @@ impl Attempt {
         let Resource { status, url, token, .. } = challenge
             .cloned()
             .ok_or_else(|| Failure::permanent("the certificate authority offers no TLS-ALPN-01"))?;
-        let is_new = !std::mem::replace(&mut self.has_challenge, true);
+        let is_new = self.validation == Validation::Unknown;
         if is_new {
+            self.validation = Validation::Spread;
             self.commit(Stage::Challenge(token.clone()), leader);
         }
         // A former leader may have begun the validation.
-        Ok(if self.is_validating || status != "pending" {
+        Ok(if self.validation == Validation::Requested || status != "pending" {
             (Request::ReadAuthorization(self.authorization.clone()), poll)
         } else if is_new {
             let addresses = leader
@@ -279,6 +323,8 @@ impl Attempt {
     /// A validation or a finalization without a clear answer may have had its effect. So its status is read before it is repeated.
     fn after_failure(&mut self, mut request: Request, failure: Failure, now: Instant) -> Next {
         let waited = now - self.stage_began;
+        let is_refused = matches!(failure.status, Some(400..=404 | 409 | 410));
+        let may_be_stale = self.is_resumed && !matches!(request, Request::Download { .. });
         match &mut request {
             Request::Probe { url, .. } if waited > SPREAD_TIME => {
                 return Ok(Some((Request::Validate(url.clone()), Duration::ZERO)));
@@ -287,6 +333,13 @@ impl Attempt {
                 *skips_unreachable = waited > UNSEEN_TIME;
                 return Ok(Some((request, POLL)));
             }
+            // For example, an earlier order has named the same certificate.
+            Request::NewOrder { replaces, .. }
+                if is_refused && replaces.is_some() && failure.pause.is_none() =>
+            {
+                *replaces = None;
+                return Ok(Some((request, Duration::ZERO)));
+            }
             Request::Validate(_) => {
                 request = Request::ReadAuthorization(self.authorization.clone());
             }
@@ -294,6 +347,7 @@ impl Attempt {
             _ => {}
         }
         let pause = failure.pause.and_then(|asked| self.repeats.pause(asked, now, 1.0));
+        self.is_dead = pause.is_none() && is_refused && may_be_stale;
         Ok(Some((request, pause.ok_or(failure)?)))
     }
 }

@@ -1,6 +1,7 @@
 //! Sends the mails that are [queued](crate::server::chat_state::mail) in the replicated state, one after the other.
 //!
 //! Promise: a mail is handed over at least once. A new leader repeats the mail that was under way, with the same `Message-ID`.
+//! At most four attempts begin in a second. A [refusal] that is not about one mail pauses all mails.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -15,19 +16,32 @@ use crate::server::chat_state::store::Read;
 use crate::server::core::Core;
 use crate::server::replicated_log::LogEngine;
 use crate::server::{ServerNode, Step};
-use smtp::Failure;
+use refusal::{Refusal, SmtpStep, Verdict};
 pub(super) use smtp::Smtp;
 
+pub(crate) mod refusal;
 mod smtp;
 
 /// For how many accounts the worker looks for unread messages in each tick.
 const ACCOUNTS_PER_TICK: usize = 16;
 /// An attempt is reported when it takes longer than the first time, and counts as failed after the second one.
 const SLOW: Duration = Duration::from_secs(5);
-const ATTEMPT_MAX: Duration = Duration::from_mins(10);
+const ATTEMPT_MAX: Duration = Duration::from_mins(15);
+/// The shortest time from one attempt to the next.
+const PACE: Duration = Duration::from_millis(250);
+/// The connection is closed after this time without an attempt.
+const IDLE: Duration = Duration::from_secs(10);
+/// A mail that was queued during a pause of all mails waits at most this long after the refusal. Otherwise one address that the server
+/// refuses in unknown words would delay each forgotten password by minutes.
+const NEW_MAIL_PAUSE: Duration = Duration::from_secs(15);
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_mins(5));
 /// The key of the mail server among the pauses.
 const SERVER: &str = "";
+
+pub(crate) enum Request {
+    Send(Box<Attempt>),
+    Close,
+}
 
 /// One attempt to hand over the `mail` for a `letter` to `user`.
 pub(crate) struct Attempt {
@@ -42,6 +56,8 @@ struct Pause {
     /// Another letter, such as one to a corrected address, need not wait.
     letter: Letter,
     backoff: Backoff,
+    /// When it began, also as log time, and when it ends.
+    began: (Instant, u64),
     until: Instant,
     reason: String,
 }
@@ -53,6 +69,8 @@ pub(crate) struct Mailer {
     pauses: BTreeMap<String, Pause>,
     /// When the attempt that is under way began.
     sending: Option<Instant>,
+    /// When the last attempt began. `None` once the connection is closed.
+    last_attempt: Option<Instant>,
     /// The accounts whose unread messages are looked for next, the last account of that batch, and when the batch was chosen.
     unchecked: Vec<String>,
     last_checked: String,
@@ -80,16 +98,17 @@ fn begin(user: &str, purpose: Purpose, ms: u64, leader: &mut Leader<Mailer>) {
 
 impl Worker for Mailer {
     type Settings = MailSettings;
-    type Request = Attempt;
-    type Answer = Result<(), Failure>;
+    type Request = Request;
+    type Answer = Result<(), Refusal>;
 
     fn settings(engine: &LogEngine, core: &Core) -> Option<MailSettings> {
         engine.services.settings.mail(core).ok()?
     }
 
     fn new(settings: MailSettings) -> Self {
-        let (pauses, sending, unchecked, last_checked, checked_at) = Default::default();
-        Self { settings, pauses, sending, unchecked, last_checked, checked_at }
+        let (pauses, sending, last_attempt, unchecked, last_checked, checked_at) =
+            Default::default();
+        Self { settings, pauses, sending, last_attempt, unchecked, last_checked, checked_at }
     }
 
     fn advance(&mut self, leader: &mut Leader<Self>) -> Read<()> {
@@ -97,7 +116,15 @@ impl Worker for Mailer {
             return Ok(());
         }
         let taken = self.sending.map(|began| leader.now - began).filter(|time| *time < ATTEMPT_MAX);
-        let next = self.next_letter(leader).filter(|_| taken.is_none());
+        let is_free = taken.is_none() && self.last_attempt.is_none_or(|at| leader.now >= at + PACE);
+        let next = self.next_letter(leader).filter(|_| is_free);
+        if self
+            .last_attempt
+            .take_if(|at| is_free && next.is_none() && leader.now >= *at + IDLE)
+            .is_some()
+        {
+            leader.send(Request::Close);
+        }
         let slow = taken.filter(|time| *time > SLOW);
         let slow = slow.map(|time| format!("one mail has taken {} s so far", time.as_secs()));
         leader.services.mail.fault =
@@ -107,17 +134,23 @@ impl Worker for Mailer {
 
     fn answered(
         &mut self,
-        attempt: Attempt,
+        request: Request,
         answer: Option<Self::Answer>,
         leader: &mut Leader<Self>,
     ) {
+        let Request::Send(attempt) = request else { return };
         self.sending.take_if(|began| *began == attempt.began);
-        let outcome =
-            answer.unwrap_or_else(|| Err(Failure::Later("the attempt has had no result".into())));
-        if !matches!(outcome, Err(Failure::Server(_))) {
+        let unanswered = || Refusal {
+            step: SmtpStep::Text,
+            code: None,
+            reason: "the attempt has had no result".into(),
+        };
+        let refusal = answer.map_or_else(|| Some(unanswered()), Result::err);
+        let failure = refusal.map(|refusal| (refusal.verdict(), refusal.reason));
+        if !matches!(failure, Some((Verdict::PauseAll, _))) {
             self.pauses.remove(SERVER);
         }
-        self.end(&attempt.user, attempt.letter, outcome, leader);
+        self.end(&attempt.user, attempt.letter, failure, leader);
     }
 }
 
@@ -163,15 +196,17 @@ impl Mailer {
             queue == SERVER && !queued.is_empty()
                 || queued.get(queue).is_some_and(|(_, letter)| **letter == pause.letter)
         });
-        let is_paused =
-            |queue: &str| pauses.get(queue).is_some_and(|pause| leader.now < pause.until);
+        let holds = |queue: &str| pauses.get(queue).filter(|pause| leader.now < pause.until);
         let ready = queued.into_iter().filter(|(queue, (user, letter))| {
+            let is_new = |Pause { began: (at, ms), .. }: &Pause| {
+                letter.ms > *ms && leader.now >= *at + NEW_MAIL_PAUSE
+            };
             let is_quiet =
                 letter.purpose == Purpose::Unread && state.people.is_quiet(user, leader.now_ms);
-            !(is_paused(SERVER) || is_paused(queue) || is_quiet)
+            holds(SERVER).is_none_or(is_new) && holds(queue).is_none() && !is_quiet
         });
         let next = ready.min_by_key(|(queue, (_, letter))| {
-            (pauses.contains_key(queue), letter.purpose, letter.ms)
+            (pauses.get(queue).map(|pause| pause.began), letter.purpose, letter.ms)
         });
         next.map(|(_, next)| next)
     }
@@ -181,23 +216,25 @@ impl Mailer {
         let (state, key) = (leader.state, leader.core.config.key.as_ref());
         let mailbox = state.account(user).and_then(|account| account.mail.as_ref());
         let mail = Overview(state).mail_for((user, &letter), &self.settings.chat_url, key);
-        let outcome = match leader.unless_unreadable(mail)? {
+        let failure = match leader.unless_unreadable(mail)? {
             _ if leader.now_ms >= letter.until_ms() => {
-                Err(Failure::Refused("it has waited for too long".into()))
+                Some((Verdict::GiveUp, "it has waited for too long".into()))
             }
             _ if !mailbox.is_some_and(|mailbox| mailbox.has_begun(&letter, key, leader.now_ms)) => {
                 begin(user, letter.purpose, letter.ms, leader);
                 return Ok(());
             }
             Some(Some(mail)) => {
-                self.sending = Some(leader.now);
-                leader.send(Attempt { user: user.into(), letter, began: leader.now, mail });
+                (self.sending, self.last_attempt) = (Some(leader.now), Some(leader.now));
+                leader.send(Request::Send(
+                    Attempt { user: user.into(), letter, began: leader.now, mail }.into(),
+                ));
                 return Ok(());
             }
-            Some(None) => Ok(()),
-            None => Err(Failure::Later("a block of the history cannot be read".into())),
+            Some(None) => None,
+            None => Some((Verdict::PauseMail, "a block of the history cannot be read".into())),
         };
-        self.end(user, letter, outcome, leader);
+        self.end(user, letter, failure, leader);
         Ok(())
     }
 
@@ -206,27 +243,30 @@ impl Mailer {
         &mut self,
         user: &str,
         letter: Letter,
-        outcome: Result<(), Failure>,
+        failure: Option<(Verdict, String)>,
         leader: &mut Leader<Self>,
     ) {
-        let queue = queue_of(user, &letter);
-        let (paused, reason) = match outcome {
-            Ok(()) => return commit(user, Change::End(letter, None), leader),
-            Err(Failure::Refused(reason)) => {
-                log::warn!("a mail to {user} is given up: {reason}");
-                return commit(user, Change::End(letter, Some(reason)), leader);
-            }
-            Err(Failure::Later(reason)) => {
-                (queue.clone(), format!("the mail to {queue}: {reason}"))
-            }
-            Err(Failure::Server(reason)) => (SERVER.into(), reason),
+        let Some((verdict, reason)) = failure else {
+            return commit(user, Change::End(letter, None), leader);
         };
-        let mut backoff = self.pauses.get(&paused).map_or(PAUSES, |pause| pause.backoff);
-        if !backoff.has_failed() {
-            log::warn!("mail waits for {}: {reason}", self.settings.server);
+        if verdict == Verdict::GiveUp {
+            log::warn!("a mail to {user} is given up: {reason}");
+            return commit(user, Change::End(letter, Some(reason)), leader);
         }
-        let until = leader.now + backoff.fail();
-        self.pauses.insert(paused, Pause { letter, backoff, until, reason });
+        let queue = queue_of(user, &letter);
+        if !self.pauses.contains_key(if verdict == Verdict::PauseAll { SERVER } else { &queue }) {
+            log::warn!("a mail to {user} waits for {}: {reason}", self.settings.server);
+        }
+        // The mail gets a pause of its own in any case, so that the next attempt is for another one.
+        let own = (queue.clone(), format!("the mail to {queue}: {reason}"));
+        for (key, reason) in
+            [own].into_iter().chain((verdict == Verdict::PauseAll).then(|| (SERVER.into(), reason)))
+        {
+            let mut backoff = self.pauses.get(&key).map_or(PAUSES, |pause| pause.backoff);
+            let (began, until) = ((leader.now, leader.now_ms), leader.now + backoff.fail());
+            self.pauses
+                .insert(key, Pause { letter: letter.clone(), backoff, began, until, reason });
+        }
     }
 }
 
@@ -238,9 +278,9 @@ impl ServerNode {
         let mut job = Job::<Mailer>::begin(engine, core)?;
         job.worker.settings.after = Duration::ZERO;
         while job.step(self, salt, step).ok()??.is_zero() {}
-        let attempt = job.take_requests().pop()?;
+        let Request::Send(attempt) = job.take_requests().pop()? else { return None };
         let sent = (attempt.mail.to.as_str().into(), attempt.mail.body.clone());
-        job.answers.push((attempt, Some(Ok(()))));
+        job.answers.push((Request::Send(attempt), Some(Ok(()))));
         job.step(self, salt, step).ok().and(Some(sent))
     }
 }

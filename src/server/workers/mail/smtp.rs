@@ -1,7 +1,4 @@
-//! Hands one mail to the operator's SMTP server. It blocks.
-//!
-//! The commands are sent one by one, because a 5xx is final only for a recipient or a text. For the login or the sender it is a wrong
-//! setting, and the mails must wait until that is mended.
+//! Hands mails to the operator's SMTP server, on one connection for as long as that works. It blocks.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -12,62 +9,87 @@ use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
 use lettre::transport::smtp::client::{SmtpConnection, TlsParameters};
 use lettre::transport::smtp::extension::ClientId;
 use lettre::transport::smtp::{Error, commands};
+use parking_lot::Mutex;
 
-use super::{Attempt, Mailer};
+use super::refusal::{Refusal, SmtpStep, Verdict};
+use super::{Mailer, Request};
 use crate::domain::content::mail::{Encryption, Mail, MailSettings, SmtpServer};
 use crate::server::workers::carrier::Client;
 
-/// How long the server may be silent. Some check a mail for spam before they answer.
+/// How long the server may be silent.
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// The same after the text of a mail (RFC 5321, 4.5.3.2.6). An earlier repeat could deliver the mail twice.
+const TEXT_TIMEOUT: Duration = Duration::from_mins(10);
 /// The most characters of a reason.
 const REASON_CHARS_MAX: usize = 200;
 
-/// Why a mail was not taken.
-#[derive(Debug)]
-pub(crate) enum Failure {
-    /// The server takes no mail now.
-    Server(String),
-    /// It may take this one later.
-    Later(String),
-    /// It will never take this one.
-    Refused(String),
+/// See the module.
+pub(crate) struct Smtp {
+    settings: MailSettings,
+    /// The connection between two mails. A request takes it out.
+    idle: Mutex<Option<SmtpConnection>>,
 }
 
-fn reason(error: &dyn std::error::Error) -> String {
+fn refusal(step: SmtpStep, code: Option<u16>, error: &dyn std::error::Error) -> Refusal {
     let plain = |c: char| if c.is_ascii_graphic() { c } else { ' ' };
-    error.to_string().chars().take(REASON_CHARS_MAX).map(plain).collect()
+    Refusal {
+        step,
+        code,
+        reason: error.to_string().chars().take(REASON_CHARS_MAX).map(plain).collect(),
+    }
 }
 
-pub(crate) struct Smtp(MailSettings);
+fn close(mut conn: SmtpConnection) {
+    // The answer to QUIT changes nothing.
+    let _ = conn.set_timeout(Some(Duration::from_secs(1)));
+    conn.abort();
+}
 
 impl Client<Mailer> for Smtp {
     fn new(settings: &MailSettings) -> Self {
-        Self(settings.clone())
+        Self { settings: settings.clone(), idle: Mutex::default() }
     }
 
-    fn send(&self, Attempt { mail, .. }: &Attempt) -> Result<(), Failure> {
-        let settings = &self.0;
-        let message = message_of(settings, mail).map_err(|it| Failure::Refused(reason(&*it)))?;
-        let mut conn = begin(settings, &message).map_err(|it| Failure::Server(reason(&it)))?;
-        let sent = conn
-            .command(commands::Rcpt::new(message.envelope().to()[0].clone(), Vec::new()))
-            .and_then(|_| conn.command(commands::Data))
-            .and_then(|_| conn.message(&message.formatted()));
-        // The answer to QUIT changes nothing.
-        let _ = conn.set_timeout(Some(Duration::from_secs(1)));
-        conn.abort();
-        sent.map(drop).map_err(|it| {
-            if it.is_permanent() {
-                Failure::Refused(reason(&it))
-            } else {
-                Failure::Later(reason(&it))
-            }
-        })
+    fn send(&self, request: &Request) -> Result<(), Refusal> {
+        let mut kept = self.idle.lock().take();
+        let Request::Send(attempt) = request else {
+            kept.into_iter().for_each(close);
+            return Ok(());
+        };
+        let sent = self.hand_over(&mut kept, &attempt.mail);
+        // The next attempt logs in anew, because the operator may have changed the server meanwhile.
+        let pauses = sent.as_ref().is_err_and(|refusal| refusal.verdict() == Verdict::PauseAll);
+        kept.take_if(|_| pauses).into_iter().for_each(close);
+        *self.idle.lock() = kept;
+        sent
     }
 }
 
-/// Connects, logs in, and names the sender.
-fn begin(settings: &MailSettings, message: &Message) -> Result<SmtpConnection, Error> {
+impl Smtp {
+    /// Uses the `kept` connection, unless the server has closed it.
+    fn hand_over(&self, kept: &mut Option<SmtpConnection>, mail: &Mail) -> Result<(), Refusal> {
+        let at = |step| move |error: Error| refusal(step, error.status().map(u16::from), &error);
+        let message = message_of(&self.settings, mail)
+            .map_err(|error| refusal(SmtpStep::Compose, None, &*error))?;
+        let reusable =
+            kept.take().and_then(|mut conn| conn.command(commands::Rset).is_ok().then_some(conn));
+        let conn = kept.insert(
+            reusable.map_or_else(|| log_in(&self.settings), Ok).map_err(at(SmtpStep::Session))?,
+        );
+        let envelope = message.envelope();
+        conn.command(commands::Mail::new(envelope.from().cloned(), Vec::new()))
+            .map_err(at(SmtpStep::Session))?;
+        conn.command(commands::Rcpt::new(envelope.to()[0].clone(), Vec::new()))
+            .map_err(at(SmtpStep::Recipient))?;
+        conn.command(commands::Data).map_err(at(SmtpStep::Text))?;
+        let _ = conn.set_timeout(Some(TEXT_TIMEOUT));
+        let sent = conn.message(&message.formatted());
+        let _ = conn.set_timeout(Some(TIMEOUT));
+        sent.map(drop).map_err(at(SmtpStep::Text))
+    }
+}
+
+fn log_in(settings: &MailSettings) -> Result<SmtpConnection, Error> {
     let SmtpServer { encryption, host, port } = &settings.server;
     let own = ClientId::Domain(settings.from.domain().into());
     let tls = || TlsParameters::new(host.clone());
@@ -80,7 +102,6 @@ fn begin(settings: &MailSettings, message: &Message) -> Result<SmtpConnection, E
     if let Some((user, password)) = &settings.login {
         conn.auth(DEFAULT_MECHANISMS, &Credentials::new(user.clone(), password.0.clone()))?;
     }
-    conn.command(commands::Mail::new(message.envelope().from().cloned(), Vec::new()))?;
     Ok(conn)
 }
 
@@ -99,7 +120,8 @@ fn message_of(settings: &MailSettings, mail: &Mail) -> Result<Message, Box<dyn s
         .raw_header(header("MIME-Version", "1.0"))
         .header(ContentType::TEXT_PLAIN)
         .header(ContentTransferEncoding::QuotedPrintable);
-    if let Some(url) = &mail.stop_url {
+    // RFC 8058 allows only https.
+    if let Some(url) = mail.stop_url.as_ref().filter(|url| url.starts_with("https:")) {
         builder = builder
             .raw_header(header("List-Unsubscribe", &format!("<{url}>")))
             .raw_header(header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click"));

@@ -21,9 +21,14 @@ static SPECIAL: LazyLock<Vec<IpNet>> = LazyLock::new(|| {
     all.split(' ').map(|network| network.parse().expect("these are networks")).collect()
 });
 
-/// The domains of the push services of Chrome, Firefox, Safari and Edge.
-pub(super) const OF_BROWSERS: &[&str] =
-    &["fcm.googleapis.com", "push.services.mozilla.com", "push.apple.com", "notify.windows.com"];
+/// The domains of the push services of Chrome, its beta and Chromium builds, Firefox, Safari and Edge.
+pub(super) const OF_BROWSERS: &[&str] = &[
+    "fcm.googleapis.com",
+    "jmt17.google.com",
+    "push.services.mozilla.com",
+    "push.apple.com",
+    "notify.windows.com",
+];
 
 /// Whether the host of `endpoint` is one of `domains`, or below one.
 pub(super) fn is_within(endpoint: &str, domains: &[&str]) -> bool {

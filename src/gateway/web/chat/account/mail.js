@@ -9,12 +9,35 @@ import { $, element } from "../widgets/dom.js";
  * @typedef {{email: string, confirmed: boolean, collects: boolean, refusal?: string}} Own
  */
 
+/** @typedef {{offered?: boolean, own?: Own, queued?: boolean, refusal?: string}} Answer */
+
+// How often an open dialog asks what has become of a mail that is queued.
+const WATCH_MS = 1500;
+
 // The type "email" would refuse "Anna Berg <anna@example.org>". The servers check the address.
 const addressField = (value = "", required = true) =>
   element("input", { name: "email", inputMode: "email", autocomplete: "email", autocapitalize: "none", spellcheck: false, value, required });
 
-/** @type {(ask: Ask) => Promise<{offered?: boolean, own?: Own}>} Empty while an older server is a member. */
+/** @type {(ask: Ask) => Promise<Answer>} Empty while an older server is a member. */
 const shown = (ask) => ask("MAIL", { kind: "show" }).catch(() => ({}));
+
+/**
+ * Returns a function that shows an answer, and then asks again for as long as a mail is queued and `node` is in the page.
+ * @param {Node} node
+ * @param {() => Promise<Answer>} askAgain
+ * @param {(answer: Answer) => void} show
+ */
+function watcher(node, askAgain, show) {
+  let timer;
+  /** @param {Answer} answer */
+  const watch = (answer) => {
+    show(answer);
+    clearTimeout(timer);
+    if (answer.queued) timer = setTimeout(() => node.isConnected && askAgain().then(watch, () => watch(answer)), WATCH_MS);
+    return answer.own;
+  };
+  return watch;
+}
 
 /** @param {object} content */
 async function askAsStranger(content) {
@@ -25,11 +48,12 @@ async function askAsStranger(content) {
 
 /** The `parts` for the account's dialog. A new password may need a new confirmation, which `refresh` shows. @param {Ask} ask */
 export async function mailPart(ask) {
-  const { offered, own } = await shown(ask);
+  const { offered, own, queued } = await shown(ask);
   const refresh = () => {};
   if (offered === undefined) return { parts: [], refresh };
-  /** @type {(type: string, text: string) => HTMLElement} */
-  const test = (type, text) => form({ name: `test-${type.toLowerCase()}`, verb: `Send a test ${type.toLowerCase()}` }, [hint(text)], () => ask(type, { kind: "test" }).then(() => "It is on its way."));
+  /** @type {(type: string, text: string, show?: (answer: Answer) => unknown) => HTMLElement} */
+  const test = (type, text, show) =>
+    form({ name: `test-${type.toLowerCase()}`, verb: `Send a test ${type.toLowerCase()}` }, [hint(text)], () => ask(type, { kind: "test" }).then(show).then(() => "It is on its way."));
   const push = [element("h3", {}, "Notifications"), test("PUSH", "A push goes to each device whose bell is on.")];
   if (!offered && !own) return { parts: push, refresh };
   const [field, state, about] = [addressField(own?.email, false), hint(""), hint("")];
@@ -43,29 +67,46 @@ export async function mailPart(ask) {
     show(await ask("MAIL", { kind: "collect", on: !collects }));
     return `These mails are ${collects ? "on" : "off"}.`;
   });
-  const mail = test("MAIL", "A mail goes to this address.");
-  /** @param {{own?: Own}} answer */
-  const show = ({ own: now }) => {
+  const mail = test("MAIL", "A mail goes to this address.", (answer) => show(answer));
+  const show = watcher(state, () => ask("MAIL", { kind: "show" }), ({ own: now, queued: isQueued }) => {
     collects = Boolean(now?.collects);
     collect.hidden = mail.hidden = !(offered && now?.confirmed);
     collect.getElementsByTagName("button")[0].textContent = collects ? "Turn off" : "Turn on";
     about.textContent = `You get ${collects ? "a" : "no"} mail about unread mentions and private messages.`;
     state.textContent = [
       !offered && "This chat sends no mail now.",
+      isQueued && "A mail to you is waiting for the mail server.",
       now?.refusal && `The last mail was not delivered: ${now.refusal}`,
       now && !now.confirmed && "Confirm it with the link in the mail. To get a new link, save it again.",
     ].find(Boolean) || "With it you can choose a new password. Others do not see it.";
-    return now;
-  };
-  show({ own });
+    state.classList.toggle("error", Boolean(offered && !isQueued && now?.refusal));
+  });
+  state.role = "status";
+  show({ own, queued });
   return { parts: [...push, address, state, collect, mail], refresh: () => void ask("MAIL", { kind: "show" }).then(show, refresh) };
+}
+
+/** A line that says if the mailed invitation of the account `name` is queued or was refused. `refresh` asks anew. @param {Ask} ask @param {string} name */
+export function deliveryLine(ask, name, onRefusal = () => {}) {
+  const line = element("p", { className: "hint delivery", role: "status", hidden: true });
+  const askAgain = () => ask("MAIL", { kind: "delivery", name });
+  const show = watcher(line, askAgain, ({ queued, refusal }) => {
+    line.hidden = !(queued || refusal);
+    line.textContent = queued ? "The invitation is waiting for the mail server." : `The invitation was not delivered: ${refusal}`;
+    if (line.classList.toggle("error", Boolean(refusal && !queued))) onRefusal();
+  });
+  // A server of version 0.5 does not know the question.
+  return { line, refresh: () => askAgain().then(show, () => {}) };
 }
 
 /** The form that mails an invitation to the account `name`, if the chat can. @param {Ask} ask @param {string} name */
 export async function invitationPart(ask, name) {
   const email = Object.assign(addressField(), { autocomplete: "off" });
-  const work = () => ask("MAIL", { kind: "invite", name, email: email.value }).then(() => "The invitation is on its way.");
-  return (await shown(ask)).offered ? [form({ name: "mail-invitation", verb: "Send" }, [labelled("Or mail an invitation to", email)], work)] : [];
+  // A refusal replaces the form's report of success.
+  const { line, refresh } = deliveryLine(ask, name, () => made.querySelector(".outcome").replaceChildren());
+  const work = () => ask("MAIL", { kind: "invite", name, email: email.value }).then(refresh).then(() => (line.matches(".error") ? "" : "The invitation is on its way."));
+  const made = form({ name: "mail-invitation", verb: "Send" }, [labelled("Or mail an invitation to", email)], work);
+  return (await shown(ask)).offered ? [made, line] : [];
 }
 
 async function forgottenView() {
@@ -82,11 +123,13 @@ function followLink() {
   const [, kind, name, secret] = /^#mail=(confirm|stop):([\w-]+):(rt-\w+)/.exec(location.hash.replace(/%3A/gi, ":")) ?? [];
   if (!kind) return;
   history.replaceState(null, "", location.pathname);
-  const work = () => askAsStranger({ kind, name, secret });
-  const stopped = () => work().then(() => [hint("You get no more mails about unread messages. You can turn them on again in your account.")]);
-  // It needs a click, because the scanner of a stranger's mailbox may open the page.
-  const question = () => [form({ name: "confirm", verb: "Confirm", className: "primary" }, [hint(`Is @${name} your account?`)], () => work().then(() => "Your address is confirmed."))];
-  new Sheet("E-mail").show("E-mail", kind === "stop" ? stopped : question);
+  const [verb, question, outcome] =
+    kind === "stop"
+      ? ["Turn off", `Turn off the mails about unread messages for @${name}?`, "You get no more mails about unread messages. You can turn them on again in your account."]
+      : ["Confirm", `Is @${name} your account?`, "Your address is confirmed."];
+  // Both need a click, because the scanner of a mailbox may open the page.
+  const work = () => askAsStranger({ kind, name, secret }).then(() => outcome);
+  new Sheet("E-mail").show("E-mail", () => [form({ name: kind, verb, className: "primary" }, [hint(question)], work)]);
 }
 
 export function offerMail() {

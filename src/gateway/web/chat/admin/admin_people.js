@@ -2,7 +2,7 @@
 
 import { chatUrl } from "../model/chat_url.js";
 import { displayNameForm, displayNameIn } from "../account/account.js";
-import { invitationPart } from "../account/mail.js";
+import { deliveryLine, invitationPart } from "../account/mail.js";
 import { choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { newToken } from "../session/errands.js";
@@ -117,7 +117,9 @@ export function invitationView(admin) {
  * @param {Person} person
  */
 export async function personView(admin, person) {
-  const forms = [displayNameForm(admin.ask, person), roleForm(admin, person)];
+  const delivery = deliveryLine(admin.ask, person.name);
+  await delivery.refresh();
+  const forms = [delivery.line, displayNameForm(admin.ask, person), roleForm(admin, person)];
   // Both would end the admin's own session at once.
   return person.name === admin.me ? forms : [...forms, element("h3", {}, "Login"), ...(await factorForms(admin.ask, person.name)), resetForm(admin, person), disableForm(admin, person)];
 }

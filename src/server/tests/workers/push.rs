@@ -1,0 +1,88 @@
+use super::*;
+use crate::domain::Secret;
+use crate::domain::content::Role;
+use crate::server::chat_state::push::PushKey;
+use crate::server::chat_state::store::MessageStore;
+use crate::server::test_cluster::add_account;
+use crate::server::workers::push::{Attempt, Outcome as Answer, Pusher};
+
+/// The texts that a push service has taken.
+#[derive(Default)]
+struct Phone(Vec<String>);
+
+impl Service<Pusher> for Phone {
+    fn serve(&mut self, attempt: &Attempt) -> Answer {
+        self.0.push(attempt.notification.text.clone());
+        Answer::Taken
+    }
+
+    fn failure(&self, outcome: Outcome) -> Answer {
+        match outcome {
+            Outcome::Temporary => Answer::Later("429".into(), Duration::from_secs(5)),
+            Outcome::Permanent => Answer::Refused("400".into()),
+            _ => Answer::Later("timeout".into(), Duration::ZERO),
+        }
+    }
+}
+
+/// bob has a device, and is mentioned in two rooms.
+fn with_mentions(trouble: (usize, Outcome)) -> Play<Pusher, Phone> {
+    let mut play = Play::new(Phone::default(), trouble);
+    play.operate("ACCOUNT", json!(add_account("bob", "sesame", Role::Member)));
+    play.cluster.step(&"n1".into(), |node, _| {
+        let key = PushKey { secret: [7; 32], public: "public".into() };
+        node.parts::<LogEngine>().unwrap().0.services.push.serve(key);
+    });
+    let [bob, eve] = ["n1"; 2].map(|id| play.cluster.connect(id));
+    let login = json!({"password": "sesame", "secret": Secret::named("bob")});
+    play.ask(&bob, json!({"type": "CLIENT_JOIN", "sender_id": "bob", "content": login}));
+    let device = json!({"kind": "subscribe", "endpoint": "https://push.test/1", "p256dh": "B".repeat(87), "auth": "A".repeat(22)});
+    for content in [json!({"kind": "key"}), device] {
+        play.ask(&bob, json!({"type": "PUSH", "content": content}));
+    }
+    play.ask(&eve, json!({"type": "CLIENT_JOIN", "sender_id": "eve", "content": {"secret": Secret::named("eve")}}));
+    for room in ["one", "two"] {
+        play.ask(&eve, json!({"type": "JOIN_ROOM", "room_id": room, "content": {}}));
+        play.ask(&bob, json!({"type": "FOLLOW", "room_id": room, "content": {}}));
+        play.ask(&eve, json!({"type": "CHAT", "room_id": room, "content": format!("@bob {room}")}));
+    }
+    play
+}
+
+#[test]
+fn each_notification_arrives_in_order_after_any_outcome_unless_the_service_refuses_it_for_good() {
+    let texts = ["@bob one", "@bob two"];
+    for (at, outcome) in TROUBLES.into_iter().flat_map(|outcome| [(0, outcome), (1, outcome)]) {
+        let (mut play, story) = (with_mentions((at, outcome)), format!("{at} {outcome:?}"));
+        play.run_for(6);
+        assert!(play.sent.is_empty(), "bob has time to read: {story}");
+        play.run_for(16);
+        let mut expected = texts.to_vec();
+        match outcome {
+            Outcome::Permanent => _ = expected.remove(at),
+            Outcome::Lost => expected.insert(at, texts[at]),
+            // The new leader repeats what the last entry does not cover.
+            Outcome::LeaderChange => expected = [&texts[..=at], &texts].concat(),
+            _ => {}
+        }
+        assert_eq!(play.service.0, expected, "{story}");
+        if outcome == Outcome::Temporary {
+            assert!(play.sent[at + 1] - play.sent[at] >= Duration::from_secs(5), "{story}");
+        }
+        let pushes = &play.state().pushes;
+        let last = play.state().messages.summary("two").unwrap().last;
+        assert!(
+            pushes.subscribed.keys().all(|id| pushes.position_of(*id) >= last),
+            "the progress is in the log: {story}"
+        );
+    }
+}
+
+#[test]
+fn a_service_that_is_down_is_asked_ever_more_rarely() {
+    let mut play = with_mentions((0, Outcome::Lost));
+    play.script = Box::new(|_| Outcome::Lost);
+    play.run_for(50);
+    let pauses: Vec<u64> = play.sent.windows(2).map(|pair| (pair[1] - pair[0]).as_secs()).collect();
+    assert_eq!((pauses, play.engine().services.push.failing), (vec![2, 4, 8, 16], 1));
+}

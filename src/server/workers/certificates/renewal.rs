@@ -1,0 +1,89 @@
+//! Asks the certificate authority when each certificate should be renewed (RFC 9773). That is how it announces a revocation.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use serde::Deserialize;
+
+use super::{Orderer, Request, Resource};
+use crate::domain::{Kind, Message};
+use crate::network::http_client::Failure;
+use crate::server::chat_state::certificates::CertificateEntry;
+use crate::server::workers::leader::Leader;
+
+/// The pause between two questions about one certificate, unless the answer names one between the bounds.
+const INTERVAL: Duration = Duration::from_hours(6);
+const INTERVAL_LEAST: Duration = Duration::from_mins(1);
+const INTERVAL_MAX: Duration = Duration::from_hours(24);
+/// The first question about a renewed certificate waits. Otherwise a wrong answer could use up the week's certificates in a minute.
+const FIRST_PAUSE: Duration = Duration::from_hours(1);
+
+/// The suggested window, in RFC 3339.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Window {
+    start: String,
+    end: String,
+}
+
+impl Window {
+    /// A time in the window that follows from `salt`. So each leader chooses the same time, and other clusters choose other times.
+    fn choose_ms(&self, salt: &str) -> Option<u64> {
+        let ms =
+            |text: &str| u64::try_from(text.parse::<jiff::Timestamp>().ok()?.as_millisecond()).ok();
+        let (start, end) = (ms(&self.start)?, ms(&self.end)?);
+        Some(
+            start
+                + end.checked_sub(start)? / 1000
+                    * u64::from(crc32fast::hash(salt.as_bytes()) % 1000),
+        )
+    }
+}
+
+/// By name: the salt of its certificate, and when to ask next.
+#[derive(Default)]
+pub(super) struct Inquiries(BTreeMap<String, (Option<String>, Instant)>);
+
+impl Inquiries {
+    /// Sends one question, if one is due for any of the `names`.
+    pub(super) fn send_next(
+        &mut self,
+        names: Vec<String>,
+        key_mark: &str,
+        leader: &mut Leader<Orderer>,
+    ) {
+        for name in names {
+            let Some(held) = leader.state.certificates.current(&name, key_mark) else { continue };
+            let (salt, due) = self.0.entry(name.clone()).or_insert((None, leader.now));
+            if salt.replace(held.salt.clone()).is_some_and(|former| former != held.salt) {
+                *due = leader.now + FIRST_PAUSE;
+            } else if leader.now >= *due {
+                *due = leader.now + INTERVAL;
+                return leader.send(Request::RenewalInfo { name, held: held.clone().into() });
+            }
+        }
+    }
+
+    /// Without an answer the last suggestion holds.
+    pub(super) fn answered(
+        &mut self,
+        name: String,
+        salt: String,
+        answer: Result<Resource, Failure>,
+        leader: &mut Leader<Orderer>,
+    ) {
+        let failed = |failure: &Failure| {
+            log::info!("no renewal information for {name}: {:?}", failure.reason);
+        };
+        let Ok(Resource { window, pause, .. }) = answer.inspect_err(failed) else { return };
+        if let Some((_, due)) = self.0.get_mut(&name).filter(|_| !pause.is_zero()) {
+            *due = leader.now + pause.clamp(INTERVAL_LEAST, INTERVAL_MAX);
+        }
+        let at_ms = window.and_then(|window| window.choose_ms(&salt));
+        if let Some(at_ms) =
+            at_ms.filter(|at_ms| Some(*at_ms) != leader.state.certificates.renew_ms(&name))
+        {
+            let entry = CertificateEntry::Renewal { name, salt, at_ms };
+            leader.commit(Message::of(Kind::Certificate, "").with_content(&entry));
+        }
+    }
+}
