@@ -442,5 +442,5 @@ fn only_the_appender_proposes_entries() {
         .into_iter()
         .filter(|(path, code)| !path.contains("/consensus/") && proposes(code));
     let paths: Vec<_> = callers.map(|(path, _)| path).collect();
-    assert_eq!(paths, ["server/replicated_log/pipeline/appender.rs"]);
+    assert_eq!(paths, ["server/replicated_log/appender.rs"]);
 }

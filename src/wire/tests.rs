@@ -157,7 +157,7 @@ fn rewrite_for_teams_as(content_type: &str, content: &Content) -> Result<Content
         "CardChange" => rewrite::<content::home::CardChange>(content),
         "TeamChange" => rewrite::<content::home::TeamChange>(content),
         "HomeRequest" => rewrite::<content::home::HomeRequest>(content),
-        "Home" => rewrite::<content::home::HomeAnswer>(content),
+        "HomeAnswer" => rewrite::<content::home::HomeAnswer>(content),
         "Naming" => rewrite::<content::Naming>(content),
         "People" => rewrite::<content::People>(content),
         "SignOn" => rewrite::<content::login::SignOn>(content),

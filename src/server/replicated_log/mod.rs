@@ -14,6 +14,7 @@
 //! |---|---|
 //! | `engine` | takes the calls of the core |
 //! | `pipeline`, [`forwarding`] | the path of every command: to the leader, into the log, and back to the clients |
+//! | `appender` | the only way into the log, also for the leader's own entries |
 //! | `commands` | one file for each command |
 //! | `queries` | history, statistics, and what else only reads |
 //! | `services` | the requests about search, files, push, mail, certificates and sign-on; their threads are in `workers` |
@@ -38,6 +39,7 @@ use crate::server::core::replays::ReplayKey;
 use crate::server::settings::NodeConfig;
 use crate::server::step::Step;
 
+mod appender;
 mod blocks;
 mod commands;
 mod engine;

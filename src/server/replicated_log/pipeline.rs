@@ -13,6 +13,7 @@ use std::collections::VecDeque;
 
 use self::changes::arrival_of;
 use super::LogEngine;
+use super::appender::{Appender, AppenderNotes};
 use super::commands::{handler_after, handler_of};
 use super::forwarding::{ForwardReceiver, Outgoing};
 use crate::domain::message::ENVELOPE_BYTES;
@@ -25,11 +26,9 @@ use crate::server::core::{Core, Handled, PeerMessage, Request, not_ready};
 use crate::server::step::Step;
 
 mod answers;
-mod appender;
 mod changes;
 
 pub(crate) use answers::Answer;
-pub(crate) use appender::Appender;
 pub(super) use changes::is_late;
 
 /// A session never has more unacknowledged messages than message ids that are remembered.
@@ -40,7 +39,7 @@ const _: () = assert!(WAITING_BYTES_MAX / WAITING_MESSAGE_BYTES < SESSION_IDS_MA
 pub(super) struct Pipeline {
     /// Leader: takes the entries that servers forward.
     intake: ForwardReceiver,
-    pub(super) appender: appender::AppenderNotes,
+    pub(super) appender: AppenderNotes,
     /// The changes that were applied lately.
     recent: changes::RecentChanges,
     /// Entries up to here were acknowledged before they were committed (`--ack leader`).

@@ -13,6 +13,7 @@ use crate::server::{CausalMulticastHandler, MetadataStore, ring::Ring};
 use crate::server::{Design, ServerNode};
 #[cfg(feature = "replicated-log")]
 use {
+    crate::domain::Kind,
     crate::domain::content::{AccountContent, MemberContent, mail::Email},
     crate::server::consensus::raft::LeaderPolicy,
     crate::server::replicated_log::LogEngine,
@@ -133,7 +134,9 @@ impl ServerNode {
     /// connection.
     pub fn change_accounts(&mut self, change: &AccountContent, step: &Step) {
         if let Some((log, _)) = self.parts::<LogEngine>() {
-            log.change_accounts(change, step);
+            let entry = Message::of(Kind::Account, "").with_content(change);
+            let step = &log.clocks.corrected(step);
+            log.appender().append_own(Message { session: Some("operator".into()), ..entry }, step);
         }
     }
 }

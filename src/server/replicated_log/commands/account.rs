@@ -187,14 +187,6 @@ impl LogEngine {
         self.managed_at > known
             || waiting.any(|seq| self.log.log().read(seq).is_none_or(|it| is_change(&it)))
     }
-
-    /// Leader: appends a change of an operator. If the log cannot take it now, it is lost.
-    pub(crate) fn change_accounts(&mut self, change: &AccountContent, step: &Step) {
-        let mut entry = Message::of(Kind::Account, "").with_content(change);
-        entry.session = Some("operator".into());
-        let step = &self.clocks.corrected(step);
-        self.appender().append_own(entry, step);
-    }
 }
 
 /// Refuses a change that no server should apply.

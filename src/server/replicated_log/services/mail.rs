@@ -14,7 +14,7 @@ use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::mail::{Change, MailEntry, NO_LINK};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Account, Overview};
+use crate::server::chat_state::{Account, Overview, People};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Request};
 use crate::server::replicated_log::commands::account::operator_session;
@@ -81,7 +81,14 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             core.author_of(request)?;
             MailEntry::Of(name.into(), Change::Invite { email })
         }
-        R::Delivery { name } => return delivery(engine, core, request, &name),
+        R::Delivery { name } => {
+            let offered = shown(engine, core, "").offered;
+            request.reply(
+                core,
+                &MailAnswer { offered, ..delivery(&engine.storage.people, request, &name)? },
+            );
+            return Ok(());
+        }
         R::Preview => return preview(engine, core, request),
         R::Forgot { email } if shown(engine, core, "").offered => {
             engine.may_forward(session, &msg.message_id)?;
@@ -161,17 +168,12 @@ fn preview(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     Ok(())
 }
 
-fn delivery(engine: &LogEngine, core: &Core, request: Request, name: &str) -> Handled {
-    let people = &engine.storage.people;
+fn delivery(people: &People, request: Request, name: &str) -> Handled<MailAnswer> {
     people.must_be(Role::Admin, request.session).map_err(|denial| denial.of(request.msg))?;
     // The refusal may quote the address, which only its owner sees once the invitation is used.
     let invited = people.account(name).filter(|account| !account.has_owner());
     let refusal = invited.and_then(|account| account.own_address()?.refusal.clone());
-    request.reply(
-        core,
-        &MailAnswer { queued: has_queued_mail(invited), refusal, ..shown(engine, core, "") },
-    );
-    Ok(())
+    Ok(MailAnswer { queued: has_queued_mail(invited), refusal, ..MailAnswer::default() })
 }
 
 fn has_queued_mail(account: Option<&Account>) -> bool {

@@ -1,6 +1,6 @@
 use super::*;
 use crate::domain::Token;
-use crate::server::workers::mail::refusal::{Refusal, SmtpStep};
+use crate::server::workers::mail::refusal::{SmtpFailure, SmtpStep};
 use crate::server::workers::mail::{Mailer, Request};
 
 /// A mail server that fails at `step`, for a reason that is not about one mail. It also `refuses` one address with a reply.
@@ -12,12 +12,12 @@ struct Post {
     closes: usize,
 }
 
-fn reply(step: SmtpStep, reply: &str) -> Refusal {
-    Refusal { step, code: reply[..3].parse().ok(), reason: reply.into() }
+fn reply(step: SmtpStep, reply: &str) -> SmtpFailure {
+    SmtpFailure { step, code: reply[..3].parse().ok(), reason: reply.into() }
 }
 
 impl Service<Mailer> for Post {
-    fn serve(&mut self, request: &Request) -> Result<(), Refusal> {
+    fn serve(&mut self, request: &Request) -> Result<(), SmtpFailure> {
         let Request::Send(attempt) = request else {
             self.closes += 1;
             return Ok(());
@@ -30,7 +30,7 @@ impl Service<Mailer> for Post {
         Ok(())
     }
 
-    fn failure(&self, outcome: Outcome) -> Result<(), Refusal> {
+    fn failure(&self, outcome: Outcome) -> Result<(), SmtpFailure> {
         let text = match outcome {
             Outcome::Temporary => "454 Throttling failure: Maximum sending rate exceeded",
             Outcome::Permanent => "554 5.7.1 Client host rejected: Access denied",
@@ -98,7 +98,7 @@ fn a_refusal_of_the_sender_pauses_all_mails_until_a_setting_changes() {
         let mut play = Play::with_invitations(12, SmtpStep::Text, (0, outcome));
         play.script = Box::new(move |_| outcome);
         play.run_for(40);
-        assert_eq!(play.sent.len(), 6, "after 0, 1, 3, 7, 15 and 31 s");
+        assert_eq!(play.sent.len(), 6 + 1, "attempts after 0, 1, 3, 7, 15 and 31 s, and one close");
         assert_eq!((play.count_queued(), play.engine().services.mail.fault.is_some()), (12, true));
         play.script = Box::new(|_| Outcome::Success);
         play.operate("SETTINGS", json!({"values": {"mail-from": "other@team.test"}}));

@@ -43,7 +43,6 @@ fn with_mentions(trouble: (usize, Outcome)) -> Play<Pusher, Phone> {
     play.ask(&eve, json!({"type": "CLIENT_JOIN", "sender_id": "eve", "content": {"secret": Secret::named("eve")}}));
     for room in ["one", "two"] {
         play.ask(&eve, json!({"type": "JOIN_ROOM", "room_id": room, "content": {}}));
-        play.ask(&bob, json!({"type": "FOLLOW", "room_id": room, "content": {}}));
         play.ask(&eve, json!({"type": "CHAT", "room_id": room, "content": format!("@bob {room}")}));
     }
     play

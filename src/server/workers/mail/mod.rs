@@ -16,7 +16,7 @@ use crate::server::chat_state::store::Read;
 use crate::server::core::Core;
 use crate::server::replicated_log::LogEngine;
 use crate::server::{ServerNode, Step};
-use refusal::{Refusal, SmtpStep, Verdict};
+use refusal::{SmtpFailure, SmtpStep, Verdict};
 pub(super) use smtp::Smtp;
 
 pub(crate) mod refusal;
@@ -99,7 +99,7 @@ fn begin(user: &str, purpose: Purpose, ms: u64, leader: &mut Leader<Mailer>) {
 impl Worker for Mailer {
     type Settings = MailSettings;
     type Request = Request;
-    type Answer = Result<(), Refusal>;
+    type Answer = Result<(), SmtpFailure>;
 
     fn settings(engine: &LogEngine, core: &Core) -> Option<MailSettings> {
         engine.services.settings.mail(core).ok()?
@@ -140,7 +140,7 @@ impl Worker for Mailer {
     ) {
         let Request::Send(attempt) = request else { return };
         self.sending.take_if(|began| *began == attempt.began);
-        let unanswered = || Refusal {
+        let unanswered = || SmtpFailure {
             step: SmtpStep::Text,
             code: None,
             reason: "the attempt has had no result".into(),

@@ -26,14 +26,14 @@ pub(crate) enum SmtpStep {
 
 /// A step that has failed.
 #[derive(Clone, Debug)]
-pub(crate) struct Refusal {
+pub(crate) struct SmtpFailure {
     pub(crate) step: SmtpStep,
     /// That of the reply. `None` if there was no reply, so that the server may have taken the mail.
     pub(crate) code: Option<u16>,
     pub(crate) reason: String,
 }
 
-/// What follows from a [`Refusal`].
+/// What follows from a [`SmtpFailure`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     PauseAll,
@@ -41,7 +41,7 @@ pub(crate) enum Verdict {
     GiveUp,
 }
 
-impl Refusal {
+impl SmtpFailure {
     pub(crate) fn verdict(&self) -> Verdict {
         match (self.step, self.code) {
             (SmtpStep::Compose, _) => Verdict::GiveUp,
@@ -113,7 +113,7 @@ mod tests {
             ("550 5.7.1 message content rejected", GiveUp),
         ] {
             let verdict = |step| {
-                Refusal { step, code: reply[..3].parse().ok(), reason: reply.into() }.verdict()
+                SmtpFailure { step, code: reply[..3].parse().ok(), reason: reply.into() }.verdict()
             };
             let verdicts = [SmtpStep::Session, SmtpStep::Recipient, SmtpStep::Text].map(verdict);
             assert_eq!(verdicts, [PauseAll, expected, expected], "{reply}");

@@ -11,7 +11,7 @@ use lettre::transport::smtp::extension::ClientId;
 use lettre::transport::smtp::{Error, commands};
 use parking_lot::Mutex;
 
-use super::refusal::{Refusal, SmtpStep, Verdict};
+use super::refusal::{SmtpFailure, SmtpStep, Verdict};
 use super::{Mailer, Request};
 use crate::domain::content::mail::{Encryption, Mail, MailSettings, SmtpServer};
 use crate::server::workers::carrier::Client;
@@ -30,9 +30,9 @@ pub(crate) struct Smtp {
     idle: Mutex<Option<SmtpConnection>>,
 }
 
-fn refusal(step: SmtpStep, code: Option<u16>, error: &dyn std::error::Error) -> Refusal {
+fn refusal(step: SmtpStep, code: Option<u16>, error: &dyn std::error::Error) -> SmtpFailure {
     let plain = |c: char| if c.is_ascii_graphic() { c } else { ' ' };
-    Refusal {
+    SmtpFailure {
         step,
         code,
         reason: error.to_string().chars().take(REASON_CHARS_MAX).map(plain).collect(),
@@ -50,7 +50,7 @@ impl Client<Mailer> for Smtp {
         Self { settings: settings.clone(), idle: Mutex::default() }
     }
 
-    fn send(&self, request: &Request) -> Result<(), Refusal> {
+    fn send(&self, request: &Request) -> Result<(), SmtpFailure> {
         let mut kept = self.idle.lock().take();
         let Request::Send(attempt) = request else {
             kept.into_iter().for_each(close);
@@ -67,7 +67,7 @@ impl Client<Mailer> for Smtp {
 
 impl Smtp {
     /// Uses the `kept` connection, unless the server has closed it.
-    fn hand_over(&self, kept: &mut Option<SmtpConnection>, mail: &Mail) -> Result<(), Refusal> {
+    fn hand_over(&self, kept: &mut Option<SmtpConnection>, mail: &Mail) -> Result<(), SmtpFailure> {
         let at = |step| move |error: Error| refusal(step, error.status().map(u16::from), &error);
         let message = message_of(&self.settings, mail)
             .map_err(|error| refusal(SmtpStep::Compose, None, &*error))?;

@@ -28,7 +28,7 @@ const shown = (ask) => ask("MAIL", { kind: "show" }).catch(() => ({}));
  * @param {(answer: Answer) => void} show
  */
 function watcher(node, askAgain, show) {
-  let timer;
+  let timer = 0;
   /** @param {Answer} answer */
   const watch = (answer) => {
     show(answer);
@@ -103,7 +103,7 @@ export function deliveryLine(ask, name, onRefusal = () => {}) {
 export async function invitationPart(ask, name) {
   const email = Object.assign(addressField(), { autocomplete: "off" });
   // A refusal replaces the form's report of success.
-  const { line, refresh } = deliveryLine(ask, name, () => made.querySelector(".outcome").replaceChildren());
+  const { line, refresh } = deliveryLine(ask, name, () => made.querySelector(".outcome")?.replaceChildren());
   const work = () => ask("MAIL", { kind: "invite", name, email: email.value }).then(refresh).then(() => (line.matches(".error") ? "" : "The invitation is on its way."));
   const made = form({ name: "mail-invitation", verb: "Send" }, [labelled("Or mail an invitation to", email)], work);
   return (await shown(ask)).offered ? [made, line] : [];

@@ -23,7 +23,7 @@ use crate::server::step::Step;
 #[derive(Debug, Default)]
 pub(crate) struct AppenderNotes {
     /// The size of blocks that this server proposes as the leader; `None`: [`BLOCK_BYTES`].
-    pub(crate) block_bytes: Option<usize>,
+    pub(super) block_bytes: Option<usize>,
     /// The index of its last [`Conversion`].
     converted: Index,
     epoch: Epoch,
