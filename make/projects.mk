@@ -4,7 +4,7 @@
 PROJECT =
 STAGE =
 
-.PHONY: project projects-check projects-test projects-verdicts projects-bench project-grader
+.PHONY: project projects-check projects-test projects-verdicts projects-bench project-grader course-verdicts
 
 ##@ For students
 
@@ -21,8 +21,11 @@ projects-check: projects-test ## check that each stage of the projects passes th
 projects-test: project-grader ## test the simulator of the Raft project, and the replay page in Chromium
 	$(UNITTEST) course/projects/tests
 
-projects-verdicts: project-grader ## grade a wrong solution for each rule, and the right ones, ROUNDS=1 times; ONLY= selects by name
+projects-verdicts: project-grader ## grade a wrong solution for each clause, and the right ones, ROUNDS=1 times; ONLY= selects by name
 	@python3 -B course/projects/tests/verdicts.py --rounds '$(or $(ROUNDS),1)' "$$ONLY"
+
+course-verdicts: projects-verdicts labs-check ## grade every wrong solution of the course; course-test takes a sample of them
+	@$(COURSE) check-projects '$(or $(ROUNDS),1)' --all
 
 projects-bench: project-grader ## time one Raft with processes and in the simulator
 	@python3 -B course/projects/tests/bench.py

@@ -27,7 +27,8 @@ expect_experiment() {
     grep "$2" ../report || { cat ../report && exit 1; }
 }
 
-expect_todo project PROJECT=node
+# MINE=1 builds the grader from the handout's source, and without it the compiled one runs.
+expect_todo project PROJECT=node MINE=1
 expect_todo project PROJECT=raft
 for lab in framing vector-clock hold-back failure-detector election total-order gossip; do
     expect_todo grade "LAB=$lab"

@@ -18,12 +18,13 @@ override ROOM := $(value ROOM)
 
 RUN = cargo run --quiet --package
 AS_JSON = $(if $(filter-out 0,$(JSON)),--json)
-BIN = bin/$(shell rustc --print host-tuple)
+# Without Rust, a pattern such as x86_64-*linux* names the system.
+BIN = bin/$(shell rustc --print host-tuple 2>/dev/null || echo "$$(uname -m | sed s/arm64/aarch64/)-*$$(uname -s | tr A-Z a-z)*")
 given = $(or $(if $(filter-out 0,$(MINE)),,$(wildcard $(BIN)/$1 $(BIN)/$1.exe)),$(RUN) $1 --)
 member = n$1=127.0.0.1:$(word $1,$(RAFT_PORTS))
 CLUSTER = $(call member,1),$(call member,2),$(call member,3)
 
-.PHONY: labs grade experiment project gossip help textbook
+.PHONY: labs grade experiment project watch gossip help textbook
 
 labs:
 	@$(RUN) course list
@@ -32,6 +33,7 @@ help:
 	@echo 'make labs                  lists the labs'
 	@echo 'make grade LAB=framing     grades a lab'
 	@echo 'make project PROJECT=node  grades a project, node or raft'
+	@echo 'make watch                 plays the stories on your Raft'
 	@echo 'README.md has the other commands, and those that start a chat.'
 
 grade:
@@ -41,8 +43,11 @@ experiment:
 	@$(RUN) textbook-grader --no-default-features --example experiment -- $(call quote,$(LAB)) $(OPTIONS)
 
 project:
-	@$(RUN) project-grader $(call quote,$(PROJECT)) $(STAGE) $(AS_JSON) $(if $(SEED),--seed $(SEED)) $(if $(SEEDS),--seeds $(SEEDS)) \
+	@$(call given,project-grader) $(call quote,$(PROJECT)) $(STAGE) $(AS_JSON) $(if $(SEED),--seed $(SEED)) $(if $(SEEDS),--seeds $(SEEDS)) \
 	  $(if $(ONLY),--only "$$ONLY") $(if $(PROGRAM),--program $(PROGRAM))
+
+watch:
+	@$(call given,project-grader) raft watch $(if $(PROGRAM),--program $(PROGRAM))
 
 textbook total-order textbook-raft node raft:
 	@echo 'Give each of these a terminal: make $@1, make $@2, make $@3 and make $@-client NAME=alice' >&2; exit 1

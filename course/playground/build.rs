@@ -3,11 +3,13 @@
 use std::path::Path;
 use std::{env, fs, io};
 
-const FILES: [&str; 6] = [
+const FILES: [&str; 8] = [
     "raft/src/consensus/mod.rs",
     "raft/src/consensus/durable.rs",
     "raft/src/consensus/election.rs",
     "raft/src/consensus/replication.rs",
+    "raft/src/consensus/reads.rs",
+    "raft/src/consensus/snapshots.rs",
     "raft/src/consensus/tests.rs",
     "gossip/src/plumtree.rs",
 ];

@@ -14,7 +14,13 @@ pub(crate) fn check<'a>(root: &Path, labs: impl Iterator<Item = &'a Lab>) -> Res
     for lab in labs {
         let mut expect = |solution: &str, report: &Report, is_right: bool| {
             let result = report.failure().map_or("passes".to_string(), |(stage, verdict)| {
-                format!("fails {stage}: {}", verdict.message.as_deref().unwrap_or_default())
+                let [property, message] =
+                    [&verdict.property, &verdict.message].map(Option::as_deref);
+                format!(
+                    "fails {stage} ({}): {}",
+                    property.unwrap_or("?"),
+                    message.unwrap_or_default()
+                )
             });
             if is_right {
                 println!("ok    {} / {solution} {result}", lab.name);
@@ -71,10 +77,12 @@ fn all_in_one(root: &Path, lab: &Lab) -> Result<Solution> {
     Ok(solution)
 }
 
-/// The failing run, if the right stage failed with a story and the right words.
+/// The failing run, if the right stage failed with a story, the right rule and the right words.
 fn replay_if_named<'a>(report: &'a Report, wrong: &Wrong) -> Option<&'a str> {
     let (stage, verdict) = report.failure()?;
     let mut texts = [&verdict.property, &verdict.message].into_iter().flatten();
-    let is_named = stage == wrong.stage && texts.any(|text| text.contains(&wrong.says));
+    let is_named = stage == wrong.stage
+        && verdict.rule == wrong.rule
+        && texts.any(|text| text.contains(&wrong.says));
     verdict.replay.as_deref().filter(|_| is_named && !verdict.story.is_empty())
 }

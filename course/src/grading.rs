@@ -31,6 +31,8 @@ pub(crate) struct Bench {
     _lock: File,
     /// The value of [`VARIANT`] for the grader.
     pub(crate) variant: usize,
+    /// The latest solution that has compiled, and its grader. Checking a lab grades one solution many times.
+    built: Option<(Solution, PathBuf)>,
 }
 
 impl Bench {
@@ -41,12 +43,12 @@ impl Bench {
         fs::create_dir_all(&folder)?;
         let lock = File::create(folder.join("lock"))?;
         lock.lock()?;
-        Ok(Bench { root: root.into(), folder, _lock: lock, variant: 0 })
+        Ok(Bench { root: root.into(), folder, _lock: lock, variant: 0, built: None })
     }
 
     /// Runs the stages until one fails, or only the run that `replay` names as (stage, run).
     pub(crate) fn grade(
-        &self,
+        &mut self,
         lab: &Lab,
         solution: &Solution,
         replay: Option<(&str, &str)>,
@@ -63,7 +65,11 @@ impl Bench {
         if stages.is_empty() {
             return Err(format!("{} has no such stage", lab.name).into());
         }
-        let built = self.build(lab, solution)?;
+        let built = match self.built.take().filter(|(latest, _)| latest == solution) {
+            Some((_, grader)) => Ok(grader),
+            None => self.build(lab, solution)?,
+        };
+        self.built = built.as_ref().ok().map(|grader| (solution.clone(), grader.clone()));
         let mut stages_passed = 0;
         if let Ok(grader) = &built {
             for stage in &mut stages {
@@ -75,6 +81,7 @@ impl Bench {
                         self.run(command, Duration::from_secs(lab.seconds))
                     })?;
                 stage.output = if replay.is_some() { output } else { String::new() };
+                let verdict = Verdict { rule: lab.rule_of(&verdict), ..verdict };
                 if !stage.verdict.insert(verdict).passed {
                     break;
                 }

@@ -15,7 +15,8 @@ use crate::{Result, tree};
 /// Files and folders that keep their paths.
 const COPIED: &str = "Cargo.lock LICENSE rustfmt.toml rust-toolchain.toml \
     docs/learn/drawings course/Cargo.toml course/src course/grader \
-    course/projects/Cargo.toml course/projects/src \
+    course/projects/Cargo.toml course/projects/src course/playground/stories \
+    course/playground/src/lecture.rs course/playground/src/page course/playground/src/world \
     src/gateway/web/cluster/colours.css src/gateway/web/cluster/marks.js \
     textbook/src/domain textbook/src/network textbook/src/client textbook/src/error.rs \
     textbook/src/cli.rs textbook/src/main.rs textbook/src/threads.rs textbook/wire \
@@ -26,6 +27,7 @@ const MOVED: &[(&str, &str)] = &[
     ("course/handout", ""),
     ("course/projects/src/node/message.rs", "projects/node/src/message.rs"),
     ("textbook/raft/src/message.rs", "projects/raft/src/message.rs"),
+    ("textbook/raft/src/simulate.rs", "projects/raft/src/simulate.rs"),
 ];
 
 /// The modules of the textbook's server that the labs and the command line need. None has a thread or a lock.
@@ -64,19 +66,28 @@ pub(crate) fn write(root: &Path, labs: &[Lab], folder: &Path) -> Result<()> {
     write_programs(root, folder)
 }
 
-/// Compiles the small programs for this system, into `bin/SYSTEM/`.
+/// Compiles the small programs and the grader of the projects for this system, into `bin/SYSTEM/`.
 fn write_programs(root: &Path, folder: &Path) -> Result<()> {
     let bin = folder.join("bin").join(output("rustc", "--print host-tuple", root)?.trim());
     fs::create_dir_all(&bin)?;
-    let build = "build --quiet --locked --message-format json-render-diagnostics \
-        -p textbook -p textbook-total-order -p textbook-raft -p textbook-gossip";
-    for line in output("cargo", build, root)?.lines() {
-        let event: serde_json::Value = serde_json::from_str(line)?;
-        if let Some(program) = event["executable"].as_str().map(Path::new) {
-            fs::copy(program, bin.join(program.file_name().ok_or("a program has a name")?))?;
-        }
+    let small = "-p textbook -p textbook-total-order -p textbook-raft -p textbook-gossip";
+    // Apart, because the features of the others would make cargo compile the grader a second time.
+    for program in [programs(root, small)?, programs(root, "-p project-grader")?].concat() {
+        fs::copy(&program, bin.join(program.file_name().ok_or("a program has a name")?))?;
     }
     Ok(())
+}
+
+/// Builds the packages that these options of cargo name, and returns the paths of their programs.
+pub(crate) fn programs(root: &Path, packages: &str) -> Result<Vec<PathBuf>> {
+    let build =
+        format!("build --quiet --locked --message-format json-render-diagnostics {packages}");
+    let mut programs = Vec::new();
+    for line in output("cargo", &build, root)?.lines() {
+        let event: serde_json::Value = serde_json::from_str(line)?;
+        programs.extend(event["executable"].as_str().map(PathBuf::from));
+    }
+    Ok(programs)
 }
 
 /// Runs a tool of Rust in `folder`, and returns what it prints.
@@ -119,7 +130,7 @@ fn files(root: &Path, labs: &[Lab]) -> Result<Solution> {
     let package = only_tables(&read(&manifest)?, &["[package]", "[dependencies]", "[lints]"]);
     files.insert(manifest, package);
     files.insert("textbook/src/lib.rs".into(), LIBRARY.into());
-    files.insert(".gitignore".into(), "/target\n/data\n".into());
+    files.insert(".gitignore".into(), "/target\n/data\n__pycache__\n".into());
 
     for lab in labs.iter().filter(|lab| lab.files.iter().all(|file| file.starts_with("textbook"))) {
         files.extend(lab.empty(root)?);
@@ -130,6 +141,10 @@ fn files(root: &Path, labs: &[Lab]) -> Result<Solution> {
         files.insert(path("lab.toml"), format!("wrong = []\n{stages}"));
     }
 
+    for project in ["node", "raft"] {
+        let task = files.entry(format!("projects/{project}/README.md").into()).or_default();
+        *task = task.replace("../../../../docs/", "../../docs/");
+    }
     let page = |name| Path::new("docs/learn").join(name);
     for (name, end) in lessons::LESSONS {
         let text = lessons::shorten(&read(&page(name))?.replace("\r\n", "\n"), *end);

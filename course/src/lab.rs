@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
+use crate::report::Verdict;
 use crate::{Result, markers};
 
 /// The text of each of a lab's files, by its path in the workspace.
@@ -30,6 +31,9 @@ pub(crate) struct Lab {
     pub(crate) seconds: u64,
     #[serde(rename = "stage")]
     pub(crate) stages: Vec<Stage>,
+    /// For each rule of the task, from the first: phrases of the grader that mean that it is broken.
+    #[serde(default)]
+    rules: Vec<Vec<String>>,
     #[serde(default)]
     pub(crate) wrong: Vec<Wrong>,
     #[serde(default)]
@@ -53,7 +57,7 @@ pub(crate) struct Stage {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Wrong {
     pub(crate) name: String,
-    /// The number of the task's rule that it breaks.
+    /// The number of the task's rule that it breaks, which the report must name.
     pub(crate) rule: Option<usize>,
     /// By default the lab's first file.
     file: Option<PathBuf>,
@@ -90,6 +94,16 @@ impl Lab {
         }
         labs.sort_by_key(|lab| lab.order);
         Ok(labs)
+    }
+
+    /// The number of the rule that a verdict is about. The longest phrase decides, as the most exact one.
+    pub(crate) fn rule_of(&self, verdict: &Verdict) -> Option<usize> {
+        let texts = [&verdict.property, &verdict.message].into_iter().flatten();
+        let phrases = (1..)
+            .zip(&self.rules)
+            .flat_map(|(rule, all)| all.iter().map(move |phrase| (rule, phrase)));
+        let found = phrases.filter(|(_, phrase)| texts.clone().any(|text| text.contains(*phrase)));
+        found.max_by_key(|(_, phrase)| phrase.len()).map(|(rule, _)| rule)
     }
 
     /// The lab's files as they are below `folder`.

@@ -61,7 +61,9 @@ fn run(args: &[&str]) -> Result<bool> {
         ["grade", name, ref options @ ..] => return grade(root, find(name)?, options),
         ["check"] | ["check", ""] => return check::check(root, labs.iter()),
         ["check", name] => return check::check(root, [find(name)?].into_iter()),
-        ["check-projects", rounds] => return projects::check(root, rounds.parse().or(Err(USAGE))?),
+        ["check-projects", rounds, ref all @ ..] if matches!(all, [] | ["--all"]) => {
+            return projects::check(root, rounds.parse().or(Err(USAGE))?, !all.is_empty());
+        }
         ["handout", folder] => {
             handout::write(root, &labs, folder.as_ref())?;
             println!("The handout is in {folder}. Begin with its README.md.");

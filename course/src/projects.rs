@@ -13,9 +13,6 @@ use serde::Deserialize;
 use crate::lab::Solution;
 use crate::{Result, tree};
 
-/// Makes the small Raft a core for the simulator.
-const CORE: &str = "course/projects/tests/solutions/small_raft.rs";
-
 /// The mistakes, by project and stage.
 type Projects = BTreeMap<String, BTreeMap<String, Vec<Mistake>>>;
 
@@ -27,6 +24,11 @@ struct Mistake {
     replace: String,
     with: String,
     says: String,
+    /// The rule that the report must name alone.
+    rule: String,
+    /// Only the check of all mistakes builds it.
+    #[serde(default)]
+    is_extra: bool,
 }
 
 impl Mistake {
@@ -46,7 +48,7 @@ fn projects(root: &Path) -> Result<Projects> {
 }
 
 /// Grades the real code and each mistake `rounds` times. The stages run side by side.
-pub(crate) fn check(root: &Path, rounds: usize) -> Result<bool> {
+pub(crate) fn check(root: &Path, rounds: usize, has_extras: bool) -> Result<bool> {
     let target = env::var_os("CARGO_TARGET_DIR").map_or(root.join("target"), PathBuf::from);
     let folder = path::absolute(target.join("projects"))?;
     let build = |package: &str, name: &str, solution: Solution| -> Result<PathBuf> {
@@ -71,24 +73,16 @@ pub(crate) fn check(root: &Path, rounds: usize) -> Result<bool> {
         fs::copy(program(&format!("build/debug/{package}")), program(name))?;
         Ok(program(name))
     };
-    let grader = &build("project-grader", "grader", Solution::new())?;
+    let grader = &crate::handout::programs(root, "-p project-grader")?.remove(0);
     let (projects, mut queues) = (projects(root)?, Vec::new());
     for (project, stages) in &projects {
         let package = if project == "node" { "textbook" } else { "textbook-raft" };
         let server = build(package, package, Solution::new())?;
         for (stage, mistakes) in stages {
-            let (mut real, mut base) = (server.clone(), Solution::new());
-            if stage == "simulation" {
-                base.insert(
-                    "textbook/raft/src/main.rs".into(),
-                    fs::read_to_string(root.join(CORE))?,
-                );
-                real = build(package, "core", base.clone())?;
-            }
-            let mut programs = vec![(real, None)];
-            for mistake in mistakes {
-                let solution = base.clone().into_iter().chain(mistake.apply(root)?).collect();
-                programs.push((build(package, &mistake.name, solution)?, Some(mistake)));
+            let mut programs = vec![(server.clone(), None)];
+            for mistake in mistakes.iter().filter(|mistake| has_extras || !mistake.is_extra) {
+                programs
+                    .push((build(package, &mistake.name, mistake.apply(root)?)?, Some(mistake)));
             }
             queues.push(([project.as_str(), stage], programs));
         }
@@ -112,7 +106,14 @@ fn grade(grader: &Path, stage: [&str; 2], program: &Path, mistake: Option<&Mista
     let report = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     let failure = report.split("Broken property: ").nth(1).unwrap_or_default();
     let (expected, is_right) = match mistake {
-        Some(it) => (format!("{} fails with \"{}\"", it.name, it.says), failure.contains(&it.says)),
+        Some(Mistake { name, says, rule, .. }) => {
+            let names_it =
+                [" ", ".\n"].iter().any(|end| failure.contains(&format!(": Rule {rule}{end}")));
+            (
+                format!("{name} breaks rule {rule} with \"{says}\""),
+                names_it && failure.contains(says),
+            )
+        }
         None => ("real passes".into(), output.status.success()),
     };
     let line = format!("{:>2} s  {} / {expected}", start.elapsed().as_secs(), stage.join(" "));

@@ -14,6 +14,8 @@ pub(crate) struct Verdict {
     pub(crate) property: Option<String>,
     /// How it broke it.
     pub(crate) message: Option<String>,
+    /// The number of the task's rule that it broke, if the failure points to one.
+    pub(crate) rule: Option<usize>,
     /// The shortest run that was found, a sentence for each step.
     #[serde(default)]
     pub(crate) story: Vec<String>,
@@ -84,6 +86,9 @@ impl fmt::Display for Report {
                 property.unwrap_or("?"),
                 message.unwrap_or_default()
             )?;
+            if let Some(rule) = verdict.rule {
+                writeln!(f, "See rule {rule} of the task.")?;
+            }
             if let Some(run) = &verdict.replay {
                 writeln!(f, "\nThis run alone: make grade LAB={} REPLAY={stage}:{run}", self.lab)?;
             }

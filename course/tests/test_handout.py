@@ -2,8 +2,10 @@
 
 import os
 import re
+import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -77,6 +79,14 @@ class Handout(unittest.TestCase):
             terminal = Terminal(self, target)
             terminal.sees("README|NAME=alice")
             subprocess.run(["make", "--dry-run", *terminal.all(r"make ([\w-]+)")], cwd=HANDOUT, check=True, capture_output=True)
+
+    def test_the_skeleton_in_python_is_graded_without_rust(self):
+        tools = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for tool in ("make", "sh", "uname", "sed", "tr"):
+            (tools / tool).symlink_to(shutil.which(tool))
+        command = ["make", "project", "PROJECT=raft", f"PROGRAM={sys.executable} projects/raft/raft.py"]
+        result = subprocess.run(command, cwd=HANDOUT, env={"PATH": tools}, check=False, capture_output=True, text=True)
+        self.assertIn("NotImplementedError: stage 0", result.stdout, result.stderr)
 
     def test_the_first_project(self):
         discovery = f"DISCOVERY={min(free_port(), 65000)}"

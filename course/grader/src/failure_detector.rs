@@ -54,13 +54,32 @@ struct Watched {
     was_heard_late: bool,
 }
 
-fn play(
+type Nodes = [(&'static str, NodeType)];
+
+/// A run that fails is played again at an earlier time. Only code that reads the clock notices that.
+fn play(run: usize, nodes: &Nodes, beats: Beats, story: &mut Story) -> Outcome {
+    let (now, mut again) = (Instant::now(), Story::new());
+    let outcome = play_from(now, run, nodes, beats, story);
+    if outcome.is_err()
+        && let Some(earlier) = now.checked_sub(Duration::from_secs(100))
+    {
+        let _ = play_from(earlier, run, nodes, beats, &mut again);
+        if again != *story {
+            let message = "The same run goes differently at another time. Use the parameter `now`.";
+            return broken("the detector reads no clock", message);
+        }
+    }
+    outcome
+}
+
+fn play_from(
+    start: Instant,
     run: usize,
-    nodes: &[(&'static str, NodeType)],
+    nodes: &Nodes,
     beats: Beats,
     story: &mut Story,
 ) -> Outcome {
-    let (mut rng, start, mut time) = (Rng::with_seed(run as u64), Instant::now(), Duration::ZERO);
+    let (mut rng, mut time) = (Rng::with_seed(run as u64), Duration::ZERO);
     let (mut detector, cm, mut model) =
         (FailureDetector::new("n1"), Recorder::default(), Vec::new());
     for &(id, node_type) in nodes {
@@ -123,6 +142,8 @@ impl Watched {
         if count == 1 && silence < timeout {
             let hint = if self.node_type == Client && silence > FailureDetector::timeout(Server) {
                 "A client has a longer timeout than a server."
+            } else if self.last_heard.is_zero() {
+                "Compare the silence with the whole timeout."
             } else {
                 "The silence counts from the last heartbeat."
             };

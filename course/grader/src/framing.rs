@@ -198,6 +198,7 @@ fn bad_input(run: usize, story: &mut Story) -> Outcome {
         (Ok(_), true) => {
             broken(PROPERTY, "It must be refused, not repaired: the sender wrote something else.")
         }
+        (_, true) if bytes.len() > 4 => broken(PROPERTY, "It must be Error::Invalid."),
         (_, true) => broken(
             PROPERTY,
             "It must be Error::Invalid. A length is checked before its bytes are allocated or awaited.",

@@ -136,6 +136,9 @@ impl<'a> Scene<'a> {
         }
         let what = wanted.first().map_or("nothing", |post| &post.text);
         let message = format!("At the end n0 should have delivered {what}.");
+        if self.out.delivered.len() < wanted.len() {
+            return broken("a post that is spread is delivered and stored", message);
+        }
         broken("each post is delivered once, in the order of its origin", message)
     }
 }

@@ -210,7 +210,11 @@ fn shuffled(seed: usize, copies: usize, story: &mut Story) -> Outcome {
     scene.receive(4, Coordinator(1));
     for (index, &next) in arrivals.iter().enumerate() {
         let ready = log.iter().take_while(|it| arrivals[..=index].contains(it)).count();
-        let property = "an entry is delivered once, as soon as all before it are";
+        let property = if arrivals[..index].contains(&next) {
+            "an entry that arrives again is not delivered again: each is delivered once"
+        } else {
+            "an entry is delivered as soon as all before it are"
+        };
         scene.receive(4, SeqChat(next.clone())).must_have(property, &log[..ready])?;
     }
     Ok(())

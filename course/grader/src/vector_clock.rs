@@ -43,8 +43,9 @@ fn increment(run: usize, story: &mut Story) -> Outcome {
     if ours == clock(expected) {
         return Ok(());
     }
-    let message =
-        format!("It must be {}. A client without an entry has the count 0.", clock(expected));
+    let is_first = expected[0] == 1 && ours.get("alice") == 0;
+    let hint = if is_first { " A client without an entry has the count 0." } else { "" };
+    let message = format!("It must be {}.{hint}", clock(expected));
     broken("a message adds one to its sender's count, and changes nothing else", message)
 }
 
@@ -68,6 +69,9 @@ fn merge(run: usize, story: &mut Story) -> Outcome {
             "a merged clock has seen what either has seen",
             format!("The count of {id} {mistake}."),
         );
+    }
+    if ours.timestamps.values().any(|count| *count == 0) {
+        return broken("no entry is 0", "Two equal clocks would otherwise look different.");
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! Writes the playground's page, or runs its commands natively.
 
+mod lecture;
 #[path = "../../projects/src/replay/page.rs"]
 mod page;
 mod sources;
@@ -21,16 +22,6 @@ const USAGE: &str = "\
 usage: playground run PROGRAM SEED                   obeys the lines of its input, and prints each step as JSON
        playground page MODULE FILE [--without-code]  writes the page around a module of WebAssembly";
 
-const SCRIPTS: [&str; 8] = [
-    include_str!("page/run.js"),
-    include_str!("page/film.js"),
-    include_str!("page/shapes.js"),
-    include_str!("page/network.js"),
-    include_str!("page/logs.js"),
-    include_str!("page/threads.js"),
-    include_str!("page/workbench.js"),
-    include_str!("page/lecture.js"),
-];
 /// A machine that stalls for seconds makes the recorded servers suspect each other.
 const RECORDING_ATTEMPTS: usize = 3;
 
@@ -49,29 +40,8 @@ fn programs() -> [Value; 5] {
         program!("causal", "src/server": "causal_multicast_handler.rs"),
         program!("election", "src/server": "election_module.rs"),
         program!("total-order", "total-order/src": "node.rs", "election.rs", "ordering.rs"),
-        program!("raft", "raft/src/consensus": "mod.rs", "election.rs", "replication.rs"),
+        program!("raft", "raft/src/consensus": "mod.rs", "election.rs", "replication.rs", "reads.rs", "snapshots.rs"),
         program!("gossip", "gossip/src": "plumtree.rs"),
-    ]
-}
-
-macro_rules! story {
-    ($name:literal, $program:literal, $title:literal) => {
-        json!({ "name": $name, "program": $program, "title": $title, "text": include_str!(concat!("../stories/", $name, ".txt")) })
-    };
-}
-
-fn stories() -> [Value; 10] {
-    [
-        story!("threads", "threads", "The threads of a server"),
-        story!("causal", "causal", "Causal multicast"),
-        story!("election", "election", "Election on a ring"),
-        story!("total-order", "total-order", "Total order"),
-        story!("gossip", "gossip", "Gossip"),
-        story!("raft-election", "raft", "Raft: an election"),
-        story!("raft-replication", "raft", "Raft: replication"),
-        story!("raft-split-vote", "raft", "Raft: a split vote"),
-        story!("raft-cut-off-leader", "raft", "Raft: a leader is cut off"),
-        story!("raft", "raft", "Raft: Figure 8"),
     ]
 }
 
@@ -126,14 +96,14 @@ fn write_page(module: &str, file: &str, has_code: bool) -> Result<()> {
     for program in programs.iter_mut().filter(|_| !has_code) {
         program["sources"] = json!({});
     }
-    let mut stories = stories();
+    let mut stories = lecture::stories();
     for story in stories.iter_mut().filter(|story| story["program"] == "threads") {
         story["recording"] = record(story["text"].as_str().unwrap_or_default())?;
     }
     let module = data_encoding::BASE64.encode(&module);
     let data = json!({ "module": module, "programs": programs, "stories": stories });
-    let (style, markup) = (include_str!("page/lecture.css"), include_str!("page/lecture.html"));
-    let html = page::html(&data.to_string(), style, markup, &SCRIPTS.concat());
+    let script = lecture::SCRIPTS.concat();
+    let html = page::html(&data.to_string(), lecture::STYLE, lecture::MARKUP, &script);
     let folder = Path::new(file).parent().map_or(Ok(()), fs::create_dir_all);
     folder.and_then(|()| fs::write(file, html)).map_err(|error| format!("{file}: {error}"))?;
     println!("Open {file} in a browser.");
@@ -158,6 +128,7 @@ mod tests {
             "lose A B",
             "deliver A B A",
             "step",
+            "read A",
             "wait 300",
         ];
         for program in programs() {

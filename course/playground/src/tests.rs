@@ -27,10 +27,11 @@ impl Part {
 }
 
 /// Plays a story with 30 seeds. A scene ends with each part whose caption has the next of `ends`.
-fn plays(program: &str, ends: &[&str]) -> impl Iterator<Item = Vec<Part>> {
+fn plays(name: &str, ends: &[&str]) -> impl Iterator<Item = Vec<Part>> {
     let story =
-        std::fs::read_to_string(format!("{}/stories/{program}.txt", env!("CARGO_MANIFEST_DIR")))
+        std::fs::read_to_string(format!("{}/stories/{name}.txt", env!("CARGO_MANIFEST_DIR")))
             .unwrap();
+    let program = if name.starts_with("raft") { "raft" } else { name };
     (0..30).map(move |seed| {
         let (mut playground, mut part, mut parts) =
             (Playground::default(), Part::default(), Vec::new());
@@ -97,6 +98,27 @@ fn figure_8_replaces_an_entry_that_a_majority_had() {
         assert!(parts.iter().flat_map(Part::leaders).eq(["n1", "n1", "n5", "n1", "n5", "n5"]));
         assert!(parts[3].states.values().all(|state| state["commit"].as_u64() < Some(2)));
         assert!(parts[5].states.values().all(|state| state["commit"] == 3));
+    }
+}
+
+#[test]
+fn a_leader_that_is_cut_off_answers_no_read() {
+    for parts in plays("raft-read", &["no later leader", "keeps waiting", "steps down", "asks n3"])
+    {
+        let notes = [(0, "n1"), (1, "n1"), (2, "n1"), (3, "n3")]
+            .map(|(scene, node)| parts[scene].states[node]["notes"][0].clone());
+        assert_eq!(notes, ["read: Pizza", "read waits", "read refused", "read: Soup"]);
+        assert_eq!(parts[0].logs()[0], "no-op Pizza");
+    }
+}
+
+#[test]
+fn a_follower_catches_up_from_a_snapshot() {
+    for parts in plays("raft-snapshot", &["ends at index 1", "whole history"]) {
+        assert_eq!(parts[0].logs(), ["Soup", "Soup", "Soup", "Soup", "no-op"]);
+        assert!(
+            parts[1].states.values().all(|state| state["snapshot"] == 2 && state["commit"] == 3)
+        );
     }
 }
 

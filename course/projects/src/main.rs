@@ -16,7 +16,8 @@ use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
 
 use harness::{Outcome, Protocol, Stage};
-use raft::simulation;
+// The playground's files find Raft's messages through `crate::`.
+use raft::{message, simulation};
 use replay::Failure;
 use serde_json::{Value, json};
 
@@ -24,18 +25,23 @@ const USAGE: &str = "\
 usage: project-grader PROJECT [STAGE] [--json] [--only WORDS] [--seeds COUNT] [--seed FIRST]
                       [--program PROGRAM [ARGUMENT ...]]
 
-PROJECT is node or raft. Without STAGE, the stages run in order until one fails.
+PROJECT is node or raft. Without STAGE, the stages run in order until one fails. For raft, that
+ends with the stage clients; the STAGE all goes on with simulation, reads and snapshots.
 With --only, STAGE plays just the scenarios whose property has these words.
-The stage simulation of raft runs only if it is named. It takes 200 seeds, or one with --seed.
+With --seed or --seeds, those last three stages run just in the simulator.
+The STAGE watch of raft grades nothing: it writes a page on which your Raft plays the stories.
 Without --program, the grader builds and runs the package PROJECT of a handout.";
+const ALL: &str = "all";
 
 /// The exit code is 0 for a pass, 1 for a failure, and 2 if there is no verdict.
 fn main() -> ExitCode {
     let args: Vec<_> = env::args_os().skip(1).map(|arg| arg.display().to_string()).collect();
     let result = Options::parse(&args).and_then(|options| match options.project {
-        "node" => grade(node::STAGES, &[], &options),
-        "raft" if options.stage == Some(simulation::NAME) => simulate(&options),
-        "raft" => grade(raft::STAGES, &[simulation::NAME], &options),
+        "node" => grade(node::STAGES, &options, with_processes),
+        "raft" if options.stage == Some("watch") => {
+            raft::watch::write(&options.program()?, &runs())
+        }
+        "raft" => grade(raft::STAGES, &options, raft_stage),
         _ => Err(USAGE.into()),
     });
     match result {
@@ -53,6 +59,8 @@ struct Options<'a> {
     as_json: bool,
     only: &'a str,
     seeds: RangeInclusive<u64>,
+    /// Whether the command line names the seeds.
+    has_seeds: bool,
     program: Option<&'a [String]>,
 }
 
@@ -79,13 +87,16 @@ impl Options<'_> {
             return Err(USAGE.into());
         }
         let stage = words.get(1).copied();
-        if first.or(count).is_some() && stage != Some(simulation::NAME) {
-            return Err("only the stage simulation has seeds".into());
+        let (has_seeds, usual) =
+            (first.or(count).is_some(), stage.and_then(simulation::seed_count));
+        if has_seeds && usual.is_none() {
+            return Err("only the stages simulation, reads and snapshots have seeds".into());
         }
-        if !only.is_empty() && stage.is_none_or(|stage| stage == simulation::NAME) {
-            return Err("--only needs a STAGE that has scenarios".into());
+        let is_whole = |stage| [ALL, simulation::STAGE.name].contains(&stage);
+        if !only.is_empty() && (has_seeds || stage.is_none_or(is_whole)) {
+            return Err("--only needs a STAGE that has scenarios, and no seeds".into());
         }
-        let count = count.unwrap_or(if first.is_some() { 1 } else { simulation::SEEDS });
+        let count = count.or(usual.filter(|_| first.is_none())).unwrap_or(1);
         let first = first.unwrap_or(1);
         Ok(Options {
             project: words[0],
@@ -93,6 +104,7 @@ impl Options<'_> {
             as_json,
             only,
             seeds: first..=first + count - 1,
+            has_seeds,
             program,
         })
     }
@@ -126,41 +138,71 @@ fn runs() -> PathBuf {
     env::var_os("CARGO_TARGET_DIR").map_or("target".into(), PathBuf::from).join("runs")
 }
 
-/// Grades with processes. `others` names the project's remaining stages.
-fn grade<M: Protocol>(stages: &[Stage<M>], others: &[&str], options: &Options) -> Outcome<bool> {
-    let names: Vec<_> = stages.iter().map(|stage| stage.name).collect();
-    if options.stage.is_some_and(|name| !names.contains(&name)) {
-        return Err(format!("STAGE must be one of: {}", [&names, others].concat().join(", ")));
+/// Runs the chosen stages until one fails. `play` returns the failure of one stage.
+fn grade<M: Protocol>(
+    stages: &[Stage<M>],
+    options: &Options,
+    play: fn(&Stage<M>, &[String], &Options) -> Outcome<Option<Failure>>,
+) -> Outcome<bool> {
+    // Grades from before the stages 0 and 5 to 7 existed stay comparable: those count only on request.
+    let counts = |stage: &Stage<M>| match options.stage {
+        Some(name) => name == stage.name || name == ALL,
+        None => stage.number > 0 && simulation::seed_count(stage.name).is_none(),
+    };
+    if !stages.iter().any(counts) {
+        let names: Vec<_> = stages.iter().map(|stage| stage.name).collect();
+        return Err(format!("STAGE must be one of: {}, {ALL}", names.join(", ")));
     }
-    let program = options.program()?;
-    let (mut stages_passed, mut failure) = (Vec::new(), None);
-    for stage in stages.iter().filter(|stage| options.stage.is_none_or(|name| name == stage.name)) {
-        let mut scenarios = stage.scenarios.to_vec();
-        scenarios.retain(|(_, property, _)| property.contains(options.only));
-        if scenarios.is_empty() {
-            return Err(format!("no property of {} has the words {:?}", stage.name, options.only));
+    let has_processes = |stage: &Stage<M>| counts(stage) && !stage.scenarios.is_empty();
+    let needs_frames =
+        stages.iter().any(has_processes) && options.only.is_empty() && !options.has_seeds;
+    let (program, mut stages_passed) = (options.program()?, Vec::new());
+    for stage in stages.iter().filter(|stage| counts(stage) || stage.number == 0 && needs_frames) {
+        if let Some(failure) = play(stage, &program, options)? {
+            return Ok(options.conclude(&stages_passed, Some(failure)));
         }
-        let verdicts = stage.grade(&scenarios, &program, &runs());
-        let verdicts = verdicts.map_err(|error| format!("cannot prepare a run: {error}"))?;
-        for ((_, property, _), verdict) in scenarios.iter().zip(&verdicts) {
-            options.print_verdict(stage.name, property, verdict.is_none());
-        }
-        failure = verdicts.into_iter().flatten().next();
-        if failure.is_some() {
-            break;
-        }
-        stages_passed.extend(options.only.is_empty().then_some(stage.name));
+        let is_part = !options.only.is_empty() || options.has_seeds && has_processes(stage);
+        stages_passed.extend((counts(stage) && !is_part).then_some(stage.name));
     }
-    Ok(options.conclude(&stages_passed, failure))
+    Ok(options.conclude(&stages_passed, None))
 }
 
-fn simulate(options: &Options) -> Outcome<bool> {
-    let failure = simulation::grade(&options.program()?, options.seeds.clone(), &runs());
-    let failure = failure.map_err(|error| format!("cannot prepare a run: {error}"))?;
-    let (first, last) = options.seeds.clone().into_inner();
-    let property = format!("{} (seeds {first} to {last})", simulation::PROPERTY);
-    options.print_verdict(simulation::NAME, &property, failure.is_none());
-    Ok(options.conclude(failure.is_none().then_some(simulation::NAME).as_slice(), failure))
+fn with_processes<M: Protocol>(
+    stage: &Stage<M>,
+    program: &[String],
+    options: &Options,
+) -> Outcome<Option<Failure>> {
+    let mut scenarios = stage.scenarios.to_vec();
+    scenarios.retain(|(_, property, _)| property.contains(options.only));
+    if scenarios.is_empty() && !options.only.is_empty() {
+        return Err(format!("no property of {} has the words {:?}", stage.name, options.only));
+    }
+    let verdicts = stage.grade(&scenarios, program, &runs());
+    let verdicts = verdicts.map_err(|error| format!("cannot prepare a run: {error}"))?;
+    for ((_, property, _), verdict) in scenarios.iter().zip(&verdicts) {
+        options.print_verdict(stage.name, property, verdict.is_none());
+    }
+    Ok(verdicts.into_iter().flatten().min_by_key(Failure::rank))
+}
+
+/// The simulator comes first, because it names the very step of a mistake.
+fn raft_stage(
+    stage: &raft::Stage,
+    program: &[String],
+    options: &Options,
+) -> Outcome<Option<Failure>> {
+    if let Some(count) = simulation::seed_count(stage.name).filter(|_| options.only.is_empty()) {
+        let seeds = if options.has_seeds { options.seeds.clone() } else { 1..=count };
+        let property =
+            format!("{} (seeds {} to {})", simulation::PROPERTY, seeds.start(), seeds.end());
+        let failure = simulation::grade(stage, program, seeds, &runs());
+        let failure = failure.map_err(|error| format!("cannot prepare a run: {error}"))?;
+        options.print_verdict(stage.name, &property, failure.is_none());
+        if failure.is_some() || options.has_seeds {
+            return Ok(failure);
+        }
+    }
+    with_processes(stage, program, options)
 }
 
 /// Builds the student's package, and returns the path of its program.

@@ -2,6 +2,7 @@
 
 import re
 import subprocess
+import sys
 import tempfile
 import unittest
 from dataclasses import replace
@@ -27,6 +28,35 @@ class Grader(unittest.TestCase):
     def test_unsafe_rafts_fail_with_processes_and_in_the_simulator(self):
         verdicts = judge_all("commits-with-one|half-is|heartbeat-clears|leader-does-not-save|replication counts-old|prints-between")
         self.assertEqual(verdicts, [True] * 10)
+
+    def test_the_later_stages_and_framing_name_the_rule(self):
+        pattern = "simulation (reads-at-once|installs-an-old|commits-its-log)|snapshots install-never|framing reads-a-frame"
+        self.assertEqual(judge_all(pattern), [True] * 5)
+
+    def test_a_short_read_fails_as_framing_in_a_later_stage(self):
+        failure = RAFT["reads-a-frame-once"].grade(self.folder, "persistence")
+        self.assertEqual((failure["stage"], failure["rule"]), ("framing", "Rule 0.1."))
+
+    def test_the_report_shows_the_wrong_answer_and_no_forgotten_term(self):
+        diagram = RAFT["refuses-a-repeated-request"].grade(self.folder, "simulation")["diagram"]
+        self.assertRegex(diagram.rsplit("REQUEST_VOTE", 1)[1], r"VOTE term \d+, granted false")
+        diagram = RAFT["keeps-no-term"].grade(self.folder, "persistence", "--only", "the vote survive")["diagram"]
+        self.assertRegex(diagram, r"n1: \w+, term \d\d?,")
+
+    def test_a_few_lines_take_each_skeleton_through_its_first_stage(self):
+        frames = [
+            'size = int.from_bytes(head := stream.read(4), "big")\n    body = stream.read(size) if size <= 1 << 20 else b""\n'
+            "    return json.loads(body) if len(head) == 4 and len(body) == size else None",
+            'body = json.dumps(message).encode()\n    return len(body).to_bytes(4, "big") + body',
+        ]
+        confirm = 'if message["message_type"] == "JOIN_ROOM": connection.sendall(encode_frame(self.message("JOIN_ROOM", message["room_id"])))'
+        for project, stage, answer in [("node", "connections", confirm), ("raft", "framing", 'return {"type": "STATUS", "term": 0, "leader": None}')]:
+            source, program = (TASKS / project / f"{project}.py").read_text(), Path(self.folder, "skeleton.py")
+            for lines in [*frames, answer]:
+                source = source.replace(re.search("raise NotImplementedError.*", source)[0], lines)
+            program.write_text(source)
+            result = subprocess.run([GRADER, project, stage, "--program", sys.executable, program], cwd=self.folder, check=False, capture_output=True, text=True)
+            self.assertEqual(result.returncode, 0, result.stdout)
 
     def test_a_right_core_passes(self):
         self.assertIsNone(RAFT["right-pipelines"].grade(self.folder, "simulation", "--seeds", "12"))

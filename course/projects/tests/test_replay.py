@@ -1,11 +1,14 @@
 """The page of a failed run, opened from its file in a browser."""
 
+import os
+import subprocess
+import sys
 import tempfile
 import unittest
 from dataclasses import replace
 from pathlib import Path
 
-from verdicts import variants
+from verdicts import GRADER, variants
 
 from tests.harness.browser import Browser
 
@@ -51,6 +54,24 @@ class Replay(unittest.TestCase):
         self.page.wait_for("#step", "n2 → dave: CHAT 'Yes'")
         self.page.wait_for("[data-name=n2]", "bob: 1")
         self.page.wait_for("[data-name=n2]", "held back 'Good' {alice: 2, bob: 1}")
+
+    def watch(self, variant):
+        program = Path(self.folder, "watched.py")
+        program.write_text(variant.source())
+        command = [GRADER, "raft", "watch", "--program", sys.executable, "-S", program]
+        return subprocess.run(command, env={**os.environ, "CARGO_TARGET_DIR": self.folder}, check=False, capture_output=True, text=True).stdout
+
+    def test_a_students_raft_plays_the_stories_and_a_difference_is_said(self):
+        output = self.watch(variants("raft")["commits-with-one-follower"])
+        self.assertRegex(output, r"(?s)raft-election: as the captions say.*raft-replication: differs.*raft-read: ends after")
+        page = Path(self.folder, "runs/watch.html").as_uri()
+        self.page.go(f"{page}#story=raft-replication&step=5")
+        self.page.wait_for("#caption", "Yours differs from “n1 log: 2 Pizza uncommitted”")
+        self.assertEqual(self.watch(variants("raft")["right-complete"]).count("as the captions say"), 7)
+        self.page.go(f"{page}?again#story=raft-snapshot&step=10")
+        self.page.wait_for("[data-part='n5 log']", "snap")
+        self.page.wait_for("[data-part=n1]", "leader")
+        self.page.screenshot("watch")
 
     def test_a_students_text_stays_text(self):
         text = "</script><img src=x>"

@@ -1,4 +1,4 @@
-"""Grades the variants of the solutions in Python: the right ones must pass, and each wrong one must fail in the stage of its rule."""
+"""Grades the variants of the solutions in Python: the right ones must pass, and the report on each wrong one must name its rule."""
 
 import argparse
 import json
@@ -23,21 +23,31 @@ class Variant:
     project: str
     name: str
     changes: list  # Pairs of a text of the solution and its replacement.
-    rule: str = ""  # The rule of PROTOCOL.md that it breaks. Without one it is right.
+    solution: str = ""  # The file that it changes, without its ending.
+    rule: str = ""  # The rule of PROTOCOL.md that it breaks, and that the report must name alone. Without one it is right.
+    stage: str = ""  # The stage that must fail it, if that is not the stage of its rule.
     says: str = ""  # A part of the report, where that is always the same.
     only: str = ""  # Words of the scenario that must fail it. Without them the whole stage is played.
-    simulated: bool = False  # The simulator must fail it too.
+    simulated: bool | str = False  # The simulator must fail it too. A text is the rule that the simulator names instead.
 
     def source(self):
-        source = (HERE / f"solutions/{self.project}.py").read_text()
+        source = (HERE / f"solutions/{self.solution}.py").read_text()
         for old, new in self.changes:
             assert source.count(old) == 1, f"{self.name}: {old}"
             source = source.replace(old, new)
         return source
 
     def stages(self):
-        names = re.findall(r"^## \d\. `(.+)`", (TASKS / self.project / "README.md").read_text(), re.MULTILINE)
-        return [names[int(self.rule[0]) - 1], *["simulation"] * self.simulated] if self.rule else names
+        names = stage_names(self.project)
+        if not self.rule:
+            return [name for number, name in names.items() if self.solution != "raft" or number <= "5"]
+        return [self.stage or names[self.rule[0]], *["simulation"] * bool(self.simulated)]
+
+    def arguments(self, stage):
+        """The stages after Raft's fifth have seeds of their own."""
+        if stage == "simulation" and self.rule >= "6":
+            return [stage_names(self.project)[self.rule[0]], "--seeds", "60"]
+        return [stage, "--only", self.only if stage == self.stages()[0] else ""]
 
     def grade(self, folder, *arguments, wrapper=()):
         """The grader's failure, or None."""
@@ -48,19 +58,28 @@ class Variant:
         return json.loads(output.stdout)["failure"]
 
 
+def stage_names(project):
+    """By their numbers."""
+    return dict(re.findall(r"^## (\d)\. `(.+)`", (TASKS / project / "README.md").read_text(), re.MULTILINE))
+
+
 def variants(project):
-    tables = tomllib.loads((HERE / f"solutions/{project}.toml").read_text())
-    return {name: Variant(project, name, **table) for name, table in tables.items()}
+    files = sorted(HERE.glob(f"solutions/{project}*.toml"))
+    tables = [(name, file.stem, table) for file in files for name, table in tomllib.loads(file.read_text()).items()]
+    assert len({name for name, _, _ in tables}) == len(tables), "two variants have one name"
+    return {name: Variant(project, name, solution=solution, **table) for name, solution, table in tables}
 
 
 def judge(variant, stage):
     """Prints a line, and returns whether the verdict is the expected one."""
     start = time.monotonic()
-    says, only = (variant.says, variant.only) if stage == variant.stages()[0] else ("", "")
+    is_first = stage == variant.stages()[0]
+    says = variant.says if is_first else ""
+    rule = variant.rule if is_first or isinstance(variant.simulated, bool) else variant.simulated
     with tempfile.TemporaryDirectory() as folder:
-        failure = variant.grade(folder, stage, "--only", only)
-    is_right = bool(variant.rule) and says in failure["message"] if failure else not variant.rule
-    verdict = " ".join(failure["message"].split()) if failure else "passes"
+        failure = variant.grade(folder, *variant.arguments(stage))
+    is_right = re.findall(r"\d+\.\d+", failure["rule"]) == [rule] and says in failure["message"] if failure else not rule
+    verdict = " ".join([failure["rule"], *failure["message"].split()]) if failure else "passes"
     details = f"{failure['property']}\n{failure['diagram']}" if failure and not is_right else ""
     line = f"{time.monotonic() - start:2.0f} s  {variant.project} {stage} {variant.name}: {verdict}"
     print(f"{'ok' if is_right else 'WRONG':6}{line}\n{details}", end="", flush=True)

@@ -22,6 +22,8 @@ pub(super) const LESSONS: &[(&str, Option<&str>)] = &[
     ("recovery.md", None),
     ("clocks.md", None),
     ("consistency.md", None),
+    ("linearizable-reads.md", None),
+    ("snapshots.md", None),
     ("gossip.md", None),
     ("answers.md", None),
     ("terms.md", None),

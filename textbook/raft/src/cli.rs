@@ -22,6 +22,7 @@ usage: textbook-raft server ID [OPTIONS]
   --cluster ID=IP:PORT,...  all servers (default: n1 to n3 at 127.0.0.1:7301 to 7303)
   --port PORT               listen on this port of 127.0.0.1 instead, behind a proxy
   --data FOLDER             where the log is (default: data/textbook-raft/ID)
+  --keep COUNT              keep only the latest 1 to 32 messages, and compact the log
   --ntp HOST:PORT,...       time servers, tried in this order (default: none)
   --clock-skew SECONDS      start with a clock that is wrong, by at most 32767 s
 
@@ -85,6 +86,7 @@ fn parse(args: &[String]) -> Result<Command> {
                     .remove("--data")
                     .unwrap_or(&format!("data/textbook-raft/{id}"))
                     .into(),
+                keep: options.remove("--keep").map(keep).transpose()?,
                 time_servers: time_servers.map(String::from).collect(),
                 clock_skew_seconds: value(options.remove("--clock-skew").unwrap_or("0"))?,
             })
@@ -96,6 +98,12 @@ fn parse(args: &[String]) -> Result<Command> {
 
 fn value<T: FromStr>(text: &str) -> Result<T> {
     text.parse().map_err(|_| misuse(&format!("`{text}` is not a valid value")))
+}
+
+/// A snapshot with more of the longest texts would not fit a frame.
+fn keep(text: &str) -> Result<usize> {
+    let count = text.parse().ok().filter(|count| (1..=32).contains(count));
+    count.ok_or_else(|| misuse("--keep takes a number from 1 to 32"))
 }
 
 fn misuse(reason: &str) -> Error {
@@ -123,6 +131,7 @@ mod tests {
             ("server n4", "n4 is not in --cluster"),
             ("server n1 --port", "a value for each option"),
             ("server n1 --port 70000", "`70000` is not"),
+            ("server n1 --keep 0", "from 1 to 32"),
             ("client alice --data x", "unknown option --data"),
             ("client alice --cluster a=127.0.0.1:1,a=127.0.0.1:2", "twice"),
         ] {

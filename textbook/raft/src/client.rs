@@ -91,17 +91,23 @@ impl<W: Write> Client<W> {
     }
 
     fn show_new_messages(&mut self) -> Result<()> {
-        while let Body::Messages { posts } = self.call(Body::Read { after: self.position })?
-            && !posts.is_empty()
-        {
+        loop {
+            let posts = match self.call(Body::Read { after: self.position })? {
+                Body::Messages { posts } if !posts.is_empty() => posts,
+                Body::Forgotten { up_to } if up_to > self.position => {
+                    writeln!(self.screen, "* the messages up to {up_to} are no longer kept")?;
+                    self.position = up_to;
+                    continue;
+                }
+                _ => return Ok(()),
+            };
             for Post { client, text, time, .. } in posts {
-                self.position += 1;
+                self.position = self.position.saturating_add(1);
                 let (author, _) = client.rsplit_once('#').unwrap_or((&client, ""));
                 let (h, m, s) = (time / 3_600_000 % 24, time / 60_000 % 60, time / 1000 % 60);
                 writeln!(self.screen, "{} {h:02}:{m:02}:{s:02} {author}: {text}", self.position)?;
             }
         }
-        Ok(())
     }
 
     fn show_status(&mut self) -> io::Result<()> {

@@ -1,8 +1,10 @@
 //! The file `log.jsonl`: one [`Record`] on each line.
 
+mod compaction;
+
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use textbook::error::{Error, Result};
 
@@ -10,6 +12,7 @@ use crate::consensus::{Durable, Record};
 
 pub(crate) struct Disk {
     file: File,
+    folder: PathBuf,
 }
 
 impl Disk {
@@ -31,12 +34,12 @@ impl Disk {
         if cfg!(unix) {
             File::open(folder)?.sync_all()?; // The name of a new file is part of its folder.
         }
-        Ok((Disk { file }, durable))
+        Ok((Disk { file, folder: folder.into() }, durable))
     }
 
     /// Returns when the records would survive a power cut. One sync serves all of them.
     pub(crate) fn append(&mut self, records: &[Record]) -> Result<()> {
-        for record in records {
+        for record in self.compact(records)? {
             self.file.write_all((serde_json::to_string(record)? + "\n").as_bytes())?;
         }
         if !records.is_empty() {

@@ -9,6 +9,9 @@
 //! 5. [`disk`] and [`textbook_wire`]: the log file, and frames.
 //! 6. [`server`]: the threads, with [`failover`] and [`time_sync`] beside them.
 //! 7. [`client`]: the other end.
+//!
+//! Files named `reads`, `snapshots` and `compaction` are extensions: skip them at first.
+//! [`simulate`] and [`simulated_node`] connect a node to the simulator of the course's grader.
 
 mod cli;
 mod client;
@@ -19,10 +22,19 @@ mod message;
 mod message_storage;
 mod node;
 mod server;
+mod simulate;
+mod simulated_node;
 #[cfg(test)]
 mod simulation;
 mod time_sync;
 
-fn main() -> std::process::ExitCode {
+use std::process::ExitCode;
+
+fn main() -> ExitCode {
+    if std::env::args_os().skip(1).eq(["simulate"]) {
+        let Err(error) = simulate::run(simulated_node::start) else { return ExitCode::SUCCESS };
+        eprintln!("textbook-raft: {error}");
+        return ExitCode::FAILURE;
+    }
     cli::main()
 }

@@ -1,5 +1,7 @@
 //! What servers and clients say. The fields are those of Figure 2 in the Raft paper.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 /// One JSON object, such as `{"from":"n2","type":"VOTE","term":3,"granted":true}`.
@@ -40,6 +42,18 @@ pub(crate) enum Body {
     Status { term: u64, leader: Option<String> },
     /// The request is refused, and would be refused again.
     Error { reason: String },
+
+    // Only linearizable reads and snapshots need the rest.
+    /// As READ, but the answer has every message that was confirmed before the request.
+    ReadLatest { after: usize },
+    /// The leader asks whether its term is still the latest.
+    Probe { term: u64, round: u64 },
+    /// The answer. A refusal has the round 0.
+    Probed { term: u64, round: u64 },
+    /// Replaces entries that the leader has discarded. The answer is APPENDED.
+    InstallSnapshot { term: u64, snapshot: Snapshot },
+    /// Answers a read: the chat no longer has the messages up to this position.
+    Forgotten { up_to: usize },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,14 +85,36 @@ pub(crate) struct Post {
     pub(crate) time: i64,
 }
 
+/// The chat after applying the entries up to `last_index`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Snapshot {
+    pub(crate) last_index: usize,
+    /// The term of the entry at `last_index`.
+    pub(crate) last_term: u64,
+    /// The number of messages before `posts`.
+    pub(crate) forgotten: usize,
+    pub(crate) posts: Vec<Post>,
+    pub(crate) clients: BTreeMap<String, Latest>,
+}
+
+/// A client's latest message in the chat.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Latest {
+    pub(crate) seq: u64,
+    pub(crate) position: usize,
+}
+
 impl Body {
-    /// The sender's term, if this is one of Raft's four messages.
+    /// The sender's term, if this is a message between servers.
     pub(crate) fn term(&self) -> Option<u64> {
         match self {
             Body::RequestVote { term, .. }
             | Body::Vote { term, .. }
             | Body::AppendEntries(AppendEntries { term, .. })
-            | Body::Appended { term, .. } => Some(*term),
+            | Body::Appended { term, .. }
+            | Body::Probe { term, .. }
+            | Body::Probed { term, .. }
+            | Body::InstallSnapshot { term, .. } => Some(*term),
             _ => None,
         }
     }

@@ -3,6 +3,8 @@
 //! Every server applies the same entries in the same order, and so has the same chat. Nothing here
 //! is written to disk, because a restarted server applies its log again.
 
+mod snapshots;
+
 use std::collections::BTreeMap;
 
 use crate::message::Post;
@@ -15,6 +17,8 @@ pub(crate) type PostId = (String, u64);
 
 #[derive(Default)]
 pub(crate) struct MessageStorage {
+    /// The number of messages before `messages`. It stays 0 without `--keep`.
+    forgotten: usize,
     messages: Vec<Post>,
     message_index: BTreeMap<PostId, usize>,
 }
@@ -26,12 +30,12 @@ impl MessageStorage {
     pub(crate) fn apply(&mut self, post: &Post) -> usize {
         *self.message_index.entry((post.client.clone(), post.seq)).or_insert_with(|| {
             self.messages.push(post.clone());
-            self.messages.len()
+            self.forgotten + self.messages.len()
         })
     }
 
     pub(crate) fn page_after(&self, position: usize) -> Vec<Post> {
-        self.messages.iter().skip(position).take(PAGE_MAX).cloned().collect()
+        self.messages.iter().skip(position - self.forgotten).take(PAGE_MAX).cloned().collect()
     }
 }
 

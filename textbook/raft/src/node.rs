@@ -1,5 +1,8 @@
 //! A whole server without its threads: Raft, the chat, and the clients that wait.
 
+mod reads;
+mod snapshots;
+
 use std::collections::BTreeMap;
 use std::mem;
 
@@ -17,6 +20,9 @@ pub(crate) struct Node<C> {
     /// Found by the message, not by its index: a later leader may put another entry there.
     waiting: BTreeMap<PostId, C>,
     answers: Vec<(C, Body)>,
+    reads: Vec<reads::Read<C>>,
+    /// The value of `--keep`.
+    pub(crate) keep: Option<usize>,
 }
 
 /// What the node wants done. `records` must be synced before anything is sent.
@@ -29,8 +35,10 @@ pub(crate) struct Output<C> {
 
 impl<C> Node<C> {
     pub(crate) fn new(raft: Raft) -> Node<C> {
-        let storage = MessageStorage::default();
-        Node { raft, storage, last_applied: 0, waiting: BTreeMap::new(), answers: Vec::new() }
+        let storage = MessageStorage::restore(raft.durable.snapshot());
+        let (last_applied, (waiting, answers, reads)) =
+            (raft.durable.snapshot().last_index, Default::default());
+        Node { raft, storage, last_applied, waiting, answers, reads, keep: None }
     }
 
     /// Takes a client's request. `time` is the time of day.
@@ -48,24 +56,29 @@ impl<C> Node<C> {
                 }
             }
             // Any server answers. Its chat may lag, but is always a prefix of the true one.
-            Body::Read { after } => Body::Messages { posts: self.storage.page_after(after) },
+            Body::Read { after } => self.storage.read(after),
+            Body::ReadLatest { after } => return self.read_latest(after, client),
             Body::GetStatus => Body::Status { term: self.raft.durable.term(), leader },
-            _ => Body::Error { reason: "expected POST, READ or GET_STATUS".into() },
+            _ => Body::Error { reason: "expected POST, READ, READ_LATEST or GET_STATUS".into() },
         };
         self.answers.push((client, answer));
     }
 
     /// Applies what has been committed, and hands over all that has become due.
     pub(crate) fn take_output(&mut self) -> Output<C> {
+        self.load_newer_snapshot();
         let count = self.raft.commit_index.saturating_sub(self.last_applied);
         for entry in self.raft.durable.entries_after(self.last_applied).take(count) {
             self.last_applied += 1;
             let Some(post) = &entry.post else { continue };
-            let position = self.storage.apply(post);
-            if let Some(client) = self.waiting.remove(&(post.client.clone(), post.seq)) {
+            let waiting = self.waiting.remove(&(post.client.clone(), post.seq));
+            let position = (!self.storage.is_superseded(post)).then(|| self.storage.apply(post));
+            if let Some((client, position)) = waiting.zip(position) {
                 self.answers.push((client, Body::Posted { seq: post.seq, position }));
             }
         }
+        self.compact();
+        self.answer_reads();
         if !self.raft.is_leader() {
             // Their entries may yet be committed, or not. A repeat is right in both cases.
             for client in mem::take(&mut self.waiting).into_values() {

@@ -48,6 +48,7 @@ pub(crate) struct Config {
     pub(crate) address: SocketAddr,
     pub(crate) peers: Addresses,
     pub(crate) data: PathBuf,
+    pub(crate) keep: Option<usize>,
     pub(crate) time_servers: Vec<String>,
     pub(crate) clock_skew_seconds: i16,
 }
@@ -62,7 +63,7 @@ struct Server {
 
 /// Starts the threads, which run until the process ends. Returns the address of the server.
 pub(crate) fn start(config: Config) -> Result<SocketAddr> {
-    let Config { id, address, peers, data, time_servers, clock_skew_seconds } = config;
+    let Config { id, address, peers, data, keep, time_servers, clock_skew_seconds } = config;
     let occupied = |error| io::Error::other(format!("cannot listen on {address}: {error}"));
     let listener = TcpListener::bind(address).map_err(occupied)?;
     let time_socket = UdpSocket::bind(address).map_err(occupied)?;
@@ -75,6 +76,7 @@ pub(crate) fn start(config: Config) -> Result<SocketAddr> {
     let settings =
         Settings { id: id.clone(), peers: peers.keys().cloned().collect(), batch: BATCH_MAX, seed };
     let node = Mutex::new(Node::new(Raft::new(settings, durable)));
+    node.lock().keep = keep;
     let (wake_log_writer, wakeups) = bounded(1);
     let server =
         Arc::new(Server { id, node, clock: Clock::new(clock_skew_seconds), wake_log_writer });
@@ -188,6 +190,9 @@ fn describe(record: &Record) -> String {
             let text = entry.post.as_ref().map_or("no-op".into(), |it| format!("{:?}", it.text));
             format!("appends entry {index} of term {}: {text}", entry.term)
         }
+        Record::Snapshot { snapshot, .. } => {
+            format!("saves a snapshot up to entry {}", snapshot.last_index)
+        }
     }
 }
 
@@ -205,6 +210,7 @@ pub(crate) mod tests {
             address: ([127, 0, 0, 1], 0).into(),
             peers: Addresses::new(),
             data: folder.path().into(),
+            keep: None,
             time_servers: Vec::new(),
             clock_skew_seconds: 0,
         };

@@ -25,10 +25,11 @@ const LEGENDS = {
   raft: `${TIMER_LEGEND} Filled entries are committed. ✓: the leader has the acknowledgement.`,
 };
 
-/** @type {{module: string, programs: {name: string, sources: Record<string, string>}[], stories: import("./run.js").Story[]}} */
+/** @type {{module?: string, programs: {name: string, sources: Record<string, string>}[], stories: import("./run.js").Story[]}} */
 const { module, programs, stories } = pageData();
-const { instance } = await WebAssembly.instantiate(Uint8Array.from(atob(module), (byte) => byte.charCodeAt(0)));
-const runner = new Runner(/** @type {import("./run.js").Exports} */ (instance.exports));
+// A page that has only recordings needs no module.
+const loaded = module ? await WebAssembly.instantiate(Uint8Array.from(atob(module), (byte) => byte.charCodeAt(0))) : undefined;
+const runner = new Runner(/** @type {import("./run.js").Exports} */ (loaded?.instance.exports));
 const replay = new Replay();
 const workbench = new Workbench(act, pause);
 // For the browser's console, and for tests.
@@ -124,7 +125,7 @@ function showFrame(isAnimated) {
   byId("caption").replaceChildren(kind === "question" ? element("b", "Predict: ") : "", caption);
   Object.assign(document.body.dataset, { kind, program: story.program });
   byId("count").textContent = hasActed() ? `${step} + ${position + 1 - step}` : `${step} / ${told.frames.length}`;
-  byId("legend").textContent = LEGENDS[story.program] + (story.recording ? "" : " Click a node, link or message.");
+  byId("legend").textContent = (story.legend ?? LEGENDS[story.program]) + (story.recording ? "" : " Click a node, link or message.");
   byId("problem").textContent = "";
   byId("return").hidden = run === told;
   byId("details").textContent = hasDetails() ? "Lecture view" : "Diagram and code";
@@ -138,7 +139,7 @@ function showFrame(isAnimated) {
   const last = film.at(1);
   workbench.show(last);
   byId("logs").hidden = ![...last.states.values()].some((state) => state.log);
-  byId("write").hidden = byId("logs").hidden;
+  byId("write").hidden = Boolean(story.recording) || byId("logs").hidden;
   byId("excerpt").hidden = !code;
   if (code && last.inside) drawExcerpt(byId("excerpt"), code, last.inside);
   const isStill = !isAnimated || kind === "question" || hasDetails() || matchMedia("(prefers-reduced-motion: reduce)").matches;

@@ -12,14 +12,15 @@ const lengthOf = (state) => (state.skipped ?? 0) + (state.log?.length ?? 0);
 /** @param {State} state @param {number} index From 1. @param {number | undefined} matched The leader's match index for this node. */
 function entryCell(state, index, matched) {
   const cell = element("td");
-  const entry = state.log?.[index - 1 - (state.skipped ?? 0)];
+  /** @type {{term?: number, text: string} | undefined} */
+  const entry = index <= (state.snapshot ?? 0) ? { text: "snap" } : state.log?.[index - 1 - (state.skipped ?? 0)];
   if (!entry) return index <= lengthOf(state) ? element("td", "…") : cell;
   const isCommitted = index <= (state.commit ?? Infinity);
   const shown = cell.appendChild(element("div", "", isCommitted ? "entry committed" : "entry"));
   shown.append(element("b", entry.text), entry.term ? element("small", `term ${entry.term}`) : "");
   shown.title = `${index} ${entry.text}${state.commit === undefined ? "" : isCommitted ? " committed" : " uncommitted"}`;
   if (index === matched) cell.append(Object.assign(element("span", "✓", "matched"), { title: `match index ${index}` }));
-  shown.style.setProperty("--term", colourOfTerm(entry.term ?? 1));
+  shown.style.setProperty("--term", colourOfTerm(entry.term ?? (state.snapshot ? 0 : 1)));
   return cell;
 }
 

@@ -15,7 +15,7 @@
  * @typedef {import("../../../projects/src/replay/replay.js").Step & Changes} Step
  *
  * @typedef {{error?: string, steps: Step[], time: number, nodes: string[], code?: Excerpt}} Report The answer to a command.
- * @typedef {{name: string, program: string, title: string, text: string, recording?: Report[]}} Story
+ * @typedef {{name: string, program: string, title: string, text: string, legend?: string, recording?: Report[]}} Story
  * @typedef {{caption: string, kind: "event" | "question" | "action", commands: string[]}} Part
  * @typedef {Part & {end: number, time: number, code?: Excerpt}} Frame `end` counts the steps up to the frame's end.
  * @typedef {{nodes: string[], steps: Step[], frames: Frame[]}} Run

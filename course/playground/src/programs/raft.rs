@@ -5,27 +5,33 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{Effect, Node, Packet, Timer, id_of, name, open, with_log};
+use super::{Effect, Node, Timer, name, open};
 use crate::Result;
 use crate::consensus::{Durable, Raft, Settings};
 use crate::cores::raft::node;
-use crate::message::{Body, Entry, Message};
+use crate::message::{Body, Message};
+pub(super) use crate::world::raft::NODES;
+use crate::world::raft::{
+    DISPATCH, READ_WAITS, describe, is_heartbeat, packet, read_note, with_entries,
+};
 
-pub(super) const NODES: usize = 5;
 /// No election timeout is longer.
 const TIMEOUT_MAX: u64 = 2000;
 
 pub(super) struct Server {
     id: usize,
-    node: node::Node<()>,
+    /// A client's address says whether that client reads.
+    node: node::Node<bool>,
     /// Its clock counts from its start, and jumps ahead when it is made to time out.
     started: u64,
     jumped: u64,
     /// How many texts its client has written.
     posts: u64,
+    /// What has become of its client's latest read.
+    read: Option<String>,
 }
 
-fn start(id: usize, seed: u64, disk: Durable) -> node::Node<()> {
+fn start(id: usize, seed: u64, disk: Durable) -> node::Node<bool> {
     let peers = (0..NODES).filter(|other| *other != id).map(name).collect();
     node::Node::new(Raft::new(Settings { id: name(id), peers, batch: 1, seed }, disk))
 }
@@ -33,81 +39,18 @@ fn start(id: usize, seed: u64, disk: Durable) -> node::Node<()> {
 impl Server {
     pub(super) fn new(id: usize, seed: u64) -> Server {
         let node = start(id, seed, Durable::default());
-        Server { id, node, started: 0, jumped: 0, posts: 0 }
+        Server { id, node, started: 0, jumped: 0, posts: 0, read: None }
     }
 
     fn effect(&mut self, source: &'static str, is_routine: bool) -> Effect {
-        let sent = self.node.take_output().to_peers.into_iter().map(|(to, body)| {
-            let (text, sort, _) = describe(&body);
-            let is_routine = is_routine && !matches!(body, Body::Appended { success: false, .. });
-            Packet {
-                to: id_of(&to),
-                text,
-                label: label(&body),
-                sort,
-                is_routine,
-                body: Box::new(body),
-            }
-        });
+        let output = self.node.take_output();
+        if let Some((_, answer)) = output.to_clients.iter().rfind(|(is_read, _)| *is_read) {
+            self.read = Some(read_note(answer));
+        }
+        let sent = output.to_peers.into_iter().map(|(to, body)| packet(&to, body, is_routine));
         Effect { source, sent: sent.collect() }
     }
 }
-
-fn text_of(entry: &Entry) -> &str {
-    entry.post.as_ref().map_or("no-op", |post| &post.text)
-}
-
-fn label(body: &Body) -> String {
-    match body {
-        Body::RequestVote { term, .. } => format!("Vote?\nterm {term}"),
-        Body::Vote { granted, .. } => if *granted { "Yes" } else { "No" }.into(),
-        Body::AppendEntries(request) => match request.entries.first() {
-            Some(entry) => format!("Append #{}\n{}", request.prev_log_index + 1, text_of(entry)),
-            None => "♥".into(),
-        },
-        Body::Appended { success: true, index, .. } => format!("OK #{index}"),
-        Body::Appended { term, .. } => format!("Refused\nterm {term}"),
-        _ => unreachable!("the other messages are for clients"),
-    }
-}
-
-/// The words, the colour and the handler of a message.
-fn describe(body: &Body) -> (String, &'static str, &'static str) {
-    match body {
-        Body::RequestVote { term, last_log_index, last_log_term } => {
-            let text = format!("REQUEST_VOTE term {term}, last {last_log_index}@{last_log_term}");
-            (text, "vote", "election.rs: handle_request_vote")
-        }
-        Body::Vote { term, granted: true } => {
-            (format!("VOTE term {term}, granted"), "vote", "election.rs: count_vote")
-        }
-        Body::Vote { term, .. } => (format!("VOTE term {term}, refused"), "error", DISPATCH),
-        Body::AppendEntries(request) => {
-            let (term, index, commit) =
-                (request.term, request.prev_log_index, request.leader_commit);
-            let (what, sort) = match request.entries.first() {
-                Some(entry) => {
-                    (format!("{}@{} “{}”", index + 1, entry.term, text_of(entry)), "order")
-                }
-                None => (format!("nothing after {index}"), "beat"),
-            };
-            let text = format!("APPEND_ENTRIES term {term}, {what}, commit {commit}");
-            (text, sort, "replication.rs: handle_append_entries")
-        }
-        Body::Appended { term, success, index } => {
-            let (verb, sort) =
-                if *success { ("up to", "ack") } else { ("refused, try after", "error") };
-            (
-                format!("APPENDED term {term}, {verb} {index}"),
-                sort,
-                "replication.rs: handle_appended",
-            )
-        }
-        _ => unreachable!("the other messages are for clients"),
-    }
-}
-
-const DISPATCH: &str = "mod.rs: receive";
 
 impl Node for Server {
     fn tick(&mut self, now: u64, _: &[usize]) -> Effect {
@@ -124,8 +67,7 @@ impl Node for Server {
         let (body, raft): (Body, _) = (open(body), &mut self.node.raft);
         let is_stale = body.term() < Some(raft.durable.term());
         let source = if is_stale { DISPATCH } else { describe(&body).2 };
-        let is_heartbeat =
-            matches!(&body, Body::AppendEntries(request) if request.entries.is_empty());
+        let is_heartbeat = is_heartbeat(&body);
         raft.receive(&name(from), body);
         self.effect(source, is_heartbeat)
     }
@@ -137,8 +79,20 @@ impl Node for Server {
             None => return Err(format!("{} knows no leader. Let time pass first.", name(self.id))),
         }
         let body = Body::Post { seq: self.posts, text: text.into() };
-        self.node.request(Message { from: name(self.id), body }, (), 0);
+        self.node.request(Message { from: name(self.id), body }, false, 0);
         Ok(self.effect("replication.rs: propose", false))
+    }
+
+    fn read(&mut self) -> Result<Effect> {
+        self.read = Some(READ_WAITS.into());
+        let body = Body::ReadLatest { after: 0 };
+        self.node.request(Message { from: name(self.id), body }, true, 0);
+        Ok(self.effect("reads.rs: start_round", false))
+    }
+
+    fn keep(&mut self, count: usize) -> Result<()> {
+        self.node.keep = Some(count);
+        Ok(())
     }
 
     fn time_out(&mut self, now: u64) -> Result<Effect> {
@@ -150,8 +104,9 @@ impl Node for Server {
     }
 
     fn restart(&mut self, now: u64) {
+        let keep = self.node.keep;
         self.node = start(self.id, self.node.raft.settings.seed, self.node.raft.durable.clone());
-        (self.started, self.jumped) = (now, 0);
+        (self.node.keep, self.started, self.jumped, self.read) = (keep, now, 0, None);
     }
 
     fn state(&self) -> Value {
@@ -162,12 +117,10 @@ impl Node for Server {
             None if raft.leader().is_some() => ("follower", None),
             None => ("follower", raft.vote().map(|candidate| format!("voted for {candidate}"))),
         };
-        let notes = note.as_slice();
+        let notes: Vec<_> = note.iter().chain(&self.read).collect();
         let state = json!({ "role": role, "term": term, "commit": raft.commit_index, "notes": notes, "matched": raft.match_indexes() });
-        with_log(
-            state,
-            raft.durable.entries_after(0).map(|entry| (Some(entry.term), text_of(entry))),
-        )
+        let compacted = raft.durable.snapshot().last_index;
+        with_entries(state, compacted, raft.durable.entries_after(compacted))
     }
 
     fn timer(&self) -> Option<Timer> {

@@ -36,7 +36,11 @@ pub(super) fn read<M: Protocol>(mut stream: impl Read) -> Option<Outcome<Frame<M
     stream.read_exact(&mut bytes[4..]).ok()?;
     Some(match serde_json::from_slice(&bytes[4..]) {
         Ok(message) => Ok(Frame { message, bytes }),
-        Err(error) => Err(format!("{error}, in {:.300}", String::from_utf8_lossy(&bytes[4..]))),
+        Err(error) => {
+            let is_short = error.is_eof() && !bytes[4..].is_ascii();
+            let hint = if is_short { "\nThe length counts bytes, not characters." } else { "" };
+            Err(format!("{error}, in {:.300}{hint}", String::from_utf8_lossy(&bytes[4..])))
+        }
     })
 }
 

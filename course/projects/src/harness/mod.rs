@@ -37,6 +37,8 @@ pub(crate) fn require(condition: bool, complaint: impl Into<String>) -> Outcome 
 /// What the harness must know about the messages of a project.
 pub(crate) trait Protocol: Clone + Serialize + DeserializeOwned + Send + 'static {
     type Observer: Observer<Self>;
+    /// The rule that a malformed frame breaks.
+    const FRAMING: Rule;
 
     /// The author. The first message on a connection tells the proxy who has opened it.
     fn sender(&self) -> &str;
@@ -53,6 +55,7 @@ pub(crate) trait Protocol: Clone + Serialize + DeserializeOwned + Send + 'static
 }
 
 /// The numbers of some rules, the property that they give, and the function that checks it.
+/// A failure names all these rules only if the function has not cited one with [`Run::cite`].
 pub(crate) type Scenario<M> = (&'static str, &'static str, fn(&Run<M>) -> Outcome);
 
 pub(crate) struct Stage<M: Protocol> {
@@ -90,12 +93,14 @@ impl<M: Protocol> Stage<M> {
             return fs::remove_dir_all(folder).map(|()| None);
         };
         let step = run.waited_from.get().unwrap_or(run.trace.len()).saturating_sub(1);
+        let rules = run.cited.get().unwrap_or(rules);
         let (property, rule) = if run.has_started.get() {
             (property, format!("Rule{} {rules}.", if rules.contains(' ') { "s" } else { "" }))
         } else {
             ("the program starts, and listens on its port", "The command line.".into())
         };
-        let mut replay = run.trace.replay(Broken { step, rule, text: complaint });
+        let broken = Broken { step, rule, text: complaint };
+        let mut replay = run.trace.replay(broken, run.cited.get().is_some());
         replay.broken.text.extend(diagnosis::diagnose(&run).map(|finding| format!("\n{finding}")));
         drop(run);
         replay.publish(self.name, property, &folder).map(Some)

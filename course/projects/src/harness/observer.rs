@@ -29,6 +29,10 @@ pub(crate) struct Breach<M> {
     pub(crate) text: String,
     /// Picks the messages that explain it.
     pub(crate) concerns: Box<dyn Fn(&M) -> bool + Send>,
+    /// Many mistakes lead to it. If the scenario cites a rule, that rule is the cause.
+    pub(crate) is_symptom: bool,
+    /// In the simulator: the index of the offending message among those that the step has sent.
+    pub(crate) culprit: Option<usize>,
 }
 
 impl Rule {
@@ -49,10 +53,18 @@ impl<M> Breach<M> {
     pub(crate) fn about(self, concerns: impl Fn(&M) -> bool + Send + 'static) -> Self {
         Breach { concerns: Box::new(concerns), ..self }
     }
+
+    pub(crate) fn symptom(self) -> Self {
+        Breach { is_symptom: true, ..self }
+    }
+
+    pub(crate) fn by(self, culprit: usize) -> Self {
+        Breach { culprit: Some(culprit), ..self }
+    }
 }
 
 impl<M> From<String> for Breach<M> {
     fn from(text: String) -> Self {
-        Breach { rule: None, text, concerns: Box::new(|_| true) }
+        Breach { rule: None, text, concerns: Box::new(|_| true), is_symptom: false, culprit: None }
     }
 }

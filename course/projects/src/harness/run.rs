@@ -12,7 +12,7 @@ use std::{fs, io, thread};
 use super::links::Links;
 use super::ports::Ports;
 use super::process::Process;
-use super::trace::{Change, Trace};
+use super::trace::{Change, Trace, Tripwire};
 use super::{Actor, Outcome, Protocol, require};
 
 /// How long one step may take. Only a failing run waits this long, so it can be generous.
@@ -33,6 +33,8 @@ pub(crate) struct Run<M: Protocol> {
     pub(super) waited_from: Cell<Option<usize>>,
     /// Whether any server has come up. Until then, a failure says nothing about the scenario.
     pub(super) has_started: Cell<bool>,
+    /// The rule that the scenario is checking, such as `1.5`.
+    pub(super) cited: Cell<Option<&'static str>>,
 }
 
 impl<M: Protocol> Run<M> {
@@ -49,7 +51,25 @@ impl<M: Protocol> Run<M> {
             actors: RefCell::default(),
             waited_from: Cell::default(),
             has_started: Cell::default(),
+            cited: Cell::default(),
         })
+    }
+
+    /// Says which rule the following steps check. A failure then names that rule alone.
+    pub(crate) fn cite(&self, rule: &'static str) -> &Self {
+        self.cited.set(Some(rule));
+        self
+    }
+
+    /// Checks one rule.
+    pub(crate) fn require(
+        &self,
+        rule: &'static str,
+        holds: bool,
+        complaint: impl Into<String>,
+    ) -> Outcome {
+        self.cite(rule);
+        require(holds, complaint)
     }
 
     /// Starts `PROGRAM server ID --port PORT` with further options, and waits until it listens.
@@ -77,13 +97,41 @@ impl<M: Protocol> Run<M> {
 
     pub(crate) fn kill(&self, id: &str) {
         if self.servers.borrow_mut().remove(id).is_some() {
-            self.trace.change(id, Change::Kill);
-            let complaint = format!(
-                "{id} still listens after the kill. A script must start your program with `exec`."
-            );
-            let is_gone = || TcpStream::connect(self.ports.of(id)).is_err();
-            self.until(&complaint, is_gone).unwrap_or_else(|error| self.trace.report(error));
+            self.note_kill(id);
         }
+    }
+
+    fn note_kill(&self, id: &str) {
+        self.trace.change(id, Change::Kill);
+        let complaint = format!(
+            "{id} still listens after the kill. A script must start your program with `exec`."
+        );
+        let is_gone = || TcpStream::connect(self.ports.of(id)).is_err();
+        self.until(&complaint, is_gone).unwrap_or_else(|error| self.trace.report(error));
+    }
+
+    /// Repeats `provoke` until a server sends a certain message, and kills the server at that moment.
+    pub(crate) fn kill_at(
+        &self,
+        id: &str,
+        is_trigger: impl Fn(&M) -> bool + Clone + Send + 'static,
+        mut provoke: impl FnMut(),
+    ) -> Outcome {
+        let process = self.servers.borrow_mut().remove(id).expect("it runs");
+        let tripwire = Tripwire { process, is_trigger: Box::new(is_trigger.clone()) };
+        *self.trace.tripwire.lock() = Some(tripwire);
+        let result = self.until(&format!("{id} does not send the expected message."), || {
+            if self.trace.tripwire.lock().is_some() {
+                provoke();
+                return false;
+            }
+            self.trace.sent(|arrow, _| Some(is_trigger(&arrow.message))).contains(&true)
+        });
+        if let Some(tripwire) = self.trace.tripwire.lock().take() {
+            self.servers.borrow_mut().insert(id.into(), tripwire.process);
+            return result;
+        }
+        result.map(|()| self.note_kill(id))
     }
 
     /// Suspends a server while `meanwhile` runs. Windows has no signal for that, so it gets a cut.
@@ -117,11 +165,15 @@ impl<M: Protocol> Run<M> {
         Ok(self.adopt(name, server, socket))
     }
 
+    fn open_connection(&self, name: &str, server: &str) -> Option<Arc<Actor<M>>> {
+        let actors = self.actors.borrow();
+        let mut open = actors.iter().filter(|actor| !actor.is_closed());
+        open.find(|actor| actor.name == name && actor.server == server).cloned()
+    }
+
     /// An open connection of `name`, or else a new one.
     pub(crate) fn connection(&self, name: &str, server: &str) -> Outcome<Arc<Actor<M>>> {
-        let is_it = |it: &&Arc<Actor<M>>| it.name == name && it.server == server && !it.is_closed();
-        let open = self.actors.borrow().iter().find(is_it).cloned();
-        open.map_or_else(|| self.connect(name, server), Ok)
+        self.open_connection(name, server).map_or_else(|| self.connect(name, server), Ok)
     }
 
     /// Listens in the role of the server `id`. The listener does not block.
@@ -185,6 +237,11 @@ impl<M: Protocol> Run<M> {
             thread::sleep(Duration::from_millis(50));
         }
         Ok(())
+    }
+
+    /// Lets time pass, in which a mistake can show. No right solution depends on its length.
+    pub(crate) fn idle(&self, millis: u64) -> Outcome {
+        self.during(millis, "", || true)
     }
 
     fn has_time(&self) -> bool {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 
 use super::frame::{self, Frame};
-use super::{Breach, Observer, Outcome, Protocol, Rule};
+use super::{Breach, Observer, Outcome, Process, Protocol, Rule};
 use crate::replay::{Broken, Replay, Step};
 
 /// More messages than this in one run come from a loop, and would fill the memory.
@@ -52,6 +52,12 @@ struct Event<M> {
     kind: Kind<M>,
 }
 
+/// A server that the reading thread kills as soon as it has read a certain message.
+pub(super) struct Tripwire<M> {
+    pub(super) process: Process,
+    pub(super) is_trigger: Box<dyn Fn(&M) -> bool + Send>,
+}
+
 pub(crate) struct Trace<M: Protocol> {
     pub(super) start: Instant,
     /// The number of the stage. Rules of later stages do not count yet.
@@ -61,12 +67,13 @@ pub(crate) struct Trace<M: Protocol> {
     pub(crate) observer: Mutex<M::Observer>,
     /// The first breach that any thread has seen, and the number of events up to it.
     breach: Mutex<Option<(Breach<M>, usize)>>,
+    pub(super) tripwire: Mutex<Option<Tripwire<M>>>,
 }
 
 impl<M: Protocol> Trace<M> {
     pub(super) fn new(stage: usize) -> Self {
-        let (events, observer, breach) = Default::default();
-        Trace { start: Instant::now(), stage, events, observer, breach }
+        let (events, observer, breach, tripwire) = Default::default();
+        Trace { start: Instant::now(), stage, events, observer, breach, tripwire }
     }
 
     pub(crate) fn note(&self, text: impl Into<String>) {
@@ -120,11 +127,16 @@ impl<M: Protocol> Trace<M> {
 
     /// The next frame that `from` sends. A malformed one ends the stream, and fails the run.
     pub(super) fn read(&self, from: &str, stream: impl Read) -> Option<Frame<M>> {
-        let report = |error| self.report(format!("{from} has sent a malformed frame: {error}"));
-        frame::read(stream)?.map_err(report).ok()
+        let report = |error| {
+            let text = format!("{from} has sent a malformed frame: {error}");
+            self.report(Breach { rule: Some(M::FRAMING), ..text.into() });
+        };
+        let frame = frame::read(stream)?.map_err(report).ok()?;
+        drop(self.tripwire.lock().take_if(|tripwire| (tripwire.is_trigger)(&frame.message)));
+        Some(frame)
     }
 
-    pub(crate) fn report(&self, breach: String) {
+    pub(crate) fn report(&self, breach: impl Into<Breach<M>>) {
         let events = self.len();
         self.breach.lock().get_or_insert((breach.into(), events));
     }
@@ -143,7 +155,8 @@ impl<M: Protocol> Trace<M> {
     }
 
     /// The run up to the first breach. Without one, it is the whole run with the scenario's finding.
-    pub(super) fn replay(&self, mut broken: Broken) -> Replay {
+    /// `is_cited` says that the scenario has named the rule that it was checking.
+    pub(super) fn replay(&self, mut broken: Broken, is_cited: bool) -> Replay {
         let (events, breach) = (self.events.lock(), self.breach.lock());
         let mut steps = steps(
             self.observer.lock().blank(),
@@ -154,14 +167,15 @@ impl<M: Protocol> Trace<M> {
                 step.is_unrelated =
                     matches!(&event.kind, Kind::Message(it) if !(breach.concerns)(&it.message));
             }
-            let rule = breach.rule.map_or(broken.rule, Rule::title);
+            let cause = breach.rule.filter(|_| !(breach.is_symptom && is_cited));
+            let rule = cause.map_or(broken.rule, Rule::title);
             broken = Broken { step: end.saturating_sub(1), rule, text: breach.text.clone() };
         } else {
             broken.step =
                 steps.iter().take(broken.step + 1).rposition(|it| !it.routine).unwrap_or(0);
         }
         Replay {
-            note: "The grader infers each server's state from its messages.".into(),
+            note: "A server is shown only as far as its own messages reveal it.".into(),
             steps,
             broken,
         }

@@ -28,6 +28,7 @@ fn hold_back(run: &Run) -> Outcome {
     let question = chat("alice", "Lunch?", &[("alice", 1)]);
     let answer = chat("bob", "Yes", &[("alice", 1), ("bob", 1)]);
     let thanks = chat("alice", "Good", &[("alice", 2), ("bob", 1)]);
+    run.cite("6.3");
     for message in [&thanks, &answer, &answer, &chat("carol", "Hello", &[("carol", 1)])] {
         n1.send(message);
     }
@@ -40,6 +41,7 @@ fn hold_back(run: &Run) -> Outcome {
     n1.send(&question);
     let rule = "Look at the hold-back queue again after every delivery.";
     sees(run, &dave, &["Hello", "Lunch?", "Yes", "Good"], rule)?;
+    run.cite("6.2");
     for message in [&question, &thanks, &chat("carol", "Yes", &[("carol", 2)])] {
         n1.send(message);
     }
@@ -49,7 +51,8 @@ fn hold_back(run: &Run) -> Outcome {
         &["Hello", "Lunch?", "Yes", "Good", "Yes"],
         "The clock tells what is a duplicate.",
     )?;
-    run.during(300, "n2 passes on a CHAT that came from a peer.", || texts(&n3).is_empty())
+    run.cite("6.1")
+        .during(300, "n2 passes on a CHAT that came from a peer.", || texts(&n3).is_empty())
 }
 
 fn multicast(run: &Run) -> Outcome {
@@ -59,14 +62,15 @@ fn multicast(run: &Run) -> Outcome {
         [("One", 1), ("Two", 2)].map(|(text, count)| chat("alice", text, &[("alice", count)]));
     alice.send(&one);
     alice.send(&two);
-    sees(run, &n1, &["One", "Two"], "A message of your own client goes to all peers.")?;
-    run.wait("n2 sends no SYNC with the lobby's clock.", || {
+    sees(run.cite("6.1"), &n1, &["One", "Two"], "A message of your own client goes to all peers.")?;
+    run.cite("6.4").wait("n2 sends no SYNC with the lobby's clock.", || {
         n1.take(|m| {
             m.message_type == MessageType::Sync
                 && m.room_id == LOBBY
                 && m.vector_clock == two.vector_clock
         })
     })?;
+    run.cite("6.5");
     n1.send(&Message {
         vector_clock: one.vector_clock,
         ..Message::in_room(MessageType::Sync, "n1", LOBBY)
@@ -78,7 +82,7 @@ fn multicast(run: &Run) -> Outcome {
         "A SYNC is answered with exactly what its clock lacks.",
     )?;
     n1.send(&Message::in_room(MessageType::Sync, "n1", "kitchen"));
-    run.until("n2 sends no SYNC for a room that only a peer has named.", || {
+    run.cite("6.4").until("n2 sends no SYNC for a room that only a peer has named.", || {
         n1.take(|m| m.message_type == MessageType::Sync && m.room_id == "kitchen").is_some()
     })
 }

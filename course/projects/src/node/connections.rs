@@ -3,7 +3,7 @@
 use super::message::MessageType::{Heartbeat, JoinRoom};
 use super::steps::{LOBBY, client, confirmed, entrance, request, start};
 use super::{Run, Stage};
-use crate::harness::{Outcome, encode, require};
+use crate::harness::{Outcome, encode};
 
 pub(super) const STAGE: Stage = Stage {
     number: 1,
@@ -17,16 +17,21 @@ pub(super) const STAGE: Stage = Stage {
 
 fn several(run: &Run) -> Outcome {
     start(run, &["n1"])?;
-    let alice = client(run, "alice", "n1")?;
+    let alice = client(run.cite("1.4"), "alice", "n1")?;
     let answer = alice.take(|m| m.message_type != Heartbeat);
-    require(answer.is_none(), "alice gets more than her confirmation. CLIENT_JOIN has no answer.")?;
+    run.require(
+        "1.3",
+        answer.is_none(),
+        "alice gets more than her confirmation. CLIENT_JOIN has no answer.",
+    )?;
     let bob = client(run, "bob", "n1")?;
-    run.trace.note("carol connects, and sends only two bytes");
+    run.cite("1.2").trace.note("carol connects, and sends only two bytes");
     let carol = run.connect("carol", "n1")?;
     carol.send_bytes(&[0, 0]);
     let dave = client(run, "dave", "n1")?;
     let complaint = "n1 has served dave only after it gave up on carol. The accept thread must not read the first message.";
     run.during(200, complaint, || !carol.is_closed())?;
+    run.cite("1.4");
     [dave, bob, alice].iter().try_for_each(|client| request(run, client, JoinRoom, "küche"))
 }
 

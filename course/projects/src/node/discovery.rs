@@ -27,7 +27,8 @@ fn announces(run: &Run) -> Outcome {
     run.trace.note("the grader takes the first and the last discovery port");
     let ends =
         [("first", Udp::bind(run, Some(0))?), ("last", Udp::bind(run, Some(DISCOVERY_PORTS - 1))?)];
-    start(run, &["n1"])?;
+    start(run.cite("3.1"), &["n1"])?;
+    run.cite("3.2");
     let public = run.proxy("n1")?.port();
     for count in 0..3 {
         for (name, udp) in &ends {
@@ -42,7 +43,14 @@ fn announces(run: &Run) -> Outcome {
             )?;
         }
     }
-    Ok(())
+    let listener = run.listen("n2")?;
+    run.cite("3.1").until(
+        "n1 does not hear n2. Bind the first discovery port that is free.",
+        || {
+            ends[0].1.broadcast(&announcement(run, "n2"), &["n1"]);
+            listener.accept().is_ok()
+        },
+    )
 }
 
 fn lower_connects(run: &Run) -> Outcome {
@@ -52,20 +60,24 @@ fn lower_connects(run: &Run) -> Outcome {
         udp.broadcast(&announcement(run, "n2"), &["n1"]);
         listener.accept().ok()
     };
-    for complaint in [
-        "n1 does not connect to n2, which announces itself.",
-        "n1 does not connect to n2 again. Forget a server when its connection ends, and keep listening after a bad datagram.",
+    for (rule, complaint) in [
+        ("3.3", "n1 does not connect to n2, which announces itself."),
+        ("3.6", "n1 does not connect to n2 again. Forget a server when its connection ends."),
+        ("3.1", "n1 does not connect to n2 again. Keep listening after a bad datagram."),
     ] {
-        let n2 = run.adopt("n2", "n1", run.wait(complaint, announce_and_accept)?.0);
-        introduced(run, &n2)?;
+        if rule == "3.1" {
+            run.trace.note("a bad datagram arrives");
+            udp.broadcast_bytes(b"\xff no message");
+        }
+        let n2 = run.adopt("n2", "n1", run.cite(rule).wait(complaint, announce_and_accept)?.0);
+        introduced(run.cite("3.3"), &n2)?;
         let complaint = "n1 opens a second connection to n2. Remember the servers to which you are connected, or connecting.";
         run.during(200, complaint, || announce_and_accept().is_none())?;
         n2.send(&announcement(run, "n2"));
         keep_alive(&n2, NodeType::Server);
         run.during(1000, complaint, || announce_and_accept().is_none())?;
 
-        run.trace.note("a bad datagram arrives, a dead n3 is announced, and n2 disconnects");
-        udp.broadcast_bytes(b"\xff no message");
+        run.trace.note("a dead n3 is announced, and n2 disconnects");
         udp.broadcast(&announcement(run, "n3"), &["n1"]);
         n2.close();
     }
@@ -75,7 +87,7 @@ fn lower_connects(run: &Run) -> Outcome {
 fn higher_answers(run: &Run) -> Outcome {
     start(run, &["n2"])?;
     let (listener, udp) = (run.listen("n1")?, Udp::bind(run, None)?);
-    run.during(
+    run.cite("3.3").during(
         2000,
         "n2 connects to n1. Only the lower id connects, or a pair gets two connections.",
         || {
@@ -83,6 +95,7 @@ fn higher_answers(run: &Run) -> Outcome {
             listener.accept().is_err()
         },
     )?;
+    run.cite("3.4");
     let first = peer(run, "n1", "n2")?;
     run.trace.note("a second connection claims to be n1");
     let second = run.connect("n1", "n2")?;
@@ -92,7 +105,7 @@ fn higher_answers(run: &Run) -> Outcome {
     run.until(complaint, || first.is_closed() || second.is_closed())?;
     run.during(300, complaint, || !first.is_closed())?;
 
-    run.trace.note("n1 disconnects, and connects again");
+    run.cite("3.5").trace.note("n1 disconnects, and connects again");
     first.close();
     let mut again = second;
     run.eventually(|| {

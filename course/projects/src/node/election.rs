@@ -54,40 +54,62 @@ fn gets(run: &Run, peer: &Actor, step: ElectionMessage, rule: &str) -> Outcome {
 fn relay(run: &Run) -> Outcome {
     start(run, &["n2"])?;
     let (n1, n3) = (peer(run, "n1", "n2")?, peer(run, "n3", "n2")?);
-    gets(run, &n1, probe("n2", 0, 1, Left), "Every new ring starts an election.")?;
+    gets(run.cite("5.2"), &n1, probe("n2", 0, 1, Left), "Every new ring starts an election.")?;
     gets(run, &n3, probe("n2", 0, 1, Right), "A candidate probes in both directions.")?;
 
     tell(&n3, &THREE, probe("n3", 0, 1, Left));
-    gets(run, &n3, reply("n3", 0, Right), "A probe turns round after 2^k hops.")?;
+    gets(run.cite("5.4"), &n3, reply("n3", 0, Right), "A probe turns round after 2^k hops.")?;
     tell(&n3, &THREE, probe("n3", 1, 1, Left));
     gets(run, &n1, probe("n3", 1, 2, Left), "A probe travels 2^k hops.")?;
     tell(&n3, &THREE, probe("n3", 3, 7, Left));
     gets(run, &n1, probe("n3", 3, 8, Left), "A probe travels 2^k hops.")?;
     tell(&n1, &THREE, reply("n3", 1, Right));
-    gets(run, &n3, reply("n3", 1, Right), "Another candidate's reply is passed on.")?;
+    gets(run.cite("5.5"), &n3, reply("n3", 1, Right), "Another candidate's reply is passed on.")?;
 
     tell(&n1, &THREE, probe("n1", 0, 1, Right));
-    run.during(700, "n2 answers n1. The probe of a lower id is swallowed.", || {
+    run.cite("5.4").during(700, "n2 answers n1. The probe of a lower id is swallowed.", || {
         !has(&n1, &reply("n1", 0, Left))
     })?;
     tell(&n1, &["n1", "n2", "n3", "n4"], probe("n3", 1, 2, Right));
-    run.during(700, "n2 answers a probe that names another ring.", || {
+    run.cite("5.3").during(700, "n2 answers a probe that names another ring.", || {
         n1.take(|m| matches!(m.body::<Election>(), Ok((_, Reply { .. })))).is_none()
     })?;
     tell(&n1, &THREE, Leader { id: "n3".into() });
-    gets(run, &n3, Leader { id: "n3".into() }, "The result is passed on to the right.")
+    gets(
+        run.cite("5.7"),
+        &n3,
+        Leader { id: "n3".into() },
+        "The result is passed on to the right.",
+    )?;
+    let complaint =
+        "n2 answers a client, although n3 leads. After an election, only its winner answers.";
+    run.require("5.9", claims(run, &["n2"])?.is_empty(), complaint)?;
+    tell(&n3, &THREE, probe("n3", 2, 4, Left));
+    gets(
+        run.cite("5.3"),
+        &n3,
+        reply("n3", 2, Right),
+        "A server that knows the leader still answers.",
+    )
 }
 
 fn candidate(run: &Run) -> Outcome {
     start(run, &["n3"])?;
     let (n1, n2) = (peer(run, "n1", "n3")?, peer(run, "n2", "n3")?);
-    gets(run, &n1, probe("n3", 0, 1, Right), "The ring wraps around.")?;
-    gets(run, &n1, probe("n3", 0, 1, Right), "A candidate repeats its probes each second.")?;
+    gets(run.cite("5.2"), &n1, probe("n3", 0, 1, Right), "The ring wraps around.")?;
+    gets(
+        run.cite("5.8"),
+        &n1,
+        probe("n3", 0, 1, Right),
+        "A candidate repeats its probes each second.",
+    )?;
     tell(&n1, &THREE, reply("n3", 0, Left));
     tell(&n1, &THREE, reply("n3", 0, Left));
-    run.during(700, "n3 advances, although both replies came from one side.", || {
-        !has(&n1, &probe("n3", 1, 1, Right))
-    })?;
+    run.cite("5.5").during(
+        700,
+        "n3 advances, although both replies came from one side.",
+        || !has(&n1, &probe("n3", 1, 1, Right)),
+    )?;
     for k in 0..2 {
         // Repeated, because a candidate may forget its replies when it repeats its probes.
         run.until(&format!("n3 has both replies of phase {k}, and does not advance."), || {
@@ -102,37 +124,46 @@ fn candidate(run: &Run) -> Outcome {
         })?;
     }
     let won = Leader { id: "n3".into() };
-    require(!has(&n1, &won), "n3 says that it leads before its probe has returned.")?;
+    run.require("5.6", !has(&n1, &won), "n3 says that it leads before its probe has returned.")?;
     tell(&n2, &THREE, probe("n3", 2, 3, Right));
     gets(run, &n1, won.clone(), "A candidate whose probe returns has won.")?;
-    gets(run, &n1, won.clone(), "The leader repeats it each second.")?;
+    gets(run.cite("5.8"), &n1, won.clone(), "The leader repeats it each second.")?;
     (0..30).for_each(|_| tell(&n2, &THREE, won.clone()));
     let mut count = 0;
-    run.during(700, "n3 passes its own Leader on, so it circles for ever.", || {
+    run.cite("5.7").during(700, "n3 passes its own Leader on, so it circles for ever.", || {
         count += iter::from_fn(|| has(&n1, &won).then_some(())).count();
         count < 30
     })?;
-    led(run, &[&THREE])
+    led(run.cite("5.9"), &[&THREE])
+}
+
+fn claim(id: &str, ring: String) -> String {
+    format!("{id} leads {ring}")
+}
+
+/// What these servers answer a client that looks for the leader.
+fn claims(run: &Run, servers: &[&str]) -> Outcome<Vec<String>> {
+    // A new socket gets no late answer to an earlier request.
+    let udp = Udp::bind(run, None)?;
+    let request = Message::with_body(MessageType::Discovery, "alice", &Discovery::Client);
+    udp.broadcast(&Message { room_id: LOBBY.into(), ..request }, servers);
+    thread::sleep(Duration::from_millis(400));
+    let mut claims = Vec::new();
+    for (id, body) in iter::from_fn(|| udp.receive("alice")).take(100) {
+        if let Discovery::Rooms { servers, .. } = body {
+            claims.push(claim(&id, servers.into_keys().collect::<Vec<_>>().join(" ")));
+        }
+    }
+    claims.sort();
+    Ok(claims)
 }
 
 /// Waits until the last server of each ring, and no other, answers a client with that ring.
 fn led(run: &Run, rings: &[&[&str]]) -> Outcome {
-    let claim = |id: &str, ring: String| format!("{id} leads {ring}");
     let expected: Vec<_> =
         rings.iter().map(|ring| claim(ring[ring.len() - 1], ring.join(" "))).collect();
     run.eventually(|| {
-        // A new socket gets no late answer to an earlier request.
-        let udp = Udp::bind(run, None)?;
-        let request = Message::with_body(MessageType::Discovery, "alice", &Discovery::Client);
-        udp.broadcast(&Message { room_id: LOBBY.into(), ..request }, &rings.concat());
-        thread::sleep(Duration::from_millis(400));
-        let mut claims = Vec::new();
-        for (id, body) in iter::from_fn(|| udp.receive("alice")).take(100) {
-            if let Discovery::Rooms { servers, .. } = body {
-                claims.push(claim(&id, servers.into_keys().collect::<Vec<_>>().join(" ")));
-            }
-        }
-        claims.sort();
+        let claims = claims(run, &rings.concat())?;
         let rule = "Each change of the ring starts a new election, and only its winner answers.";
         require(
             claims == expected,
@@ -143,7 +174,7 @@ fn led(run: &Run, rings: &[&[&str]]) -> Outcome {
 
 fn come_and_die(run: &Run) -> Outcome {
     start(run, &["n2"])?;
-    led(run, &[&["n2"]])?;
+    led(run.cite("5.1"), &[&["n2"]])?;
     start(run, &["n4"])?;
     led(run, &[&["n2", "n4"]])?;
     run.links.delay("n1", "n5", 100);

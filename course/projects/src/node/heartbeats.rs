@@ -27,7 +27,8 @@ fn living(run: &Run) -> Outcome {
     start(run, &["n2"])?;
     let actors = [peer(run, "n1", "n2")?, peer(run, "n3", "n2")?, client(run, "alice", "n2")?];
     let complaint = "n2 has closed a connection on which heartbeats arrive. Each heartbeat restarts its sender's timer.";
-    run.during(12_000, complaint, || actors.iter().all(|actor| !actor.is_closed()))?;
+    run.cite("4.2").during(12_000, complaint, || actors.iter().all(|actor| !actor.is_closed()))?;
+    run.cite("4.1");
     actors.iter().try_for_each(|actor| {
         let beats = actor.all(|m| {
             m.body::<Heartbeat>().ok().filter(|_| m.message_type == MessageType::Heartbeat)

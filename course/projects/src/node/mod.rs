@@ -30,6 +30,7 @@ pub(crate) const STAGES: &[Stage] = &[
 
 impl Protocol for Message {
     type Observer = watch::Watch;
+    const FRAMING: harness::Rule = harness::Rule(1, 1, "frames");
 
     fn sender(&self) -> &str {
         &self.sender_id

@@ -25,11 +25,11 @@ fn rooms(run: &Run) -> Outcome {
     let (alice, bob) = (client(run, "alice", "n1")?, client(run, "bob", "n1")?);
     let first = chat("alice", "Café?", &[("alice", 1)]);
     alice.send(&first);
-    sees(run, &bob, &["Café?"], "Every member gets a message.")?;
+    sees(run.cite("2.4"), &bob, &["Café?"], "Every member gets a message.")?;
     sees(run, &alice, &["Café?"], "The author gets its message too.")?;
     require(bob.take(|m| *m == first).is_some(), "A CHAT must keep all its fields.")?;
 
-    request(run, &bob, LeaveRoom, LOBBY)?;
+    request(run.cite("2.2"), &bob, LeaveRoom, LOBBY)?;
     request(run, &bob, JoinRoom, "kitchen")?;
     alice.send(&chat("alice", "Bob?", &[("alice", 2)]));
     sees(run, &alice, &["Café?", "Bob?"], "")?;
@@ -39,10 +39,10 @@ fn rooms(run: &Run) -> Outcome {
     request(run, &alice, LeaveRoom, LOBBY)?;
     let carol = knock(run, "carol", "n1", LOBBY)?;
     keep_alive(&carol, NodeType::Client);
-    sees(run, &carol, &["Café?", "Bob?"], "A new member gets the history.")?;
+    sees(run.cite("2.1"), &carol, &["Café?", "Bob?"], "A new member gets the history.")?;
     let kinds = carol.all(|m| (m.room_id == LOBBY).then_some(m.message_type));
     require(kinds.first() == Some(&JoinRoom), "carol gets the history before the confirmation.")?;
-    run.trace.note("carol, the last member, dies");
+    run.cite("2.7").trace.note("carol, the last member, dies");
     carol.close();
     run.during(500, "n1 closes the connection of bob.", || !bob.is_closed())?;
     sees(run, &client(run, "dave", "n1")?, &["Café?", "Bob?"], "An empty room keeps its history.")
@@ -51,23 +51,32 @@ fn rooms(run: &Run) -> Outcome {
 fn refusals(run: &Run) -> Outcome {
     start(run, &["n1"])?;
     let alice = client(run, "alice", "n1")?;
-    for (what, message) in [
+    for (rule, what, message) in [
         (
+            "2.5",
             "is for a room that she has not joined",
             Message { room_id: "kitchen".into(), ..chat("alice", "a", &[("alice", 1)]) },
         ),
-        ("has another sender_id", chat("bob", "b", &[("bob", 1)])),
-        ("skips a count", chat("alice", "c", &[("alice", 2)])),
-        ("has an unknown cause", chat("alice", "d", &[("alice", 1), ("bob", 1)])),
-        ("has 4,097 bytes", chat("alice", &("é".repeat(2048) + "e"), &[("alice", 1)])),
+        ("2.5", "has another sender_id", chat("bob", "b", &[("bob", 1)])),
+        ("2.3", "skips a count", chat("alice", "c", &[("alice", 2)])),
+        ("2.3", "has an unknown cause", chat("alice", "d", &[("alice", 1), ("bob", 1)])),
+        ("2.5", "has 4,097 bytes", chat("alice", &("é".repeat(2048) + "e"), &[("alice", 1)])),
     ] {
         alice.send(&message);
-        run.wait(&format!("alice gets no error for a CHAT that {what}."), || {
+        run.cite(rule).wait(&format!("alice gets no error for a CHAT that {what}."), || {
             alice.take(Message::is_error)
         })?;
     }
     alice.send(&chat("alice", "Sorry", &[("alice", 1)]));
-    sees(run, &alice, &["Sorry"], "A refused message is neither delivered nor counted.")
+    sees(
+        run.cite("2.5"),
+        &alice,
+        &["Sorry"],
+        "A refused message is neither delivered nor counted.",
+    )?;
+    alice.send(&chat("alice", "Again", &[("alice", 1)]));
+    let complaint = "alice gets no error for a CHAT that repeats a count.";
+    run.cite("2.3").wait(complaint, || alice.take(Message::is_error)).map(drop)
 }
 
 fn one_order(run: &Run) -> Outcome {
@@ -103,14 +112,14 @@ fn one_order(run: &Run) -> Outcome {
 fn ids(run: &Run) -> Outcome {
     start(run, &["n1"])?;
     let (alice, bob) = (client(run, "alice", "n1")?, client(run, "bob", "n1")?);
-    run.trace.note("a second connection claims to be bob");
+    run.cite("2.6").trace.note("a second connection claims to be bob");
     let second = knock(run, "bob", "n1", LOBBY)?;
     keep_alive(&second, NodeType::Client);
     run.until("n1 does not close the second connection of bob.", || second.is_closed())?;
     alice.send(&chat("alice", "One", &[("alice", 1)]));
     sees(run, &bob, &["One"], "The end of a refused connection must not remove the first one.")?;
 
-    run.trace.note("bob dies, and connects again");
+    run.cite("2.7").trace.note("bob dies, and connects again");
     bob.close();
     let mut bob = bob;
     run.eventually(|| {

@@ -106,9 +106,11 @@ impl Server {
             Probe { id, .. } if id == own => self.role = "candidate",
             Leader { id } => {
                 self.role = if id == own { "leader" } else { "follower" };
-                HIGHEST_LEADS.require(self.ring.iter().max() == Some(&id), || {
-                    format!("{own} says that {id} leads the ring {}.", self.ring.join(" "))
-                })?;
+                HIGHEST_LEADS
+                    .require(self.ring.iter().max() == Some(&id), || {
+                        format!("{own} says that {id} leads the ring {}.", self.ring.join(" "))
+                    })
+                    .map_err(Breach::symptom)?;
             }
             _ => {}
         }

@@ -1,6 +1,5 @@
 //! Stage 4: clients repeat their messages, and each still appears once.
 
-use super::history::end_of;
 use super::message::Body;
 use super::puppets::{Puppets, entry};
 use super::steps::{THREE, Writer, agree, confirms, leader, restart, send, shows, start, without};
@@ -45,11 +44,7 @@ fn two_connections(run: &Run) -> Outcome {
     let rule = "If two connections wait for one message, answer at least the newer one.";
     run.eventually(|| {
         // The repeat may have an entry of its own.
-        let ends = puppets.received("n2").into_iter().filter_map(|body| match body {
-            Body::AppendEntries(request) => Some(end_of(&request).0),
-            _ => None,
-        });
-        puppets.acknowledge("n2", term, ends.max().unwrap_or(0))?;
+        puppets.acknowledge("n2", term, puppets.last_sent("n2"))?;
         require(is_answered(), format!("n1 lets alice wait. {rule}"))
     })?;
     confirms(run, &newer, rule)
@@ -58,6 +53,7 @@ fn two_connections(run: &Run) -> Outcome {
 fn repeats(run: &Run) -> Outcome {
     start(run, &THREE, &THREE)?;
     let (mut alice, mut bob) = (Writer::new("alice"), Writer::new("bob"));
+    run.cite("4.1");
     let positions = [
         alice.post(run, &THREE, "Yes")?,
         alice.post(run, &THREE, "Yes")?,
@@ -70,7 +66,7 @@ fn repeats(run: &Run) -> Outcome {
     )?;
 
     let mut repeat = |servers: &[&str]| {
-        run.trace.note("alice has missed her last confirmation");
+        run.cite("4.2").trace.note("alice has missed her last confirmation");
         alice.confirmed.pop();
         let position = alice.post(run, servers, "Yes")?;
         require(position == 2, format!("The repeat has position {position}, and its original 2."))
@@ -81,7 +77,10 @@ fn repeats(run: &Run) -> Outcome {
     repeat(&without(&THREE, first))?;
     restart(run, &THREE, &THREE)?;
     repeat(&THREE)?;
-    require(agree(run, &THREE, &[alice, bob])?.len() == 3, "A repeat appears in the chat.")
+    require(
+        agree(run.cite("4.1"), &THREE, &[alice, bob])?.len() == 3,
+        "A repeat appears in the chat.",
+    )
 }
 
 fn all_faults(run: &Run) -> Outcome {

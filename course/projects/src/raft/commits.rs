@@ -14,19 +14,24 @@ fn commits_nothing(run: &Run, complaint: &str) -> Outcome {
 pub(super) fn majority<const SIZE: usize>(run: &Run) -> Outcome {
     let (puppets, followers) = (Puppets::start(run, &FIVE[..SIZE])?, &FIVE[1..=SIZE / 2]);
     let term = puppets.elect(followers)?;
+    run.cite("2.3");
     let alice = puppets.propose(followers, term)?;
+    run.cite("2.7");
     let (last, others) = (followers[0], &followers[1..]);
     others.iter().chain(others).try_for_each(|id| puppets.acknowledge(id, term, 2))?;
     puppets.acknowledge(last, term, 1)?;
     commits_nothing(run, "n1 commits an entry that no majority has.")?;
     puppets.acknowledge(last, term, 2)?;
-    confirms(run, &alice, "A majority has the entry, with the leader.")
+    shows(run, "n1", &["Hi"], "A majority has the entry, with the leader.")?;
+    confirms(run.cite("2.9"), &alice, "n1 has applied the entry.")
 }
 
 pub(super) fn second_term(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &FIVE)?;
     let first = puppets.elect(&["n2", "n3"])?;
+    run.cite("2.3");
     puppets.propose(&["n2"], first)?;
+    run.cite("2.7");
     puppets.acknowledge("n2", first, 2)?;
     commits_nothing(run, "n1 commits an entry that no majority has.")?;
     let between = first.saturating_add(100);
@@ -49,7 +54,9 @@ pub(super) fn catch_up(run: &Run) -> Outcome {
     puppets.append("n3", 100, (0, 0), &log[..17], 0)?;
     puppets.append("n3", 200, (17, 100), &log[17..], 0)?;
     let term = puppets.elect(&["n2"])?;
+    run.cite("2.4");
     puppets.follow("n2", term, 0, 35)?;
+    run.cite("2.7");
     puppets.acknowledge("n2", term, 35)?;
     shows(run, "n1", &["a"; 34], "The no-op is on a majority.")
 }
@@ -58,14 +65,14 @@ pub(super) fn figure_8(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &THREE)?;
     puppets.append("n3", 100, (0, 0), &[entry(100, 1, "old")], 0)?;
     let term = puppets.elect(&["n2"])?;
-    run.until("The new leader does not send a no-op of its own term.", || {
+    run.cite("2.2").until("The new leader does not send a no-op of its own term.", || {
         let has_no_op = |body: &Body| matches!(body, Body::AppendEntries(it) if it.entries.iter().any(|e| e.term == term));
         // A leader may send entries only after it has found where the logs agree.
         let _ = puppets.tell("n2", Body::Appended { term, success: true, index: 1 });
         puppets.received("n2").iter().any(has_no_op)
     })?;
     let complaint = "n1 commits an entry of an earlier term because a majority has it. See Figure 8 of the paper.";
-    commits_nothing(run, complaint)?;
+    commits_nothing(run.cite("2.7"), complaint)?;
     puppets.tell("n2", Body::Appended { term, success: true, index: 2 })?;
     shows(run, "n1", &["old"], "The no-op is on a majority, and commits all entries before it.")
 }

@@ -1,10 +1,10 @@
 //! Stage 1: terms, votes and heartbeats.
 
-use super::message::Body;
-use super::puppets::Puppets;
+use super::message::{Body, Message};
+use super::puppets::{Puppets, request_vote};
 use super::steps::{FIVE, THREE, leader, start, status, without};
 use super::{Run, Stage, timers};
-use crate::harness::{Outcome, require};
+use crate::harness::{Outcome, encode, require};
 
 pub(super) const STAGE: Stage = Stage {
     number: 1,
@@ -26,12 +26,14 @@ pub(super) const STAGE: Stage = Stage {
         ("1.5 and 1.7", "a candidate follows the winner of its term, and keeps its vote", loser),
         ("1.3 and 1.4", "a refused request does not delay a campaign", timers::refusals),
         ("1.3", "a granted vote delays a campaign", timers::granted_votes),
+        ("1.3", "heartbeats delay a campaign", timers::heartbeats),
         ("1.3", "each timeout is random", timers::random),
     ],
 };
 
 fn votes(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &THREE)?;
+    run.cite("1.5");
     require(puppets.vote("n2", 100, (0, 0))?.1, "n1 refuses the first candidate of a new term.")?;
     require(!puppets.vote("n3", 100, (0, 0))?.1, "n1 votes twice in one term.")?;
     require(
@@ -40,22 +42,42 @@ fn votes(run: &Run) -> Outcome {
     )?;
     puppets.append("n2", 100, (0, 0), &[], 0)?;
     require(!puppets.vote("n3", 100, (0, 0))?.1, "n1 forgets its vote when it gets a heartbeat.")?;
-    require(puppets.vote("n3", 200, (0, 0))?.1, "n1 refuses n3. A new term frees the vote.")?;
-    require(status(run, "n1")?.1.is_none(), "n1 names the leader of an earlier term.")?;
+    run.cite("1.1");
+    let (granted, (term, leader)) = (puppets.vote("n3", 200, (0, 0))?.1, status(run, "n1")?);
+    let complaint = "n1 refuses n3, and stays with the leader of an earlier term, as with a lease.";
+    run.require("1.8", granted || term >= 200, complaint)?;
+    run.require("1.1", granted, "n1 refuses n3. A new term frees the vote.")?;
+    require(leader.is_none(), "n1 names the leader of an earlier term.")?;
+    run.cite("1.2");
     require(
         puppets.append("n2", 100, (0, 0), &[], 0)?.is_none(),
         "n1 accepts the leader of an old term.",
     )?;
+    run.cite("1.7");
     require(
         puppets.append("n3", 300, (0, 0), &[], 0)?.is_some(),
         "n1 refuses the leader of a new term.",
     )?;
-    require(!puppets.vote("n2", 250, (0, 0))?.1, "n1 votes for the candidate of an old term.")
+    run.cite("1.2");
+    require(!puppets.vote("n2", 250, (0, 0))?.1, "n1 votes for the candidate of an old term.")?;
+
+    run.cite("0.1").trace.note("n2 writes two frames at once");
+    let requests =
+        [400, 500].map(|term| Message { from: "n2".into(), body: request_vote(term, (0, 0)) });
+    requests.iter().for_each(|request| run.trace.arrow("n2", "n1", request));
+    run.connect("n2", "n1")?.send_bytes(&requests.iter().flat_map(encode).collect::<Vec<_>>());
+    run.until("n1 misses the second of two frames. One read may return more than a frame.", || {
+        status(run, "n1").is_ok_and(|(term, _)| term >= 500)
+    })
 }
 
 fn majority<const SIZE: usize>(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &FIVE[..SIZE])?;
     let leads = || status(run, "n1").is_ok_and(|(_, leader)| leader.as_deref() == Some("n1"));
+    run.cite("1.4").until("n1 does not send REQUEST_VOTE to all peers.", || {
+        FIVE[1..SIZE].iter().all(|id| !puppets.received(id).is_empty())
+    })?;
+    run.cite("1.6");
     for (voter, age, granted, complaint) in [
         ("n2", 0, true, "n1 leads with two voters. A repeated vote counts once."),
         ("n3", 0, false, "n1 has counted a refusal as a vote."),
@@ -67,17 +89,21 @@ fn majority<const SIZE: usize>(run: &Run) -> Outcome {
         run.during(500, complaint, || !leads())?;
     }
     let earlier = puppets.campaign()?;
-    let term = run.wait("n1 does not campaign again.", || {
+    let term = run.cite("1.4").wait("n1 does not campaign again.", || {
         puppets.campaigns().pop().filter(|it| *it > earlier)
     })?;
     puppets.tell("n3", Body::Vote { term, granted: true })?;
-    run.during(500, "n1 has kept a vote from its earlier campaign.", || !leads())?;
+    run.cite("1.6").during(500, "n1 has kept a vote from its earlier campaign.", || !leads())?;
 
     let term = puppets.elect(&["n2", "n3"])?;
-    run.during(3000, "n1 stops leading without having seen a higher term.", leads)?;
+    run.cite("1.8").during(3000, "n1 stops leading without having seen a higher term.", leads)?;
+    run.cite("1.7").until("n1 leads, and does not repeat APPEND_ENTRIES to each peer.", || {
+        let is_heartbeat = |body: &&Body| matches!(body, Body::AppendEntries(_));
+        FIVE[1..SIZE].iter().all(|id| puppets.received(id).iter().filter(is_heartbeat).count() > 2)
+    })?;
     puppets
         .tell("n4", Body::Appended { term: term.saturating_add(100), success: false, index: 0 })?;
-    run.until(
+    run.cite("1.1").until(
         "n1 still leads. A higher term in any message ends its own, also in an answer.",
         || !leads(),
     )
@@ -86,7 +112,9 @@ fn majority<const SIZE: usize>(run: &Run) -> Outcome {
 fn loser(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &THREE)?;
     let term = run.eventually(|| {
+        run.cite("1.4");
         let term = puppets.campaign()?;
+        run.cite("1.7");
         puppets.append("n2", term, (0, 0), &[], 0)?;
         let follows = status(run, "n1")? == (term, Some("n2".into()));
         require(follows, "n1 does not follow the leader of the term in which it campaigns.")
@@ -94,8 +122,10 @@ fn loser(run: &Run) -> Outcome {
     })?;
     // No real n3 would grant this vote. But only a server that still campaigns counts it.
     puppets.tell("n3", Body::Vote { term, granted: true })?;
+    run.cite("1.5");
     require(!puppets.vote("n3", term, (0, 0))?.1, "n1 has forgotten its vote for itself.")?;
-    require(
+    run.require(
+        "1.7",
         status(run, "n1")?.1.as_deref() != Some("n1"),
         "n1 counts votes after it has heard the leader of its term.",
     )

@@ -2,9 +2,9 @@
 //!
 //! An index and a term name one entry and all before it. So the logs of a run form a tree.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::message::{AppendEntries, Entry};
+use super::message::{AppendEntries, Entry, Latest, Post, Snapshot};
 
 /// An index and a term.
 pub(super) type Point = (usize, u64);
@@ -23,7 +23,31 @@ pub(super) fn end_of(request: &AppendEntries) -> Point {
     (request.prev_log_index.saturating_add(request.entries.len()), term)
 }
 
+/// The messages of these entries, without repeats.
+pub(super) fn chat_of(entries: &[Entry]) -> Vec<Post> {
+    let (posts, mut seen) =
+        (entries.iter().filter_map(|entry| entry.post.as_ref()), BTreeSet::new());
+    posts.filter(|post| seen.insert((&post.client, post.seq))).cloned().collect()
+}
+
+/// The only right snapshot of a log's first entries.
+pub(super) fn snapshot_of(entries: &[Entry], keep: usize) -> Snapshot {
+    let mut posts = chat_of(entries);
+    let latest = |(position, post): (usize, &Post)| {
+        (post.client.clone(), Latest { seq: post.seq, position })
+    };
+    let clients = (1..).zip(&posts).map(latest).collect();
+    let forgotten = posts.len().saturating_sub(keep);
+    let (last_index, last_term) = (entries.len(), entries.last().map_or(0, |entry| entry.term));
+    Snapshot { last_index, last_term, forgotten, posts: posts.split_off(forgotten), clients }
+}
+
 impl History {
+    /// The first `count` entries, if that many are committed.
+    pub(super) fn prefix(&self, count: usize) -> Option<Vec<Entry>> {
+        Some(self.committed.get(..count)?.iter().map(|(entry, _)| entry.clone()).collect())
+    }
+
     /// Adds the entries of a request. The error is a point that is known with another content.
     pub(super) fn learn(&mut self, request: &AppendEntries) -> Result<(), Point> {
         let mut previous = (request.prev_log_index, request.prev_log_term);

@@ -3,31 +3,44 @@
 mod clients;
 mod commits;
 mod election;
+mod framing;
 mod history;
 #[path = "../../../../textbook/raft/src/message.rs"]
-mod message;
+pub(crate) mod message;
 mod persistence;
 mod puppets;
+mod reads;
 mod replication;
 mod safety;
 pub(crate) mod simulation;
+mod snapshots;
 mod steps;
 mod timers;
 mod view;
+pub(crate) mod watch;
 
 use message::{Body, Entry, Message};
 
-use crate::harness::{self, Outcome, Protocol};
+use crate::harness::{self, Outcome, Protocol, Rule};
 
 type Run = harness::Run<Message>;
-type Stage = harness::Stage<Message>;
+pub(crate) type Stage = harness::Stage<Message>;
 type Actor = std::sync::Arc<harness::Actor<Message>>;
 
-pub(crate) const STAGES: &[Stage] =
-    &[election::STAGE, replication::STAGE, persistence::STAGE, clients::STAGE];
+pub(crate) const STAGES: &[Stage] = &[
+    framing::STAGE,
+    election::STAGE,
+    replication::STAGE,
+    persistence::STAGE,
+    clients::STAGE,
+    simulation::STAGE,
+    reads::STAGE,
+    snapshots::STAGE,
+];
 
 impl Protocol for Message {
     type Observer = safety::Safety;
+    const FRAMING: Rule = Rule(0, 1, "frames");
 
     fn sender(&self) -> &str {
         &self.from
@@ -66,6 +79,14 @@ impl Protocol for Message {
             Body::GetStatus => "GET_STATUS".into(),
             Body::Status { term, leader } => format!("STATUS term {term}, {} leads", name(leader)),
             Body::Error { reason } => format!("ERROR {reason:.60}"),
+            Body::ReadLatest { after } => format!("READ_LATEST after {after}"),
+            Body::Probe { term, round } => format!("PROBE term {term}, round {round}"),
+            Body::Probed { term, round } => format!("PROBED term {term}, round {round}"),
+            Body::InstallSnapshot { term, snapshot } => format!(
+                "INSTALL_SNAPSHOT term {term}, last {}@{}",
+                snapshot.last_index, snapshot.last_term
+            ),
+            Body::Forgotten { up_to } => format!("FORGOTTEN up to {up_to}"),
         })
     }
 
@@ -76,8 +97,8 @@ impl Protocol for Message {
     fn sort(&self) -> &'static str {
         match self.body {
             Body::RequestVote { .. } | Body::Vote { .. } => "vote",
-            Body::AppendEntries(_) => "order",
-            Body::Appended { .. } => "ack",
+            Body::AppendEntries(_) | Body::InstallSnapshot { .. } => "order",
+            Body::Appended { .. } | Body::Probed { .. } => "ack",
             Body::Post { .. } | Body::Posted { .. } => "chat",
             _ => "other",
         }

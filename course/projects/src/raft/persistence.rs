@@ -4,9 +4,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{slice, thread};
 
-use super::puppets::{Puppets, append_entries, entry};
+use super::history::Point;
+use super::message::Body;
+use super::puppets::{Puppets, append_entries, entry, request_vote};
 use super::steps::{
-    THREE, Writer, agree, confirms, leader, restart, shows, start, status, without,
+    THREE, Writer, agree, leader, restart, restart_at_rest, shows, start, status, without,
 };
 use super::{Run, Stage};
 use crate::harness::{Outcome, require};
@@ -15,7 +17,7 @@ pub(super) const STAGE: Stage = Stage {
     number: 3,
     name: "persistence",
     scenarios: &[
-        ("3.1 and 3.2", "the term and the vote survive a restart", vote),
+        ("3.1", "the term and the vote survive a restart", vote),
         ("3.1 to 3.3", "the log survives a restart, without its replaced entries", log),
         ("3.1 to 3.3", "confirmed messages survive the death of all servers", blackout),
         (
@@ -23,15 +25,17 @@ pub(super) const STAGE: Stage = Stage {
             "one server that has a confirmed message is enough to keep it",
             one_witness,
         ),
+        ("3.2", "a vote is on disk before it is sent", votes_first),
+        ("3.2", "entries are on disk before they are acknowledged", entries_first),
         ("3.2", "a leader's own entries survive a restart", leaders_log),
         ("3.3", "a kill in the middle of a write loses nothing older", interrupted_write),
     ],
 };
 
 fn vote(run: &Run) -> Outcome {
-    let puppets = Puppets::start(run, &THREE)?;
+    let puppets = Puppets::start(run.cite("3.1"), &THREE)?;
     require(puppets.vote("n2", 100, (0, 0))?.1, "n1 refuses the first candidate of a new term.")?;
-    restart(run, &["n1"], &THREE)?;
+    restart_at_rest(run)?;
     require(status(run, "n1")?.0 >= 100, "n1 has forgotten its term.")?;
     require(
         !puppets.vote("n3", 100, (0, 0))?.1,
@@ -39,14 +43,14 @@ fn vote(run: &Run) -> Outcome {
     )?;
 
     puppets.append("n2", 200, (0, 0), &[], 0)?;
-    restart(run, &["n1"], &THREE)?;
+    restart_at_rest(run)?;
     require(
         status(run, "n1")?.0 >= 200,
         "n1 has forgotten a term that it learned from a heartbeat.",
     )?;
     let term =
         run.wait("n1 does not campaign.", || puppets.campaign().ok().filter(|term| *term > 200))?;
-    restart(run, &["n1"], &THREE)?;
+    restart_at_rest(run)?;
     require(!puppets.vote("n3", term, (0, 0))?.1, "n1 has forgotten its vote for itself.")
 }
 
@@ -59,22 +63,77 @@ fn log(run: &Run) -> Outcome {
         &[entry(100, 1, "a"), entry(100, 2, "lost"), entry(100, 3, "lost")],
         0,
     )?;
-    restart(run, &["n1"], &THREE)?;
+    restart_at_rest(run.cite("3.1"))?;
+    let uncommitted = "An entry on disk is not yet a committed one.";
+    shows(run.cite("3.3"), "n1", &[], uncommitted)?;
     let complaint = "n1 has forgotten entries that it had acknowledged.";
+    run.cite("3.1");
     require(puppets.append("n2", 200, (3, 100), &[], 0)?.is_some(), complaint)?;
-    shows(run, "n1", &[], "An entry on disk is not yet a committed one.")?;
+    shows(run.cite("3.3"), "n1", &[], uncommitted)?;
 
     puppets.append("n3", 300, (1, 100), &[entry(300, 4, "b")], 0)?;
-    restart(run, &["n1"], &THREE)?;
+    restart_at_rest(run.cite("3.1"))?;
     let returned = "A replaced entry has come back. The removal must reach the disk too.";
     require(puppets.append("n3", 400, (3, 100), &[], 0)?.is_none(), returned)?;
     require(puppets.append("n3", 500, (2, 300), &[], 2)?.is_some(), complaint)?;
-    shows(run, "n1", &["a", "b"], "A restarted server applies its committed entries again.")?;
+    shows(
+        run.cite("3.3"),
+        "n1",
+        &["a", "b"],
+        "A restarted server applies its committed entries again.",
+    )?;
 
     puppets.append("n2", 600, (2, 300), &[entry(600, 5, "lost")], 2)?;
     puppets.append("n3", 700, (2, 300), &[entry(700, 6, "c")], 2)?;
-    restart(run, &["n1"], &THREE)?;
+    restart_at_rest(run.cite("3.1"))?;
     require(puppets.append("n3", 800, (3, 700), &[], 2)?.is_some(), returned)
+}
+
+/// Gives n1 a log of 1 MB. A program that rewrites its whole state then needs time for each save.
+fn long_log(puppets: &Puppets) -> Outcome<Point> {
+    let (mut last, text) = ((0, 0), "x".repeat(4000));
+    for term in (100..=800).step_by(100) {
+        let entries: Vec<_> = (1..=32).map(|n| entry(term, term + n, &text)).collect();
+        let end = puppets.append("n2", term, last, &entries, 0)?;
+        last = (end.ok_or("n1 refuses entries that continue its log.")?, term);
+    }
+    Ok(last)
+}
+
+/// The terms of the attempts to kill n1 between an answer and its save. One may come too late.
+fn attempts() -> impl Iterator<Item = u64> {
+    (1..=6).map(|attempt| attempt * 1000)
+}
+
+const TOO_LATE: &str = "It was killed as its answer arrived. Save first, and send afterwards.";
+
+fn votes_first(run: &Run) -> Outcome {
+    let puppets = Puppets::start(run, &THREE)?;
+    let last = long_log(&puppets)?;
+    for term in attempts() {
+        // This opens n1's connection to n2, so that the answer leaves without delay.
+        puppets.vote("n2", term - 100, last)?;
+        puppets.kill_at(request_vote(term, last), Body::Vote { term, granted: true })?;
+        start(run, &["n1"], &THREE)?;
+        let complaint = format!("n1 has lost the term in which it had voted. {TOO_LATE}");
+        require(status(run, "n1")?.0 >= term, complaint)?;
+        require(!puppets.vote("n3", term, last)?.1, format!("n1 votes again. {TOO_LATE}"))?;
+    }
+    Ok(())
+}
+
+fn entries_first(run: &Run) -> Outcome {
+    let puppets = Puppets::start(run, &THREE)?;
+    let mut last = long_log(&puppets)?;
+    for term in attempts() {
+        let request = append_entries(term, last, &[entry(term, term, "a")], 0);
+        last = (last.0 + 1, term);
+        puppets.kill_at(request, Body::Appended { term, success: true, index: last.0 })?;
+        start(run, &["n1"], &THREE)?;
+        let complaint = format!("n1 has lost an entry that it had acknowledged. {TOO_LATE}");
+        require(puppets.append("n2", term + 100, last, &[], 0)?.is_some(), complaint)?;
+    }
+    Ok(())
 }
 
 fn blackout(run: &Run) -> Outcome {
@@ -106,10 +165,7 @@ fn one_witness(run: &Run) -> Outcome {
 
 fn leaders_log(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &THREE)?;
-    let term = puppets.elect(&["n2"])?;
-    let alice = puppets.propose(&["n2"], term)?;
-    puppets.acknowledge("n2", term, 2)?;
-    confirms(run, &alice, "")?;
+    let term = puppets.lead(&["n2"])?;
     restart(run, &["n1"], &THREE)?;
     require(
         puppets.append("n2", term.saturating_add(100), (2, term), &[], 0)?.is_some(),
@@ -144,7 +200,11 @@ fn interrupted_write(run: &Run) -> Outcome {
     Ok(())
 }
 
-fn bytes_in(folder: &Path) -> usize {
+pub(super) fn bytes_in(folder: &Path) -> usize {
     let files = folder.read_dir().into_iter().flatten().flatten();
-    files.flat_map(|file| file.metadata()).map(|metadata| metadata.len() as usize).sum()
+    let bytes = files.filter_map(|file| {
+        let metadata = file.metadata().ok()?;
+        Some(if metadata.is_dir() { bytes_in(&file.path()) } else { metadata.len() as usize })
+    });
+    bytes.sum()
 }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use super::history::{Point, end_of};
 use super::message::{AppendEntries, Body, Entry, Message, Post};
-use super::steps::{send, start, status};
+use super::steps::{confirms, send, start, status};
 use super::{Actor, Run};
 use crate::harness::{Outcome, require};
 
@@ -69,7 +69,9 @@ impl Puppets<'_> {
             accepted.push_front(socket);
             accepted.truncate(ACCEPTED_MAX);
         }
-        self.run.trace.sent(|arrow, _| (arrow.to == id).then(|| arrow.message.body.clone()))
+        self.run.trace.sent(|arrow, _| {
+            (arrow.from == "n1" && arrow.to == id).then(|| arrow.message.body.clone())
+        })
     }
 
     pub(super) fn tell(&self, id: &str, body: Body) -> Outcome {
@@ -80,7 +82,12 @@ impl Puppets<'_> {
 
     /// Repeats a request until an answer arrives. If its term is new, the answer must have that term:
     /// a later one would only refuse a repeat, after n1 has ignored the request and timed out.
-    fn ask<T>(&self, id: &str, request: Body, pick: impl Fn(Body) -> Option<T>) -> Outcome<T> {
+    pub(super) fn ask<T>(
+        &self,
+        id: &str,
+        request: Body,
+        pick: impl Fn(Body) -> Option<T>,
+    ) -> Outcome<T> {
         let terms = self.run.trace.sent(|it, _| Some((it.from == "n1", it.message.body.term()?)));
         let is_new = terms.iter().all(|(_, term)| Some(*term) < request.term());
         let reached = terms.iter().filter_map(|(is_own, term)| is_own.then_some(*term)).max();
@@ -106,6 +113,23 @@ impl Puppets<'_> {
         })
     }
 
+    /// Repeats a request of n2 until n1 sends `answer`, and kills n1 at that moment.
+    pub(super) fn kill_at(&self, request: Body, answer: Body) -> Outcome {
+        let (request, mut due) = (Message { from: "n2".into(), body: request }, Instant::now());
+        let connection = self.run.connection("n2", "n1")?;
+        self.run.kill_at(
+            "n1",
+            move |message| message.body == answer,
+            || {
+                self.received("n2");
+                if Instant::now() >= due {
+                    connection.send(&request);
+                    due = Instant::now() + REPEAT_INTERVAL;
+                }
+            },
+        )
+    }
+
     /// Asks for a vote. `last` is an index and a term. Returns the answer's term, and the vote.
     pub(super) fn vote(&self, id: &str, term: u64, last: (usize, u64)) -> Outcome<(u64, bool)> {
         self.ask(id, request_vote(term, last), |body| match body {
@@ -128,10 +152,10 @@ impl Puppets<'_> {
             Body::Appended { term, success, index } => Some((term, success, index)),
             _ => None,
         })?;
-        require(
-            success || answered > term || index < previous.0.max(1),
-            "The index of a refusal must be lower than prev_log_index, or the leader never gets on.",
-        )?;
+        if !success && answered <= term && index >= previous.0.max(1) {
+            let complaint = "The index of a refusal must be lower than prev_log_index, or the leader never gets on.";
+            self.run.require("2.4", false, complaint)?;
+        }
         Ok(success.then_some(index))
     }
 
@@ -169,6 +193,23 @@ impl Puppets<'_> {
     pub(super) fn propose(&self, followers: &[&str], term: u64) -> Outcome<Actor> {
         let alice = send(self.run, "alice", "n1", Body::Post { seq: 1, text: "Hi".into() })?;
         followers.iter().try_for_each(|id| self.follow(id, term, 0, 2)).map(|()| alice)
+    }
+
+    /// Lets n1 lead these followers, which acknowledge its no-op and alice's first message.
+    pub(super) fn lead(&self, followers: &[&str]) -> Outcome<u64> {
+        let term = self.elect(followers)?;
+        let alice = self.propose(followers, term)?;
+        followers.iter().try_for_each(|id| self.acknowledge(id, term, 2))?;
+        confirms(self.run, &alice, "").map(|()| term)
+    }
+
+    /// The highest index that n1 has sent to a follower.
+    pub(super) fn last_sent(&self, id: &str) -> usize {
+        let ends = self.received(id).into_iter().filter_map(|body| match body {
+            Body::AppendEntries(request) => Some(end_of(&request).0),
+            _ => None,
+        });
+        ends.max().unwrap_or(0)
     }
 
     /// The term of each REQUEST_VOTE to n2.

@@ -3,7 +3,8 @@
 use super::message::Body;
 use super::puppets::{Puppets, entry, request_vote};
 use super::steps::{
-    FIVE, THREE, Writer, addresses, agree, call, leader, send, shows, start, start_with, without,
+    FIVE, THREE, Writer, addresses, agree, call, kept, leader, send, shows, start, start_with,
+    without,
 };
 use super::{Run, Stage, commits};
 use crate::harness::{Outcome, require};
@@ -21,11 +22,7 @@ pub(super) const STAGE: Stage = Stage {
         ),
         ("2.3 to 2.10", "confirmed messages survive slow links and two dead leaders", failovers),
         ("2.7 and 2.9", "a leader without a majority confirms nothing", minority),
-        (
-            "2.3 and Messages",
-            "a follower that does not read cannot stop the others",
-            stalled_follower,
-        ),
+        ("2.11", "a follower that does not read cannot stop the others", stalled_follower),
         ("2.7 and 2.9", "a commit needs two of three servers", commits::majority::<3>),
         ("2.7 and 2.9", "a commit needs three of four servers", commits::majority::<4>),
         ("2.7 and 2.9", "a commit needs three of five servers", commits::majority::<5>),
@@ -37,32 +34,38 @@ pub(super) const STAGE: Stage = Stage {
 
 fn follower(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &THREE)?;
-    let log = [entry(100, 1, "a"), entry(100, 2, "b"), entry(100, 3, "lost")];
+    let log = [entry(100, 1, "é"), entry(100, 2, "b"), entry(100, 3, "lost")];
     let expect = |term, previous, entries, commit, index: Option<usize>, rule: &str| {
         let expected =
             index.map_or("a refusal".into(), |index| format!("success with index {index}"));
         let is_right = puppets.append("n2", term, previous, entries, commit)? == index;
         require(is_right, format!("n1's last answer should be {expected}. {rule}"))
     };
+    run.cite("2.5");
     expect(100, (0, 0), &log, 1, Some(3), "")?;
-    shows(run, "n1", &["a"], "Exactly the committed entries are applied.")?;
+    shows(run.cite("2.6"), "n1", &["é"], "Exactly the committed entries are applied.")?;
+    run.cite("2.4");
     expect(200, (4, 100), &[], 3, None, "It lacks the previous entry.")?;
     expect(300, (3, 200), &[], 3, None, "Its previous entry has another term.")?;
-    shows(run, "n1", &["a"], "A refused request commits nothing.")?;
+    shows(run.cite("2.6"), "n1", &["é"], "A refused request commits nothing.")?;
+    run.cite("2.5");
     expect(400, (0, 0), &log[..1], 1, Some(1), "The index is that of the request's last entry.")?;
     expect(500, (2, 100), &[], 3, Some(2), "Only a conflict shortens the log.")?;
     let rule = "A follower commits no further than the last entry of the request.";
-    shows(run, "n1", &["a", "b"], rule)?;
+    shows(run.cite("2.6"), "n1", &["é", "b"], rule)?;
+    run.cite("2.5");
     let replacement = [entry(500, 4, "c")];
     expect(600, (2, 100), &replacement, 3, Some(3), "")?;
-    shows(run, "n1", &["a", "b", "c"], "The leader's entry replaces one that conflicts with it.")?;
+    shows(run, "n1", &["é", "b", "c"], "The leader's entry replaces one that conflicts with it.")?;
     let (tail, replacement) =
         ([entry(700, 5, "lost"), entry(700, 6, "lost")], [entry(800, 7, "d")]);
     expect(700, (3, 500), &tail, 3, Some(5), "")?;
     expect(800, (3, 500), &replacement, 3, Some(4), "")?;
     expect(900, (5, 700), &[], 3, None, "A conflict also removes all later entries.")?;
 
-    let answer = call(run, "n1", Body::Post { seq: 1, text: "Hi".into() })?;
+    let is_exact = kept(run.cite("2.8"), "n1")?.1.iter().all(|post| post.time == 0);
+    require(is_exact, "n1 shows another `time` than the entry has. Only the leader sets it.")?;
+    let answer = call(run.cite("2.2"), "n1", Body::Post { seq: 1, text: "Hi".into() })?;
     require(
         matches!(answer, Body::NotLeader { .. }),
         "n1 does not lead, and must answer POST with NOT_LEADER.",
@@ -120,14 +123,16 @@ fn minority(run: &Run) -> Outcome {
     run.links.heal();
     for client in stranded {
         let name = &client.name;
-        let answer = run.wait(&format!("{old} no longer leads, and lets {name} wait."), || {
-            client.take(|_| true)
-        })?;
+        let answer = run
+            .cite("2.9")
+            .wait(&format!("{old} no longer leads, and lets {name} wait."), || {
+                client.take(|_| true)
+            })?;
         let complaint =
             format!("{name}'s message never reached a majority, so the answer must be NOT_LEADER.");
         require(matches!(answer.body, Body::NotLeader { .. }), complaint)?;
     }
-    let chat = agree(run, &THREE, &[alice])?;
+    let chat = agree(run.cite("2.8"), &THREE, &[alice])?;
     require(
         chat.iter().all(|post| post.text != "lost"),
         "The chat has a message that was never committed.",

@@ -2,10 +2,13 @@
 //!
 //! All is judged from messages, so it serves the grader of processes and the simulator alike.
 
+pub(super) mod reads;
+pub(super) mod snapshots;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::history::{History, end_of};
-use super::message::{AppendEntries, Body, Message};
+use super::history::{History, Point, end_of};
+use super::message::{AppendEntries, Body, Entry, Message};
 use super::view::View;
 use crate::harness::{Breach, Observer, Rule};
 use crate::replay::State;
@@ -19,7 +22,9 @@ pub(super) const LOG_MATCHING: Rule = Rule(2, 5, "Log Matching");
 const FOLLOWER_COMMIT: Rule = Rule(2, 6, "a follower commits what its leader says");
 const COMMIT: Rule = Rule(2, 7, "a commit needs a majority");
 pub(super) const STATE_MACHINE_SAFETY: Rule = Rule(2, 8, "State Machine Safety");
+pub(super) const CONFIRM: Rule = Rule(2, 9, "confirm only what is applied");
 pub(super) const SAVE_FIRST: Rule = Rule(3, 2, "save before you send");
+pub(super) const RESTART: Rule = Rule(3, 3, "a restart begins with a commit index of 0");
 
 pub(super) type Verdict = Result<(), Breach<Message>>;
 
@@ -27,6 +32,8 @@ pub(super) type Verdict = Result<(), Breach<Message>>;
 pub(crate) struct Safety {
     /// The number of servers, with those that the grader plays.
     pub(super) size: usize,
+    /// The servers' option `--keep`.
+    pub(super) keep: Option<usize>,
     pub(super) history: History,
     servers: BTreeMap<String, Server>,
     /// The terms that a server of the student has led.
@@ -47,8 +54,11 @@ struct Server {
     requests: BTreeMap<(u64, usize), u64>,
     /// The highest commit index that the messages to it justify.
     may_commit: usize,
-    /// The `after` of each client's latest READ.
-    reads: BTreeMap<String, usize>,
+    /// Whether it has got a vote or a leader's request since its start.
+    has_heard: bool,
+    /// The clients whose POST has reached it.
+    writers: BTreeSet<String>,
+    reads: reads::Reads,
 }
 
 #[derive(Default)]
@@ -58,17 +68,23 @@ struct Term {
     log: Vec<u64>,
     /// The highest success of each follower that has reached the leader.
     matched: BTreeMap<String, usize>,
+    /// Whether a majority has acknowledged an entry of this term.
+    has_committed: bool,
+    /// The highest round that each follower has answered.
+    probed: BTreeMap<String, u64>,
 }
 
 impl Observer<Message> for Safety {
     fn blank(&self) -> Safety {
-        Safety { size: self.size, ..Safety::default() }
+        Safety { size: self.size, keep: self.keep, ..Safety::default() }
     }
 
     fn started(&mut self, id: &str) {
         let server = self.servers.entry(id.into()).or_default();
         server.starts += 1;
+        server.has_heard = false;
         server.view.restart();
+        server.reads.restart();
     }
 
     fn sent(&mut self, from: &str, to: &str, Message { body, .. }: &Message) -> Verdict {
@@ -94,35 +110,48 @@ impl Observer<Message> for Safety {
                 let last_term = server.requests.get(&(term, index)).copied();
                 if let Some(last_term) = last_term {
                     server.view.holds((index, last_term), &self.history);
-                    server.view.commit = server.may_commit.min(index).max(server.view.commit);
                 }
                 LOG_MATCHING.require(last_term.is_some(), || format!(
                     "{from} reports success with index {index}, where no request of term {term} has ended. The index is that of the request's last entry."
-                ))
+                )).map_err(Breach::symptom)
             }
-            Body::Posted { seq, position } => self.applies(from, (to, seq), position),
+            Body::Posted { seq, position } => {
+                self.confirms(from, to, seq)?;
+                self.applies(from, (to, seq), position)
+            }
             Body::Messages { ref posts } => {
-                let positions = server.reads.get(to).unwrap_or(&0) + 1..;
-                positions
-                    .zip(posts)
-                    .try_for_each(|(at, it)| self.applies(from, (&it.client, it.seq), at))
+                let mut shown = (server.reads.after(to) + 1..).zip(posts);
+                self.sent_for_read(from, to, body)?;
+                shown.try_for_each(|(at, post)| self.applies(from, (&post.client, post.seq), at))
             }
-            _ => Ok(()),
+            Body::InstallSnapshot { term, ref snapshot } => {
+                self.leads(from, term)?;
+                self.check_snapshot(from, snapshot)
+            }
+            _ => self.sent_for_read(from, to, body),
         }
     }
 
     fn arrived(&mut self, from: &str, to: &str, Message { body, .. }: &Message) {
+        self.arrived_for_read(from, to, body);
         let Some(server) = self.servers.get_mut(to) else { return };
         match *body {
             Body::Vote { term, granted: true } if from != to => {
                 server.voters.entry(term).or_default().insert(from.into());
+                server.has_heard = true;
             }
+            Body::Post { .. } => drop(server.writers.insert(from.into())),
             Body::AppendEntries(ref request) => {
-                let end = end_of(request);
-                let commit = request.leader_commit.min(end.0);
-                server.requests.insert((request.term, end.0), end.1);
-                server.may_commit = server.may_commit.max(commit);
-                self.history.commit(end, commit, request.term);
+                server.request(
+                    request.term,
+                    end_of(request),
+                    request.leader_commit,
+                    &mut self.history,
+                );
+            }
+            Body::InstallSnapshot { term, ref snapshot } => {
+                let end = (snapshot.last_index, snapshot.last_term);
+                server.request(term, end, end.0, &mut self.history);
             }
             Body::Appended { term, success: true, index } if from != to => {
                 let Some(led) = self.terms.get_mut(&term).filter(|it| it.leader == to) else {
@@ -135,16 +164,26 @@ impl Observer<Message> for Safety {
                     if copies > self.size / 2 && self.history.entry((index, term)).is_some() {
                         server.may_commit = server.may_commit.max(index);
                         self.history.commit((index, term), index, term);
+                        led.has_committed = true;
                     }
                 }
             }
-            Body::Read { after } => drop(server.reads.insert(from.into(), after)),
             _ => {}
         }
     }
 
     fn state(&self, id: &str) -> Option<State> {
         Some(self.servers.get(id)?.view.state(&self.history))
+    }
+}
+
+impl Server {
+    /// A leader's request that ends at `end` reaches this server.
+    fn request(&mut self, term: u64, end: Point, leader_commit: usize, history: &mut History) {
+        let commit = leader_commit.min(end.0);
+        self.requests.insert((term, end.0), end.1);
+        (self.may_commit, self.has_heard) = (self.may_commit.max(commit), true);
+        history.commit(end, commit, term);
     }
 }
 
@@ -162,6 +201,7 @@ impl Safety {
                 "{voter} votes twice in one term: for {first} and for {candidate} in term {term}.{reason}"
             )
         })
+        .map_err(|breach| if rule == SAVE_FIRST { breach.symptom() } else { breach })
     }
 
     fn leads(&mut self, id: &str, term: u64) -> Verdict {
@@ -188,7 +228,7 @@ impl Safety {
             self.at_index(index, LEADER_COMPLETENESS, *own == entry.term || term <= *since, || format!(
                 "{id} leads term {term} without the committed entry {index}@{}. A voter has not compared the logs, or has lost that entry.",
                 entry.term
-            ))?;
+            )).map_err(Breach::symptom)?;
         }
         for ((index, own), earlier) in (1..).zip(&log).zip(&self.terms[&term].log) {
             self.at_index(index, APPEND_ONLY, own == earlier, || {
@@ -202,9 +242,13 @@ impl Safety {
 
     /// Checks that a server in `term` has a reason to take `index` as committed.
     pub(super) fn commits(&self, id: &str, term: u64, index: usize) -> Verdict {
-        if index <= self.servers[id].may_commit {
+        let server = &self.servers[id];
+        if index <= server.may_commit {
             return Ok(());
         }
+        self.at_index(index, RESTART, server.starts == 1 || server.has_heard, || format!(
+            "{id} takes index {index} as committed after a restart, before it has heard from any leader. An entry on disk is not yet a committed one."
+        )).map_err(Breach::symptom)?;
         let Some(led) = self.terms.get(&term).filter(|it| it.leader == id) else {
             return self.at_index(index, FOLLOWER_COMMIT, false, || format!(
                 "{id} takes index {index} as committed, and no leader has told it so. A follower commits no further than leader_commit, and than the last entry of the request."
@@ -219,6 +263,24 @@ impl Safety {
         })
     }
 
+    /// A leader that miscounts has some acknowledgement. One that has none has not waited at all.
+    fn confirms(&self, id: &str, client: &str, seq: u64) -> Verdict {
+        let server = &self.servers[id];
+        let is_it = |entry: &Entry| {
+            entry.post.as_ref().is_some_and(|post| post.client == client && post.seq == seq)
+        };
+        let led = self.terms.values().filter(|led| led.leader == id);
+        let acknowledged = led.flat_map(|led| led.matched.values()).max().copied().unwrap_or(0);
+        let committed = self.history.committed.iter().map(|(entry, _)| entry);
+        let has_reason =
+            committed.chain(server.view.log(&self.history).take(acknowledged)).any(is_it);
+        CONFIRM.require(has_reason || !server.writers.contains(client), || {
+            format!(
+                "{id} confirms {client}'s #{seq} before any follower has acknowledged its entry."
+            )
+        })
+    }
+
     /// A server shows or confirms a client's message at a position of the chat.
     fn applies(&mut self, id: &str, (client, seq): (&str, u64), position: usize) -> Verdict {
         let view = &self.servers[id].view;
@@ -226,9 +288,11 @@ impl Safety {
         let entries = (1..).zip(committed).chain((1..).zip(view.log(&self.history)));
         let mut posts = entries.filter_map(|(index, entry)| Some((index, entry.post.as_ref()?)));
         let Some((index, _)) = posts.find(|(_, it)| it.client == client && it.seq == seq) else {
-            return STATE_MACHINE_SAFETY.require(false, || {
-                format!("{id} shows or confirms {client}'s #{seq}, which is not committed.")
-            });
+            return STATE_MACHINE_SAFETY
+                .require(false, || {
+                    format!("{id} shows or confirms {client}'s #{seq}, which is not committed.")
+                })
+                .map_err(Breach::symptom);
         };
         drop(posts);
         let term = view.term;
@@ -237,7 +301,7 @@ impl Safety {
         let first = self.chat.entry(position).or_insert((client.into(), seq)).clone();
         self.at_index(index, STATE_MACHINE_SAFETY, (&*first.0, first.1) == (client, seq), || format!(
             "{id} has {client}'s #{seq} at position {position}, where {}'s #{} was shown or confirmed. Only the same client with the same seq may have that position.", first.0, first.1
-        ))
+        )).map_err(Breach::symptom)
     }
 
     fn minority(&self, ids: &[&str]) -> String {

@@ -24,15 +24,21 @@ pub(super) fn addresses(run: &Run, ids: &[&str]) -> Outcome<String> {
 
 pub(super) fn start_with(run: &Run, id: &str, addresses: String) -> Outcome {
     run.trace.observer.lock().size = addresses.split(',').count();
-    run.start(
-        id,
-        &[("--cluster", addresses), ("--data", run.folder.join(id).display().to_string())],
-    )
+    let data = run.folder.join(id).display().to_string();
+    let mut options = vec![("--cluster", addresses), ("--data", data)];
+    options.extend(run.trace.observer.lock().keep.map(|keep| ("--keep", keep.to_string())));
+    run.start(id, &options)
 }
 
 pub(super) fn restart(run: &Run, ids: &[&str], cluster: &[&str]) -> Outcome {
     ids.iter().for_each(|id| run.kill(id));
     start(run, ids, cluster)
+}
+
+/// Restarts n1 after a pause in which even a late save ends. What is lost then was never saved.
+pub(super) fn restart_at_rest(run: &Run) -> Outcome {
+    run.idle(300)?;
+    restart(run, &["n1"], &THREE)
 }
 
 pub(super) fn without<'a>(ids: &[&'a str], gone: &str) -> Vec<&'a str> {
@@ -81,20 +87,39 @@ pub(super) fn leader<'a>(run: &Run, ids: &[&'a str]) -> Outcome<&'a str> {
 pub(super) fn confirms(run: &Run, client: &Actor, rule: &str) -> Outcome {
     let complaint = format!("{} does not get POSTED #1 at position 1. {rule}", client.name);
     let answer = run.wait(&complaint, || client.take(|_| true))?;
+    if matches!(answer.body, Body::Posted { seq: 1, position } if position != 1) {
+        run.cite("2.8");
+    }
     require(answer.body == Body::Posted { seq: 1, position: 1 }, complaint)
 }
 
-/// The whole chat, as one server has it.
-fn chat(run: &Run, server: &str) -> Outcome<Vec<Post>> {
-    let mut chat = Vec::new();
-    while chat.len() < 1000 {
-        match call(run, server, Body::Read { after: chat.len() })? {
-            Body::Messages { posts } if posts.is_empty() => return Ok(chat),
+/// The chat as one server has it, and the number of forgotten messages before it.
+pub(super) fn kept(run: &Run, server: &str) -> Outcome<(usize, Vec<Post>)> {
+    let (mut forgotten, mut chat) = (0, Vec::new());
+    while forgotten + chat.len() < 1000 {
+        let after = forgotten + chat.len();
+        match call(run, server, Body::Read { after })? {
+            Body::Messages { posts } if posts.is_empty() => return Ok((forgotten, chat)),
             Body::Messages { posts } => chat.extend(posts),
-            _ => return Err(format!("{server} does not answer READ with MESSAGES.")),
+            Body::Forgotten { up_to } if up_to > after => (forgotten, chat) = (up_to, Vec::new()),
+            Body::Forgotten { .. } => {
+                run.cite("7.1");
+                return Err(format!(
+                    "{server} answers FORGOTTEN, and `up_to` is not above `after`."
+                ));
+            }
+            _ => {
+                run.cite("2.10");
+                return Err(format!("{server} does not answer READ with MESSAGES."));
+            }
         }
     }
+    run.cite("2.10");
     Err(format!("The chat of {server} has no end. Does READ skip the first `after` messages?"))
+}
+
+fn chat(run: &Run, server: &str) -> Outcome<Vec<Post>> {
+    kept(run, server).map(|(_, chat)| chat)
 }
 
 pub(super) fn texts(run: &Run, server: &str) -> Outcome<Vec<String>> {
@@ -169,8 +194,29 @@ pub(super) fn agree(run: &Run, ids: &[&str], writers: &[Writer]) -> Outcome<Vec<
                     require(found == Some((name, seq, text)), complaint)?;
                 }
             }
-            require(*chat == chats[0], format!("{} and {id} show different chats.", ids[0]))?;
+            compare((ids[0], &chats[0]), (id, chat))?;
         }
         Ok(chats[0].clone())
     })
+}
+
+/// Names the first position and field in which two servers' chats differ.
+fn compare((one, first): (&str, &[Post]), (other, second): (&str, &[Post])) -> Outcome {
+    for (position, posts) in (1..).zip(first.iter().zip(second)) {
+        let (own, theirs) = (serde_json::json!(posts.0), serde_json::json!(posts.1));
+        for field in ["client", "seq", "text", "time"] {
+            let (own, theirs) = (own[field].to_string(), theirs[field].to_string());
+            require(
+                own == theirs,
+                format!(
+                    "{one} and {other} show different chats: at position {position}, `{field}` is {own:.40} and {theirs:.40}. Apply a post exactly as its entry has it."
+                ),
+            )?;
+        }
+    }
+    let lengths = format!("{} and {} messages", first.len(), second.len());
+    require(
+        first.len() == second.len(),
+        format!("{one} and {other} show different chats: {lengths}."),
+    )
 }

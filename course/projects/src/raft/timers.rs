@@ -14,6 +14,7 @@ pub(super) fn refusals(run: &Run) -> Outcome {
     let puppets = Puppets::start(run, &THREE)?;
     puppets.vote("n2", 100, (0, 0))?;
     puppets.append("n2", 100, (0, 0), &[], 0)?;
+    run.cite("1.3");
     for term in 100..103 {
         run.eventually(|| {
             puppets.tell("n3", append_entries(50, (0, 0), &[], 0))?;
@@ -24,23 +25,39 @@ pub(super) fn refusals(run: &Run) -> Outcome {
             )
         })?;
     }
-    require(status(run, "n1")?.1.is_none(), "n1 campaigns, and still names a leader.")?;
+    run.require("1.4", status(run, "n1")?.1.is_none(), "n1 campaigns, and still names a leader.")?;
     run.until("n1 asks only once in a term. A candidate repeats REQUEST_VOTE.", || {
         puppets.campaigns().windows(2).any(|pair| pair[0] == pair[1])
     })
 }
 
 pub(super) fn granted_votes(run: &Run) -> Outcome {
+    let complaint = "n1 campaigns just after it has voted. A granted vote restarts the timer.";
+    delays(run, complaint, 100, |puppets, term| puppets.vote("n2", term, (0, 0)).is_ok())
+}
+
+pub(super) fn heartbeats(run: &Run) -> Outcome {
+    let complaint = "n1 campaigns although it hears its leader. APPEND_ENTRIES restarts the timer.";
+    delays(run, complaint, 0, |puppets, term| puppets.append("n2", term, (0, 0), &[], 0).is_ok())
+}
+
+/// Checks that n1 does not campaign while it answers `request` again and again.
+/// The term rises by `step` from one request to the next.
+pub(super) fn delays(
+    run: &Run,
+    complaint: &str,
+    step: u64,
+    request: impl Fn(&Puppets, u64) -> bool,
+) -> Outcome {
     let (puppets, mut term) = (Puppets::start(run, &THREE)?, 0);
-    let mut vote = || {
-        term += 100;
-        puppets.vote("n2", term, (0, 0))
-    };
     run.eventually(|| {
-        vote()?;
+        term += 100;
+        require(request(&puppets, term), "n1 does not answer n2.")?;
         let before = puppets.campaigns();
-        let complaint = "n1 campaigns just after it has voted. A granted vote restarts the timer.";
-        run.during(4500, complaint, || vote().is_ok() && puppets.campaigns() == before)
+        run.during(4500, complaint, || {
+            term += step;
+            request(&puppets, term) && puppets.campaigns() == before
+        })
     })
 }
 

@@ -14,15 +14,22 @@ pub(super) struct View {
     pub(super) commit: usize,
     /// The term of each entry.
     terms: Vec<u64>,
+    /// A restart can lose anything. So only what the server has said since its start is shown:
+    /// a term, and this many entries.
+    said_term: Option<u64>,
+    said_entries: Option<usize>,
 }
 
 impl View {
     pub(super) fn restart(&mut self) {
         (self.role, self.commit) = ("follower", 0);
+        (self.said_term, self.said_entries) = (None, None);
     }
 
     pub(super) fn sent(&mut self, id: &str, body: &Body, history: &History) {
         let term = if let Body::Status { term, .. } = body { Some(*term) } else { body.term() };
+        self.said_term =
+            if matches!(body, Body::Status { .. }) { term } else { term.max(self.said_term) };
         let Some(term) = term.filter(|term| *term >= self.term) else { return };
         if term > self.term {
             (self.term, self.role) = (term, "follower");
@@ -37,6 +44,10 @@ impl View {
                 (self.role, self.commit) = ("leader", self.commit.max(request.leader_commit));
                 self.holds(end_of(request), history);
             }
+            Body::InstallSnapshot { snapshot, .. } => {
+                (self.role, self.commit) = ("leader", self.commit.max(snapshot.last_index));
+                self.holds((snapshot.last_index, snapshot.last_term), history);
+            }
             Body::Status { leader: Some(leader), .. } if leader == id => self.role = "leader",
             Body::Appended { success: true, .. } => self.role = "follower",
             _ => {}
@@ -45,6 +56,7 @@ impl View {
 
     /// The server has this entry, and so all before it.
     pub(super) fn holds(&mut self, (index, term): Point, history: &History) {
+        self.said_entries = self.said_entries.max(Some(index));
         if index > 0
             && self.terms.get(index - 1) != Some(&term)
             && let Some(terms) = history.terms((index, term))
@@ -58,7 +70,10 @@ impl View {
     }
 
     pub(super) fn state(&self, history: &History) -> State {
-        state(self.role, self.term, self.commit, self.log(history).collect())
+        let log = self.log(history).take(self.said_entries.unwrap_or(0));
+        let State { log, skipped, .. } = state(self.role, self.term, self.commit, log.collect());
+        let (term, log) = (self.said_term, self.said_entries.and(log));
+        State { role: self.role, term, commit: Some(self.commit), log, skipped, ..State::default() }
     }
 }
 

@@ -2,10 +2,10 @@
 //!
 //! These types are the page's data. `replay.js` describes their fields.
 
-mod page;
+pub(crate) mod page;
 mod text;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::{fmt, fs, io};
 
@@ -70,6 +70,17 @@ pub(crate) struct Failure {
     diagram: String,
     folder: String,
     replay: String,
+    /// How many of the student's servers took part.
+    #[serde(skip)]
+    servers: usize,
+}
+
+impl Failure {
+    /// Of several failures, the one with the lowest rank is closest to the mistake. It names one
+    /// rule, and in a run with one server no other server can have caused it.
+    pub(crate) fn rank(&self) -> (bool, bool) {
+        (self.rule.starts_with("Rules"), self.servers > 1)
+    }
 }
 
 impl Replay {
@@ -82,15 +93,17 @@ impl Replay {
     ) -> io::Result<Failure> {
         let all: Vec<_> = self.steps.iter().collect();
         let mut data = serde_json::to_value(&self)?;
-        data["title"] = format!("Broken in {stage}: {property}").into();
+        data["title"] = format!("The stage {stage} fails: {}", self.broken.rule).into();
         data["processes"] = text::processes(&all).into();
         let page = folder.join("replay.html");
         fs::write(&page, page::html(&data.to_string(), "", "", "new Replay().load(pageData());"))?;
         fs::write(folder.join("diagram.txt"), text::draw(&all))?;
+        let servers: BTreeSet<_> = self.steps.iter().flat_map(|step| step.states.keys()).collect();
         Ok(Failure {
+            servers: servers.len(),
             stage,
             property,
-            diagram: text::draw_cause(&self.steps, self.broken.step),
+            diagram: text::draw_cause(&self.steps, self.broken.step) + &self.note + "\n",
             rule: self.broken.rule,
             message: self.broken.text,
             folder: folder.display().to_string(),

@@ -28,6 +28,7 @@ import { Diagram } from "./diagram.js";
  * @property {number} [term]
  * @property {{term?: number, text: string}[]} [log]
  * @property {number} [skipped] How many entries are left out before `log`.
+ * @property {number} [snapshot] For the lecture view: the last index that a snapshot has replaced.
  * @property {number} [commit]
  * @property {Record<string, number>} [clock]
  * @property {string[]} [held] The hold-back queue.

@@ -49,6 +49,7 @@ fn describe(state: &State) -> String {
         state.term.map(|term| format!("term {term}")),
         state.commit.map(|commit| format!("commit {commit}")),
         log,
+        state.fields.get("snapshot").map(|snapshot| format!("snapshot {snapshot}")),
         state.clock.as_ref().map(|clock| format!("clock {clock:?}").replace('"', "")),
         state.held.as_ref().map(|held| format!("holds back [{}]", held.join(", "))),
     ];

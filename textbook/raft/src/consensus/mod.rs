@@ -12,7 +12,9 @@
 
 mod durable;
 mod election;
+mod reads;
 mod replication;
+mod snapshots;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -52,6 +54,7 @@ pub(crate) struct Raft {
     /// The entries up to this index will never change.
     pub(crate) commit_index: usize,
     role: Role,
+    rounds: reads::Rounds,
     /// Times count from the start of this server.
     now: Duration,
     election_due: Duration,
@@ -63,9 +66,10 @@ impl Raft {
     pub(crate) fn new(settings: Settings, durable: Durable) -> Raft {
         let mut raft = Raft {
             settings,
+            commit_index: durable.snapshot().last_index,
             durable,
             outbox: Vec::new(),
-            commit_index: 0,
+            rounds: reads::Rounds::default(),
             role: Role::Follower { leader: None },
             now: Duration::ZERO,
             election_due: Duration::ZERO,
@@ -90,6 +94,7 @@ impl Raft {
                 Role::Candidate { .. } => self.request_votes(),
                 Role::Leader { .. } => self.replicate(),
             }
+            self.send_probes();
         }
     }
 
@@ -108,9 +113,10 @@ impl Raft {
             Body::RequestVote { .. } if is_stale => {
                 self.send(from, Body::Vote { term, granted: false });
             }
-            Body::AppendEntries(_) if is_stale => {
+            Body::AppendEntries(_) | Body::InstallSnapshot { .. } if is_stale => {
                 self.send(from, Body::Appended { term, success: false, index: 0 });
             }
+            Body::Probe { .. } if is_stale => self.send(from, Body::Probed { term, round: 0 }),
             _ if is_stale => {}
             Body::RequestVote { last_log_index, last_log_term, .. } => {
                 self.handle_request_vote(from, (last_log_term, last_log_index));
@@ -118,6 +124,9 @@ impl Raft {
             Body::Vote { granted: true, .. } => self.count_vote(from),
             Body::AppendEntries(request) => self.handle_append_entries(from, request),
             Body::Appended { success, index, .. } => self.handle_appended(from, success, index),
+            Body::Probe { round, .. } => self.send(from, Body::Probed { term, round }),
+            Body::Probed { round, .. } => self.handle_probed(from, round),
+            Body::InstallSnapshot { snapshot, .. } => self.handle_install_snapshot(from, snapshot),
             _ => {}
         }
     }

@@ -34,11 +34,14 @@ impl Raft {
     fn send_entries(&mut self, to: &str) {
         let Role::Leader { followers } = &self.role else { return };
         let previous = followers[to].next_index - 1;
+        let Some(prev_log_term) = self.durable.term_at(previous) else {
+            return self.send_snapshot(to);
+        };
         let entries = self.durable.entries_after(previous).take(self.settings.batch);
         let request = AppendEntries {
             term: self.durable.term(),
             prev_log_index: previous,
-            prev_log_term: self.durable.term_at(previous).expect("a leader's log only grows"),
+            prev_log_term,
             entries: entries.cloned().collect(),
             leader_commit: self.commit_index,
         };
@@ -50,6 +53,7 @@ impl Raft {
         self.restart_election_timer();
         let (success, index) = match self.durable.term_at(request.prev_log_index) {
             Some(term) if term == request.prev_log_term => (true, self.append(request)),
+            None if self.is_compacted(request.prev_log_index) => (true, self.append(request)),
             // The logs differ somewhere, but certainly not in what is committed.
             Some(_) => (false, self.commit_index),
             None => (false, self.durable.last_index()),
@@ -63,7 +67,7 @@ impl Raft {
         for entry in request.entries {
             index += 1;
             // Only a conflict shortens the log. A late message must not undo a newer one.
-            if self.durable.term_at(index) != Some(entry.term) {
+            if !self.is_compacted(index) && self.durable.term_at(index) != Some(entry.term) {
                 self.durable.save(Record::Entry { index, entry });
             }
         }

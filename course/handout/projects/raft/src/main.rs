@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::{env, io, panic, process};
 
-const USAGE: &str = "usage: raft server ID --port PORT --cluster ID=IP:PORT,... --data FOLDER
+const USAGE: &str = "usage: raft server ID --port PORT --cluster ID=IP:PORT,... --data FOLDER [--keep COUNT]
        raft simulate";
 
 #[derive(Clone, Debug)]
@@ -22,11 +22,13 @@ struct Config {
     peers: BTreeMap<String, SocketAddr>,
     /// This server's folder. It may not exist yet.
     data: PathBuf,
+    /// Only stage 7 sets it.
+    keep: Option<usize>,
 }
 
 /// Runs the server until the process is killed.
 fn serve(config: Config) -> io::Result<()> {
-    todo!("stage 1: accept connections on port {}", config.port)
+    todo!("stage 0: accept connections on port {}", config.port)
 }
 
 /// Makes your Raft for the simulator.
@@ -55,11 +57,13 @@ fn main() -> io::Result<()> {
 fn parse(mut args: impl Iterator<Item = String>) -> Option<Config> {
     args.next().filter(|role| role == "server")?;
     let (id, mut port, mut peers, mut data) = (args.next()?, None, BTreeMap::new(), None);
+    let mut keep = None;
     while let Some(option) = args.next() {
         let value = args.next()?;
         match option.as_str() {
             "--port" => port = value.parse().ok(),
             "--data" => data = Some(value.into()),
+            "--keep" => keep = Some(value.parse().ok()?),
             "--cluster" => {
                 for server in value.split(',') {
                     let (id, address) = server.split_once('=')?;
@@ -70,5 +74,5 @@ fn parse(mut args: impl Iterator<Item = String>) -> Option<Config> {
         }
     }
     peers.remove(&id)?;
-    Some(Config { id, port: port?, peers, data: data? })
+    Some(Config { id, port: port?, peers, data: data?, keep })
 }

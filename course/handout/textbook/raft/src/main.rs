@@ -16,6 +16,7 @@ mod server {
         pub(crate) address: std::net::SocketAddr,
         pub(crate) peers: textbook_wire::Addresses,
         pub(crate) data: std::path::PathBuf,
+        pub(crate) keep: Option<usize>,
         pub(crate) time_servers: Vec<String>,
         pub(crate) clock_skew_seconds: i16,
     }

@@ -1,5 +1,4 @@
 use super::*;
-use crate::raft::message::Entry;
 use crate::raft::puppets::entry;
 
 fn cluster(size: usize) -> Safety {

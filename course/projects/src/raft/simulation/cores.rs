@@ -15,7 +15,7 @@ const PATIENCE: Duration = Duration::from_secs(15);
 const LINE_BYTES_MAX: u64 = 1 << 20;
 const SENT_MAX: usize = 1000;
 
-pub(super) struct Cores {
+pub(crate) struct Cores {
     program: Vec<String>,
     folder: PathBuf,
     running: Vec<Core>,
@@ -30,7 +30,7 @@ struct Core {
 }
 
 impl Cores {
-    pub(super) fn start(program: &[String], folder: &Path) -> io::Result<Cores> {
+    pub(crate) fn start(program: &[String], folder: &Path) -> io::Result<Cores> {
         let mut cores =
             Cores { program: program.into(), folder: folder.into(), running: Vec::new() };
         cores.restart().map(|()| cores)
@@ -62,7 +62,7 @@ impl Cores {
         Ok(Core { process, questions, answers, has_ended: false })
     }
 
-    pub(super) fn ask(&mut self, server: usize, input: &Input) -> Outcome<Output> {
+    pub(crate) fn ask(&mut self, server: usize, input: &Input) -> Outcome<Output> {
         let (core, id) = (&mut self.running[server], FIVE[server]);
         let mut line = serde_json::to_vec(input).expect("inputs have JSON");
         line.push(b'\n');

@@ -1,14 +1,18 @@
-//! Stage 5: the student's Raft without sockets and clocks, in runs that a seed determines.
+//! Stages 5 to 7: the student's Raft without sockets and clocks, in runs that a seed determines.
 //!
 //! `schedule` chooses the actions of a run, and `world` performs them on the student's `cores`.
-//! `rules` judges each step. If one fails, `shrink` removes the actions that the failure does not need.
+//! `rules`, `chat`, `reads` and `snapshots` judge each step.
+//! If one fails, `shrink` removes the actions that the failure does not need.
 
-mod cores;
-mod lines;
+mod chat;
+pub(super) mod cores;
+pub(super) mod lines;
+mod reads;
 mod record;
 mod rules;
 mod schedule;
 mod shrink;
+mod snapshots;
 mod world;
 
 use std::ops::RangeInclusive;
@@ -17,48 +21,62 @@ use std::{fs, io};
 
 use cores::Cores;
 use record::Record;
-use world::{Action, World};
+use world::{Action, Setup, World};
 
+use super::Stage;
 use super::message::Message;
 use super::safety::Verdict;
 use crate::harness::{Breach, Rule};
 use crate::replay::{Broken, Failure, Replay};
 
-pub(crate) const NAME: &str = "simulation";
+/// The first stage in the simulator. It has no scenarios with processes.
+pub(crate) const STAGE: Stage = Stage { number: 5, name: "simulation", scenarios: &[] };
 pub(crate) const PROPERTY: &str =
     "every step keeps the rules, and the chat goes on after the faults";
-pub(crate) const SEEDS: u64 = 200;
 /// Shrinking ends after this many steps. A limit of time would make its result vary.
 const SHRINK_STEPS_MAX: usize = 40_000;
 /// The start of a process counts as this many steps.
 const START_STEPS: usize = 300;
 /// This many of the first seeds run twice.
 const SEEDS_REPEATED: u64 = 10;
+const LINES: Rule = Rule(5, 1, "one line for each line");
 const REPEATABLE: Rule = Rule(5, 3, "the same input gives the same output");
+
+/// How many seeds a stage runs by default, if it runs in the simulator.
+pub(crate) fn seed_count(stage: &str) -> Option<u64> {
+    let stage = super::STAGES.iter().find(|other| other.name == stage)?;
+    (stage.number >= STAGE.number).then_some(if stage.number == STAGE.number { 200 } else { 60 })
+}
 
 /// Runs the seeds until one fails. `None` stands for a pass.
 pub(crate) fn grade(
+    stage: &Stage,
     program: &[String],
     seeds: RangeInclusive<u64>,
     runs: &Path,
 ) -> io::Result<Option<Failure>> {
-    let folder = runs.join(format!("{NAME}-{:08x}", fastrand::u32(..)));
+    let folder = runs.join(format!("{}-{:08x}", stage.name, fastrand::u32(..)));
     fs::create_dir_all(&folder)?;
     let mut cores = Cores::start(program, &folder)?;
     for seed in seeds.clone() {
-        let mut world = World::new(seed, &mut cores);
+        let setup = Setup { stage: stage.number, seed };
+        let mut world = World::new(setup, &mut cores);
         let mut verdict = run(&mut world);
         let (actions, steps) = (world.actions, world.steps);
         if verdict.is_ok() && seed - seeds.start() < SEEDS_REPEATED {
-            let mut again = World::new(seed, &mut cores);
+            let mut again = World::new(setup, &mut cores);
             verdict = run(&mut again).and_then(|()| REPEATABLE.require(again.actions == actions, || {
                 "Two runs of one seed differ. Take time only from `now`, and chance only from `seed`.".into()
             }));
         }
         if let Err(breach) = verdict {
-            let whole = report(seed, &steps, &breach, steps.len());
-            let replay = shortest(seed, &mut cores, actions, &breach).unwrap_or(whole);
-            return replay.publish(NAME, PROPERTY, &folder).map(Some);
+            let cause = (breach.rule == Some(schedule::PROGRESS))
+                .then(|| earlier_breach(stage.number, seed + 1..=*seeds.end(), &mut cores));
+            let (setup, actions, steps, breach) =
+                cause.flatten().unwrap_or((setup, actions, steps, breach));
+            let whole = report(setup.seed, &steps, &breach, steps.len());
+            let replay = shortest(setup, &mut cores, actions, &breach).unwrap_or(whole);
+            return replay.publish(stage.name, breach.rule.unwrap_or(LINES).2, &folder).map(Some);
         }
     }
     drop(cores);
@@ -71,9 +89,22 @@ fn run(world: &mut World) -> Verdict {
     schedule::calm(world)
 }
 
+/// A lack of progress is a symptom. The storms of the other seeds may show the step that causes it.
+fn earlier_breach(
+    stage: usize,
+    mut seeds: RangeInclusive<u64>,
+    cores: &mut Cores,
+) -> Option<(Setup, Vec<Action>, Vec<Record>, Breach<Message>)> {
+    seeds.find_map(|seed| {
+        let mut world = World::new(Setup { stage, seed }, cores);
+        let breach = world.start().and_then(|()| schedule::storm(&mut world)).err()?;
+        Some((world.setup, world.actions, world.steps, breach))
+    })
+}
+
 /// A short run that breaks the same rule. `None` if the failure does not come again.
 fn shortest(
-    seed: u64,
+    setup: Setup,
     cores: &mut Cores,
     mut actions: Vec<Action>,
     breach: &Breach<Message>,
@@ -94,7 +125,7 @@ fn shortest(
     let mut budget = SHRINK_STEPS_MAX;
     let mut attempt = |actions: &[Action]| {
         (budget > 0).then_some(())?;
-        let mut world = World::new(seed, cores);
+        let mut world = World::new(setup, cores);
         let rule = play(&mut world, actions).err().map(|breach| breach.rule);
         budget = budget.saturating_sub(world.steps.len());
         let used = if needs_calm { actions.to_vec() } else { world.actions };
@@ -106,9 +137,9 @@ fn shortest(
     let actions = shrink::shrink(attempt(&actions)?, attempt);
     // New processes, so that their output is that of the short run alone.
     cores.restart().ok()?;
-    let mut world = World::new(seed, cores);
+    let mut world = World::new(setup, cores);
     let breach = play(&mut world, &actions).err()?;
-    Some(report(seed, &world.steps, &breach, steps_before))
+    Some(report(setup.seed, &world.steps, &breach, steps_before))
 }
 
 fn report(seed: u64, steps: &[Record], breach: &Breach<Message>, steps_before: usize) -> Replay {
@@ -121,10 +152,10 @@ fn report(seed: u64, steps: &[Record], breach: &Breach<Message>, steps_before: u
         "{}\nSeed {seed} fails in {length}. Repeat it with --seed {seed}, or SEED={seed} for make.",
         breach.text
     );
-    let rule = breach.rule.unwrap_or(Rule(5, 1, "one line for each line")).title();
+    let (rule, last) = (breach.rule.unwrap_or(LINES).title(), steps.len() - 1);
     Replay {
-        note: "Terms and logs are those that the servers have saved. A message that never arrives is not drawn.".into(),
-        broken: Broken { step: steps.len() - 1, rule, text },
-        steps: record::draw(steps),
+        note: "Terms and logs are those that the servers have saved. A message is drawn when it arrives, or if it breaks the rule.".into(),
+        broken: Broken { step: last + usize::from(breach.culprit.is_some()), rule, text },
+        steps: record::draw(steps, breach.culprit),
     }
 }

@@ -27,7 +27,8 @@ pub(super) struct Record {
     pub(super) sent: Vec<(String, Rc<Message>)>,
 }
 
-pub(super) fn draw(records: &[Record]) -> Vec<Step> {
+/// A step for each record. If the last record has sent the `culprit`, that message is a step too.
+pub(super) fn draw(records: &[Record], culprit: Option<usize>) -> Vec<Step> {
     let label = |message: &Message| message.label().unwrap_or_default();
     let (mut time, mut latest) = (0, BTreeMap::new());
     let step = |Record { event, servers, sent }: &Record| {
@@ -56,6 +57,8 @@ pub(super) fn draw(records: &[Record]) -> Vec<Step> {
             let mut state =
                 view::state(role.name(), saved.term, *commit, saved.log.iter().collect());
             state.fields.extend(saved.voted_for.clone().map(|id| ("voted for", id)));
+            let snapshot = saved.snapshot.as_ref().map(|snapshot| snapshot.last_index);
+            state.fields.extend(snapshot.map(|index| ("snapshot", format!("up to {index}"))));
             state.fields.extend((!sent.is_empty()).then(|| ("sent", sent.join("; "))));
             step.states.insert(id.to_string(), state);
         }
@@ -64,5 +67,12 @@ pub(super) fn draw(records: &[Record]) -> Vec<Step> {
         let routine = latest.insert(key, step.states.clone()).as_ref() == Some(&step.states);
         Step { time, routine, ..step }
     };
-    records.iter().map(step).collect()
+    let mut steps: Vec<_> = records.iter().map(step).collect();
+    if let Some((to, message)) = records.last().and_then(|last| last.sent.get(culprit?)) {
+        let (from, to) = (Some(message.from.clone()), Some(to.clone()));
+        let (text, sort) = (label(message), Some(message.sort()));
+        steps.last_mut().into_iter().for_each(|cause| cause.routine = false);
+        steps.push(Step { time, text, from, to, sort, ..Step::default() });
+    }
+    steps
 }

@@ -3,26 +3,25 @@
 //! The simulator knows a server's clock and disk. So it can name the step that makes a mistake,
 //! where `safety` would have to wait for the harm.
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::lines::Saved;
 use super::record::Event;
+use super::snapshots;
 use crate::harness::Rule;
-use crate::raft::history::{History, end_of};
-use crate::raft::message::{AppendEntries, Body, Post};
-use crate::raft::safety::{LOG_MATCHING, SAVE_FIRST, STATE_MACHINE_SAFETY, Verdict};
+use crate::raft::history::end_of;
+use crate::raft::message::{AppendEntries, Body};
+use crate::raft::safety::{LOG_MATCHING, RESTART, SAVE_FIRST, Verdict};
 
 const HIGHER_TERM: Rule = Rule(1, 1, "adopt a higher term");
 const LOWER_TERM: Rule = Rule(1, 2, "refuse a lower term");
 const TIMER: Rule = Rule(1, 3, "the election timer");
+const CAMPAIGN: Rule = Rule(1, 4, "a campaign");
 const VOTE: Rule = Rule(1, 5, "when a vote is granted");
-const UP_TO_DATE: Rule = Rule(2, 1, "vote only for a log that is up to date");
-const PREVIOUS: Rule = Rule(2, 4, "the previous entry must match");
+pub(super) const UP_TO_DATE: Rule = Rule(2, 1, "vote only for a log that is up to date");
+pub(super) const PREVIOUS: Rule = Rule(2, 4, "the previous entry must match");
 const COMMIT_INDEX: Rule = Rule(2, 6, "the commit index");
-const READ: Rule = Rule(2, 10, "READ shows the chat");
-const POSITION: Rule = Rule(4, 2, "a message has one position");
-const ANSWER: Rule = Rule(5, 2, "answer in the same step");
+pub(super) const ANSWER: Rule = Rule(5, 2, "answer in the same step");
 
 #[derive(Clone, Copy, Default, PartialEq)]
 pub(super) enum Role {
@@ -50,6 +49,8 @@ pub(super) struct Server {
     timer_restarted: u64,
     /// When it last was allowed to.
     timer_may_have_restarted: u64,
+    /// If its chat comes from a snapshot that it has loaded or installed: the rule for doing that.
+    pub(super) origin: Option<Rule>,
 }
 
 impl Server {
@@ -78,13 +79,19 @@ impl Server {
         let saved = save.map_or_else(|| Rc::clone(&self.saved), Rc::new);
         let (mut next, term) = (Server { saved, commit, ..self.clone() }, self.saved.term);
         let has_new_term = next.saved.term > term;
+        next.origin = snapshots::origin(self, event, &next);
         match event {
             Event::Tick(_) if has_new_term => {
                 (next.role, next.timer_restarted) = (Role::Candidate, self.now);
             }
-            Event::Message(it, _) if matches!(&it.body, Body::AppendEntries(it) if it.term >= term) =>
+            Event::Message(message, _)
+                if is_replication(&message.body) && message.body.term() >= Some(term) =>
             {
                 (next.role, next.timer_restarted) = (Role::Follower, self.now);
+            }
+            Event::Message(message, _) if matches!(message.body, Body::Probe { term: theirs, .. } if theirs == term) =>
+            {
+                next.timer_may_have_restarted = self.now;
             }
             _ if has_new_term => {
                 (next.role, next.timer_may_have_restarted) = (Role::Follower, self.now);
@@ -93,20 +100,17 @@ impl Server {
         }
         for (_, body) in sent {
             match body {
-                Body::AppendEntries(_) => next.role = Role::Leader,
+                _ if is_replication(body) => next.role = Role::Leader,
                 Body::Vote { granted: true, .. } => next.timer_restarted = self.now,
                 _ => {}
             }
         }
         next
     }
+}
 
-    /// The committed messages, without repeats.
-    fn chat(&self) -> Vec<Post> {
-        let posts = self.saved.log.iter().take(self.commit).filter_map(|entry| entry.post.as_ref());
-        let mut seen = BTreeSet::new();
-        posts.filter(|post| seen.insert((&post.client, post.seq))).cloned().collect()
-    }
+pub(super) fn is_replication(body: &Body) -> bool {
+    matches!(body, Body::AppendEntries(_) | Body::InstallSnapshot { .. })
 }
 
 pub(super) struct Transition<'a> {
@@ -114,18 +118,29 @@ pub(super) struct Transition<'a> {
     pub(super) event: &'a Event,
     pub(super) after: &'a Server,
     pub(super) sent: &'a [(String, Body)],
+    /// The number of servers, and their option `--keep`.
+    pub(super) size: usize,
+    pub(super) keep: Option<usize>,
 }
 
 impl Transition<'_> {
     /// `text` continues a sentence that begins with the server's id.
-    fn require(&self, rule: Rule, holds: bool, text: &str) -> Verdict {
+    pub(super) fn require(&self, rule: Rule, holds: bool, text: &str) -> Verdict {
         rule.require(holds, || format!("{} {text}", self.after.id))
     }
 
-    fn answer(&self, asker: &str) -> Option<&Body> {
-        let is_request =
-            |body: &Body| matches!(body, Body::RequestVote { .. } | Body::AppendEntries(_));
-        self.sent.iter().find(|(to, body)| to == asker && !is_request(body)).map(|(_, body)| body)
+    /// The message that this step handles.
+    pub(super) fn request(&self) -> Option<&Body> {
+        if let Event::Message(message, _) = self.event { Some(&message.body) } else { None }
+    }
+
+    /// The answer to `asker`, and its index in `sent`.
+    pub(super) fn answer(&self, asker: &str) -> Option<(usize, &Body)> {
+        let is_request = |body: &Body| {
+            is_replication(body) || matches!(body, Body::RequestVote { .. } | Body::Probe { .. })
+        };
+        let place = self.sent.iter().position(|(to, body)| to == asker && !is_request(body))?;
+        Some((place, &self.sent[place].1))
     }
 
     pub(super) fn check_raft(&self) -> Verdict {
@@ -139,7 +154,9 @@ impl Transition<'_> {
             self.after.commit >= self.before.commit,
             "lowers its commit index.",
         )?;
-        self.sent.iter().try_for_each(|(to, body)| self.check_saved(to, body))?;
+        for (place, (to, body)) in self.sent.iter().enumerate() {
+            self.check_saved(to, body).map_err(|breach| breach.by(place))?;
+        }
         match self.event {
             Event::Tick(_) => self.check_timer()?,
             Event::Message(message, _) => {
@@ -149,7 +166,17 @@ impl Transition<'_> {
                     adopts,
                     "sees a higher term, and does not adopt and save it.",
                 )?;
+                let is_fresh = new.voted_for.as_ref().is_none_or(|id| *id == message.from);
+                let forgets = new.term == old.term || is_fresh;
+                self.require(
+                    HIGHER_TERM,
+                    forgets,
+                    "adopts a higher term, and keeps its old vote.",
+                )?;
                 match message.body {
+                    Body::InstallSnapshot { term, ref snapshot } => {
+                        return self.check_install(&message.from, term, snapshot);
+                    }
                     Body::AppendEntries(ref request) => {
                         return self.check_append(&message.from, request);
                     }
@@ -159,7 +186,12 @@ impl Transition<'_> {
                     _ => {}
                 }
             }
-            Event::Start | Event::Restart => {}
+            Event::Start | Event::Restart => {
+                let (commit, expected) = (self.after.commit, old.compacted());
+                let rule = if expected == 0 { RESTART } else { snapshots::LOAD };
+                let text = format!("starts with the commit index {commit}, not {expected}.");
+                self.require(rule, commit == expected, &text)?;
+            }
         }
         let keeps_log = Rc::ptr_eq(old, new) || new.log.starts_with(&old.log);
         self.require(LOG_MATCHING, keeps_log, "removes entries that no leader has replaced.")
@@ -169,18 +201,19 @@ impl Transition<'_> {
     fn check_saved(&self, to: &str, body: &Body) -> Verdict {
         let saved = &self.after.saved;
         let has_term = body.term().is_none_or(|term| term == saved.term);
-        self.require(SAVE_FIRST, has_term, "sends another term than the one that it has saved.")?;
-        let has_voted = |id| {
-            self.require(
-                SAVE_FIRST,
-                saved.voted_for.as_deref() == Some(id),
-                "has not saved its vote.",
-            )
-        };
+        let is_refusal = self.request().and_then(Body::term).is_some_and(|term| term < saved.term);
+        let rule = if is_refusal { LOWER_TERM } else { SAVE_FIRST };
+        self.require(rule, has_term, "sends another term than the one that it has saved.")?;
+        if is_replication(body) || matches!(body, Body::RequestVote { .. }) {
+            self.check_own_vote()?;
+        }
         match body {
-            Body::Vote { granted: true, .. } => has_voted(to),
+            Body::Vote { granted: true, .. } => self.require(
+                SAVE_FIRST,
+                saved.voted_for.as_deref() == Some(to),
+                "has not saved its vote.",
+            ),
             Body::RequestVote { last_log_index, last_log_term, .. } => {
-                has_voted(self.after.id)?;
                 let is_true = (*last_log_term, *last_log_index) == saved.last();
                 self.require(
                     UP_TO_DATE,
@@ -201,10 +234,25 @@ impl Transition<'_> {
         }
     }
 
+    /// A candidate or a leader has voted for itself in its term.
+    fn check_own_vote(&self) -> Verdict {
+        let has_voted = self.after.saved.voted_for.as_deref() == Some(self.after.id);
+        if matches!(self.event, Event::Tick(_)) && self.after.saved.term > self.before.saved.term {
+            return self.require(CAMPAIGN, has_voted, "campaigns, and saves no vote for itself.");
+        }
+        self.require(
+            HIGHER_TERM,
+            has_voted,
+            "has adopted a higher term, and has not become a follower.",
+        )
+    }
+
     fn check_timer(&self) -> Verdict {
         let Server { id, role, now, timer_restarted, timer_may_have_restarted, .. } = *self.before;
         if self.after.saved.term > self.before.saved.term {
-            self.require(TIMER, role != Role::Leader, "campaigns while it leads.")?;
+            self.require(CAMPAIGN, role != Role::Leader, "campaigns while it leads.")?;
+            let is_next = self.after.saved.term - self.before.saved.term == 1;
+            self.require(CAMPAIGN, is_next, "raises its term by more than one.")?;
             let waited = now - timer_restarted;
             TIMER.require(waited >= 1000, || {
                 format!("{id} campaigns only {waited} ms after it had to restart its timer.")
@@ -218,29 +266,41 @@ impl Transition<'_> {
     }
 
     fn check_vote(&self, candidate: &str, term: u64, last: (u64, usize)) -> Verdict {
-        let Some(&Body::Vote { granted, .. }) = self.answer(candidate) else {
+        let Some((place, &Body::Vote { granted, .. })) = self.answer(candidate) else {
             return self.require(ANSWER, false, "does not answer REQUEST_VOTE.");
         };
         let old = &self.before.saved;
-        if term < old.term {
+        let verdict = if term < old.term {
             self.require(LOWER_TERM, !granted, "votes for the candidate of an old term.")
         } else if last < old.last() {
             self.require(UP_TO_DATE, !granted, "votes for a log that is behind its own.")
         } else {
             let is_free =
                 term > old.term || old.voted_for.as_ref().is_none_or(|id| id == candidate);
+            // Empty logs leave nothing to compare, and a repeat has passed the comparison before.
+            let is_repeat = term == old.term && old.voted_for.is_some();
             self.require(
-                VOTE,
+                if last.1 == 0 || is_repeat { VOTE } else { UP_TO_DATE },
                 granted || !is_free,
                 "refuses an up-to-date candidate, and has voted for no other in this term.",
             )
-        }
+        };
+        verdict.map_err(|breach| breach.by(place))
     }
 
     fn check_append(&self, leader: &str, request: &AppendEntries) -> Verdict {
-        let Some(&Body::Appended { success, index, .. }) = self.answer(leader) else {
+        let Some((place, &Body::Appended { success, index, .. })) = self.answer(leader) else {
             return self.require(ANSWER, false, "does not answer APPEND_ENTRIES.");
         };
+        self.check_appended(request, success, index).map_err(|breach| breach.by(place))?;
+        let told = if success { request.leader_commit.min(end_of(request).0) } else { 0 };
+        let (Server { id, commit, .. }, expected) = (self.after, self.before.commit.max(told));
+        COMMIT_INDEX.require(*commit == expected, || {
+            format!("{id} has the commit index {commit}, not {expected}.")
+        })
+    }
+
+    fn check_appended(&self, request: &AppendEntries, success: bool, index: usize) -> Verdict {
         let (old, new, previous) = (&self.before.saved, &self.after.saved, request.prev_log_index);
         if request.term < old.term {
             return self.require(
@@ -279,49 +339,6 @@ impl Transition<'_> {
                 LOG_MATCHING,
                 is_right,
                 "should now have a log that ends with the request's entries.",
-            )?;
-        }
-        let expected = self.before.commit.max(request.leader_commit.min(end_of(request).0));
-        let Server { id, commit, .. } = self.after;
-        COMMIT_INDEX.require(*commit == expected, || {
-            format!("{id} has the commit index {commit}, not {expected}.")
-        })
-    }
-
-    pub(super) fn check_chat(&self, history: &History) -> Verdict {
-        let Server { saved, commit, .. } = self.after;
-        let own = saved.log.iter().take(*commit).map(|entry| entry.term);
-        let agrees = own.eq(history.committed.iter().take(*commit).map(|(entry, _)| entry.term));
-        self.require(
-            STATE_MACHINE_SAFETY,
-            agrees,
-            "has other entries up to its commit index than those that were committed.",
-        )?;
-        for (to, body) in self.sent {
-            if let Body::Posted { seq, position } = body {
-                let place =
-                    self.after.chat().iter().position(|it| it.client == *to && it.seq == *seq);
-                let is_right = place.is_some_and(|place| place + 1 == *position);
-                self.require(
-                    POSITION,
-                    is_right,
-                    "confirms a wrong position. No-ops and repeats take none.",
-                )?;
-            }
-        }
-        if let Event::Message(message, _) = self.event
-            && let Body::Read { after } = message.body
-        {
-            let Some(Body::Messages { posts }) = self.answer(&message.from) else {
-                return self.require(ANSWER, false, "does not answer READ.");
-            };
-            let chat = self.after.chat();
-            let rest = chat.get(after..).unwrap_or_default();
-            let is_right = rest.starts_with(posts) && posts.is_empty() == rest.is_empty();
-            self.require(
-                READ,
-                is_right,
-                "does not show its committed messages after that position, each once.",
             )?;
         }
         Ok(())

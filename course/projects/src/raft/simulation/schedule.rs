@@ -3,7 +3,7 @@
 use fastrand::Rng;
 
 use super::rules::Role;
-use super::world::{CLIENTS, Kind, World};
+use super::world::{CLIENTS, Kind, READERS, World};
 use crate::harness::Rule;
 use crate::raft::safety::Verdict;
 
@@ -18,7 +18,7 @@ const STEPS_MAX: usize = 20_000;
 
 /// Each seed has its own rates of faults, because different mistakes need different runs.
 pub(super) fn storm(world: &mut World) -> Verdict {
-    let (rng, size) = (&mut Rng::with_seed(world.seed), world.servers.len());
+    let (rng, size) = (&mut Rng::with_seed(world.setup.seed), world.servers.len());
     let (loss, disorder, unrest) = (rng.u8(..30), rng.u8(..60), rng.u8(10..100));
     let cuts = rng.u8(..70);
     let (mut flying, mut known, mut sides) = (Vec::new(), 0, vec![false; size]);
@@ -39,6 +39,11 @@ pub(super) fn storm(world: &mut World) -> Verdict {
             }
             continue;
         }
+        if world.setup.has_reads() && rng.u8(..100) < 25 {
+            let server = leader.filter(|_| rng.u8(..8) > 0).unwrap_or(anybody);
+            world.act(server, later_request(rng))?;
+            continue;
+        }
         let (post, is_restless) =
             (Kind::Post { client: pick(rng, CLIENTS.len()) }, rng.u8(..100) < unrest);
         match rng.u8(..20) {
@@ -56,6 +61,16 @@ pub(super) fn storm(world: &mut World) -> Verdict {
         }
     }
     Ok(())
+}
+
+/// A request that only the stages after the fifth get.
+fn later_request(rng: &mut Rng) -> Kind {
+    match rng.u8(..6) {
+        0..3 => Kind::ReadLatest { reader: pick(rng, READERS.len()), after: pick(rng, 4) },
+        3 => Kind::Read { after: pick(rng, 6) },
+        4 => Kind::LatePost { client: pick(rng, CLIENTS.len()) },
+        _ => Kind::Post { client: pick(rng, CLIENTS.len()) },
+    }
 }
 
 /// The same on every machine, which `Rng::usize` is not.

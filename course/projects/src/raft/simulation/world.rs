@@ -7,15 +7,35 @@ use std::mem::{self, Discriminant};
 use std::rc::Rc;
 
 use super::cores::Cores;
-use super::lines::Input;
+use super::lines::{Input, Output, Saved};
 use super::record::{Event, Record};
 use super::rules::{Server, Transition};
-use crate::harness::Observer;
+use super::snapshots;
+use crate::harness::{Observer, Outcome};
 use crate::raft::message::{Body, Message};
 use crate::raft::safety::{Safety, Verdict};
 use crate::raft::steps::FIVE;
 
 pub(super) const CLIENTS: [&str; 3] = ["alice", "bob", "carol"];
+pub(super) const READERS: [&str; 2] = ["dave", "erin"];
+
+/// What determines a run.
+#[derive(Clone, Copy)]
+pub(super) struct Setup {
+    /// The number of the stage.
+    pub(super) stage: usize,
+    pub(super) seed: u64,
+}
+
+impl Setup {
+    pub(super) fn has_reads(self) -> bool {
+        self.stage >= 6
+    }
+
+    fn keep(self) -> Option<usize> {
+        (self.stage >= 7).then_some(1 + (self.seed / 3 % 3) as usize)
+    }
+}
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) struct Action {
@@ -40,7 +60,16 @@ pub(super) enum Kind {
     Post {
         client: usize,
     },
+    /// A copy of the client's first message arrives, after its second one was confirmed.
+    LatePost {
+        client: usize,
+    },
     Read {
+        after: usize,
+    },
+    /// It is skipped if this reader already waits at the server.
+    ReadLatest {
+        reader: usize,
         after: usize,
     },
 }
@@ -62,7 +91,7 @@ pub(super) struct Packet {
 }
 
 pub(super) struct World<'a> {
-    pub(super) seed: u64,
+    pub(super) setup: Setup,
     cores: &'a mut Cores,
     safety: Safety,
     pub(super) servers: Vec<Server>,
@@ -75,12 +104,13 @@ pub(super) struct World<'a> {
 }
 
 impl World<'_> {
-    pub(super) fn new(seed: u64, cores: &mut Cores) -> World<'_> {
+    pub(super) fn new(setup: Setup, cores: &mut Cores) -> World<'_> {
         let mut safety = Safety::default();
-        safety.size = [5, 3, 4][(seed % 3) as usize];
+        safety.size = [5, 3, 4][(setup.seed % 3) as usize];
+        safety.keep = setup.keep();
         let servers = FIVE[..safety.size].iter().map(|id| Server::new(id)).collect();
         let (packets, confirmed, actions, steps) = Default::default();
-        World { seed, cores, safety, servers, packets, confirmed, actions, steps }
+        World { setup, cores, safety, servers, packets, confirmed, actions, steps }
     }
 
     pub(super) fn start(&mut self) -> Verdict {
@@ -100,13 +130,25 @@ impl World<'_> {
     pub(super) fn perform(&mut self, action: Action) -> Verdict {
         let request =
             |from: &str, body| Event::Message(Message { from: from.into(), body }.into(), None);
+        let post = |client: usize, seq| {
+            request(
+                CLIENTS[client],
+                Body::Post { seq, text: format!("{:.1}{seq}", CLIENTS[client]) },
+            )
+        };
         let event = match action.kind {
             Kind::Tick { millis } => Event::Tick(millis),
             Kind::Restart => Event::Restart,
             Kind::Read { after } => request("viewer", Body::Read { after }),
-            Kind::Post { client } => {
-                let (name, seq) = (CLIENTS[client], self.confirmed[client] + 1);
-                request(name, Body::Post { seq, text: format!("{name:.1}{seq}") })
+            Kind::Post { client } => post(client, self.confirmed[client] + 1),
+            Kind::LatePost { client } if self.confirmed[client] < 2 => return Ok(()),
+            Kind::LatePost { client } => post(client, 1),
+            Kind::ReadLatest { reader, after } => {
+                let waiting = self.safety.waiting_reads(FIVE[action.server]);
+                if waiting.iter().any(|(name, _)| name == READERS[reader]) {
+                    return Ok(());
+                }
+                request(READERS[reader], Body::ReadLatest { after })
             }
             Kind::Deliver { origin: Origin { from, body, cause }, batch } => {
                 let earlier =
@@ -128,43 +170,70 @@ impl World<'_> {
 
     /// Gives an event to a core, and judges its answer.
     fn step(&mut self, server: usize, number: usize, event: Event) -> Verdict {
-        let (id, ids) = (FIVE[server], &FIVE[..self.servers.len()]);
-        let before = self.servers[server].at(&event);
-        let input = match &event {
-            Event::Start | Event::Restart => {
-                self.safety.started(id);
-                let peers = ids.iter().copied().filter(|peer| *peer != id).collect();
-                let seed =
-                    fastrand::Rng::with_seed((self.seed << 24) + (number * 8 + server) as u64)
-                        .u32(..);
-                Input::Start { now: 0, id, peers, seed, saved: &before.saved }
-            }
-            Event::Tick(_) => Input::Tick { now: before.now },
-            Event::Message(message, _) => {
-                self.safety.arrived(&message.from, id, message);
-                Input::Message { now: before.now, message }
-            }
-        };
-        let step = self.steps.len();
-        self.steps.push(Record {
-            event: event.clone(),
-            servers: vec![before.clone()],
-            sent: Vec::new(),
-        });
-        let mut output = self.cores.ask(server, &input)?;
+        let (id, before) = (FIVE[server], self.servers[server].at(&event));
+        let record =
+            Record { event: event.clone(), servers: vec![before.clone()], sent: Vec::new() };
+        self.steps.push(record);
+        let Output { mut send, save, commit } = self.ask(server, number, &before, &event)?;
         // The order of a hash map must not change the run.
-        output.send.sort_by(|a, b| a.0.cmp(&b.0));
-        let after = before.after(&event, output.save, output.commit, &output.send);
+        send.sort_by(|a, b| a.0.cmp(&b.0));
+        let save = save.map(|save| snapshots::expand(save, &before, &event, commit, &self.safety));
+        let after = before.after(&event, save.transpose()?, commit, &send);
+        if self.setup.has_reads() {
+            send.retain(|(to, body)| !after.is_superseded(to, body));
+        }
         let sign = |(to, body): &(String, Body)| {
             (to.clone(), Message { from: id.into(), body: body.clone() }.into())
         };
-        self.steps[step].sent = output.send.iter().map(sign).collect();
-        self.steps[step].servers = vec![after.clone()];
+        let record = self.steps.last_mut().expect("it has just been added");
+        (record.sent, record.servers) = (send.iter().map(sign).collect(), vec![after.clone()]);
+        self.route(server, number)?;
 
+        let Safety { size, keep, .. } = self.safety;
+        let transition =
+            Transition { before: &before, event: &event, after: &after, sent: &send, size, keep };
+        self.judge(&transition).map_err(|breach| transition.refine(breach))?;
+        self.servers[server] = after;
+        Ok(())
+    }
+
+    fn ask(
+        &mut self,
+        server: usize,
+        number: usize,
+        before: &Server,
+        event: &Event,
+    ) -> Outcome<Output> {
+        let (id, now) = (before.id, before.now);
+        match event {
+            Event::Start | Event::Restart => {
+                self.safety.started(id);
+                let peers = FIVE[..self.servers.len()].iter().copied().filter(|peer| *peer != id);
+                let seed = (self.setup.seed << 24) + (number * 8 + server) as u64;
+                let (seed, keep) = (fastrand::Rng::with_seed(seed).u32(..), self.safety.keep);
+                let log = before.saved.log[before.saved.compacted()..].to_vec();
+                let saved = &Saved { log, ..Saved::clone(&before.saved) };
+                self.cores.ask(
+                    server,
+                    &Input::Start { now, id, peers: peers.collect(), seed, saved, keep },
+                )
+            }
+            Event::Tick(_) => self.cores.ask(server, &Input::Tick { now }),
+            Event::Message(message, _) => {
+                self.safety.arrived(&message.from, id, message);
+                self.cores.ask(server, &Input::Message { now, message })
+            }
+        }
+    }
+
+    /// Hands the messages of the last step to the network and to the clients.
+    fn route(&mut self, server: usize, number: usize) -> Verdict {
+        let (ids, step) = (&FIVE[..self.servers.len()], self.steps.len() - 1);
         for (place, (to, message)) in self.steps[step].sent.iter().enumerate() {
+            let is_reader = to == "viewer" || READERS.contains(&to.as_str());
             match (
-                ids.iter().position(|it| it == to),
-                CLIENTS.iter().position(|it| it == to),
+                ids.iter().position(|id| id == to),
+                CLIENTS.iter().position(|name| name == to),
                 &message.body,
             ) {
                 (Some(to), _, body) if to != server && body.term().is_some() => {
@@ -181,20 +250,36 @@ impl World<'_> {
                     self.confirmed[client] = *seq;
                 }
                 (None, client, body)
-                    if body.term().is_none() && (client.is_some() || to == "viewer") => {}
-                _ => return Err(format!("{id} sends {to:?} a message that is not for it.").into()),
+                    if body.term().is_none() && (client.is_some() || is_reader) => {}
+                _ => {
+                    let id = ids[server];
+                    return Err(format!("{id} sends {to:?} a message that is not for it.").into());
+                }
             }
         }
-        let transition =
-            Transition { before: &before, event: &event, after: &after, sent: &output.send };
-        transition.check_raft()?;
-        self.steps[step]
-            .sent
-            .iter()
-            .try_for_each(|(to, message)| self.safety.sent(id, to, message))?;
-        self.safety.commits(id, after.saved.term, after.commit)?;
-        transition.check_chat(&self.safety.history)?;
-        self.servers[server] = after;
         Ok(())
+    }
+
+    /// Checks causes before their effects: Raft's rules, then the commit, and then what clients get.
+    fn judge(&mut self, transition: &Transition) -> Verdict {
+        let Server { id, saved, commit, .. } = transition.after;
+        let sent = &self.steps[self.steps.len() - 1].sent;
+        let observe = |safety: &mut Safety, is_for_peers: bool| {
+            let mut messages = sent.iter().enumerate();
+            messages.try_for_each(|(place, (to, message))| {
+                if message.body.term().is_some() != is_for_peers {
+                    return Ok(());
+                }
+                safety.sent(id, to, message).map_err(|breach| breach.by(place))
+            })
+        };
+        let reads = self.safety.waiting_reads(id);
+        transition.check_raft()?;
+        observe(&mut self.safety, true)?;
+        self.safety.commits(id, saved.term, *commit)?;
+        transition.check_compaction()?;
+        transition.check_chat(&self.safety.history, &reads)?;
+        observe(&mut self.safety, false)?;
+        transition.check_reads(&self.safety)
     }
 }

@@ -1,4 +1,10 @@
 //! The network and the time around the nodes of one program. Each event becomes a step of the replay.
+//!
+//! The grader of the projects includes this folder, to play the stories on a student's Raft.
+
+pub(crate) mod commands;
+pub(crate) mod node;
+pub(crate) mod raft;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -6,10 +12,11 @@ use std::ops::RangeInclusive;
 
 use fastrand::Rng;
 use serde_json::{Value, json};
-use textbook::domain::names;
 
-use crate::Result;
-use crate::programs::{self, Effect, Node, Packet, name};
+use node::{Effect, Node, Packet, name};
+
+/// The text of an error is for the user.
+pub(crate) type Result<T> = std::result::Result<T, String>;
 
 /// All times are milliseconds.
 const TICK: u64 = 10;
@@ -49,16 +56,14 @@ pub(crate) struct World {
 }
 
 impl World {
-    pub(crate) fn new(program: &str, seed: u64) -> Result<World> {
-        let mut rng = Rng::with_seed(seed);
-        let nodes = programs::nodes(program, &mut rng)?;
+    pub(crate) fn new(nodes: Vec<Box<dyn Node>>, rng: Rng) -> World {
         let states: Vec<_> = nodes.iter().map(|node| node.state()).collect();
         let all: Value = (0..).map(name).zip(states.clone()).collect();
         let timers: Vec<_> = nodes.iter().map(|node| json!(node.timer())).collect();
         let all_timers: Value = (0..).map(name).zip(timers.clone()).collect();
         let first =
             json!({ "time": 0, "text": "All nodes start", "states": all, "timers": all_timers });
-        Ok(World {
+        World {
             nodes,
             down: BTreeSet::new(),
             cut: BTreeSet::new(),
@@ -70,7 +75,7 @@ impl World {
             timers,
             steps: vec![first],
             step_count: 1,
-        })
+        }
     }
 
     pub(crate) fn report(&mut self) -> Value {
@@ -121,9 +126,15 @@ impl World {
         if text.is_empty() {
             return Err("Write a text first.".into());
         }
-        names::check_text(text).map_err(|error| format!("Not sent: {error}."))?;
         let effect = self.nodes[id].say(text)?;
         let text = format!("A client of {} writes “{text}”", name(id));
+        self.apply(id, json!({ "text": text, "sort": "chat" }), effect);
+        Ok(())
+    }
+
+    fn read(&mut self, id: usize) -> Result<()> {
+        let effect = self.nodes[id].read()?;
+        let text = format!("A client of {} asks for the latest chat", name(id));
         self.apply(id, json!({ "text": text, "sort": "chat" }), effect);
         Ok(())
     }

@@ -1,11 +1,11 @@
-//! Connects your Raft to the simulator of stage 5. This file needs no change.
+//! Connects your Raft to the simulator of stages 5 to 7. This file needs no change.
 
 use std::io::{self, Write};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::message::{Body, Entry, Message};
+use crate::message::{Body, Entry, Message, Snapshot};
 
 /// A server without its threads, sockets, clock and files. `now` is the time since its start.
 pub(crate) trait Core {
@@ -23,6 +23,8 @@ pub(crate) struct Start {
     /// For the random timeouts.
     pub(crate) seed: u64,
     pub(crate) saved: Saved,
+    /// The value of `--keep`, in stage 7.
+    pub(crate) keep: Option<usize>,
 }
 
 /// What survives a restart.
@@ -30,7 +32,9 @@ pub(crate) struct Start {
 pub(crate) struct Saved {
     pub(crate) term: u64,
     pub(crate) voted_for: Option<String>,
-    /// The first element has the index 1.
+    /// `None` before stage 7.
+    pub(crate) snapshot: Option<Snapshot>,
+    /// The entries after the snapshot, or else from index 1.
     pub(crate) log: Vec<Entry>,
 }
 
@@ -58,8 +62,9 @@ pub(crate) fn run(start_core: fn(Start) -> Box<dyn Core>) -> io::Result<()> {
     for line in io::stdin().lines() {
         let output = match (serde_json::from_str(&line?)?, &mut core) {
             (Input::Start(start), core) => {
+                let commit = start.saved.snapshot.as_ref().map_or(0, |saved| saved.last_index);
                 *core = Some(start_core(start));
-                Output::default()
+                Output { commit, ..Output::default() }
             }
             (Input::Tick { now }, Some(core)) => core.tick(Duration::from_millis(now)),
             (Input::Message { now, message }, Some(core)) => {

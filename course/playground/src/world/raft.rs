@@ -1,0 +1,120 @@
+//! Raft's messages and logs as the page shows them, for the small Raft and for a student's.
+
+use serde_json::Value;
+
+use super::node::{Packet, id_of, with_log};
+use crate::message::{Body, Entry};
+
+pub(crate) const NODES: usize = 5;
+pub(crate) const READ_WAITS: &str = "read waits";
+
+/// `is_routine` says that a timer or a heartbeat has caused the message.
+pub(crate) fn packet(to: &str, body: Body, is_routine: bool) -> Packet {
+    let (text, sort, _) = describe(&body);
+    let is_routine = is_routine && !matches!(body, Body::Appended { success: false, .. });
+    Packet { to: id_of(to), text, label: label(&body), sort, is_routine, body: Box::new(body) }
+}
+
+pub(crate) fn is_heartbeat(body: &Body) -> bool {
+    matches!(body, Body::AppendEntries(request) if request.entries.is_empty())
+}
+
+/// What stands beside a server that has given this answer to a read.
+pub(crate) fn read_note(answer: &Body) -> String {
+    match answer {
+        Body::Messages { posts } => {
+            format!("read: {:.8}", posts.last().map_or("nothing", |post| &post.text))
+        }
+        Body::Forgotten { .. } => "read: too old".into(),
+        _ => "read refused".into(),
+    }
+}
+
+/// `state` with a snapshot up to the index `compacted`, and the entries after it.
+pub(crate) fn with_entries<'a>(
+    state: Value,
+    compacted: usize,
+    entries: impl Iterator<Item = &'a Entry>,
+) -> Value {
+    let mut state = with_log(state, entries.map(|entry| (Some(entry.term), text_of(entry))));
+    if compacted > 0 {
+        let skipped = state["skipped"].as_u64().unwrap_or(0).saturating_add(compacted as u64);
+        (state["skipped"], state["snapshot"]) = (skipped.into(), compacted.into());
+    }
+    state
+}
+
+fn text_of(entry: &Entry) -> &str {
+    entry.post.as_ref().map_or("no-op", |post| &post.text)
+}
+
+fn label(body: &Body) -> String {
+    match body {
+        Body::RequestVote { term, .. } => format!("Vote?\nterm {term}"),
+        Body::Vote { granted, .. } => if *granted { "Yes" } else { "No" }.into(),
+        Body::AppendEntries(request) => match request.entries.first() {
+            Some(entry) => {
+                format!("Append #{}\n{}", request.prev_log_index.saturating_add(1), text_of(entry))
+            }
+            None => "♥".into(),
+        },
+        Body::Appended { success: true, index, .. } => format!("OK #{index}"),
+        Body::Appended { term, .. } => format!("Refused\nterm {term}"),
+        Body::Probe { round, .. } => format!("Probe\nround {round}"),
+        Body::Probed { term, round: 0 } => format!("Refused\nterm {term}"),
+        Body::Probed { round, .. } => format!("OK\nround {round}"),
+        Body::InstallSnapshot { snapshot, .. } => format!("Snapshot\nto #{}", snapshot.last_index),
+        _ => unreachable!("the other messages are for clients"),
+    }
+}
+
+/// The words, the colour and the handler of a message.
+pub(crate) fn describe(body: &Body) -> (String, &'static str, &'static str) {
+    match body {
+        Body::RequestVote { term, last_log_index, last_log_term } => {
+            let text = format!("REQUEST_VOTE term {term}, last {last_log_index}@{last_log_term}");
+            (text, "vote", "election.rs: handle_request_vote")
+        }
+        Body::Vote { term, granted: true } => {
+            (format!("VOTE term {term}, granted"), "vote", "election.rs: count_vote")
+        }
+        Body::Vote { term, .. } => (format!("VOTE term {term}, refused"), "error", DISPATCH),
+        Body::AppendEntries(request) => {
+            let (term, index, commit) =
+                (request.term, request.prev_log_index, request.leader_commit);
+            let (what, sort) = match request.entries.first() {
+                Some(entry) => (
+                    format!("{}@{} “{}”", index.saturating_add(1), entry.term, text_of(entry)),
+                    "order",
+                ),
+                None => (format!("nothing after {index}"), "beat"),
+            };
+            let text = format!("APPEND_ENTRIES term {term}, {what}, commit {commit}");
+            (text, sort, "replication.rs: handle_append_entries")
+        }
+        Body::Appended { term, success, index } => {
+            let (verb, sort) =
+                if *success { ("up to", "ack") } else { ("refused, try after", "error") };
+            (
+                format!("APPENDED term {term}, {verb} {index}"),
+                sort,
+                "replication.rs: handle_appended",
+            )
+        }
+        Body::Probe { term, round } => {
+            (format!("PROBE term {term}, round {round}"), "vote", DISPATCH)
+        }
+        Body::Probed { term, round } => {
+            let sort = if *round == 0 { "error" } else { "ack" };
+            (format!("PROBED term {term}, round {round}"), sort, "reads.rs: handle_probed")
+        }
+        Body::InstallSnapshot { term, snapshot } => {
+            let (index, last_term) = (snapshot.last_index, snapshot.last_term);
+            let text = format!("INSTALL_SNAPSHOT term {term}, up to {index}@{last_term}");
+            (text, "order", "snapshots.rs: handle_install_snapshot")
+        }
+        _ => unreachable!("the other messages are for clients"),
+    }
+}
+
+pub(crate) const DISPATCH: &str = "mod.rs: receive";
