@@ -37,6 +37,8 @@ def chromium_options(profile):
         "--enable-features=IntensiveWakeUpThrottling:grace_period_seconds/10",
         # Parts of Chromium's own window, which take a third of its start.
         "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup", "--disable-extensions",
+        # A test presses keys faster than a person. Chromium would ignore a page's changes of its address after 200 in 10 s.
+        "--disable-ipc-flooding-protection",
         # As on a desktop with a mouse.
         "--blink-settings=primaryPointerType=4,availablePointerTypes=4,primaryHoverType=2,availableHoverTypes=2",
     ]

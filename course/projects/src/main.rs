@@ -142,7 +142,7 @@ fn runs() -> PathBuf {
 fn grade<M: Protocol>(
     stages: &[Stage<M>],
     options: &Options,
-    play: fn(&Stage<M>, &[String], &Options) -> Outcome<Option<Failure>>,
+    play: impl Fn(&Stage<M>, &[String], &Options) -> Outcome<Option<Failure>>,
 ) -> Outcome<bool> {
     // Grades from before the stages 0 and 5 to 7 existed stay comparable: those count only on request.
     let counts = |stage: &Stage<M>| match options.stage {
@@ -198,8 +198,14 @@ fn raft_stage(
         let failure = simulation::grade(stage, program, seeds, &runs());
         let failure = failure.map_err(|error| format!("cannot prepare a run: {error}"))?;
         options.print_verdict(stage.name, &property, failure.is_none());
-        if failure.is_some() || options.has_seeds {
-            return Ok(failure);
+        match failure {
+            // A scenario may stage the cause of that.
+            Some(failure) if failure.is_standstill() && !options.has_seeds => {
+                let cause = with_processes(stage, program, options)?;
+                return Ok(cause.filter(|cause| cause.rank() == (false, false)).or(Some(failure)));
+            }
+            None if !options.has_seeds => {}
+            verdict => return Ok(verdict),
         }
     }
     with_processes(stage, program, options)

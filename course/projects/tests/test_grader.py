@@ -45,8 +45,8 @@ class Grader(unittest.TestCase):
 
     def test_a_few_lines_take_each_skeleton_through_its_first_stage(self):
         frames = [
-            'size = int.from_bytes(head := stream.read(4), "big")\n    body = stream.read(size) if size <= 1 << 20 else b""\n'
-            "    return json.loads(body) if len(head) == 4 and len(body) == size else None",
+            ('size = int.from_bytes(head := stream.read(4), "big")\n    body = stream.read(size) if size <= 1 << 20 else b""\n'
+             "    return json.loads(body) if len(head) == 4 and len(body) == size else None"),
             'body = json.dumps(message).encode()\n    return len(body).to_bytes(4, "big") + body',
         ]
         confirm = 'if message["message_type"] == "JOIN_ROOM": connection.sendall(encode_frame(self.message("JOIN_ROOM", message["room_id"])))'

@@ -38,6 +38,28 @@ pub(crate) struct Bullies {
     record: Record,
 }
 
+/// What a step has done against the rules for rounds. `answer` is the round of an ELECTION_OK for which the server was waiting.
+fn breach_of_rounds(
+    server: &BullyElection,
+    (stage_before, round_before): (Option<Stage>, u64),
+    answer: Option<u64>,
+    has_won: bool,
+) -> Option<&'static str> {
+    let is_waiting = |stage| matches!(stage, Some(Stage::Waiting(_)));
+    match answer {
+        Some(round) if round < round_before && is_waiting(server.stage()) => {
+            Some("counted an answer of an earlier round")
+        }
+        Some(round) if round > server.counter() => {
+            Some("did not adopt the later round of an answer")
+        }
+        _ if has_won && is_waiting(stage_before) => {
+            Some("took the lead instead of starting a new round")
+        }
+        _ => None,
+    }
+}
+
 impl Bullies {
     fn live(&self) -> impl DoubleEndedIterator<Item = (Host, &BullyElection)> {
         self.servers.iter().enumerate().filter_map(|(host, it)| Some((host, it.as_ref()?)))
@@ -48,7 +70,7 @@ impl Bullies {
         let (count, outbox, name) = (self.servers.len(), Outbox::new(), id(host));
         let Some(server) = &mut self.servers[host] else { return };
         let (term, round) = (server.term().cloned(), server.counter());
-        let mut asked_by = None;
+        let (stage, mut asked_by, mut answer) = (server.stage(), None, None);
         match cause {
             Cause::Start => {
                 self.record.tell(format!("{name} misses a leader, and begins an election"));
@@ -59,8 +81,12 @@ impl Bullies {
                 self.record.tell(format!("{name} receives {} from {}", msg.message_type, id(from)));
                 match BullyElection::parse_message(msg) {
                     Some(BullyMessage::Question(it)) if from < host => asked_by = Some((from, it)),
-                    Some(BullyMessage::Ok(ok)) if ok.counter >= round => {
-                        self.answered[host] = Some(from);
+                    Some(BullyMessage::Ok(ok)) => {
+                        answer =
+                            Some(ok.counter).filter(|_| matches!(stage, Some(Stage::Asking(_))));
+                        if ok.counter >= round {
+                            self.answered[host] = Some(from);
+                        }
                     }
                     _ => {}
                 }
@@ -69,6 +95,13 @@ impl Bullies {
         }
         let has_won = server.term() != term.as_ref() && server.leader() == Some(name.clone());
         let campaigns = has_won || server.stage().is_some();
+        let wrong = breach_of_rounds(server, (stage, round), answer, has_won);
+        let is_idle = matches!(cause, Cause::Start) && host + 1 == count && !has_won;
+        let wrong = wrong.or(is_idle.then_some("has no higher id, and did not lead at once"));
+        if let Some(wrong) = wrong {
+            self.record
+                .mistake("a candidate takes the next step of its round", format!("{name} {wrong}"));
+        }
         let sent = self.wires.send(host, &outbox, count);
         let to = |kind| -> Vec<Host> {
             let gets =

@@ -34,7 +34,7 @@ impl World {
             ["read", node] => self.read(self.live(node)?)?,
             ["keep", count] => match number(count)? {
                 count @ 1..=32 => {
-                    self.nodes.iter_mut().try_for_each(|node| node.keep(count as usize))?
+                    self.nodes.iter_mut().try_for_each(|node| node.keep(count as usize))?;
                 }
                 _ => return Err("A chat keeps 1 to 32 messages.".into()),
             },

@@ -59,9 +59,10 @@ fn label(body: &Body) -> String {
             None => "♥".into(),
         },
         Body::Appended { success: true, index, .. } => format!("OK #{index}"),
-        Body::Appended { term, .. } => format!("Refused\nterm {term}"),
         Body::Probe { round, .. } => format!("Probe\nround {round}"),
-        Body::Probed { term, round: 0 } => format!("Refused\nterm {term}"),
+        Body::Appended { term, .. } | Body::Probed { term, round: 0 } => {
+            format!("Refused\nterm {term}")
+        }
         Body::Probed { round, .. } => format!("OK\nround {round}"),
         Body::InstallSnapshot { snapshot, .. } => format!("Snapshot\nto #{}", snapshot.last_index),
         _ => unreachable!("the other messages are for clients"),

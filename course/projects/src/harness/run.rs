@@ -127,7 +127,8 @@ impl<M: Protocol> Run<M> {
             }
             self.trace.sent(|arrow, _| Some(is_trigger(&arrow.message))).contains(&true)
         });
-        if let Some(tripwire) = self.trace.tripwire.lock().take() {
+        let unsprung = self.trace.tripwire.lock().take();
+        if let Some(tripwire) = unsprung {
             self.servers.borrow_mut().insert(id.into(), tripwire.process);
             return result;
         }

@@ -40,7 +40,7 @@ pub(crate) const STAGES: &[Stage] = &[
 
 impl Protocol for Message {
     type Observer = safety::Safety;
-    const FRAMING: Rule = Rule(0, 1, "frames");
+    const FRAMING: Rule = Rule(0, 1, "frames and their fields");
 
     fn sender(&self) -> &str {
         &self.from

@@ -51,7 +51,14 @@ fn vote(run: &Run) -> Outcome {
     let term =
         run.wait("n1 does not campaign.", || puppets.campaign().ok().filter(|term| *term > 200))?;
     restart_at_rest(run)?;
-    require(!puppets.vote("n3", term, (0, 0))?.1, "n1 has forgotten its vote for itself.")
+    require(!puppets.vote("n3", term, (0, 0))?.1, "n1 has forgotten its vote for itself.")?;
+
+    // Here no new term causes the save. If n1 campaigns in between, it refuses both candidates.
+    let term = term.saturating_add(100);
+    puppets.append("n2", term, (0, 0), &[], 0)?;
+    puppets.vote("n2", term, (0, 0))?;
+    restart_at_rest(run)?;
+    require(!puppets.vote("n3", term, (0, 0))?.1, "n1 has forgotten a vote in a term that it knew.")
 }
 
 fn log(run: &Run) -> Outcome {
@@ -86,7 +93,12 @@ fn log(run: &Run) -> Outcome {
     puppets.append("n2", 600, (2, 300), &[entry(600, 5, "lost")], 2)?;
     puppets.append("n3", 700, (2, 300), &[entry(700, 6, "c")], 2)?;
     restart_at_rest(run.cite("3.1"))?;
-    require(puppets.append("n3", 800, (3, 700), &[], 2)?.is_some(), returned)
+    require(puppets.append("n3", 800, (3, 700), &[], 2)?.is_some(), returned)?;
+
+    // Here no new term causes the save. If n1 campaigns in between, it refuses the entry.
+    let is_acknowledged = puppets.append("n3", 800, (3, 700), &[entry(800, 7, "d")], 2)?.is_some();
+    restart_at_rest(run)?;
+    require(!is_acknowledged || puppets.append("n3", 900, (4, 800), &[], 2)?.is_some(), complaint)
 }
 
 /// Gives n1 a log of 1 MB. A program that rewrites its whole state then needs time for each save.

@@ -40,7 +40,7 @@ fn follower(run: &Run) -> Outcome {
     require(probe("n3", 150, 7)? == 0, "n1 must refuse the PROBE of an old term with the round 0.")
 }
 
-/// Sends n1 a READ_LATEST, and waits until each follower gets a round above `earlier`.
+/// Sends n1 a `READ_LATEST`, and waits until each follower gets a round above `earlier`.
 fn read(run: &Run, puppets: &Puppets, name: &str, earlier: u64) -> Outcome<(Actor, u64)> {
     let client = send(run, name, "n1", Body::ReadLatest { after: 0 })?;
     let complaint = format!("n1 starts no new round of PROBE for {name}'s read.");

@@ -82,7 +82,12 @@ fn ends(run: &Run, server: &str, (position, seq): (usize, u64), reason: &str) ->
 fn forgets(run: &Run) -> Outcome {
     let (puppets, log) = (Puppets::start(keeping(run), &THREE)?, log(8));
     puppets.append("n2", 100, (0, 0), &log[..6], 6)?;
-    ends(run.cite("7.1"), "n1", (6, 5), "A READ before the kept messages gets FORGOTTEN.")?;
+    ends(
+        run.cite("7.1"),
+        "n1",
+        (6, 5),
+        "`after` counts the forgotten messages too. A lower one gets FORGOTTEN.",
+    )?;
     let entries = [vec![bobs(200), entry(200, 1, "m1")], posts(200, 6..=6)].concat();
     puppets.append("n2", 200, (6, 100), &entries, 9)?;
     ends(run.cite("7.2"), "n1", (7, 6), "The table of clients recognises forgotten messages.")?;
@@ -214,8 +219,15 @@ fn installs(run: &Run) -> Outcome {
         "n1 refuses entries that continue the snapshot.",
     )?;
     ends(run, "n1", (10, 9), "A snapshot also replaces the table of clients.")?;
+
+    // Here no new term causes the save. If n1 campaigns in between, it refuses the snapshot.
+    let third = [second, entries, posts(800, 10..=10)].concat();
+    let request =
+        Message { from: "n2".into(), body: append_entries(800, (11, 800), &third[11..], 0) };
+    run.trace.arrow("n2", "n3", &request);
+    let last = install(800, &third)?.unwrap_or(11);
     restart_at_rest(run)?;
-    require(has(900, (11, 800))?, "n1 has lost the snapshot that it had acknowledged.")
+    require(has(900, (last, 800))?, "n1 has lost the snapshot that it had acknowledged.")
 }
 
 fn heartbeats(run: &Run) -> Outcome {

@@ -76,6 +76,11 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
+    /// Whether it says only that the simulated cluster has made no progress.
+    pub(crate) fn is_standstill(&self) -> bool {
+        self.rule.starts_with("Rule 5.4 ")
+    }
+
     /// Of several failures, the one with the lowest rank is closest to the mistake. It names one
     /// rule, and in a run with one server no other server can have caused it.
     pub(crate) fn rank(&self) -> (bool, bool) {

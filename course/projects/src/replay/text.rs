@@ -22,7 +22,12 @@ pub(super) fn draw_cause(steps: &[Step], cause: usize) -> String {
     let end = end.max(STEPS_SHOWN).min(rows.len());
     let rows = &rows[end.saturating_sub(STEPS_SHOWN)..end];
     let shown = (0..steps.len()).filter(|index| steps[*index].to.is_none() || rows.contains(index));
-    let shown: Vec<_> = shown.map(|index| &steps[index]).collect();
+    let marked = steps
+        .get(cause)
+        .map(|step| Step { text: format!("{}   <== here", step.text), ..step.clone() });
+    let shown =
+        shown.map(|index| marked.as_ref().filter(|_| index == cause).unwrap_or(&steps[index]));
+    let shown: Vec<_> = shown.collect();
 
     let mut parts = vec![draw(&shown)];
     if let hidden @ 1.. = steps.len() - shown.len() {

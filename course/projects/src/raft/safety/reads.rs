@@ -1,4 +1,4 @@
-//! A leader answers READ_LATEST only when it has evidence that its chat is the latest.
+//! A leader answers `READ_LATEST` only when it has evidence that its chat is the latest.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use crate::raft::message::{Body, Message};
 
 pub(crate) const ONLY_LEADERS: Rule = Rule(6, 1, "only a leader answers READ_LATEST");
 pub(crate) const PROBED: Rule = Rule(6, 4, "the answer to PROBE");
-const MAJORITY: Rule = Rule(6, 5, "a read waits for a majority");
+pub(crate) const MAJORITY: Rule = Rule(6, 5, "a read waits for a majority");
 const OWN_ENTRY: Rule = Rule(6, 6, "a read waits for the leader's no-op");
 pub(crate) const LATEST: Rule = Rule(6, 7, "a read shows the latest chat");
 
@@ -29,7 +29,7 @@ pub(super) struct Reads {
 #[derive(Clone, Copy)]
 pub(crate) struct Read {
     pub(crate) after: usize,
-    /// It is a READ_LATEST that has no answer yet.
+    /// It is a `READ_LATEST` that has no answer yet.
     is_waiting: bool,
     /// The highest round that was sent before the read arrived. Only later rounds count for it.
     pub(crate) earlier: Round,

@@ -99,7 +99,8 @@ impl Transition<'_> {
             ),
             _ => (false, false),
         };
-        let rule = if has_more && self.repeats(&chat) > 0 {
+        // READ has shown that this server applies no repeats. So too much comes from ignoring `after`.
+        let rule = if has_more && rule != LATEST && self.repeats(&chat) > 0 {
             self.repeat_rule()
         } else if up_to > 0 || matches!(answer, Body::Forgotten { .. }) {
             KEEP

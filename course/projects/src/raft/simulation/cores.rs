@@ -7,8 +7,12 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::time::Duration;
 use std::{fs, thread};
 
+use serde::Deserialize;
+use serde_json::Value;
+
 use super::lines::{Input, Output};
-use crate::harness::{Outcome, Process, require};
+use crate::harness::{Breach, Process, Protocol, require};
+use crate::raft::message::{Body, Message};
 use crate::raft::steps::FIVE;
 
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -62,7 +66,7 @@ impl Cores {
         Ok(Core { process, questions, answers, has_ended: false })
     }
 
-    pub(crate) fn ask(&mut self, server: usize, input: &Input) -> Outcome<Output> {
+    pub(crate) fn ask(&mut self, server: usize, input: &Input) -> Result<Output, Breach<Message>> {
         let (core, id) = (&mut self.running[server], FIVE[server]);
         let mut line = serde_json::to_vec(input).expect("inputs have JSON");
         line.push(b'\n');
@@ -76,16 +80,34 @@ impl Cores {
                 format!("{id} {}", core.last_words())
             }
         })?;
-        let output: Output = serde_json::from_slice(&line).map_err(|error| format!(
-            "{id} has written a line that is no answer of at most 1 MiB: {error}, in {:.300}\nPrint all else to standard error.",
-            String::from_utf8_lossy(line.trim_ascii()).replace(char::is_control, " ")
-        ))?;
+        let output = parse(id, &line)?;
         if matches!(input, Input::Start { .. }) {
             core.process.check(id)?;
         }
-        require(output.send.len() <= SENT_MAX, "A step sends more than 1,000 messages.")
-            .map(|()| output)
+        require(output.send.len() <= SENT_MAX, "A step sends more than 1,000 messages.")?;
+        Ok(output)
     }
+}
+
+/// A core that writes a JSON object still answers in turn. So its breach has a rule, and can be shrunk.
+fn parse(id: &str, line: &[u8]) -> Result<Output, Breach<Message>> {
+    serde_json::from_slice(line).map_err(|error| {
+        let quoted = String::from_utf8_lossy(line.trim_ascii()).replace(char::is_control, " ");
+        let Ok(object @ Value::Object(_)) = serde_json::from_slice(line) else {
+            return format!(
+                "{id} has written a line that is no answer of at most 1 MiB: {error}, in {quoted:.300}\nPrint all else to standard error."
+            ).into();
+        };
+        let mut messages = object["send"].as_array().into_iter().flatten().map(|pair| &pair[1]);
+        let malformed = messages.find_map(|message| Some((message, Body::deserialize(message).err()?)));
+        let (rule, text) = match malformed {
+            Some((message, error)) => {
+                (Message::FRAMING, format!("{id} sends a malformed message: {error}, in {:.300}", message.to_string()))
+            }
+            None => (super::LINES, format!("{id} has written a malformed answer: {error}, in {quoted:.300}")),
+        };
+        Breach { rule: Some(rule), ..text.into() }
+    })
 }
 
 impl Core {

@@ -39,7 +39,7 @@ const SHRINK_STEPS_MAX: usize = 40_000;
 const START_STEPS: usize = 300;
 /// This many of the first seeds run twice.
 const SEEDS_REPEATED: u64 = 10;
-const LINES: Rule = Rule(5, 1, "one line for each line");
+const LINES: Rule = Rule(5, 1, "the core answers each event with one line");
 const REPEATABLE: Rule = Rule(5, 3, "the same input gives the same output");
 
 /// How many seeds a stage runs by default, if it runs in the simulator.
@@ -89,12 +89,14 @@ fn run(world: &mut World) -> Verdict {
     schedule::calm(world)
 }
 
+type FailedRun = (Setup, Vec<Action>, Vec<Record>, Breach<Message>);
+
 /// A lack of progress is a symptom. The storms of the other seeds may show the step that causes it.
 fn earlier_breach(
     stage: usize,
     mut seeds: RangeInclusive<u64>,
     cores: &mut Cores,
-) -> Option<(Setup, Vec<Action>, Vec<Record>, Breach<Message>)> {
+) -> Option<FailedRun> {
     seeds.find_map(|seed| {
         let mut world = World::new(Setup { stage, seed }, cores);
         let breach = world.start().and_then(|()| schedule::storm(&mut world)).err()?;

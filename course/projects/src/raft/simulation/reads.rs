@@ -1,11 +1,11 @@
-//! What a server must do for READ_LATEST in each step. `safety::reads` checks that it answers no earlier.
+//! What a server must do for `READ_LATEST` in each step. `safety::reads` checks that it answers no earlier.
 
 use super::record::Event;
 use super::rules::{Role, Transition};
 use super::world::READERS;
 use crate::harness::Rule;
 use crate::raft::message::Body;
-use crate::raft::safety::reads::{LATEST, ONLY_LEADERS, PROBED, Read};
+use crate::raft::safety::reads::{LATEST, MAJORITY, ONLY_LEADERS, PROBED, Read};
 use crate::raft::safety::{Safety, Verdict};
 
 const NO_ENTRY: Rule = Rule(6, 2, "a read appends no entry");
@@ -67,7 +67,8 @@ impl Transition<'_> {
                 let text = format!(
                     "lets {reader} wait, although a majority has answered that read's round or a later one, and an entry of its term is committed."
                 );
-                self.require(LATEST, !is_ready, &text)
+                let is_probed = matches!(self.request(), Some(Body::Probed { .. }));
+                self.require(if is_probed { MAJORITY } else { LATEST }, !is_ready, &text)
             }
         }
     }

@@ -53,9 +53,14 @@ pub(super) fn draw(records: &[Record], culprit: Option<usize>) -> Vec<Step> {
                 format!("{} to {}", label(&copies[0].1), recipients.join(" "))
             })
             .collect();
-        for Server { id, role, saved, commit, .. } in servers {
-            let mut state =
-                view::state(role.name(), saved.term, *commit, saved.log.iter().collect());
+        for Server { id, role, saved, restored, commit, .. } in servers {
+            let mut state = view::state(
+                role.name(),
+                saved.term,
+                *commit,
+                saved.log[*restored..].iter().collect(),
+            );
+            state.skipped += saved.compacted().min(usize::MAX / 2);
             state.fields.extend(saved.voted_for.clone().map(|id| ("voted for", id)));
             let snapshot = saved.snapshot.as_ref().map(|snapshot| snapshot.last_index);
             state.fields.extend(snapshot.map(|index| ("snapshot", format!("up to {index}"))));

@@ -43,6 +43,8 @@ pub(super) struct Server {
     pub(super) id: &'static str,
     pub(super) role: Role,
     pub(super) saved: Rc<Saved>,
+    /// How many entries at the start of `saved.log` the simulator has put back for the snapshot.
+    pub(super) restored: usize,
     pub(super) commit: usize,
     pub(super) now: u64,
     /// When it last had to restart its election timer.
@@ -61,9 +63,11 @@ impl Server {
     /// The server as an event finds it.
     pub(super) fn at(&self, event: &Event) -> Server {
         match event {
-            Event::Start | Event::Restart => {
-                Server { saved: Rc::clone(&self.saved), ..Server::new(self.id) }
-            }
+            Event::Start | Event::Restart => Server {
+                saved: Rc::clone(&self.saved),
+                restored: self.restored,
+                ..Server::new(self.id)
+            },
             Event::Tick(millis) => Server { now: self.now + millis, ..self.clone() },
             Event::Message(..) => self.clone(),
         }
@@ -76,8 +80,10 @@ impl Server {
         commit: usize,
         sent: &[(String, Body)],
     ) -> Server {
+        let restored = if save.is_some() { 0 } else { self.restored };
         let saved = save.map_or_else(|| Rc::clone(&self.saved), Rc::new);
-        let (mut next, term) = (Server { saved, commit, ..self.clone() }, self.saved.term);
+        let (mut next, term) =
+            (Server { saved, restored, commit, ..self.clone() }, self.saved.term);
         let has_new_term = next.saved.term > term;
         next.origin = snapshots::origin(self, event, &next);
         match event {

@@ -4,6 +4,7 @@
 //! all other rules see a whole log. `refine` then names the rule of stage 7 that lies behind their breach.
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use super::chat;
 use super::lines::Saved;
@@ -46,22 +47,26 @@ fn blame_origin(breach: Breach<Message>, origin: Option<Rule>) -> Breach<Message
     Breach { rule: Some(rule), text, ..breach }
 }
 
-/// Checks the snapshot of a `save`, and returns the same state with its whole log.
+/// Checks the snapshot that a server has just saved, and returns the same server with its whole log.
 pub(super) fn expand(
-    mut save: Saved,
+    mut after: Server,
     before: &Server,
     event: &Event,
-    commit: usize,
     safety: &Safety,
-) -> Result<Saved, Breach<Message>> {
+) -> Result<Server, Breach<Message>> {
+    if Rc::ptr_eq(&after.saved, &before.saved) {
+        return Ok(after);
+    }
+    let (mut save, commit) = (Saved::clone(&after.saved), after.commit);
     let (id, index, earlier) = (before.id, save.compacted(), before.saved.compacted());
     let rule = if is_install(event) { INSTALL } else { TAKE };
     rule.require(index >= earlier, || {
         format!("{id} saves a snapshot up to index {index}, and had one up to {earlier}. Each `save` is the whole state.")
     })?;
     save.snapshot.take_if(|_| index == 0);
-    let Some(snapshot) = &save.snapshot else { return Ok(save) };
-    if save.snapshot != before.saved.snapshot {
+    if let Some(snapshot) = &save.snapshot
+        && save.snapshot != before.saved.snapshot
+    {
         rule.require(index <= commit, || {
             format!("{id} saves a snapshot up to index {index}, and has the commit index {commit}.")
         })?;
@@ -80,7 +85,8 @@ pub(super) fn expand(
         })?;
     }
     save.log.splice(..0, safety.history.prefix(index).unwrap_or_default());
-    Ok(save)
+    (after.saved, after.restored) = (Rc::new(save), index);
+    Ok(after)
 }
 
 impl Transition<'_> {
@@ -114,8 +120,9 @@ impl Transition<'_> {
             let text = "has the snapshot's last entry, and must keep exactly the entries after it.";
             return self.require(INSTALL, new.log == old.log, text);
         }
-        let text = "lacks the snapshot's last entry, and must save the snapshot with an empty log.";
+        let text = "acknowledges the snapshot. Its log does not continue that, so it must save the snapshot and an empty log.";
         self.require(INSTALL, new.compacted() == last && new.log.len() == last, text)
+            .map_err(|breach| breach.by(place))
     }
 
     pub(super) fn check_compaction(&self) -> Verdict {

@@ -11,7 +11,7 @@ use super::lines::{Input, Output, Saved};
 use super::record::{Event, Record};
 use super::rules::{Server, Transition};
 use super::snapshots;
-use crate::harness::{Observer, Outcome};
+use crate::harness::{Breach, Observer};
 use crate::raft::message::{Body, Message};
 use crate::raft::safety::{Safety, Verdict};
 use crate::raft::steps::FIVE;
@@ -177,8 +177,10 @@ impl World<'_> {
         let Output { mut send, save, commit } = self.ask(server, number, &before, &event)?;
         // The order of a hash map must not change the run.
         send.sort_by(|a, b| a.0.cmp(&b.0));
-        let save = save.map(|save| snapshots::expand(save, &before, &event, commit, &self.safety));
-        let after = before.after(&event, save.transpose()?, commit, &send);
+        // The report shows the server as it has answered, even if its snapshot is wrong.
+        let after = before.after(&event, save, commit, &send);
+        self.steps.last_mut().into_iter().for_each(|record| record.servers = vec![after.clone()]);
+        let after = snapshots::expand(after, &before, &event, &self.safety)?;
         if self.setup.has_reads() {
             send.retain(|(to, body)| !after.is_superseded(to, body));
         }
@@ -203,7 +205,7 @@ impl World<'_> {
         number: usize,
         before: &Server,
         event: &Event,
-    ) -> Outcome<Output> {
+    ) -> Result<Output, Breach<Message>> {
         let (id, now) = (before.id, before.now);
         match event {
             Event::Start | Event::Restart => {

@@ -43,7 +43,7 @@ pub(crate) fn write(program: &[String], runs: &Path) -> Outcome<bool> {
             }
             Ok(()) if recording.differing.is_empty() => println!("{name}: as the captions say"),
             Ok(()) => {
-                println!("{name}: differs from the captions of steps {:?}", recording.differing)
+                println!("{name}: differs from the captions of steps {:?}", recording.differing);
             }
         }
         if recording.parts.is_empty() && stories.is_empty() {

@@ -63,7 +63,9 @@ impl Server {
 
     fn ask(&self, input: &Input) -> Output {
         let Shared { cores, failure } = &mut *self.shared.borrow_mut();
-        let answer = failure.take().map_or_else(|| cores.ask(self.id, input), Err);
+        let answer = failure
+            .take()
+            .map_or_else(|| cores.ask(self.id, input).map_err(|breach| breach.text), Err);
         answer.map_err(|error| *failure = Some(error)).unwrap_or_default()
     }
 
@@ -93,7 +95,7 @@ impl Server {
         for (to, mut body) in send {
             match &mut body {
                 Body::RequestVote { .. } if volatile.role != "leader" => {
-                    volatile.role = "candidate"
+                    volatile.role = "candidate";
                 }
                 Body::Vote { granted: true, .. } => volatile.timer_restarted = volatile.clock,
                 Body::InstallSnapshot { .. } => volatile.role = "leader",
