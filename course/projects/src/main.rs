@@ -10,10 +10,10 @@ mod node;
 mod raft;
 mod replay;
 
-use std::env;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
+use std::{env, thread};
 
 use harness::{Outcome, Protocol, Stage};
 // The playground's files find Raft's messages through `crate::`.
@@ -185,30 +185,30 @@ fn with_processes<M: Protocol>(
     Ok(verdicts.into_iter().flatten().min_by_key(Failure::rank))
 }
 
-/// The simulator comes first, because it names the very step of a mistake.
+/// The simulator computes while the processes wait. Its failure comes first, because it names the
+/// very step of a mistake.
 fn raft_stage(
     stage: &raft::Stage,
     program: &[String],
     options: &Options,
 ) -> Outcome<Option<Failure>> {
-    if let Some(count) = simulation::seed_count(stage.name).filter(|_| options.only.is_empty()) {
-        let seeds = if options.has_seeds { options.seeds.clone() } else { 1..=count };
-        let property =
-            format!("{} (seeds {} to {})", simulation::PROPERTY, seeds.start(), seeds.end());
-        let failure = simulation::grade(stage, program, seeds, &runs());
-        let failure = failure.map_err(|error| format!("cannot prepare a run: {error}"))?;
-        options.print_verdict(stage.name, &property, failure.is_none());
-        match failure {
-            // A scenario may stage the cause of that.
-            Some(failure) if failure.is_standstill() && !options.has_seeds => {
-                let cause = with_processes(stage, program, options)?;
-                return Ok(cause.filter(|cause| cause.rank() == (false, false)).or(Some(failure)));
-            }
-            None if !options.has_seeds => {}
-            verdict => return Ok(verdict),
-        }
-    }
-    with_processes(stage, program, options)
+    let Some(count) = simulation::seed_count(stage.name).filter(|_| options.only.is_empty()) else {
+        return with_processes(stage, program, options);
+    };
+    let seeds = if options.has_seeds { options.seeds.clone() } else { 1..=count };
+    let property = format!("{} (seeds {} to {})", simulation::PROPERTY, seeds.start(), seeds.end());
+    let (simulated, staged) = thread::scope(|scope| {
+        let simulator = scope.spawn(|| simulation::grade(stage, program, seeds, &runs()));
+        let staged =
+            if options.has_seeds { Ok(None) } else { with_processes(stage, program, options) };
+        (simulator.join().expect("the simulator does not panic"), staged)
+    });
+    let simulated = simulated.map_err(|error| format!("cannot prepare a run: {error}"))?;
+    options.print_verdict(stage.name, &property, simulated.is_none());
+    Ok(match (simulated, staged?) {
+        (Some(symptom), Some(cause)) if symptom.is_standstill() => Some(cause),
+        (simulated, staged) => simulated.or(staged),
+    })
 }
 
 /// Builds the student's package, and returns the path of its program.

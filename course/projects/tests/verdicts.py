@@ -46,7 +46,7 @@ class Variant:
     def arguments(self, stage):
         """The stages after Raft's fifth have seeds of their own."""
         if stage == "simulation" and self.rule >= "6":
-            return [stage_names(self.project)[self.rule[0]], "--seeds", "60"]
+            return [stage_names(self.project)[self.rule[0]], "--seeds", "40"]
         return [stage, "--only", self.only if stage == self.stages()[0] else ""]
 
     def grade(self, folder, *arguments, wrapper=()):

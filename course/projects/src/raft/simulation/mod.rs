@@ -37,7 +37,7 @@ pub(crate) const PROPERTY: &str =
 const SHRINK_STEPS_MAX: usize = 40_000;
 /// The start of a process counts as this many steps.
 const START_STEPS: usize = 300;
-/// This many of the first seeds run twice.
+/// This many of the first seeds run twice in stage 5. Later stages repeat only their first seed.
 const SEEDS_REPEATED: u64 = 10;
 const LINES: Rule = Rule(5, 1, "the core answers each event with one line");
 const REPEATABLE: Rule = Rule(5, 3, "the same input gives the same output");
@@ -45,7 +45,7 @@ const REPEATABLE: Rule = Rule(5, 3, "the same input gives the same output");
 /// How many seeds a stage runs by default, if it runs in the simulator.
 pub(crate) fn seed_count(stage: &str) -> Option<u64> {
     let stage = super::STAGES.iter().find(|other| other.name == stage)?;
-    (stage.number >= STAGE.number).then_some(if stage.number == STAGE.number { 200 } else { 60 })
+    (stage.number >= STAGE.number).then_some(if stage.number == STAGE.number { 200 } else { 40 })
 }
 
 /// Runs the seeds until one fails. `None` stands for a pass.
@@ -63,7 +63,8 @@ pub(crate) fn grade(
         let mut world = World::new(setup, &mut cores);
         let mut verdict = run(&mut world);
         let (actions, steps) = (world.actions, world.steps);
-        if verdict.is_ok() && seed - seeds.start() < SEEDS_REPEATED {
+        let repeated = if setup.has_reads() { 1 } else { SEEDS_REPEATED };
+        if verdict.is_ok() && seed - seeds.start() < repeated {
             let mut again = World::new(setup, &mut cores);
             verdict = run(&mut again).and_then(|()| REPEATABLE.require(again.actions == actions, || {
                 "Two runs of one seed differ. Take time only from `now`, and chance only from `seed`.".into()
