@@ -24,7 +24,7 @@ struct Mistake {
     replace: String,
     with: String,
     says: String,
-    /// The rule that the report must name alone.
+    /// The rule that the report must name alone. ` or ` separates rules between which a race decides.
     rule: String,
     /// Only the check of all mistakes builds it.
     #[serde(default)]
@@ -107,8 +107,10 @@ fn grade(grader: &Path, stage: [&str; 2], program: &Path, mistake: Option<&Mista
     let failure = report.split("Broken property: ").nth(1).unwrap_or_default();
     let (expected, is_right) = match mistake {
         Some(Mistake { name, says, rule, .. }) => {
-            let names_it =
-                [" ", ".\n"].iter().any(|end| failure.contains(&format!(": Rule {rule}{end}")));
+            let is_named = |rule| {
+                [" ", ".\n"].iter().any(|end| failure.contains(&format!(": Rule {rule}{end}")))
+            };
+            let names_it = rule.split(" or ").any(is_named);
             (
                 format!("{name} breaks rule {rule} with \"{says}\""),
                 names_it && failure.contains(says),

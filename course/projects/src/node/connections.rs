@@ -24,8 +24,8 @@ fn several(run: &Run) -> Outcome {
         answer.is_none(),
         "alice gets more than her confirmation. CLIENT_JOIN has no answer.",
     )?;
-    let bob = client(run, "bob", "n1")?;
-    run.cite("1.2").trace.note("carol connects, and sends only two bytes");
+    let bob = client(run.cite("1.2"), "bob", "n1")?;
+    run.trace.note("carol connects, and sends only two bytes");
     let carol = run.connect("carol", "n1")?;
     carol.send_bytes(&[0, 0]);
     let dave = client(run, "dave", "n1")?;
