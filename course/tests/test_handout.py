@@ -85,7 +85,7 @@ class Handout(unittest.TestCase):
         for tool in ("make", "sh", "uname", "sed", "tr"):
             (tools / tool).symlink_to(shutil.which(tool))
         command = ["make", "project", "PROJECT=raft", f"PROGRAM={sys.executable} projects/raft/raft.py"]
-        result = subprocess.run(command, cwd=HANDOUT, env={"PATH": tools}, check=False, capture_output=True, text=True)
+        result = subprocess.run(command, cwd=HANDOUT, env={"PATH": str(tools)}, check=False, capture_output=True, text=True)
         self.assertIn("NotImplementedError: stage 0", result.stdout, result.stderr)
 
     def test_the_first_project(self):
