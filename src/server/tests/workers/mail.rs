@@ -100,7 +100,7 @@ fn a_refusal_of_the_sender_pauses_all_mails_until_a_setting_changes() {
         play.run_for(40);
         assert_eq!(play.sent.len(), 6 + 1, "attempts after 0, 1, 3, 7, 15 and 31 s, and one close");
         assert_eq!((play.count_queued(), play.engine().services.mail.fault.is_some()), (12, true));
-        play.script = Box::new(|_| Outcome::Success);
+        (play.script, play.service.closes) = (Box::new(|_| Outcome::Success), 0);
         play.operate("SETTINGS", json!({"values": {"mail-from": "other@team.test"}}));
         play.run_for(4);
         assert_eq!(

@@ -59,9 +59,7 @@ fn each_notification_arrives_in_order_after_any_outcome_unless_the_service_refus
         let mut expected = texts.to_vec();
         match outcome {
             Outcome::Permanent => _ = expected.remove(at),
-            Outcome::Lost => expected.insert(at, texts[at]),
-            // The new leader repeats what the last entry does not cover.
-            Outcome::LeaderChange => expected = [&texts[..=at], &texts].concat(),
+            Outcome::Lost | Outcome::LeaderChange => expected.insert(at, texts[at]),
             _ => {}
         }
         assert_eq!(play.service.0, expected, "{story}");
