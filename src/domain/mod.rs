@@ -19,7 +19,6 @@ pub mod chat;
 mod chat_text;
 pub(crate) mod emoji;
 pub(crate) mod formatting;
-#[cfg(any(feature = "replicated-log", feature = "web"))]
 pub(crate) mod host_name;
 pub(crate) mod keyed_id;
 pub(crate) mod letters;
