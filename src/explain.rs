@@ -21,6 +21,7 @@ pub use crate::compat::status::{Answer, explain, not_asked};
 use crate::domain::NodeId;
 use crate::domain::content::ClusterStatus;
 
+pub(crate) mod address;
 pub(crate) mod certificates;
 mod copies;
 pub(crate) mod owners;
@@ -97,6 +98,7 @@ pub(crate) fn diagnose(answers: &[ServerAnswer]) -> Vec<Finding> {
     rest.extend(risks::findings(&said));
     rest.extend(certificates::findings(&said));
     rest.extend(owners::findings(&said));
+    rest.extend(address::wrong_port(first));
     rest.sort_by_key(|finding| std::cmp::Reverse(finding.weight));
     std::iter::once(verdict).chain(rest).collect()
 }

@@ -50,6 +50,8 @@ pub(crate) struct Options {
     pub(crate) is_dry: bool,
     /// Whether new messages may reach people whom the export keeps out: see [`access`].
     pub(crate) allows_more_readers: bool,
+    /// The time, in milliseconds since 1970. Earlier timers fire at once.
+    pub(crate) now_ms: u64,
 }
 
 /// What an import is doing.
@@ -85,6 +87,7 @@ pub(crate) fn run(
     let (mut plan, spool) = planner.finish()?;
     let sorted = &spool.sort().map_err(spool_fault)?;
     plan.report.rights = access.differences(&plan);
+    plan.items.iter().for_each(|item| plan.report.note_extra(item, options.now_ms));
     if !options.is_dry {
         for few in std::mem::take(&mut plan.items).chunks(DIRECTORY_ITEMS) {
             few.iter().try_for_each(|item| link.push(item.clone()))?;
@@ -106,7 +109,11 @@ pub(crate) fn run(
     })?;
     let facts: BTreeSet<Fact> = link.survey()?.facts.into_iter().collect();
     let invited = plan.people.into_values().filter_map(|person| person.name.zip(person.email));
-    let waits = |(name, _): &(Name, _)| facts.contains(&Fact::Account(name.to_string(), true));
+    // A dry run has not made the new accounts.
+    let has = |name: &Name, can_be_invited| {
+        facts.contains(&Fact::Account(name.to_string(), can_be_invited))
+    };
+    let waits = |(name, _): &(Name, _)| has(name, true) || options.is_dry && !has(name, false);
     let mut waiting: Vec<_> = invited.filter(waits).collect();
     waiting.sort();
     Ok(Imported { report: plan.report, waiting })

@@ -3,8 +3,9 @@
 use std::ffi::OsStr;
 
 use clap::error::ErrorKind;
-use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, ValueEnum};
+use clap::{ArgMatches, Args as _, CommandFactory, FromArgMatches, Parser, ValueEnum};
 
+use super::consequences::Consent;
 pub use crate::compat::commands::{Cli, CommandLine, More, Subcommand};
 pub use crate::compat::options::{ClientArgs, UserArgs, UserCommand};
 use crate::config::given::Given;
@@ -62,6 +63,7 @@ pub(crate) enum Command {
     /// List, add or remove members of the cluster
     #[command(after_help = examples::MEMBER_EXAMPLES)]
     #[command(subcommand_required = true, disable_help_subcommand = true)]
+    #[command(mut_subcommands = with_consent)]
     Member {
         /// Which of these.
         #[command(subcommand)]
@@ -69,6 +71,8 @@ pub(crate) enum Command {
         /// What all of them have.
         #[command(flatten)]
         args: MemberArgs,
+        #[arg(skip)]
+        consent: Consent,
     },
     /// Show the chat's settings, or change them for all servers
     #[cfg(feature = "replicated-log")]
@@ -156,7 +160,9 @@ impl Command {
                 (it.typed_name, it.typed_room) = (typed("name"), typed("room"));
                 it.room_source = given.value_source("room");
             }
+            Self::Member { consent, .. } => *consent = Consent::of(given),
             Self::User(it) => {
+                it.consent = Consent::of(given);
                 it.is_restricted = user::is_restricted(given);
                 if let AccountCommand::Add { options, .. } = &mut it.what {
                     (options.typed, options.typed_room) = (typed("name"), typed("webhook"));
@@ -170,6 +176,15 @@ impl Command {
             _ => {}
         }
         Ok(command)
+    }
+}
+
+/// Gives `--yes` and `--dry-run` to `remove` and `move` below `member` and `user`. Their types are also those of released programs and of the chat.
+fn with_consent(command: clap::Command) -> clap::Command {
+    if ["remove", "move"].contains(&command.get_name()) {
+        Consent::augment_args(command)
+    } else {
+        command
     }
 }
 

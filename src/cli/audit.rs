@@ -27,7 +27,8 @@ pub(crate) struct AuditArgs {
 /// Prints the records, oldest first.
 pub(super) fn run(args: &AuditArgs) -> Result<Outcome, StartError> {
     let (servers, mut records) = (Servers::find(&args.connect)?, Vec::new());
-    let mut asked = AuditRequest { before: None, name: args.name.clone().unwrap_or_default() };
+    let mut asked =
+        AuditRequest { name: args.name.clone().unwrap_or_default(), ..AuditRequest::default() };
     loop {
         let question = Message::of(Kind::Audit, "").with_id("audit").with_content(&asked);
         let page: AuditPage = servers.ask(|address, tls| ask(address, &question, tls))?;

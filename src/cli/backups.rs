@@ -9,11 +9,13 @@ use super::args::offline::SourceOptions;
 use super::args::{ConnectArgs, Format};
 use super::backup::say_last;
 use super::connect::{Servers, named_cluster};
+use super::consequences::Consent;
+use super::consequences::take_over::waiting_settings;
 use super::explain::servers_of_chat;
 use super::output::{say, show};
-use super::render::columns;
+use super::render::{columns, counted};
 use super::restore::{RestoreArgs, local_ms, log_in, restore_log};
-use super::settings::{Chat, Consent, Wanted};
+use super::settings::Chat;
 use super::source::choice::{chats_in, check_folder, local_time};
 use super::source::{Source, private_folder};
 use super::{Outcome, warn};
@@ -23,7 +25,6 @@ use crate::config::key_file::given_key;
 use crate::config::stores::{BucketSettings, Place};
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::operation::{NO_PLACE, Order, Ordered, Progress, Task};
-use crate::domain::content::settings::{Text, is_of_one_chat};
 use crate::domain::{ClusterId, Kind, Message};
 use crate::error::StartError;
 use crate::input::quantity::size_text;
@@ -37,7 +38,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(15);
 /// What `roundtable backups` can do.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub(crate) enum BackupsCommand {
-    /// Show the backups in a place, and whether each has all its parts
+    /// Show the backups in a place, and fail if one is damaged
     List {
         /// The folder or bucket in --backup-to
         #[arg(value_parser = Place::parse)]
@@ -74,6 +75,8 @@ pub(crate) enum BackupsCommand {
         /// The id of the chat that is gone, as `roundtable explain` names it. The bucket of a chat of version 0.4 needs none
         chat: Option<ClusterId>,
         #[command(flatten)]
+        consent: Consent,
+        #[command(flatten)]
         connect: ConnectArgs,
     },
 }
@@ -93,7 +96,7 @@ pub(super) fn run(command: BackupsCommand) -> Result<Outcome, StartError> {
             let to = folder.path().into();
             try_restore(&RestoreArgs { from, to, until_ms, skip: Vec::new(), key_file }, &source)
         }
-        BackupsCommand::TakeOver { chat, connect } => {
+        BackupsCommand::TakeOver { chat, connect, .. } => {
             order_all(&connect, Task::TakeOver { from: chat })
         }
     }
@@ -105,8 +108,10 @@ fn list(backups: &Backups) -> Result<(), StartError> {
     let failed = |error| StartError::Other(format!("cannot read {}: {error}", backups.store));
     let mut rows =
         vec![["CHAT", "GENERATION", "LOCAL TIME", "SIZE", "FILES", "STATE"].map(String::from)];
+    let mut damaged = 0;
     for (id, listed) in &chats.generations {
         for (generation, it) in backups.survey(listed).map_err(failed)? {
+            damaged += u64::from(it.damage.is_some());
             let mut state = vec![match (it.damage, it.lacks.len()) {
                 (Some(damage), _) => damage,
                 (None, 0) if generation.format == 1 => {
@@ -131,6 +136,12 @@ fn list(backups: &Backups) -> Result<(), StartError> {
         }
     }
     show!("{}", visible_lines(&columns(&rows)));
+    if damaged > 0 {
+        return Err(StartError::Other(format!(
+            "{} cannot be restored",
+            counted(damaged, "backup")
+        )));
+    }
     Ok(())
 }
 
@@ -196,17 +207,25 @@ fn resume_settings(
     said: &[ClusterStatus],
     original: ClusterId,
 ) -> Result<bool, StartError> {
-    let rows = said.iter().flat_map(|it| &it.operation.settings).flat_map(|it| &it.rows);
-    let waiting = rows.filter(|it| is_of_one_chat(&it.name)).filter_map(|row| {
-        let (value, _) = row.waits.clone().filter(|it| it.1 == original)?;
-        Some((row.name.clone(), Some(Text(value))))
-    });
-    let wanted: Wanted = waiting.collect();
+    let wanted = waiting_settings(said, original);
     if wanted.is_empty() {
         return Ok(false);
     }
     let chat = Chat::find(Servers::find(connect)?, named_cluster(connect))?;
-    chat.change(wanted, Consent { yes: true, dry_run: false }, Format::Text).map(|()| true)
+    chat.set(wanted, None, Format::Text).map(|()| true)
+}
+
+/// Lets the cluster of `servers` begin a backup, and does not wait for it. Returns whether one has begun.
+#[cfg(feature = "sites")]
+pub(super) fn begin_backup(servers: &Servers) -> bool {
+    let order =
+        Order { id: fastrand::Rng::new().u32(..), task: Task::BackUp { accepts_loss: false } };
+    let question = Message::of(Kind::Status, "").with_id("order").with_content(&order);
+    let answers = super::explain::ask_everyone(servers.addresses.clone(), servers.tls.as_ref());
+    let answered = answers.iter().filter(|answer| answer.status.is_ok());
+    let begun = answered
+        .filter_map(|answer| ask::<Ordered>(&answer.address, &question, servers.tls.as_ref()).ok());
+    begun.filter(|ordered| ordered.progress == Some(Progress::Working)).count() > 0
 }
 
 /// Gives `task` to all `servers` at once, and returns how it has ended on each.

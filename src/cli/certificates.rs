@@ -11,10 +11,11 @@ use rustls::pki_types::pem::PemObject as _;
 
 use super::args::{ConnectArgs, Format};
 use super::connect::{Servers, named_cluster};
+use super::consequences::Consent;
 use super::output::{note, say};
 use super::page_link::page_of;
 use super::render::local;
-use super::settings::{Chat, Consent};
+use super::settings::Chat;
 use super::{Outcome, warn};
 use crate::client::status_query::ask;
 use crate::client::{AskError, fetch_status};
@@ -112,13 +113,13 @@ impl DomainArgs {
 #[command(disable_help_subcommand = true)]
 pub(crate) struct CertificatesArgs {
     #[command(subcommand)]
-    what: Option<Action>,
+    pub(super) what: Option<Action>,
     #[command(flatten)]
-    connect: ConnectArgs,
+    pub(super) connect: ConnectArgs,
 }
 
 #[derive(clap::Subcommand, Clone, Debug)]
-enum Action {
+pub(super) enum Action {
     /// Show when each certificate expires and is renewed, or why its order has failed
     List,
     /// Let a running chat order its certificates, or change its name or certificate authority
@@ -128,7 +129,7 @@ enum Action {
     /// Replace all certificates now, for example after a revocation, and wait for the new ones
     Renew,
     /// Neither order nor use these certificates any more
-    Stop,
+    Stop(Consent),
 }
 
 pub(super) fn run(args: &CertificatesArgs) -> Result<Outcome, StartError> {
@@ -136,7 +137,7 @@ pub(super) fn run(args: &CertificatesArgs) -> Result<Outcome, StartError> {
         None | Some(Action::List) => None,
         Some(Action::Retry) => Some(CertificateRequest::Retry),
         Some(Action::Renew) => Some(CertificateRequest::Renew),
-        Some(Action::Stop) => Some(CertificateRequest::Stop),
+        Some(Action::Stop(_)) => Some(CertificateRequest::Stop),
         Some(Action::Start(flags)) => {
             let missing = || StartError::Usage("name the chat: --domain NAME".into());
             Some(CertificateRequest::Start(flags.plan()?.ok_or_else(missing)?))

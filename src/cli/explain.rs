@@ -17,7 +17,7 @@ use crate::domain::ClusterName;
 use crate::domain::content::ClusterStatus;
 use crate::error::StartError;
 use crate::explain::{
-    Finding, ServerAnswer, Weight, certificates, diagnose, needs_attention, still_to_ask,
+    Finding, ServerAnswer, Weight, address, certificates, diagnose, needs_attention, still_to_ask,
 };
 use crate::network::tls::ClientTls;
 use crate::network::tls::inspection::inspect;
@@ -38,7 +38,9 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     let answers = ask_everyone(addresses, tls.as_ref());
     let said = answers.iter().filter_map(|it| Some((&*it.address, it.status.as_ref().ok()?)));
     let mut findings = diagnose(&answers);
-    findings.extend(look_as_browser(&said.collect::<Vec<_>>()));
+    let said: Vec<_> = said.collect();
+    findings.extend(look_as_browser(&said));
+    findings.extend(said.iter().find_map(|(_, status)| try_former_address(status, tls.as_ref())));
     findings[1..].sort_by_key(|finding| std::cmp::Reverse(finding.weight));
     let text = match args.format {
         Format::Text => text_of(&findings, Style::of_output()),
@@ -49,6 +51,18 @@ pub(super) fn report(args: &ExplainArgs, checks: bool) -> Result<Outcome, StartE
     let must_act =
         needs_attention(&answers) || findings.iter().any(|it| it.weight == Weight::Trouble);
     Ok(if answered && !(checks && must_act) { Outcome::Done } else { Outcome::Failed })
+}
+
+/// Asks at the chat's address, if a restore has brought that from a server of the original chat.
+pub(super) fn try_former_address(
+    status: &ClusterStatus,
+    tls: Option<&ClientTls>,
+) -> Option<Finding> {
+    let (original, (host, port)) = (status.operation.original.as_ref()?, address::of_chat(status)?);
+    let former = original.addresses.get(&format!("{host}:{port}"))?;
+    let is_own = status.servers.iter().any(|server| *server.address == **former)
+        || fetch_status(former, "", tls).is_ok_and(|found| found.cluster_id == status.cluster_id);
+    (!is_own).then(|| address::of_original(former))
 }
 
 /// Connects to `servers` at their addresses as a browser would, if one of them has a public certificate.

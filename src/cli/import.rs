@@ -58,10 +58,10 @@ pub struct ImportArgs {
     #[arg(long, value_name = "PERSON[=ACCOUNT],…", value_delimiter = ',', value_parser = same)]
     same: Vec<(String, Name)>,
     /// Write a new invitation for each person without a password to this new CSV file
-    #[arg(long, value_name = "FILE", conflicts_with = "dry_run")]
+    #[arg(long, value_name = "FILE")]
     invitations: Option<PathBuf>,
     /// Mail a new invitation to each person without a password, at the address in the export
-    #[arg(long, conflicts_with = "dry_run")]
+    #[arg(long)]
     mail_invitations: bool,
     /// Address of the chat page in invitations, such as that of a proxy [default: the server's]
     #[arg(long, value_name = "URL", value_parser = page_link::page_url)]
@@ -127,6 +127,7 @@ pub(super) fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
         same: args.same.clone(),
         is_dry: args.dry_run,
         allows_more_readers: args.allow_more_readers,
+        now_ms: jiff::Timestamp::now().as_millisecond().unsigned_abs(),
     };
     let mut meter = Meter { is_terminal: stderr().is_terminal(), shown: None };
     let imported = import::run(&mut *export, &mut link, &options, &mut |stage, done, total| {
@@ -136,7 +137,9 @@ pub(super) fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
     let Imported { report, waiting } = imported.map_err(failed)?;
     show!("{}", visible_lines(&report.to_string()));
     let servers = Servers { addresses: link.addresses().to_vec(), ..servers };
-    if let Some(path) = &args.invitations {
+    if args.dry_run {
+        announce_invitations(args, &waiting);
+    } else if let Some(path) = &args.invitations {
         let unwritten =
             |error| StartError::Other(format!("cannot write {}: {error}", path.display()));
         let mut file = File::options()
@@ -165,10 +168,20 @@ pub(super) fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
         );
         say!("For one link: roundtable user passwd NAME --invite");
     }
-    args.mail_invitations.then(|| mail_all(&servers, &waiting)).transpose()?;
+    (args.mail_invitations && !args.dry_run).then(|| mail_all(&servers, &waiting)).transpose()?;
     report.lack().map_or(Ok(Outcome::Done), |part| {
         Err(StartError::Other(format!("the import is incomplete: see {part:?} in the report")))
     })
+}
+
+fn announce_invitations(args: &ImportArgs, waiting: &[(Name, String)]) {
+    if let Some(path) = &args.invitations {
+        say!("\nWould write invitations to {}: {}", path.display(), waiting.len());
+    }
+    if args.mail_invitations {
+        let addressed = waiting.iter().filter(|(_, email)| Email::parse(email).is_ok());
+        say!("\nWould mail invitations: {}", addressed.count());
+    }
 }
 
 fn mail_all(servers: &Servers, waiting: &[(Name, String)]) -> Result<(), StartError> {

@@ -38,6 +38,7 @@ mod backups;
 #[cfg(all(feature = "replicated-log", feature = "tls"))]
 pub(crate) mod certificates;
 mod connect;
+pub(crate) mod consequences;
 mod editor;
 mod environment;
 mod factor;
@@ -221,8 +222,15 @@ fn explain_usage(error: &clap::Error) -> Outcome {
     }
 }
 
-/// Runs `command`.
+/// Runs `command`, if the operator accepts its consequences.
 pub(crate) fn execute(command: Command) -> Result<Outcome, StartError> {
+    match consequences::table::row_of(&command)? {
+        Some((plan, consent, servers)) => plan.carry_out(consent, &servers, || perform(command)),
+        None => perform(command),
+    }
+}
+
+fn perform(command: Command) -> Result<Outcome, StartError> {
     match command {
         Command::Server(settings) => {
             server::run(settings.resolve()?)?;
@@ -246,7 +254,7 @@ pub(crate) fn execute(command: Command) -> Result<Outcome, StartError> {
         #[cfg(feature = "replicated-log")]
         Command::Settings(args) => settings::run(&args),
         Command::Top(args) => top::run(&args),
-        Command::Member { what, args } => member::run(what, &args),
+        Command::Member { what, args, .. } => member::run(what, &args),
         Command::User(args) => user::manage(args),
         #[cfg(feature = "tls")]
         Command::Invite(args) => invite::run(&args),

@@ -13,6 +13,9 @@ use super::source::Source;
 use super::{Outcome, warn};
 pub use crate::compat::options::ExportArgs;
 use crate::config::key_file::given_key;
+use crate::domain::content::MembersContent;
+use crate::domain::content::operation::Original;
+use crate::domain::content::settings::Values;
 use crate::domain::ids::Name;
 use crate::domain::{Key, Kind, NodeId};
 use crate::error::StartError;
@@ -22,7 +25,7 @@ use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::export::Exporter;
 use crate::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
 use crate::storage::uploads::Uploads;
-use crate::storage::{Stored, Verified, verify};
+use crate::storage::{Stored, Verified, original, verify};
 
 mod files;
 
@@ -86,7 +89,7 @@ pub(crate) struct ExportOptions {
 }
 
 pub(super) fn run(args: &RestoreArgs, options: &SourceOptions) -> Result<Outcome, StartError> {
-    let Restored { node_id, verified, .. } = restore(args, options, None)?;
+    let Restored { node_id, verified, .. } = restore(args, options, None, |_, _| Ok(()))?;
     if let Some(cluster_id) = verified.cluster_id {
         say!(
             "stop all servers of the old cluster; start the others with empty data folders, and add them: roundtable member add"
@@ -102,14 +105,16 @@ pub(super) struct Restored {
     pub(super) verified: Verified,
     pub(super) cluster: String,
     pub(super) design: String,
-    pub(super) of_machine: crate::domain::content::settings::Values,
+    pub(super) of_machine: Values,
 }
 
 /// Makes the new data folder. It belongs to the `server` with this id and key, or else to the one that made the backup.
+/// `accept` sees the restored state, and the settings of the backup's machine. If it fails, nothing is restored.
 pub(super) fn restore(
     args: &RestoreArgs,
     options: &SourceOptions,
     server: Option<(NodeId, &Key)>,
+    accept: impl FnOnce(&ReplicatedStorage, &Values) -> Result<(), StartError>,
 ) -> Result<Restored, StartError> {
     let key = given_key(args.key_file.as_deref())?;
     let source = Source::open(&args.from, options, key.as_ref(), (args.until_ms, Some(&args.to)))?;
@@ -123,7 +128,9 @@ pub(super) fn restore(
         named.extend(present.into_iter().filter(|id| id.0 <= log.last()).map(|id| (id, None)));
         // Another entry may crash the state, too.
         let needed = if args.skip.is_empty() {
-            log.into_state().files.needed_files()
+            let state = log.into_state();
+            accept(&state, &restored.of_machine)?;
+            state.files.needed_files()
         } else {
             named.clone()
         };
@@ -166,13 +173,33 @@ pub(super) fn restore_log(
     }
     let node_id = id.unwrap_or_else(|| stored.node_id.clone());
     let (cluster, design) = (stored.cluster.to_string(), stored.design.clone());
+    let (last, addresses) = (log.last(), addresses_in(source, &stored));
     let mut stored = Stored { node_id: node_id.clone(), ..log.replace_log_of(stored) };
     // The records of votes say whose log it is. No other server of the old cluster will count them.
     for vote in stored.records.iter_mut().filter(|it| it.kind() == Kind::RequestVote) {
         vote.sender_id = node_id.to_string();
     }
     let verified = stored.write(&args.to, key)?;
+    if let Some(cluster) = verified.cluster_id {
+        let restored_ms = jiff::Timestamp::now().as_millisecond().unsigned_abs();
+        let written =
+            original::write(&args.to, &Original { cluster, addresses, last, restored_ms });
+        written.map_err(|error| {
+            StartError::Other(format!("cannot write to {}: {error}", args.to.display()))
+        })?;
+    }
     Ok(Restored { node_id, verified, cluster, design, of_machine: source.machine_settings() })
+}
+
+/// The addresses of the original's servers. The log has only those of the founders.
+fn addresses_in(source: &Source, stored: &Stored) -> BTreeSet<String> {
+    let mut addresses = BTreeSet::from_iter(source.server_addresses());
+    for record in stored.records.iter().filter(|record| record.kind() == Kind::Members) {
+        if let Ok(MembersContent::Valid { members }) = record.content.parse() {
+            addresses.extend(members.voters.values().map(|voter| voter.address.to_string()));
+        }
+    }
+    addresses
 }
 
 /// The log with which a server would start in the restored `folder`.

@@ -77,6 +77,7 @@ pub(super) fn run(config: ServerSettings) -> Result<(), StartError> {
         node.core.limits.push_contact.clone_from(&config.push_contact);
         node.core.limits.outbound.clone_from(&outbound);
         node.core.limits.chat_url.clone_from(&config.chat_url);
+        node.core.limits.operation.original = crate::storage::original::read(&config.data());
         node.core.limits.operation.has_proxy = !proxies.is_empty();
         node.core.limits.operation.version = Some(env!("CARGO_PKG_VERSION").into());
         node.core.limits.shared.clone_from(&shared);

@@ -8,12 +8,14 @@ use serde::Serialize;
 use super::Outcome;
 use super::args::{ConnectArgs, Format};
 use super::connect::{Servers, named_cluster};
+use super::consequences::Consent;
 use super::output::{json_line, say, show};
 use super::render::columns;
 use crate::config::ServerSettings;
 use crate::domain::NodeId;
 use crate::domain::content::settings::{NONE, Report, Row, Source, Text, is_secret};
 use crate::error::StartError;
+use crate::explain::settings::{moved_retentions, waiting};
 use crate::input::keyword;
 use crate::input::options::choice;
 use crate::input::secret_file;
@@ -22,7 +24,7 @@ use crate::visible::{visible, visible_lines};
 
 mod change;
 
-pub(super) use change::{Chat, Consent, Wanted};
+pub(super) use change::{Chat, Wanted};
 
 /// No request can be larger.
 const SECRET_BYTES_MAX: u64 = 8192;
@@ -210,7 +212,7 @@ fn print(reports: &[(NodeId, Report)], names: &[String], format: Format) {
 }
 
 pub(super) fn say_what_waits(report: &Report) {
-    if let Some(finding) = crate::explain::settings::waiting(report) {
+    for finding in [waiting(report), moved_retentions(report)].into_iter().flatten() {
         say!("\n{}\n{}", visible(&finding.what), finding.remedy.unwrap_or_default());
     }
 }

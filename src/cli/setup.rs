@@ -182,7 +182,9 @@ fn restore_into(
         choice: args.choice.clone(),
         bucket: places::for_restore(args, from, install)?,
     };
-    let restored = restore(&what, &options, Some((install.id()?, key)))?;
+    let restored = restore(&what, &options, Some((install.id()?, key)), |state, of_machine| {
+        trust::follow_restored_domain(install, &args.machine, state, of_machine)
+    })?;
     install.set("cluster", &restored.cluster);
     install.set("design", &restored.design);
     let original = restored.verified.cluster_id.unwrap_or_default();

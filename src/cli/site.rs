@@ -1,12 +1,16 @@
 //! `roundtable site`: links clusters to one chat, lists them, and removes them.
 
 pub(super) mod moves;
+pub(super) mod others;
+pub(super) mod resuming;
 
 use clap::{Args, Subcommand};
+use serde::de::DeserializeOwned;
 
 use super::Outcome;
 use super::args::{ConnectArgs, Format};
 use super::connect::Servers;
+use super::consequences::Consent;
 use super::output::{json_line, say, show};
 use super::status::sites_table;
 use crate::client::status_query::{AskError, ask};
@@ -28,13 +32,13 @@ pub(super) const FIRST_NAME: &str = "main";
 #[derive(Args, Clone, Debug)]
 pub(crate) struct SiteArgs {
     #[command(subcommand)]
-    action: Action,
+    pub(super) action: Action,
     #[command(flatten)]
-    connect: ConnectArgs,
+    pub(super) connect: ConnectArgs,
 }
 
 #[derive(Subcommand, Clone, Debug)]
-enum Action {
+pub(super) enum Action {
     /// Show the other sites, each with its link and its lag
     List {
         /// Output format: text or json
@@ -67,6 +71,8 @@ enum Action {
         /// Give up a site that no other one hears: what no other site has is lost
         #[arg(long)]
         lost: bool,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Call off the removal of a site; what it has handed over stays where it is
     Keep {
@@ -75,14 +81,24 @@ enum Action {
         name: Name,
     },
     /// After a restore: link this site again, in place of the one that the backup is from
-    Resume,
+    Resume {
+        /// Servers of another site, if the backup is older than the first link
+        #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = address)]
+        to: Vec<Address>,
+        #[command(flatten)]
+        consent: Consent,
+    },
 }
 
 fn address(text: &str) -> Result<Address, String> {
     TypedAddress::parse(text)?.with_port(Some(SERVER_PORT))?.parse().map_err(|it| format!("{it}"))
 }
 
-fn order(servers: &Servers, order: &Order) -> Result<Listing, AskError> {
+pub(super) fn order(servers: &Servers, order: &Order) -> Result<Listing, AskError> {
+    ask_site(servers, order)
+}
+
+fn ask_site<T: DeserializeOwned>(servers: &Servers, order: &Order) -> Result<T, AskError> {
     let request = Message::of(Kind::Site, "").with_id("site").with_content(order);
     servers.ask(|address, tls| ask(address, &request, tls))
 }
@@ -116,18 +132,13 @@ pub(super) fn run(args: &SiteArgs) -> Result<Outcome, StartError> {
                 order(&own, &Order::Address { addresses })?.own.addresses.join(", ")
             );
         }
-        Action::Remove { name, lost: false } => moves::remove(&name, &own)?,
-        Action::Remove { name, lost: true } => moves::give_up(&name, &own)?,
+        Action::Remove { name, lost: false, .. } => moves::remove(&name, &own)?,
+        Action::Remove { name, lost: true, .. } => moves::give_up(&name, &own)?,
         Action::Keep { name } => {
             order(&own, &Order::Move { subject: Class::Site.of(&name), to: name.clone() })?;
             say!("The site {name} stays. What it has handed over does not return by itself.");
         }
-        Action::Resume => {
-            order(&own, &Order::Resume)?;
-            say!(
-                "This site copies what its backup lacks from the others, and then takes changes. See: roundtable site list"
-            );
-        }
+        Action::Resume { to, .. } => resuming::run(&to, &own)?,
     }
     Ok(Outcome::Done)
 }
@@ -145,5 +156,8 @@ pub(super) fn link(
     say!(
         "This cluster is the site {name}. It copies the public rooms now; see: roundtable site list"
     );
+    if super::backups::begin_backup(first) {
+        say!("The first site makes a backup now, so that its newest one has the link.");
+    }
     Ok(())
 }

@@ -14,7 +14,7 @@ use crate::config::stores::Place;
 use crate::domain::Key;
 use crate::domain::content::settings::Values;
 use crate::error::StartError;
-use crate::objects::generations::{Backups, Generation, MACHINE_SETTINGS, Manifest};
+use crate::objects::generations::{Backups, Generation, MACHINE_SETTINGS, Manifest, SERVERS};
 use crate::objects::{Objects, name_of};
 use crate::server::replicated_log::offline::{OfflineLog, Wanted};
 use crate::storage::backup::NeededFiles;
@@ -45,9 +45,17 @@ struct Fetched {
 impl Source {
     /// The chat's settings that the machine of a generation had from flags.
     pub(super) fn machine_settings(&self) -> Values {
-        let file = self.fetched.as_ref().map(|it| it.folder.path().join(MACHINE_SETTINGS));
-        file.and_then(|it| serde_json::from_slice(&std::fs::read(it).ok()?).ok())
-            .unwrap_or_default()
+        self.beside_log(MACHINE_SETTINGS).unwrap_or_default()
+    }
+
+    /// The addresses that the servers had when a generation was made.
+    pub(super) fn server_addresses(&self) -> Vec<String> {
+        self.beside_log(SERVERS).unwrap_or_default()
+    }
+
+    fn beside_log<T: serde::de::DeserializeOwned>(&self, name: &str) -> Option<T> {
+        let file = self.fetched.as_ref()?.folder.path().join(name);
+        serde_json::from_slice(&std::fs::read(file).ok()?).ok()
     }
 
     /// A generation is chosen for the time `until_ms`, and is fetched to the disk of the path `near`.

@@ -13,6 +13,7 @@ use crate::cli::args::{
     BackupArgs, Command, ConnectArgs, ExplainArgs, KeyCommand, MemberArgs, MemberCommand,
     StatusArgs, VerifyArgs, definition, examples,
 };
+use crate::cli::consequences::Consent;
 use crate::cli::{self, Outcome};
 use crate::config::old;
 use crate::error::StartError;
@@ -190,7 +191,9 @@ impl Subcommand {
                 check: matches!(rest, Some(Command::Explain { check: true, .. })),
             },
             (Self::Top(it), _) => Command::Top(it),
-            (Self::Member { what, args }, _) => Command::Member { what, args },
+            (Self::Member { what, args }, _) => {
+                Command::Member { what, args, consent: Consent::default() }
+            }
             #[cfg(feature = "tls")]
             (Self::Invite(it), _) => Command::Invite(it),
             (Self::Backup(it), _) => Command::Backup(it),

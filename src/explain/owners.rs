@@ -1,8 +1,8 @@
-//! Findings about places that this chat shares with another one, as after a restore. The chat works meanwhile, so they are notes.
+//! Findings about places that this chat shares with another one, as after a restore. Backups side by side are only a note.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Finding;
+use super::{Finding, Weight};
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::operation::Ownership;
 
@@ -10,6 +10,8 @@ const OWNS_BUCKET: &str = "It owns the bucket for files, so this chat only reads
 const ORDERS: &str = "It orders the certificates, so this chat gets no new ones.";
 const HAS_BACKUPS: &str =
     "Its backups in the place of --backup-to stay, and a restore may ask which chat you mean.";
+const HAS_TAKEN_OVER: &str =
+    "It has taken over this chat's backups, so a restore would choose that chat.";
 
 /// One finding for each other chat.
 pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
@@ -24,14 +26,17 @@ pub(crate) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
         if let Some(id) = operation.acme.as_ref().and_then(|it| it.left_to) {
             add(Some(id), ORDERS);
         }
+        operation.replaced_by.iter().for_each(|id| add(Some(*id), HAS_TAKEN_OVER));
         operation.other_chats.iter().for_each(|id| add(Some(*id), HAS_BACKUPS));
     }
     let findings = others.into_iter().map(|(id, what)| {
         let id = id.map(|id| format!(" {id}")).unwrap_or_default();
-        Finding::note(
-            format!("This chat shares a place with another chat{id}. {}", Vec::from_iter(what).join(" ")),
-            &format!("Only if that chat is gone for good, and never in a trial: roundtable backups take-over{id}"),
-        )
+        let weight = if what.iter().all(|shared| *shared == HAS_BACKUPS) { Weight::Note } else { Weight::Trouble };
+        Finding {
+            weight,
+            what: format!("This chat shares a place with another chat{id}. {}", Vec::from_iter(what).join(" ")),
+            remedy: Some(format!("Only if that chat is gone for good, and never in a trial: roundtable backups take-over{id}")),
+        }
     });
     findings.collect()
 }

@@ -36,6 +36,13 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
         }
     }
     findings.extend(reports.values().find_map(|it| waiting(it)));
+    findings.extend(reports.values().find_map(|report| moved_retentions(report)));
+    if !reports.is_empty() && reports.values().all(|report| report.has_lost_backups) {
+        findings.push(Finding::trouble(
+            "This chat had automatic backups, and makes none now.".into(),
+            "Give them a place: roundtable settings set backup-to PLACE. To go on without backups, give none as the place.",
+        ));
+    }
     findings
 }
 
@@ -76,14 +83,27 @@ fn difference(name: &str, reports: &BTreeMap<&NodeId, &Report>) -> Option<Findin
     })
 }
 
-/// The settings that a restored chat does not use until the operator says so.
+/// The rooms to which this site's retention does not apply.
+pub(crate) fn moved_retentions(report: &Report) -> Option<Finding> {
+    (report.moved_retentions > 0).then(|| {
+        Finding::note(
+            format!(
+                "Rooms and conversations that keep the retention of their former site: {}.",
+                report.moved_retentions
+            ),
+            "To apply this site's retention to all of them: roundtable settings set retain VALUE",
+        )
+    })
+}
+
+/// The settings of a restored chat or a removed site that are not used until the operator says so.
 pub(crate) fn waiting(report: &Report) -> Option<Finding> {
     let waiting = report.rows.iter().filter_map(|it| Some((&it.name, it.waits.as_ref()?)));
     let (_, (_, chat)) = waiting.clone().next()?;
     let each: Vec<_> = waiting.map(|(name, (value, _))| format!("{name} {value}")).collect();
     Some(Finding::note(
         format!(
-            "This chat was restored, and does not use these settings of its original yet: {}.",
+            "This chat does not yet use these settings of the chat or site that it replaces: {}.",
             each.join(", ")
         ),
         &format!(

@@ -18,7 +18,10 @@ pub(super) fn findings(said: &[&ClusterStatus]) -> Vec<Finding> {
             links.chain([Finding::note(standing, "This ends by itself.")]).collect()
         }
         Standing::Restored => {
-            vec![Finding::trouble(standing, "First make sure that its former servers are gone.")]
+            vec![Finding::trouble(
+                standing,
+                "First stop the other cluster with this site's name, if it still runs.",
+            )]
         }
         Standing::Removed => vec![Finding::trouble(
             standing,

@@ -85,10 +85,6 @@ pub(super) fn of_one_order(said: &[&ClusterStatus]) -> Finding {
     // The server with the latest term knows the current leader.
     let newest = said.iter().filter(|status| status.leader.is_some()).max_by_key(|s| s.term);
     let voters = voters(newest.unwrap_or(founded));
-    let (present, missing): (Vec<&NodeId>, Vec<&NodeId>) = {
-        let here = here(said);
-        voters.iter().partition(|id| here.contains(id))
-    };
     let majority = voters.len() / 2 + 1;
     let wiped: BTreeSet<&NodeId> =
         said.iter().filter_map(|status| status.order.as_ref()).flat_map(|it| &it.wiped).collect();
@@ -96,13 +92,13 @@ pub(super) fn of_one_order(said: &[&ClusterStatus]) -> Finding {
     if newest.is_none() && with_log.len() < majority {
         return most_have_lost_their_logs(said, &with_log, voters.len());
     }
-    let voters_here = match present.len() {
-        here if here == voters.len() => format!("all {} voters are up", voters.len()),
-        here => {
-            let are = if here == 1 { "is" } else { "are" };
-            format!("{here} of {} voters {are} up ({})", voters.len(), names(present.clone()))
-        }
-    };
+    let here = here(said);
+    let (mut present, missing): (Vec<&NodeId>, Vec<_>) =
+        voters.iter().partition(|id| here.contains(id));
+    // Without a leader, a wiped voter cannot catch up, and so cannot vote.
+    let empty: Vec<_> =
+        present.extract_if(.., |id| newest.is_none() && wiped.contains(id)).collect();
+    let voters_here = count_voters(&present, &empty, voters.len());
     let (Some(newest), true) = (newest, present.len() >= majority) else {
         return nobody_writes(said, &voters_here, majority, present.len(), &missing);
     };
@@ -120,6 +116,19 @@ pub(super) fn of_one_order(said: &[&ClusterStatus]) -> Finding {
     }
     let leads = format!("{} leads in term {}, {voters_here}", names(&newest.leader), newest.term);
     no_new_rooms(said).unwrap_or_else(|| Finding::fine(format!("You can write: {leads}.")))
+}
+
+/// How many of `all` voters are `present`, and which ones are up with an `empty` disk.
+fn count_voters(present: &[&NodeId], empty: &[&NodeId], all: usize) -> String {
+    let (count, are) = (present.len(), if present.len() == 1 { "is" } else { "are" });
+    let [present, wiped] = [present, empty].map(|ids| names(ids.iter().copied()));
+    match empty {
+        [] if count == all => format!("all {all} voters are up"),
+        [] => format!("{count} of {all} voters {are} up ({present})"),
+        _ => format!(
+            "{count} of {all} voters {are} up with the log ({present}; an empty disk keeps {wiped} from voting)"
+        ),
+    }
 }
 
 /// A server would refuse a new room. Every verdict that says "You can write" has checked this.

@@ -72,8 +72,8 @@ pub(crate) trait Server {
     /// The account that has `token`, as far as this server has applied the log.
     fn owner_of(&self, token: TokenId) -> Option<String>;
 
-    /// Whether a room has the id `room`, as far as this server has applied the log.
-    fn has_room(&self, room: &str) -> bool;
+    /// Whether a room has this id, and no private room of another site can have it as its title.
+    fn is_plain_room(&self, room: &str) -> bool;
 
     /// A secret value that is the same for all JWTs of the account `name`.
     fn salt_of(&self, name: &str) -> Option<TokenId>;

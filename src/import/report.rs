@@ -4,6 +4,10 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::domain::content::home::TeamChange;
+use crate::domain::content::import::ImportItem;
+use crate::domain::content::timer::Purpose;
+
 /// How many examples of one kind are shown.
 const EXAMPLES_MAX: usize = 3;
 /// The same for rights, each of which the operator may have to give again.
@@ -23,6 +27,10 @@ pub(crate) struct Report {
     pub(super) known: Counts,
     /// Each name that belongs to somebody else or to another room, with the one in its place.
     pub(super) taken: Vec<String>,
+    /// The timers whose time has come.
+    pub(super) sent: Remarks<HOLDERS_MAX>,
+    /// What the import gives the whole team, unless the team has it already.
+    pub(super) of_team: Remarks,
     pub(super) changed: Remarks,
     pub(super) left_out: Remarks,
     /// Rights that the export has, and the cluster does not get.
@@ -36,6 +44,28 @@ pub(crate) struct Report {
 }
 
 impl Report {
+    /// Counts `item` if it is neither a person nor a room. `now_ms` is the time, in milliseconds since 1970.
+    pub(super) fn note_extra(&mut self, item: &ImportItem, now_ms: u64) {
+        match item {
+            ImportItem::Timer(user, timer) => {
+                self.added.timers += 1;
+                match timer.what {
+                    _ if timer.at > now_ms => {}
+                    Purpose::Reminder => self.sent.add("overdue reminders", user),
+                    Purpose::Message => self
+                        .sent
+                        .add("overdue later messages", &format!("{user} in {}", timer.room_id)),
+                }
+            }
+            ImportItem::Change(TeamChange::Group { .. }) => self.added.groups += 1,
+            ImportItem::Change(TeamChange::Meeting { url }) => {
+                self.of_team.add("meeting service", url)
+            }
+            ImportItem::Team(name) => self.of_team.add("name", name),
+            _ => {}
+        }
+    }
+
     /// The title of a part that lists what the import lacks.
     pub(crate) fn lack(&self) -> Option<&'static str> {
         let parts = [(SKIPPED, &self.skipped), (POSTPONED, &self.postponed)];
@@ -52,6 +82,8 @@ pub(super) struct Counts {
     pub(super) files: u64,
     pub(super) moderators: u64,
     pub(super) emoji: u64,
+    pub(super) groups: u64,
+    pub(super) timers: u64,
 }
 
 /// For each kind of thing: its number, and the first examples.
@@ -88,12 +120,27 @@ impl<const MOST: usize> Remarks<MOST> {
 
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
-        let Self { people, rooms, conversations, messages, files, moderators, emoji } = self;
+        let Self {
+            people,
+            rooms,
+            conversations,
+            messages,
+            files,
+            moderators,
+            emoji,
+            groups,
+            timers,
+        } = self;
         write!(
             f,
             "people {people}, rooms {rooms}, conversations {conversations}, messages {messages}, files {files}"
         )?;
-        let others = [("moderators", moderators), ("emoji", emoji)];
+        let others = [
+            ("moderators", moderators),
+            ("emoji", emoji),
+            ("named groups", groups),
+            ("timers", timers),
+        ];
         others
             .iter()
             .filter(|it| *it.1 > 0)
@@ -118,6 +165,15 @@ impl fmt::Display for Report {
                 writeln!(f, "\n{title}:\n  {}", lines.join("\n  "))?;
             }
         }
+        self.sent.write(
+            f,
+            if self.is_dry {
+                "Would send at once, unless an earlier import has"
+            } else {
+                "Sent at once, unless an earlier import has"
+            },
+        )?;
+        self.of_team.write(f, "For the whole team, unless it has its own")?;
         self.lost.write(f, "Rights that are not carried over")?;
         self.changed.write(f, "Changed")?;
         self.left_out.write(f, "Left out")?;

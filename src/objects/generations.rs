@@ -42,6 +42,8 @@ pub(crate) const FORMAT: u32 = 2;
 const PIECE_BYTES: u64 = if cfg!(test) { 4 } else { 256 << 20 };
 /// The file in a generation's data folder with the chat's settings that its machine had from flags.
 pub(crate) const MACHINE_SETTINGS: &str = "machine-settings.json";
+/// The file there with the addresses of the servers. Generations before version 0.6 lack it.
+pub(crate) const SERVERS: &str = "servers.json";
 /// The largest manifest, in bytes: over three million files.
 const MANIFEST_BYTES_MAX: u64 = 256 << 20;
 const TIME: &str = "%Y-%m-%dT%H-%M-%SZ";

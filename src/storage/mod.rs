@@ -18,6 +18,7 @@ pub mod record;
 pub mod seal;
 
 pub(crate) mod files;
+pub(crate) mod original;
 pub mod segment;
 
 mod scan;

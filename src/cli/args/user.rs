@@ -6,6 +6,7 @@ use std::str::FromStr;
 use clap::{Arg, ArgMatches, Args};
 
 use super::{ConnectArgs, Format};
+use crate::cli::consequences::Consent;
 use crate::cli::user::naming;
 use crate::cli::warn;
 use crate::domain::content::Role;
@@ -17,6 +18,7 @@ use crate::input::{duration, has_unit_m, keyword, name};
 /// The options of `roundtable user`.
 #[derive(Args, Clone, Debug)]
 #[command(subcommand_required = true, disable_help_subcommand = true)]
+#[command(mut_subcommands = super::with_consent)]
 pub(crate) struct UserOptions {
     /// Where the servers are.
     #[command(flatten)]
@@ -42,6 +44,8 @@ pub(crate) struct UserOptions {
     /// The [account](AccountCommand::account) as it was typed.
     #[arg(skip)]
     pub(crate) typed: String,
+    #[arg(skip)]
+    pub(crate) consent: Consent,
 }
 
 /// What people call the role `guest` with the flag that restricts it.

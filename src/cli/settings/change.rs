@@ -3,24 +3,21 @@
 #![expect(clippy::disallowed_methods, reason = "it waits for the servers")]
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
 use crate::cli::args::Format;
 use crate::cli::connect::Servers;
+use crate::cli::consequences::{Consent, Plan};
 use crate::cli::explain::servers_of_chat;
-use crate::cli::output::note;
 use crate::cli::render::counted;
-use crate::cli::warn;
+use crate::cli::{Outcome, warn};
 use crate::client::AskError;
 use crate::client::status_query::ask;
 use crate::domain::content::Release;
 use crate::domain::content::settings::{Checked, Report, SettingsAnswer, SettingsRequest, Text};
 use crate::domain::{ClusterId, ClusterName, Index, Kind, Message, NodeId};
 use crate::error::StartError;
-use crate::input::yes_or_no;
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
-use crate::visible::visible;
 
 const ASK_EVERY: Duration = Duration::from_millis(50);
 /// For how long a server may make no progress. An election takes less.
@@ -28,16 +25,6 @@ const PATIENCE: Duration = Duration::from_secs(15);
 
 /// New values by name. `None` unsets one.
 pub(crate) type Wanted = BTreeMap<String, Option<Text>>;
-
-#[derive(clap::Args, Clone, Copy, Debug, Default)]
-pub(crate) struct Consent {
-    /// Go on without asking, also if messages or backups are deleted
-    #[arg(long, short)]
-    pub(crate) yes: bool,
-    /// Only check the change, and say what it would delete
-    #[arg(long)]
-    pub(crate) dry_run: bool,
-}
 
 /// The servers of one chat that answer.
 pub(crate) struct Chat {
@@ -147,8 +134,8 @@ impl Chat {
     }
 
     /// The version with which `values` were checked, and what the operator should confirm.
-    fn check_all(&self, values: &Wanted) -> Result<(Index, BTreeSet<String>), StartError> {
-        let (mut version, mut doubts, mut deletes) = (Index::MAX, BTreeSet::new(), 0);
+    fn check_all(&self, values: &Wanted) -> Result<(Index, Plan), StartError> {
+        let (mut version, mut plan, mut deletes) = (Index::MAX, Plan::default(), 0);
         for at in 0..self.nodes.len() {
             let (mut from, mut count, mut moved) = (Some(String::new()), 0, Instant::now());
             while from.is_some() {
@@ -164,38 +151,54 @@ impl Chat {
                 }
                 (from, count) = (checked.count_from, count + checked.deletes);
                 version = version.min(checked.version);
-                doubts.extend(checked.doubts);
+                checked.doubts.into_iter().for_each(|doubt| plan.lose(doubt));
+                checked.notes.into_iter().for_each(|note| plan.note(note));
             }
             deletes = count.max(deletes);
         }
-        doubts.extend(
-            (deletes > 0)
-                .then(|| format!("This deletes {} for good.", counted(deletes, "message"))),
-        );
-        Ok((version, doubts))
+        if deletes > 0 {
+            plan.lose(format!("This deletes {} for good.", counted(deletes, "message")));
+        }
+        Ok((version, plan))
     }
 
-    /// Checks `values`, sets them, and prints what the servers use then.
+    /// When each backup of `chat` began that a server would find with these `values`, in milliseconds since 1970.
+    pub(crate) fn list_backups(
+        &self,
+        chat: ClusterId,
+        values: &Wanted,
+    ) -> Result<Vec<u64>, StartError> {
+        let request =
+            SettingsRequest { check: true, backups_of: Some(chat), ..self.request(values) };
+        let mut times = BTreeSet::new();
+        for at in 0..self.nodes.len() {
+            if let SettingsAnswer::Checked(checked) = self.ask(Some(at), &request)? {
+                times.extend(checked.backups_ms);
+            }
+        }
+        Ok(times.into_iter().collect())
+    }
+
+    /// Checks `values`, and sets them if the operator accepts the consequences.
     pub(crate) fn change(
         &self,
         values: Wanted,
         consent: Consent,
         format: Format,
     ) -> Result<(), StartError> {
-        let (version, doubts) = self.check_all(&values)?;
-        doubts.iter().for_each(|it| note!("{}", visible(it)));
-        if consent.dry_run {
-            let harmless = if doubts.is_empty() { ", and deletes nothing now" } else { "" };
-            note!("The change is possible{harmless}. Nothing was changed.");
-            return Ok(());
-        }
-        if !(doubts.is_empty() || consent.yes || agrees()) {
-            return Err(StartError::Other(
-                "nothing was changed; to go on, give --yes to roundtable settings".into(),
-            ));
-        }
-        let version =
-            self.submit(&SettingsRequest { version: Some(version), ..self.request(&values) })?;
+        let (version, plan) = self.check_all(&values)?;
+        let set = || self.set(values, Some(version), format).map(|()| Outcome::Done);
+        plan.carry_out(consent, &self.servers, set).map(drop)
+    }
+
+    /// Sets `values`, unless the settings no longer have this `version`. Prints what the servers use then.
+    pub(crate) fn set(
+        &self,
+        values: Wanted,
+        version: Option<Index>,
+        format: Format,
+    ) -> Result<(), StartError> {
+        let version = self.submit(&SettingsRequest { version, ..self.request(&values) })?;
         let each = self.nodes.iter().enumerate();
         let reports: Vec<_> =
             each.filter_map(|(at, id)| Some((id.clone(), self.await_use(at, version)?))).collect();
@@ -205,7 +208,7 @@ impl Chat {
         Ok(())
     }
 
-    /// Keeps `values` of the chat `original`, from which this one was restored, until the operator wants them.
+    /// Keeps `values` of the cluster `original`, which this one replaces, until the operator wants them.
     pub(crate) fn inherit(&self, values: &Wanted, original: ClusterId) -> Result<(), StartError> {
         self.submit(&SettingsRequest { of: Some(original), ..self.request(values) }).map(drop)
     }
@@ -235,13 +238,4 @@ impl Chat {
         warn(&format!("the change is made, but {node} does not use it yet"));
         None
     }
-}
-
-/// Asks the operator, if there is a terminal.
-fn agrees() -> bool {
-    if !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
-        return false;
-    }
-    note!("Go on? Type yes or no.");
-    io::stdin().lines().next().is_some_and(|line| line.is_ok_and(|it| yes_or_no(&it) == Ok(true)))
 }

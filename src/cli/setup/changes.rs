@@ -3,8 +3,11 @@
 use super::{Installation, MachineArgs, service};
 use crate::cli::args::Format;
 use crate::cli::connect::Servers;
+use crate::cli::consequences::Consent;
+use crate::cli::explain::try_former_address;
 use crate::cli::output::say;
-use crate::cli::settings::{Chat, Consent, Wanted, say_what_waits};
+use crate::cli::settings::{Chat, Wanted, say_what_waits};
+use crate::cli::warn;
 use crate::client::fetch_status;
 use crate::config::stores::Place;
 use crate::domain::ClusterId;
@@ -13,6 +16,7 @@ use crate::domain::content::settings::{
     NONE, PLACES, RETENTION, Row, Text, Values, is_of_stores, is_secret,
 };
 use crate::error::StartError;
+use crate::explain::address;
 
 fn is_of_chat(flag: &str) -> bool {
     flag == "chat-url" || is_of_stores(flag)
@@ -78,7 +82,15 @@ pub(super) fn apply_to_chat(
     }
     let chat = chat_of(own)?;
     let new = chat.new_to(&install.id()?, wanted)?;
-    if new.is_empty() { Ok(()) } else { chat.change(new, Consent::default(), Format::Text) }
+    if new.is_empty() {
+        return Ok(());
+    }
+    // `init` has no `--yes`.
+    chat.change(new, Consent::default(), Format::Text).map_err(|error| {
+        StartError::Other(
+            error.to_string().replace("add --yes", "give --yes to roundtable settings"),
+        )
+    })
 }
 
 /// What a restored chat must not use unasked, with the id of its original.
@@ -124,6 +136,11 @@ pub(super) fn remind(own: &Servers) {
         say!("No backup runs until it has a place: roundtable settings set backup-to PLACE");
     }
     if let Ok(status) = own.ask(|address, tls| fetch_status(address, "", tls)) {
-        status.operation.settings.inspect(say_what_waits);
+        status.operation.settings.as_ref().inspect(|report| say_what_waits(report));
+        let unserved =
+            address::wrong_port(&status).or_else(|| try_former_address(&status, own.tls.as_ref()));
+        if let Some(finding) = unserved {
+            warn(&format!("{} {}", finding.what, finding.remedy.unwrap_or_default()));
+        }
     }
 }

@@ -13,7 +13,7 @@ use crate::error::StartError;
 use crate::input::address::{SERVER_PORT, TypedAddress};
 use crate::input::name;
 
-const HTTPS_PORT: u16 = 443;
+pub(super) const HTTPS_PORT: u16 = 443;
 
 #[derive(Args, Clone, Debug)]
 pub(super) struct MachineArgs {
@@ -40,11 +40,14 @@ pub(super) struct MachineArgs {
 impl MachineArgs {
     /// These options in a chat with a `domain`, where a new machine has a name below that, and the port of HTTPS.
     pub(super) fn under(&self, domain: Option<&str>, install: &Installation) -> Self {
-        let Some(domain) = domain else { return self.clone() };
+        domain.map_or_else(|| self.clone(), |domain| self.at_port(domain, HTTPS_PORT, install))
+    }
+
+    /// The same with another `port`.
+    pub(super) fn at_port(&self, domain: &str, port: u16, install: &Installation) -> Self {
         let machine = self.id.as_ref().map_or_else(machine_name, NodeId::to_string);
         let label = machine.split('.').next().unwrap_or_default().to_lowercase();
-        let of_id =
-            install.get("id").map(|id| format!("{id}.{domain}:{HTTPS_PORT}").to_lowercase());
+        let of_id = install.get("id").map(|id| format!("{id}.{domain}:{port}").to_lowercase());
         let follows_id =
             self.id.is_some() && !install.has_data() && install.get("advertise") == of_id;
         let typed = self
@@ -52,7 +55,7 @@ impl MachineArgs {
             .clone()
             .or_else(|| (install.is_new() || follows_id).then(|| format!("{label}.{domain}")));
         let with_port = |it: String| {
-            TypedAddress::parse(&it).and_then(|it| it.with_port(Some(HTTPS_PORT))).unwrap_or(it)
+            TypedAddress::parse(&it).and_then(|it| it.with_port(Some(port))).unwrap_or(it)
         };
         Self { advertise: typed.map(with_port), ..self.clone() }
     }

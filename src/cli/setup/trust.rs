@@ -1,5 +1,6 @@
 //! How browsers come to trust a machine that is set up: by ordered certificates, by the operator's files, or by the cluster's own authority.
 
+use super::machine::HTTPS_PORT;
 use super::{InitArgs, Installation, MachineArgs, own_server, patiently};
 use crate::cli::certificates::{await_orders, send, tell};
 use crate::cli::connect::Servers;
@@ -11,7 +12,10 @@ use crate::client::fetch_status;
 use crate::domain::Key;
 use crate::domain::content::ClusterStatus;
 use crate::domain::content::certificate::{CertificateRequest, Plan, name_at};
+use crate::domain::content::settings::Values;
 use crate::error::StartError;
+use crate::input::address::TypedAddress;
+use crate::server::chat_state::ReplicatedStorage;
 
 /// `args` with what a `domain` implies: the machine's address, and the chat's.
 pub(super) fn with_domain(
@@ -27,6 +31,25 @@ pub(super) fn with_domain(
     args.given
         .imply("chat-url", page_of(&format!("{domain}:{}", args.machine.port(install)), true));
     Ok(args)
+}
+
+/// Gives a new machine the name and the port that it needs to answer at the domain of the restored `state`, if that has one.
+pub(super) fn follow_restored_domain(
+    install: &mut Installation,
+    machine: &MachineArgs,
+    state: &ReplicatedStorage,
+    of_machine: &Values,
+) -> Result<(), StartError> {
+    let Some((plan, _)) = state.certificates.plan().filter(|_| install.is_new()) else {
+        return Ok(());
+    };
+    let chosen = state.settings.choices().get("chat-url").and_then(|choice| choice.text.as_ref());
+    let url =
+        chosen.or(of_machine.get("chat-url")).and_then(|url| TypedAddress::parse(&url.0).ok());
+    let (id, port) = (install.id()?, url.and_then(|url| url.port).unwrap_or(HTTPS_PORT));
+    machine.at_port(&plan.domain, port, install).describe(install)?;
+    install.set("id", id.as_str());
+    install.check()
 }
 
 /// Gives a running server that is alone its address in `domain`, as after a typing error. Others would lose a server that moves.

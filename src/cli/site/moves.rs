@@ -5,17 +5,20 @@
 #![expect(clippy::disallowed_methods, reason = "the shell waits between two looks")]
 
 use std::collections::BTreeSet;
-use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
 
 use super::order;
+use super::others::Neighbour;
 use crate::cli::args::ConnectArgs;
 use crate::cli::connect::Servers;
+use crate::cli::consequences::Consent;
 use crate::cli::output::{note, say};
+use crate::cli::settings::Chat;
 use crate::cli::{Outcome, names};
 use crate::client::status_query::AskError;
+use crate::domain::content::settings::Text;
 use crate::domain::content::sites::LinkState;
 use crate::domain::ids::Name;
 use crate::error::StartError;
@@ -34,13 +37,13 @@ const LOOKS_MAX: usize = 30;
 #[command(subcommand_required = true, disable_help_subcommand = true)]
 pub(crate) struct RoomArgs {
     #[command(subcommand)]
-    action: RoomAction,
+    pub(crate) action: RoomAction,
     #[command(flatten)]
-    connect: ConnectArgs,
+    pub(crate) connect: ConnectArgs,
 }
 
 #[derive(Subcommand, Clone, Debug)]
-enum RoomAction {
+pub(crate) enum RoomAction {
     /// Make another site the home of rooms, with their messages and files
     Move {
         /// Their names or titles
@@ -49,11 +52,13 @@ enum RoomAction {
         /// The site; the present home calls a move off
         #[arg(long, value_name = "SITE", value_parser = name::new_user)]
         to: Name,
+        #[command(flatten)]
+        consent: Consent,
     },
 }
 
 pub(crate) fn run_room(
-    RoomArgs { action: RoomAction::Move { names, to }, connect }: &RoomArgs,
+    RoomArgs { action: RoomAction::Move { names, to, .. }, connect }: &RoomArgs,
 ) -> Result<Outcome, StartError> {
     hand_over(Class::Room, names, to, &Servers::find(connect)?)
 }
@@ -79,7 +84,7 @@ pub(crate) fn elsewhere<'a>(
     homes.map(|(subject, home)| (subject.name, format!("site:{home}"))).collect()
 }
 
-fn survey(servers: &Servers, subjects: BTreeSet<Subject>) -> Result<Listing, AskError> {
+pub(crate) fn survey(servers: &Servers, subjects: BTreeSet<Subject>) -> Result<Listing, AskError> {
     order(servers, &Order::Survey { subjects })
 }
 
@@ -92,12 +97,12 @@ fn words(Subject { class, name }: &Subject) -> String {
     }
 }
 
-fn hand_over(
+/// The accounts or rooms that were `typed`.
+pub(crate) fn find_subjects(
     class: Class,
     typed: &[String],
-    to: &Name,
     servers: &Servers,
-) -> Result<Outcome, StartError> {
+) -> Result<BTreeSet<Subject>, StartError> {
     let mut subjects = BTreeSet::new();
     for typed in typed {
         let is_room = class == Class::Room;
@@ -110,6 +115,16 @@ fn hand_over(
         }?;
         subjects.insert(class.of(&name));
     }
+    Ok(subjects)
+}
+
+fn hand_over(
+    class: Class,
+    typed: &[String],
+    to: &Name,
+    servers: &Servers,
+) -> Result<Outcome, StartError> {
+    let subjects = find_subjects(class, typed, servers)?;
     let before = survey(servers, subjects.clone())?;
     if let Some(it) =
         subjects.iter().find(|it| before.status.is_some() && !before.survey.homes.contains_key(it))
@@ -176,7 +191,19 @@ pub(super) fn files(Listing { awaited_files: (owners, count), .. }: &Listing) ->
 }
 
 pub(super) fn remove(name: &Name, servers: &Servers) -> Result<(), StartError> {
+    let listing = order(servers, &Order::List)?;
+    let own = listing.status.as_ref().map_or("", |status| &status.name);
+    let sites = [name, own].map(|site| Neighbour::find(site, &listing, servers).ok());
     order(servers, &Order::Remove { name: name.clone(), lost: false, at_once: true })?;
+    if let [Some(old), Some(new)] = &sites
+        && let (Some(place), None) =
+            (old.settings.value("backup-to"), new.settings.value("backup-to"))
+    {
+        // So `explain --check` fails until the operator has chosen a place.
+        let waiting = [("backup-to".into(), Some(Text(place.into())))].into();
+        let own = Servers { addresses: servers.addresses.clone(), tls: servers.tls.clone() };
+        Chat::find(own, None)?.inherit(&waiting, old.cluster)?;
+    }
     if !watch(servers, &[Class::Site.of(name)].into())?.survey.homes.is_empty() {
         return Err(StartError::Other(format!("the removal of {name} was called off")));
     }
@@ -184,32 +211,8 @@ pub(super) fn remove(name: &Name, servers: &Servers) -> Result<(), StartError> {
     Ok(())
 }
 
-/// Says what is lost with the site `name`, and removes it unless it is still heard.
+/// Removes the site `name`, unless it is still heard.
 pub(super) fn give_up(name: &Name, servers: &Servers) -> Result<(), StartError> {
-    let found = survey(servers, [Class::Site.of(name)].into())?.survey;
-    if !found.homes.is_empty() {
-        let (count, rooms) = &found.sole_rooms;
-        note!(
-            "Giving up the site {name} cannot be undone. Restoring its backup would lose less. These are lost with it:"
-        );
-        note!(
-            "  the logins, read markers, saved messages, timers and e-mail addresses of its accounts ({}), and the conversations among them",
-            found.accounts
-        );
-        note!("  the private rooms that only it stores ({count}) {}", visible(&rooms.join(", ")));
-        note!("  its last messages and files, if no other site has copied them");
-        if std::io::stdin().is_terminal() {
-            note!("Type its name to go on:");
-            if std::io::stdin()
-                .lines()
-                .next()
-                .and_then(Result::ok)
-                .is_none_or(|it| it.trim() != &**name)
-            {
-                return Err(StartError::Other("nothing was removed".into()));
-            }
-        }
-    }
     let mut looks = 0..LOOKS_MAX;
     while let Err(error) =
         order(servers, &Order::Remove { name: name.clone(), lost: true, at_once: true })

@@ -13,6 +13,9 @@ pub(crate) struct AuditRequest {
     /// Only the records that name this user or room.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) name: String,
+    /// From an operator: a consequence of a command that the operator has accepted. The server records it, and answers with an empty page.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) accepted: String,
 }
 
 /// AUDIT, the answer: the newest record first.

@@ -1,8 +1,10 @@
 //! The part of STATUS about what surrounds a server: its disk, its bucket, its backups and other sites.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
-use crate::domain::{Address, ClusterId};
+use crate::domain::{Address, ClusterId, Index};
 
 /// See the module. Servers before version 0.4 send none of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +39,12 @@ pub(crate) struct Operation {
     /// The other clusters with this key that have backups in the same place.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) other_chats: Vec<ClusterId>,
+    /// The chat that has taken over this chat's backups.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) replaced_by: Option<ClusterId>,
+    /// Only for an operator, and only at the server whose data folder was restored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) original: Option<Original>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) acme: Option<super::certificate::AcmeStatus>,
     /// Whether the server has a `--trusted-proxy`.
@@ -48,6 +56,18 @@ impl Operation {
     pub(crate) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
+}
+
+/// The cluster from which this one was restored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Original {
+    pub(crate) cluster: ClusterId,
+    /// The addresses of its servers, as far as the backup names them.
+    pub(crate) addresses: BTreeSet<String>,
+    /// The index of the last entry that both clusters have.
+    pub(crate) last: Index,
+    /// The time of the restore, in milliseconds since 1970.
+    pub(crate) restored_ms: u64,
 }
 
 /// The disk of the data folder, in MiB. Anybody may ask, and bytes would reveal the length of a message.

@@ -75,6 +75,9 @@ pub(crate) struct SettingsRequest {
     /// After a restore: the values are those of this former chat, and wait for the operator.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) of: Option<ClusterId>,
+    /// For a check: the chat whose backups are listed in [`Checked::backups_ms`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) backups_of: Option<ClusterId>,
 }
 
 /// The answer.
@@ -89,12 +92,17 @@ pub(crate) enum SettingsAnswer {
 
 /// What a change would do.
 #[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct Checked {
     pub(crate) version: Index,
     /// The settings that would have another value on this server.
     pub(crate) changes: Vec<String>,
     /// What the operator should confirm, as sentences.
     pub(crate) doubts: Vec<String>,
+    /// What the operator should know, as sentences.
+    pub(crate) notes: Vec<String>,
+    /// When each backup of [that chat](SettingsRequest::backups_of) began, in milliseconds since 1970.
+    pub(crate) backups_ms: Vec<u64>,
     /// The number of messages that would be deleted, in the rooms before `count_from`.
     pub(crate) deletes: u64,
     pub(crate) count_from: Option<String>,
@@ -118,6 +126,20 @@ pub(crate) struct Report {
     pub(crate) unheard: Vec<NodeId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) mail: Option<Box<super::mail::MailStatus>>,
+    /// Whether the chat had a `backup-to`, and now has no backups although nobody has turned them off.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_lost_backups: bool,
+    /// The number of rooms and conversations that keep the retention of another site.
+    #[serde(skip_serializing_if = "super::is_zero")]
+    pub(crate) moved_retentions: u64,
+}
+
+impl Report {
+    /// The value of the setting `name`, unless that is off or has its default.
+    pub(crate) fn value(&self, name: &str) -> Option<&str> {
+        let row = self.rows.iter().find(|row| row.name == name && row.source != Source::Default)?;
+        Some(&*row.value).filter(|value| *value != NONE)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -21,7 +21,7 @@ impl Standing {
                 "this site copies its rooms from their mirrors, and changes wait for that"
             }
             Self::Restored => {
-                "this site was restored, and takes no changes until an operator runs: roundtable site resume"
+                "this site was restored, or replaced by a restored copy, and takes no changes until an operator runs: roundtable site resume"
             }
             Self::Removed => "this site was removed from the chat, and can only be read",
         }

@@ -9,7 +9,7 @@ impl Bot<'_, '_> {
     /// The room that `text` means, which may not exist yet.
     pub(super) fn room(&mut self, text: &str) -> Result<String, ApiError> {
         match name_of(text) {
-            Ok(id) if self.client.server.has_room(&id) => Ok(id),
+            Ok(id) if self.client.server.is_plain_room(&id) => Ok(id),
             id => self.resolve(Sought::Room, text)?.map_or(id, Ok),
         }
     }
@@ -18,7 +18,9 @@ impl Bot<'_, '_> {
     pub(super) fn place(&mut self, text: &str) -> Result<String, ApiError> {
         let (id, own) = (id_in(text, &self.name), self.name.clone());
         let found = match (&id, text.strip_prefix('@')) {
-            (Ok(id), _) if partner(id, &own).is_some() || self.client.server.has_room(id) => None,
+            (Ok(id), _) if partner(id, &own).is_some() || self.client.server.is_plain_room(id) => {
+                None
+            }
             (_, Some(other)) => {
                 self.resolve(Sought::Person, other)?.map(|it| conversation(&own, &it))
             }

@@ -118,6 +118,10 @@ impl ReplicatedStorage {
                 self.edit_people().finish_erasure(removed);
                 Effect::Nothing
             }
+            T::Forget if !self.settings.retentions.is_empty() => {
+                let spared = self.settings.retentions.clone();
+                self.edit_messages().drop_all_but(&spared, entry, seq)
+            }
             T::Forget | T::Erase => self.edit_messages().drop_messages(entry, seq),
             T::Account => self.edit_people().manage(entry),
             T::Login => self.once(entry, |it, id| it.edit_people().change_login(entry, id)),

@@ -60,6 +60,7 @@ mod reach;
 mod refusals;
 mod released;
 mod resolver;
+pub(crate) mod retention;
 pub(crate) mod rights;
 pub mod rooms;
 pub(crate) mod settings;

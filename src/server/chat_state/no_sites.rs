@@ -46,6 +46,10 @@ impl Sites {
         false
     }
 
+    pub(crate) fn is_receiving(&self) -> bool {
+        false
+    }
+
     pub(super) fn fires_timers_of(&self, _user: &str) -> bool {
         true
     }
@@ -69,6 +73,10 @@ impl Sites {
     pub(crate) fn complete_link(&self, _: &str, _: Link, _: Index) -> Read<Option<Link>> {
         Ok(None)
     }
+}
+
+pub(super) fn needs_rules_0_6(_: &Message) -> bool {
+    false
 }
 
 impl ReplicatedStorage {

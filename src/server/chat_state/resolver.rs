@@ -34,10 +34,14 @@ impl Rooms {
         // A room of version 0.1 is also found by the name that it had then.
         let ids = [name.to_ascii_lowercase(), Name::of_old(&name).into()];
         let Some(id) = ids.into_iter().find(|id| are_known(id)) else { return shown };
+        // Two sites may have chosen one title during a cut. Text for the private room must not reach the public one.
+        let has_private_twin = !self.is_private(&id)
+            && (name != id || shown.contains(&id))
+            && shown.iter().any(|other| self.is_private(other));
         match prefer {
             Prefer::Title if !shown.is_empty() && !shown.contains(&id) => shown,
-            Prefer::Title | Prefer::Id => vec![id],
-            Prefer::Neither => {
+            Prefer::Title | Prefer::Id if !has_private_twin => vec![id],
+            Prefer::Title | Prefer::Id | Prefer::Neither => {
                 shown.extend((!shown.contains(&id)).then_some(id));
                 shown
             }
@@ -83,6 +87,26 @@ impl Rooms {
         }
         let shown = if title.is_empty() { room_id } else { title };
         self.shown_as(shown, exist).into_iter().find(|other| other != room_id)
+    }
+
+    /// A private room of another site that has `title`. This site knows only that room's titles, the present one last.
+    pub(crate) fn namesake_elsewhere(&self, room_id: &str, title: &str) -> Option<String> {
+        if self.about(room_id).title == title {
+            return None;
+        }
+        let key = key_of(if title.is_empty() { room_id } else { title });
+        let closed = self.access().iter().filter(|(id, access)| *id != room_id && access.is_group);
+        let mut titled = closed.filter_map(|(id, access)| Some((id, access.about.former.last()?)));
+        titled.find(|(_, present)| key_of(present) == key).map(|(id, _)| id.clone())
+    }
+
+    /// Whether a private room may be shown as the ASCII text `name`. It is quick, because each request of a program asks.
+    pub(crate) fn may_be_private_title(&self, name: &str) -> bool {
+        self.access().values().any(|access| {
+            let title = &access.about.title;
+            access.is_private
+                && (title.eq_ignore_ascii_case(name) || !title.is_ascii() && key_of(title) == name)
+        })
     }
 
     /// The room whose present or former title a client has taken for the id `room_id`. Older clients convert a title that is no valid id.

@@ -1,10 +1,12 @@
 //! SETTINGS: the values that the chat has of its own. Here they are only text, and no entry's effect depends on them.
+//! Only the [retentions](super::retention) of moved rooms are more than text.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use super::audit::Trail;
+use super::retention::{Retentions, end_by_setting};
 use super::upgrade::RulesVersion::V0_5;
 use super::{Denial, Effect, Now};
 use crate::domain::content::audit::Record;
@@ -17,6 +19,9 @@ pub(crate) struct ChatSettings {
     /// The index of the last change.
     version: Index,
     choices: Choices,
+    /// Only under the rules of version 0.6.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) retentions: Retentions,
 }
 
 pub(crate) type Choices = BTreeMap<String, Choice>;
@@ -51,7 +56,7 @@ pub(crate) struct SettingsEntry {
 
 impl ChatSettings {
     pub(super) fn is_empty(&self) -> bool {
-        self.version == 0
+        self.version == 0 && self.retentions.is_empty()
     }
 
     pub(crate) fn version(&self) -> Index {
@@ -81,6 +86,9 @@ impl ChatSettings {
                 Some(Text(text)) => format!("changed the setting {name} to {text}"),
             };
             trail.note(Record::new(act, "", ""));
+            if let (Some(Text(value)), None) = (&choice.text, choice.of) {
+                end_by_setting(&mut self.retentions, &name, value);
+            }
             self.choices.insert(name, choice);
         }
         self.version = now.index;

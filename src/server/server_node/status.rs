@@ -30,7 +30,7 @@ const MEMBERS_TOLD_ALONE: usize = 500;
 /// Removes the hashes of the applied entries. Two consecutive digests are enough to find a short private message by guessing.
 /// Rounds the bytes written down to MiB, since their growth is the length of a message. Removes the settings, which name rooms and places.
 fn hide_digest(status: &mut ClusterStatus) {
-    status.operation.settings = None;
+    (status.operation.settings, status.operation.original) = (None, None);
     if let Some(written) = status.limits.get_mut("bytes_per_day") {
         written.now -= written.now % (1 << 20);
     }
@@ -99,7 +99,7 @@ impl ServerNode {
         }
         let conn_ip = self.core.conns.get(&conn).map(|it| it.addr.ip().to_canonical());
         if matches!(reader, Some(Reader::Stranger)) && !conn_ip.is_some_and(|it| it.is_loopback()) {
-            status.operation.settings = None;
+            (status.operation.settings, status.operation.original) = (None, None);
         }
         let frame = request.answer(&self.core, &status).in_room(&msg.room_id).to_frame();
         step.cm.send_to_conn(conn, &frame);

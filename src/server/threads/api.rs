@@ -65,8 +65,15 @@ impl Server for ApiLink<'_> {
         }
     }
 
-    fn has_room(&self, room: &str) -> bool {
-        self.shell.step_in_turn(self.conn, |node, _| node.engine.has_room(&node.core, room))
+    fn is_plain_room(&self, room: &str) -> bool {
+        self.shell.step_in_turn(self.conn, |node, _| {
+            let at_site = node
+                .log_engine()
+                .map(|engine| &engine.storage)
+                .filter(|state| !state.sites.is_empty());
+            node.engine.has_room(&node.core, room)
+                && !at_site.is_some_and(|state| state.rooms.may_be_private_title(room))
+        })
     }
 
     fn salt_of(&self, name: &str) -> Option<TokenId> {

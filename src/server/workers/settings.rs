@@ -9,7 +9,7 @@ use super::Shell;
 use crate::domain::Index;
 use crate::domain::content::settings::{Values, is_of_provider, is_of_stores};
 use crate::server::replicated_log::LogEngine;
-use crate::server::replicated_log::settings::{InUse, Trial, follow, may_be_outdated};
+use crate::server::replicated_log::settings::{InUse, Trial, Tried, follow, may_be_outdated};
 use crate::server::settings::Outside;
 
 const TICK: Duration = Duration::from_millis(100);
@@ -48,6 +48,22 @@ fn noted<T: Default>(made: Result<T, String>, values: Values) -> (T, InUse) {
     let fault = made.as_ref().err().cloned();
     fault.iter().for_each(|it| log::error!("the chat's settings do not fit this machine's: {it}"));
     (made.unwrap_or_default(), InUse { values: Some(values), fault })
+}
+
+/// When each backup of `chat` in `stores` began.
+#[cfg(feature = "web")]
+fn backup_times(
+    stores: &crate::objects::Stores,
+    chat: Option<crate::domain::ClusterId>,
+) -> Result<Vec<u64>, String> {
+    use crate::objects::generations::{Backups, Generation};
+    let Some((plan, chat)) = stores.backups.as_ref().zip(chat) else { return Ok(Vec::new()) };
+    let listed = Backups::new(plan.to.clone(), None).of_cluster(chat);
+    Ok(listed
+        .map_err(|error| format!("{}: {error}", plan.to))?
+        .iter()
+        .map(Generation::ms)
+        .collect())
 }
 
 impl Switcher {
@@ -95,7 +111,7 @@ impl Switcher {
     }
 
     /// Reaches only what would change. So an operator can turn off or tune a service that is down.
-    fn try_out(&self, Trial { values, changes, .. }: &Trial) -> Result<Vec<String>, String> {
+    fn try_out(&self, Trial { values, changes, backups_of, .. }: &Trial) -> Result<Tried, String> {
         if changes.iter().any(|it| is_of_provider(it))
             && let Some(settings) = self.outside.provider(values)?
             && changes.iter().any(|it| it.ends_with("-issuer"))
@@ -108,13 +124,14 @@ impl Switcher {
                 provider.problem().map_or(Ok(()), Err)?;
             }
         }
-        if changes.iter().any(|it| is_of_stores(it)) {
+        if backups_of.is_some() || changes.iter().any(|it| is_of_stores(it)) {
             let stores = self.outside.stores(values)?;
             #[cfg(feature = "web")]
             if let Some(kept) = self.shell.kept() {
-                return kept.try_out(&self.shell, &stores, changes);
+                let doubts = kept.try_out(&self.shell, &stores, changes)?;
+                return Ok(Tried { doubts, backups_ms: backup_times(&stores, *backups_of)? });
             }
         }
-        Ok(Vec::new())
+        Ok(Tried::default())
     }
 }

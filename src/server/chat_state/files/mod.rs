@@ -167,10 +167,21 @@ impl Files {
 
     /// Removes the files of the messages from the index `first` to `last`, in the room `only` or in all rooms.
     pub(super) fn drop_messages(&mut self, only: Option<&str>, first: Index, last: Index) {
+        self.drop_messages_where(|room_id| only.is_none_or(|only| only == room_id), first, last);
+    }
+
+    /// The same in the rooms that `is_dropped` chooses.
+    pub(super) fn drop_messages_where(
+        &mut self,
+        is_dropped: impl Fn(&str) -> bool,
+        first: Index,
+        last: Index,
+    ) {
         let owned = self.by_owner.range(((Some(first), 0), 0)..=((Some(last), 0), Index::MAX));
         let room_of = |number: &Index| Some(self.by_number.get(number)?.message()?.0);
-        let gone =
-            owned.map(|(_, number)| *number).filter(|it| only.is_none() || room_of(it) == only);
+        let gone = owned
+            .map(|(_, number)| *number)
+            .filter(|number| is_dropped(room_of(number).unwrap_or_default()));
         gone.collect::<Vec<_>>().into_iter().for_each(|number| self.remove(number));
     }
 

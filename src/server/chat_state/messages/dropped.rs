@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::details::Details;
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Index, Kind, Message};
+use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::store::{MessageStore, Needs};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Effect, MessageEditor};
@@ -39,6 +40,17 @@ pub(crate) struct EraseReactions {
     pub(crate) index: Index,
 }
 
+impl super::MessageStorage {
+    /// Like [`forget`](MessageStore::forget) for all rooms, but only in those that `is_dropped` chooses.
+    fn forget_where(&mut self, is_dropped: impl Fn(&str) -> bool, seq: Index) {
+        for room_id in self.rooms.keys().filter(|id| is_dropped(id)).cloned().collect::<Vec<_>>() {
+            self.change(&room_id, |room| room.forget_up_to(seq));
+        }
+        self.times.forget_up_to(seq);
+        self.cache.pin(std::collections::BTreeSet::new());
+    }
+}
+
 impl MessageEditor<'_> {
     /// Applies the FORGET or ERASE at `seq`.
     pub(crate) fn drop_messages(&mut self, entry: &Message, seq: Index) -> Effect {
@@ -61,6 +73,23 @@ impl MessageEditor<'_> {
             }
 
             _ => {}
+        }
+        Effect::Nothing
+    }
+
+    /// Applies the FORGET at `seq` to all rooms but the `spared` ones.
+    pub(crate) fn drop_all_but(
+        &mut self,
+        spared: &Retentions,
+        entry: &Message,
+        seq: Index,
+    ) -> Effect {
+        if let Some((_, Forget { up_to, until_ms })) = dropped_by(entry) {
+            let (up_to, is_dropped) =
+                (up_to.min(seq), |room_id: &str| !spared.contains_key(room_id));
+            self.messages.forget_where(is_dropped, up_to);
+            self.files.drop_messages_where(is_dropped, 0, up_to);
+            self.messages.forgotten_ms = self.messages.forgotten_ms.max(until_ms);
         }
         Effect::Nothing
     }

@@ -21,6 +21,11 @@ impl MessageStorage {
         self.summary(room_id).is_some()
     }
 
+    /// The number of messages of `user` in all rooms. It may include some that were dropped.
+    pub(crate) fn count_sent_by(&self, user: &str) -> u64 {
+        self.rooms.values().map(|room| room.count_sent_by(user)).sum()
+    }
+
     /// The time of the last message that was dropped, in milliseconds since 1970.
     pub(crate) fn forgotten_ms(&self) -> u64 {
         self.forgotten_ms

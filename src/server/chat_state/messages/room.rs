@@ -87,6 +87,11 @@ impl Room {
         }
     }
 
+    /// The number of messages of `user`. It may include some that were dropped.
+    pub(super) fn count_sent_by(&self, user: &str) -> u64 {
+        self.notes.senders.get(user).map_or(0, |(count, _)| *count)
+    }
+
     /// The senders of the messages that are not deleted.
     pub(super) fn senders(&self) -> impl Iterator<Item = &str> {
         self.notes.senders.keys().map(|name| &**name)

@@ -178,6 +178,14 @@ impl Change {
     }
 }
 
+/// Whether version 0.5 would apply the SITE `entry` in another way.
+pub(super) fn needs_rules_0_6(entry: &Message) -> bool {
+    match Change::of(entry) {
+        Some(Change::Parcel(parcel)) => !parcel.retentions.is_empty(),
+        change => matches!(change, Some(Change::Turn(Turn::Rejoin { .. }))),
+    }
+}
+
 impl Now {
     /// `msg` with the index and the time of the entry that is being applied.
     fn stamp(self, msg: Message) -> Entry {

@@ -19,6 +19,7 @@ use super::{Notice, Sites};
 use crate::domain::Kind;
 use crate::domain::content::audit;
 use crate::server::chat_state::rooms::members::Rank;
+use crate::server::chat_state::upgrade::RulesVersion::V0_6;
 use crate::server::chat_state::{Denial, ReplicatedStorage};
 
 pub(super) const MOVING: Denial = Denial::Site("this is moving to another site; try again later");
@@ -103,6 +104,14 @@ impl Sites {
         self.is_empty() || self.publishes(&Class::Person.of(user))
     }
 
+    /// Whether an account or a room is on its way to this site. Until it has arrived with its retention, the site drops no messages.
+    pub(crate) fn is_receiving(&self) -> bool {
+        let directory = &self.directory;
+        let mut next_homes =
+            directory.placed().filter_map(|(subject, _)| directory.next_home(subject));
+        next_homes.any(|(site, _)| *site == directory.own)
+    }
+
     /// Whether this site keeps an inbox for the account `user`.
     pub(crate) fn has_inbox_of(&self, user: &str) -> bool {
         !self.is_elsewhere(user)
@@ -179,7 +188,7 @@ impl ReplicatedStorage {
         if !directory.awaits(&parcel) || self.sites.standing == Standing::Removed {
             return;
         }
-        let Parcel { subject, tenure, intake, logins, marks } = parcel;
+        let Parcel { subject, tenure, intake, logins, marks, retentions } = parcel;
         let (own, home) = (directory.own.clone(), directory.decider(&subject).clone());
         if !tenure.is_frozen {
             let ordered_ms = directory.next_home(&subject).map_or(0, |it| it.1);
@@ -197,6 +206,9 @@ impl ReplicatedStorage {
             self.sites.tell_of_accounts();
         }
         self.sites.intake.extend(intake);
+        if self.now.has_rules(V0_6) {
+            self.settings.retentions.extend(retentions);
+        }
         if self.sites.cursors.values().any(|it| it.0 >= self.sites.epochs.stamp(self.now.index)) {
             self.sites.begin_epoch(self.now, 0);
         }

@@ -11,12 +11,13 @@ use crate::domain::content::timer::Timer;
 use crate::domain::content::{InboxItem, Reason};
 use crate::domain::ids::partners;
 use crate::server::chat_state::marks::Followed;
+use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
 use crate::server::chat_state::{Account, MarkEditor};
 use crate::server::planted::ChatFault;
 
-/// Until its subject is frozen, it has nothing else.
+/// Until its subject is frozen, it has nothing but the subject and its tenure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Parcel {
     pub(crate) subject: Subject,
@@ -24,6 +25,9 @@ pub(crate) struct Parcel {
     pub(super) intake: Intake,
     pub(super) logins: Option<Box<Account>>,
     pub(crate) marks: Vec<(String, Mark)>,
+    /// Between sites: what the old home keeps of each room. In the next home's log: only where that site would keep something else.
+    #[serde(default, skip_serializing_if = "Retentions::is_empty")]
+    pub(crate) retentions: Retentions,
 }
 
 /// What an account has noted about a room. Between sites it has stamps in place of indexes.
@@ -139,8 +143,9 @@ impl Router<'_> {
     /// The parcel for `subject`, whose marks are still to be [packed](Stamps::pack).
     pub(crate) fn parcel(self, subject: &Subject, tenure: Tenure) -> Parcel {
         let (state, user, is_last) = (self.0, &*subject.name, tenure.is_frozen);
-        let (intake, logins, marks) = Default::default();
-        let mut parcel = Parcel { subject: subject.clone(), tenure, intake, logins, marks };
+        let (intake, logins, marks, retentions) = Default::default();
+        let mut parcel =
+            Parcel { subject: subject.clone(), tenure, intake, logins, marks, retentions };
         if !is_last || ChatFault::EmptyParcel.is_planted() {
             return parcel;
         }

@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Mirrors may have more of a room than its restored or new home. So the home first copies from them, and only then decides again.
-//! A restored site waits for an operator, because it may be a drill beside the real one.
+//! A restored site waits for an operator, because it may be a trial beside the real one. A site that such a copy has replaced becomes
+//! `Restored`, too, so that it acknowledges no message that the others would never get.
 
 use std::sync::Arc;
 
@@ -19,16 +20,17 @@ use super::{Notice, moves};
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::content::audit;
 use crate::domain::ids::partners;
-use crate::domain::{ClusterId, Kind};
+use crate::domain::{ClusterId, Index, Kind};
 
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
-use crate::server::chat_state::{Denial, ReplicatedStorage};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6};
+use crate::server::chat_state::{Denial, Now, ReplicatedStorage};
 
 pub(crate) use crate::domain::content::sites::Standing;
 
 /// The most sites of a chat, with the removed ones.
 const SITES_MAX: usize = 1000;
+const RESUMED: &str = "resumed the links after a restore";
 pub(crate) const STILL_HEARD: &str = "that site is still heard, here or through another site; remove it without --lost, which loses nothing";
 
 /// The record of a site.
@@ -72,6 +74,14 @@ pub(crate) enum Turn {
     Remove(String),
     Restored,
     Resume(Site),
+    /// This cluster was restored from a backup of the first site that is older than the sites, and ends with the entry `last`. It becomes
+    /// the `first` site again, and copies the rest from the `other` one.
+    Rejoin {
+        first: Box<(String, Site)>,
+        other: Box<(String, Site)>,
+        rooms: Vec<String>,
+        last: Index,
+    },
     CaughtUp,
     /// Begins an [epoch](super::epochs), with a number that differs between branches. The first one begins the rules of version 0.5.
     Epoch(u64),
@@ -82,7 +92,7 @@ pub(crate) enum Turn {
 impl Publisher<'_> {
     pub(crate) fn found(&mut self, (own, site): (String, Site), mut rooms: Vec<String>) {
         self.sites.directory.own.clone_from(&own);
-        self.publish(Class::Site.of(&own), Value::Site(Site { chat: site.cluster, ..site }));
+        self.publish(Class::Site.of(&own), Value::Site(site));
         let described = self
             .rooms
             .access()
@@ -164,7 +174,8 @@ impl ReplicatedStorage {
             _ if !self.now.has_rules(V0_4) => return Err(Denial::NotAllowed),
             (Turn::Admit { name, site, first, rooms }, Standing::Linked) => {
                 if self.sites.is_empty() && name != first.0 {
-                    self.publisher().found(*first, rooms);
+                    let (own, site) = *first;
+                    self.publisher().found((own, Site { chat: site.cluster, ..site }), rooms);
                 }
                 return self.admit(&name, site);
             }
@@ -174,6 +185,27 @@ impl ReplicatedStorage {
                 self.sites.directory.own = name;
                 records.iter().for_each(|(subject, record)| self.take_record(subject, record));
                 self.publisher().begin(Standing::Linked);
+            }
+            (Turn::Rejoin { first, other, rooms, last }, _)
+                if self.sites.is_empty() && self.now.has_rules(V0_6) =>
+            {
+                // The original has used the later indexes for other messages.
+                self.sites.has_rules_0_5 = true;
+                self.sites.begin_epoch(
+                    Now { index: self.now.index.min(last.saturating_add(1)), ..self.now },
+                    self.now.ms,
+                );
+                self.publisher().found(*first, rooms);
+                let (name, site) = *other;
+                let record = Record {
+                    home: name.clone(),
+                    version: 1,
+                    value: Value::Site(site),
+                    ..Record::default()
+                };
+                self.take_record(&Class::Site.of(&name), &record.into());
+                self.publisher().begin(Standing::CatchingUp);
+                self.trail.note_always(audit::Record::new(RESUMED, "", ""));
             }
             _ if self.sites.is_empty() => return Err(Denial::Site("this cluster is no site")),
             (Turn::Describe(site), Standing::Linked | Standing::CatchingUp) => {
@@ -200,13 +232,9 @@ impl ReplicatedStorage {
                 self.publisher().publish(own, Value::Site(site));
                 self.sites.unreachable.clear();
                 self.publisher().begin(Standing::CatchingUp);
-                self.trail.note_always(audit::Record::new(
-                    "resumed the links after a restore",
-                    "",
-                    "",
-                ));
+                self.trail.note_always(audit::Record::new(RESUMED, "", ""));
             }
-            (Turn::Resume(_), Standing::Linked | Standing::CatchingUp) => {}
+            (Turn::Resume(_) | Turn::Rejoin { .. }, Standing::Linked | Standing::CatchingUp) => {}
             (Turn::CaughtUp, Standing::CatchingUp) => {
                 self.reopen_lost_rooms();
                 self.publisher().begin(Standing::Linked);

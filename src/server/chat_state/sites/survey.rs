@@ -6,9 +6,15 @@ use serde::{Deserialize, Serialize};
 
 use super::Sites;
 use super::directory::{Class, Directory, Subject, Value};
+use super::views::Router;
+use crate::domain::ClusterId;
+use crate::domain::ids::partners;
+use crate::server::chat_state::store::{MessageStore, WhichRooms};
 
 /// The most moves, and the most lost rooms, that are named.
 const NAMED_MAX: usize = 20;
+/// The most rooms of one [`Stock`].
+const STOCK_ROOMS_MAX: usize = 2000;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Survey {
@@ -22,6 +28,44 @@ pub(crate) struct Survey {
     pub(crate) accounts: usize,
     /// The number of rooms that only it stores, and the first of them.
     pub(crate) sole_rooms: (usize, Vec<String>),
+    /// The cluster id and the addresses of each site. Version 0.5 sends none.
+    #[serde(default)]
+    pub(crate) sites: BTreeMap<String, (ClusterId, Vec<String>)>,
+}
+
+/// What a site stores of some rooms and conversations.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Stock {
+    /// For each room: the number of its messages, and whether the site has dropped older ones.
+    pub(crate) rooms: BTreeMap<String, (u64, bool)>,
+    /// Present if there are more rooms: send it back as `after`.
+    pub(crate) next: Option<String>,
+}
+
+impl Router<'_> {
+    /// The stock of the rooms that would move with `subjects`, and whose names come `after` this one.
+    pub(crate) fn stock(self, subjects: &BTreeSet<Subject>, after: &str) -> Stock {
+        let (directory, history) = (&self.0.sites.directory, self.0.messages.history());
+        let moves = |room_id: &&String| {
+            let people = partners(room_id)
+                .into_iter()
+                .flat_map(<[&str; 2]>::from)
+                .map(|name| Class::Person.of(name));
+            let home = directory.home(&Class::Room.of(room_id)).map(|site| Class::Site.of(site));
+            people
+                .chain(home)
+                .chain([Class::Room.of(room_id)])
+                .any(|subject| subjects.contains(&subject))
+                && directory.is_held_by(&Class::Rows.of(room_id), &directory.own)
+        };
+        let later = history.rooms(WhichRooms::All).filter(|room_id| room_id.as_str() > after);
+        let counted = later.filter(moves).take(STOCK_ROOMS_MAX).filter_map(|room_id| {
+            let summary = history.summary(room_id)?;
+            Some((room_id.clone(), (summary.messages, summary.forgotten > 0)))
+        });
+        let rooms: BTreeMap<_, _> = counted.collect();
+        Stock { next: rooms.keys().nth(STOCK_ROOMS_MAX - 1).cloned(), rooms }
+    }
 }
 
 impl Directory {
@@ -43,6 +87,11 @@ impl Directory {
                 ));
             }
             match &record.value {
+                Value::Site(site) => {
+                    survey
+                        .sites
+                        .insert(subject.name.clone(), (site.cluster, site.addresses.clone()));
+                }
                 Value::Person(_) if is_of_site => survey.accounts += 1,
                 Value::Room(it) if is_of_site && it.holders().is_some_and(|it| it.len() == 1) => {
                     survey.sole_rooms.1.push(subject.name.clone());

@@ -1,12 +1,13 @@
-//! AUDIT: an admin or an operator reads the trail. Servers add the acts that have no other entry.
+//! AUDIT: an admin or an operator reads the trail. Servers add the acts that have no other entry, and an operator's command adds the
+//! consequences that the operator has accepted.
 
 use super::account::operator_session;
 use super::presence::NOBODY;
-use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, Step};
+use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, Step, must_all_run};
 use crate::domain::content::audit::{AuditPage, AuditRequest, Record};
 use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::{MemberContent, Role};
-use crate::domain::request_checks::parse;
+use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::{Content, Index, Kind, Message};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::upgrade::UPGRADE_SINCE;
@@ -15,16 +16,40 @@ use crate::server::replicated_log::queries::names::meaning;
 /// The most records in one answer.
 const PAGE_RECORDS: usize = 100;
 
-pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
+/// The longest consequence that is recorded, in bytes.
+const ACCEPTED_BYTES_MAX: usize = 1000;
+
+pub(super) const HANDLER: Handler = Handler {
+    request,
+    answer: |_, core, answer, step| {
+        let id = &answer.entry.message_id;
+        if answer.is_connected(core) && !answer.refuse(core, id, step) {
+            let msg = Message::of(Kind::Audit, core.server_id.as_str()).with_id(id);
+            step.cm.send_to_conn(answer.conn, &msg.with_content(&AuditPage::default()).to_frame());
+        }
+    },
+    ..PLAIN
+};
 
 fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
     let Request { conn, session, msg, step, .. } = request;
-    core.author_of(request)?;
+    let author = &core.author_of(request)?;
     if !session.is_empty() {
         engine.storage.people.must_be(Role::Admin, session).map_err(|it| it.of(msg))?;
     }
-    let AuditRequest { before, name } =
+    let AuditRequest { before, name, accepted } =
         if msg.content == Content::Empty { AuditRequest::default() } else { parse(msg)? };
+    if !accepted.is_empty() {
+        if !session.is_empty() || accepted.len() > ACCEPTED_BYTES_MAX {
+            let rule = format!("only an operator records up to {ACCEPTED_BYTES_MAX} bytes");
+            return Err(invalid(msg, &rule).into());
+        }
+        check_id(msg)?;
+        must_all_run(UPGRADE_SINCE, &engine.storage, &engine.log, msg)?;
+        let request = Request { session: author, ..request };
+        let entry = request.entry(&Record::new(format!("accepted: {accepted}"), "", ""));
+        return engine.submit_change(core, request, author, entry);
+    }
     engine.must_be_current(&conn.to_string(), msg)?;
     let [rooms, users] = [Sought::Room, Sought::Person]
         .map(|of| meaning(engine, core, request, (of, &name), Prefer::Neither).ids);

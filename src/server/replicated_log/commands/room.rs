@@ -25,8 +25,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let change = checked_change(msg)?;
     let title = change.title.as_deref().filter(|title| !title.is_empty());
     let exists = |room_id: &str| names::exists(engine, core, room_id);
-    let namesake =
-        change.title.as_ref().and_then(|it| storage.rooms.namesake(&msg.room_id, it, exists));
+    let namesake = change.title.as_ref().and_then(|title| {
+        let here = storage.rooms.namesake(&msg.room_id, title, exists);
+        here.or_else(|| storage.rooms.namesake_elsewhere(&msg.room_id, title))
+    });
     let is_repeat = storage.contains(request.session, &msg.message_id)
         || storage.people.find_keyed(&request.entry(&change), 0).is_some();
     let room_id = match (change.is_new, namesake, title) {

@@ -40,6 +40,9 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         only.is_near_private_title = of == Sought::Room
             && rooms.private_near(name).any(|id| engine.may_know(core, reader(session), id));
     }
+    if let ([name], [only], Sought::Person, "") = (&names[..], &mut found[..], of, session) {
+        only.messages = engine.storage.messages.count_sent_by(only.ids.first().unwrap_or(name));
+    }
     charge(engine, core, request, of, names.len());
     request.reply(core, &Resolved { found });
     Ok(())

@@ -2,16 +2,16 @@
 
 use std::borrow::Cow;
 
-use super::{Rules, choices, cluster_of, follow, keepers, report, values_of};
-use crate::domain::content::login::Passwords;
+use super::{Rules, choices, cluster_of, consequences, follow, keepers, report, values_of};
 use crate::domain::content::resolve::{Prefer, Sought};
 use crate::domain::content::settings::{
     Checked, NONE, RETENTION, SettingsAnswer, SettingsRequest, Text, Values, is_of_logins,
     is_of_one_chat, is_of_provider, is_of_stores, is_secret,
 };
 use crate::domain::request_checks::{check_id, parse};
-use crate::domain::{Content, Kind, Message, RequestError};
+use crate::domain::{ClusterId, Content, Kind, Message, RequestError};
 use crate::input::{keyword, trim};
+use crate::server::chat_state::retention::end_by_setting;
 use crate::server::chat_state::settings::{Choice, Choices, SettingsEntry};
 use crate::server::chat_state::upgrade::MIGRATE_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
@@ -44,9 +44,18 @@ pub(crate) struct Trial {
     pub(crate) values: Values,
     /// The settings that would change on this server.
     pub(crate) changes: Vec<String>,
+    /// The chat whose backups are listed.
+    pub(crate) backups_of: Option<ClusterId>,
     pub(crate) has_begun: bool,
-    /// The doubts, or why the change is refused.
-    pub(crate) outcome: Option<Result<Vec<String>, String>>,
+    /// The error says why the change is refused.
+    pub(crate) outcome: Option<Result<Tried, String>>,
+}
+
+/// What a [`Trial`] adds to [`Checked`].
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Tried {
+    pub(crate) doubts: Vec<String>,
+    pub(crate) backups_ms: Vec<u64>,
 }
 
 fn refusal(msg: &Message, reason: String) -> RequestError {
@@ -58,7 +67,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let session = &core.author_of(request)?;
     let asked =
         if msg.content == Content::Empty { SettingsRequest::default() } else { parse(msg)? };
-    if asked.values.is_empty() {
+    if asked.values.is_empty() && (!asked.check || asked.backups_of.is_none()) {
         request.reply(core, &SettingsAnswer::Report(report(engine, core)));
         return Ok(());
     }
@@ -73,20 +82,32 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let values = values_of(all, cluster_of(engine, core));
     compare(engine, core, &values, &mut checked).map_err(refuse)?;
     let trials = &mut engine.services.settings.trials;
-    let Some(outcome) = outcome_of(trials, asked.attempt, &values, &checked.changes) else {
+    let Some(outcome) = outcome_of(trials, &asked, &values, &checked.changes) else {
         request.reply(core, &SettingsAnswer::Working);
         return Ok(());
     };
-    checked.doubts.extend(outcome.map_err(refuse)?);
+    let Tried { doubts, backups_ms } = outcome.map_err(refuse)?;
+    checked.doubts.extend(doubts);
+    checked.backups_ms = backups_ms;
     if asked.check {
         if let Some(from) =
             asked.count_from.filter(|_| RETENTION.iter().any(|it| chosen.contains_key(*it)))
         {
             let [old, new] =
                 [&engine.services.settings.values, &values].map(|it| keepers(engine, core, it));
-            let now_ms = engine.clocks.earliest_ms(step);
-            (checked.deletes, checked.count_from) =
-                count_dropped(&engine.storage, [&old, &new], &from, now_ms);
+            let brought = &engine.storage.settings.retentions;
+            let (now_ms, mut remaining) = (engine.clocks.earliest_ms(step), brought.clone());
+            for (name, Text(value)) in
+                chosen.iter().filter_map(|(name, choice)| Some((name, choice.text.as_ref()?)))
+            {
+                end_by_setting(&mut remaining, name, value);
+            }
+            (checked.deletes, checked.count_from) = count_dropped(
+                &engine.storage,
+                [(&old, brought), (&new, &remaining)],
+                &from,
+                now_ms,
+            );
         }
         request.reply(core, &SettingsAnswer::Checked(checked));
         return Ok(());
@@ -187,25 +208,15 @@ fn compare(
     {
         return Err(fault);
     }
-    let is_on = |all: &Values, name: &str| all.get(name).is_some_and(|it| it.0 != NONE);
     if Rules::default().with(&new).takes_guests
         && !core.takes_guests()
         && !engine.storage.sites.is_empty()
     {
         return Err("a chat with sites takes no guests".into());
     }
-    let locks_out = |all: &Values| {
-        Rules::default().with(all).passwords == Passwords::No && !is_on(all, "oidc-issuer")
-    };
-    if locks_out(&new) && !locks_out(&old) {
-        checked
-            .doubts
-            .push("Without passwords and without oidc-issuer, only tokens log in.".into());
-    }
-    let kept = |all: &Values| all.get("backup-keep").and_then(|it| it.0.parse::<u64>().ok());
-    if let Some(count) = kept(&new).filter(|_| is_on(&old, "backup-to") && kept(&new) < kept(&old))
-    {
-        checked.doubts.push(format!("This deletes all backups but the newest {count}."));
+    consequences::add(&old, &new, checked)?;
+    if !engine.storage.sites.is_empty() && checked.changes.iter().any(|name| is_of_logins(name)) {
+        checked.notes.push("Rules for logins apply at all sites.".into());
     }
     Ok(())
 }
@@ -213,12 +224,12 @@ fn compare(
 /// The outcome of the trial of `values`, which begins with the first call. `None` while it runs.
 fn outcome_of(
     trials: &mut Vec<Trial>,
-    attempt: u64,
+    &SettingsRequest { attempt, backups_of, .. }: &SettingsRequest,
     values: &Values,
     changes: &[String],
-) -> Option<Result<Vec<String>, String>> {
-    if !changes.iter().any(|it| is_of_provider(it) || is_of_stores(it)) {
-        return Some(Ok(Vec::new()));
+) -> Option<Result<Tried, String>> {
+    if backups_of.is_none() && !changes.iter().any(|it| is_of_provider(it) || is_of_stores(it)) {
+        return Some(Ok(Tried::default()));
     }
     if let Some(known) = trials.iter().find(|it| it.attempt == attempt && it.values == *values) {
         return known.outcome.clone();
@@ -227,7 +238,7 @@ fn outcome_of(
         trials.remove(trials.iter().position(|it| it.outcome.is_some())?);
     }
     let (values, changes) = (values.clone(), changes.into());
-    trials.push(Trial { attempt, values, changes, has_begun: false, outcome: None });
+    trials.push(Trial { attempt, values, changes, backups_of, has_begun: false, outcome: None });
     None
 }
 

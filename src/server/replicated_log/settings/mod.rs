@@ -24,11 +24,12 @@ use crate::server::core::Core;
 use crate::server::step::Step;
 
 mod change;
+mod consequences;
 mod mail;
 mod rules;
 
 pub(super) use change::HANDLER;
-pub(crate) use change::Trial;
+pub(crate) use change::{Trial, Tried};
 pub(crate) use rules::Rules;
 
 /// The most entries that are read to find a change that is not applied yet.
@@ -190,7 +191,13 @@ pub(super) fn report(engine: &LogEngine, core: &Core) -> Report {
         let is_old = engine.log.membership.disks.release_of(id) < MIGRATE_SINCE;
         needs_others && *id != core.server_id && (is_old || !settings.heard.contains_key(id))
     });
+    let chosen_place = engine.storage.settings.choices().get("backup-to");
+    let has_lost_backups = chosen_place
+        .is_some_and(|choice| choice.text.as_ref().is_none_or(|text| text.0 != NONE))
+        && rows.iter().any(|row| row.name == "backup-to" && row.value == NONE);
     Report {
+        has_lost_backups,
+        moved_retentions: engine.storage.settings.retentions.len() as u64,
         version: settings.version,
         rows,
         is_switching: core.limits.outside.is_some()

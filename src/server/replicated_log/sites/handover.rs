@@ -7,6 +7,7 @@ use super::link::{Link, Packet, versions};
 use super::mesh::Mesh;
 use crate::domain::ids::partners;
 use crate::server::chat_state::files::Owner;
+use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::sites::Change;
 use crate::server::chat_state::sites::directory::{Class, Subject};
 use crate::server::chat_state::sites::parcel::Parcel;
@@ -72,6 +73,9 @@ impl Handover {
                 self.packing.insert(subject.clone(), (parcel, done));
                 continue;
             }
+            if tenure.is_frozen {
+                parcel.retentions = retentions_of(subject, next, cx);
+            }
             link.send(
                 Packet::Direct(versions(storage, needs), Change::Parcel(parcel.into())),
                 cx.step,
@@ -79,6 +83,20 @@ impl Handover {
             link.handed.insert(subject.clone(), tenure.clone());
         }
     }
+}
+
+/// What this site keeps of the room `subject`, or of the conversations of that account. One whose home is `next` has its retention there.
+fn retentions_of(subject: &Subject, next: &String, cx: &Context) -> Retentions {
+    let (by_settings, brought) = (cx.retention_by_settings(), &cx.storage().settings.retentions);
+    let moves = |room_id: &String| {
+        (subject.class == Class::Room || partners(room_id).is_some())
+            && cx.directory().home(&Class::Room.of(room_id)) != Some(next)
+    };
+    let with_retention = |room_id: String| {
+        let retention = brought.get(&room_id).copied().unwrap_or_else(|| by_settings(&room_id));
+        (room_id, retention)
+    };
+    Router(cx.storage()).rooms_of(subject).into_iter().filter(moves).map(with_retention).collect()
 }
 
 /// What the site `next` must have before its next step with `subject`. `None` if this site is not ready for that.

@@ -16,11 +16,14 @@ use crate::domain::content::sites::{LinkState, LinkStatus};
 use crate::domain::{Index, Message, Term};
 use crate::network::ConnId;
 use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::retention::Retention;
 use crate::server::chat_state::sites::directory::{Class, Directory};
 use crate::server::chat_state::sites::standing::{Standing, Turn};
 use crate::server::chat_state::sites::{Change, Untold};
 use crate::server::core::Core;
+use crate::server::replicated_log::settings::keepers;
 use crate::server::replicated_log::upkeep::is_due;
+use crate::server::replicated_log::upkeep::retention::retention_of;
 use crate::server::step::Step;
 
 /// How often offers are sent, and missing things are asked for.
@@ -47,6 +50,12 @@ impl Context<'_> {
 
     pub(super) fn own(&self) -> &String {
         &self.directory().own
+    }
+
+    /// What this site's own settings keep of a room.
+    pub(super) fn retention_by_settings(&self) -> impl Fn(&str) -> Retention + use<> {
+        let all = keepers(self.engine, self.core, &self.engine.services.settings.values);
+        move |room_id| retention_of(&all, room_id)
     }
 
     pub(super) fn may_propose(&self) -> bool {

@@ -46,7 +46,7 @@ pub(super) enum Packet {
         #[serde(default)]
         protocol: Protocol,
     },
-    /// In its place: the record that has removed the receiver.
+    /// In its place: the record that has removed the receiver, or replaced it by a restored copy.
     Removed(Arc<Record>),
     Beat(Beat),
     /// Plumtree's IHAVE: the versions that the sender has.

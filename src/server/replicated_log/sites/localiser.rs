@@ -68,6 +68,12 @@ impl Localiser<'_, '_> {
             Change::Record(subject, record) => {
                 self.record(&subject.name, Arc::make_mut(record)).map(|()| None)
             }
+            Change::Parcel(parcel) => {
+                let (own, brought) =
+                    (self.cx.retention_by_settings(), &self.cx.storage().settings.retentions);
+                parcel.retentions.retain(|id, moved| *moved != own(id) || brought.contains_key(id));
+                Some(None)
+            }
             _ => Some(None),
         };
         Some(instead?.unwrap_or(Localised::Ready(change.into())))

@@ -125,13 +125,13 @@ impl Mesh {
             .ok_or(None)?;
         let known = cx.directory().records.get(&Class::Site.of(name));
         match known.map(|it| (it, &it.value)) {
-            // It was replaced by a restored copy.
+            // It was replaced by a restored copy. With that copy's record it stops taking changes, until an operator resumes it.
             Some((known, Value::Site(it)))
                 if it.cluster != site.cluster
                     && known.version > record.version
                     && known.lineage().includes(&record.lineage()) =>
             {
-                return Err(None);
+                return Err(Some(Packet::Removed(known.clone()).into()));
             }
             Some((known, Value::Removed { .. })) => {
                 return Err(Some(Packet::Removed(known.clone()).into()));

@@ -18,12 +18,13 @@ use super::{Answer, LogEngine};
 use crate::domain::content::sites::{LinkStatus, SitesStatus};
 use crate::domain::ids::Name;
 use crate::domain::request_checks::parse;
-use crate::domain::{Address, Kind, Message};
+use crate::domain::{Address, Index, Kind, Message};
 use crate::server::chat_state::sites::directory::{Class, Record, Subject};
 use crate::server::chat_state::sites::standing::{Site, Turn};
 use crate::server::chat_state::sites::survey::Survey;
 use crate::server::chat_state::sites::views::Router;
 use crate::server::chat_state::sites::{Change, SiteEntry};
+use crate::server::chat_state::upgrade::RULES_0_6_SINCE;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Effect};
 use crate::server::core::{Core, Handled, Request, not_ready};
@@ -63,6 +64,17 @@ pub(crate) enum Order {
         at_once: bool,
     },
     Resume,
+    /// Makes this cluster the first site `name` again. Its backup is older than the link to the `other` site, and ends with the entry `last`.
+    Rejoin {
+        name: String,
+        other: Box<(String, Site)>,
+        last: Index,
+    },
+    /// Asks what this site stores of the rooms that would move with these subjects. The answer is no [`Listing`].
+    Stock {
+        subjects: BTreeSet<Subject>,
+        after: String,
+    },
     Move {
         subject: Subject,
         to: Name,
@@ -96,6 +108,11 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         request.reply(core, &Listing { survey, ..listing(engine, core, &[]) });
         return Ok(());
     }
+    if let Order::Stock { subjects, after } = &order {
+        engine.must_be_current(session, msg)?;
+        request.reply(core, &Router(&engine.storage).stock(subjects, after));
+        return Ok(());
+    }
     if !matches!(order, Order::List) && !core.is_ready() {
         return Err(not_ready(&msg.message_id, "the server is starting"));
     }
@@ -120,7 +137,7 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
 fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>, Denial> {
     let (own, sites) = (own_site(engine, core), &engine.storage.sites);
     Ok(Some(match order {
-        Order::List | Order::Survey { .. } => return Ok(None),
+        Order::List | Order::Survey { .. } | Order::Stock { .. } => return Ok(None),
         _ if core.config.design != Design::Raft || core.takes_guests() => {
             return Err(Denial::Site("the servers of a site need --design raft and --guests no"));
         }
@@ -172,6 +189,15 @@ fn turn_of(order: Order, engine: &LogEngine, core: &Core) -> Result<Option<Turn>
         }
         Order::Move { .. } => return Err(Denial::Site("only accounts, rooms and sites move")),
         Order::Resume => Turn::Resume(own),
+        Order::Rejoin { .. } if engine.log.member_before(RULES_0_6_SINCE).is_some() => {
+            return Err(Denial::Site("this needs version 0.6 on all servers"));
+        }
+        Order::Rejoin { name, other, last } => Turn::Rejoin {
+            first: Box::new((name, Site { chat: other.1.chat, ..own })),
+            other,
+            rooms: core.config.rooms.clone(),
+            last,
+        },
     }))
 }
 

@@ -9,7 +9,8 @@
 //! So the messages that are kept are a part of the replicated state, and equal on all servers. Sessions and accounts
 //! stay. If the machines differ, the leader drops only what [all of them](crate::server::replicated_log::settings) would drop.
 //!
-//! `--retain-room` gives a room a shorter age. The leader then appends an ERASE, which is a FORGET for one room.
+//! `--retain-room` gives a room a shorter age. The leader then appends an ERASE, which is a FORGET for one room. It does the same for a
+//! room that has [brought its retention](crate::server::chat_state::retention) from another site.
 //!
 //! The age of a message depends on the log alone: the greatest timestamp in the log minus its own. In a quiet cluster the leader
 //! appends a NOOP in each [period](super::erasure), so that messages grow old there, too.
@@ -25,6 +26,7 @@ use super::erasure::{period_ms, period_of};
 use super::{Appender, LogEngine};
 use crate::domain::raft_content::{Erase, Forget};
 use crate::domain::{Entry, Index, Kind, Message};
+use crate::server::chat_state::retention::{Retention, Retentions};
 use crate::server::chat_state::store::{Count, End, MessageStore, Oldest, Read, WhichRooms};
 use crate::server::chat_state::{ReplicatedStorage, dropped_by};
 use crate::server::core::Core;
@@ -64,18 +66,31 @@ impl LogEngine {
             return;
         }
         let all = keepers(self, core, &self.services.settings.values);
+        let brought = &self.storage.settings.retentions;
+        let ages = room_ages(&all, brought);
+        let has_limit =
+            !ages.is_empty() || all.iter().all(|rules| rules.retain != Retain::Everything);
+        if !has_limit || self.storage.sites.is_receiving() {
+            return;
+        }
         let each =
             all.iter().map(|it| to_forget(&self.storage, &self.clocks, it.retain, config, step));
         if let Some(forget) = each.min_by_key(|it| it.as_ref().map(|it| it.up_to)).flatten() {
             self.appender().append_own(Message::of(Kind::Forget, me).with_content(&forget), step);
         }
-        for (room_id, age) in room_ages(&all) {
+        for (room_id, age) in ages {
             if let Some(forget) =
-                to_forget_in(&self.storage, &self.clocks, room_id, age, config, step)
+                to_forget_in(&self.storage, &self.clocks, &room_id, age, config, step)
             {
                 let Self { storage, log, pipeline, .. } = self;
                 let appender = &mut Appender { storage, log, notes: &mut pipeline.appender };
-                self.upkeep.erased.append_erase(appender, core, room_id, &Erase::Old(forget), step);
+                self.upkeep.erased.append_erase(
+                    appender,
+                    core,
+                    &room_id,
+                    &Erase::Old(forget),
+                    step,
+                );
             }
         }
     }
@@ -89,19 +104,34 @@ impl LogEngine {
     }
 }
 
-/// The rooms that `all` members limit, each with the longest of their ages.
-fn room_ages(all: &[Rules]) -> BTreeMap<&str, Duration> {
-    let longest =
-        |room_id| all.iter().try_fold(Duration::ZERO, |age, it| Some(age.max(it.age_in(room_id)?)));
-    let named = all.iter().flat_map(|it| &it.retain_rooms);
-    named.filter_map(|it| Some((&*it.room_id, longest(&it.room_id)?))).collect()
+/// What `all` members keep of `room_id`: the most that one of them does.
+pub(crate) fn retention_of(all: &[Rules], room_id: &str) -> Retention {
+    let age_ms = |rules: &Rules| u64::try_from(rules.age_in(room_id)?.as_millis()).ok();
+    let bytes =
+        |rules: &Rules| if let Retain::Bytes(bytes) = rules.retain { Some(bytes) } else { None };
+    Retention {
+        age_ms: all.iter().try_fold(0, |most, rules| Some(age_ms(rules)?.max(most))),
+        site_bytes: all.iter().try_fold(0, |most, rules| Some(bytes(rules)?.max(most))),
+    }
+}
+
+/// The rooms that have an age of their own: one that they have `brought`, or else the longest that `all` members give them.
+fn room_ages(all: &[Rules], brought: &Retentions) -> BTreeMap<String, Duration> {
+    let named =
+        all.iter().flat_map(|rules| &rules.retain_rooms).map(|named| named.room_id.to_string());
+    let aged = named.chain(brought.keys().cloned()).filter_map(|room_id| {
+        let retention =
+            brought.get(&room_id).copied().unwrap_or_else(|| retention_of(all, &room_id));
+        Some((room_id, Duration::from_millis(retention.age_ms?)))
+    });
+    aged.collect()
 }
 
 /// Counts the messages that the members keep at `now_ms` by their old `rules`, and not by their new ones, in some rooms `from` this name on.
 /// Also returns the name to go on from.
 pub(crate) fn count_dropped(
     storage: &ReplicatedStorage,
-    rules: [&[Rules]; 2],
+    rules: [(&[Rules], &Retentions); 2],
     from: &str,
     now_ms: u64,
 ) -> (u64, Option<String>) {
@@ -113,12 +143,17 @@ pub(crate) fn count_dropped(
         Retain::Bytes(bytes) => history.oldest(End::BeforeBytes(bytes)).up_to,
         Retain::Age(age) => history.oldest(End::BeforeMs(before(age))).up_to,
     };
-    let limits = rules.map(|all| (all.iter().map(end).min().unwrap_or(0), room_ages(all)));
+    let limits = rules.map(|(all, brought)| {
+        (all.iter().map(end).min().unwrap_or(0), room_ages(all, brought), brought)
+    });
     let count = |room_id: &str| -> Read<u64> {
-        let [old, new] = limits.each_ref().map(|(up_to, ages)| {
+        let [old, new] = limits.each_ref().map(|(up_to, ages, brought)| {
             let own =
                 ages.get(room_id).map_or(Ok(0), |it| history.last_before(room_id, before(*it)))?;
-            history.following(room_id, own.max(*up_to))
+            history.following(
+                room_id,
+                if brought.contains_key(room_id) { own } else { own.max(*up_to) },
+            )
         });
         Ok(old?.messages.saturating_sub(new?.messages))
     };

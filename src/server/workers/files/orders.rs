@@ -77,7 +77,8 @@ impl FileService<'_> {
         let chats = backups.chats()?;
         let (mut others, replaced) = (chats.candidates(&backups), chats.replaced_by(own));
         others.retain(|id| *id != own && !replaced.contains(id));
-        self.shell.node.lock().core.limits.operation.other_chats = others;
+        let operation = &mut self.shell.node.lock().core.limits.operation;
+        (operation.other_chats, operation.replaced_by) = (others, chats.successor(own));
         Ok(())
     }
 

@@ -100,7 +100,9 @@ pub(in super::super) fn switch(shell: &Arc<Shell>, stores: Stores) -> io::Result
             |files: FileService, _: &Kept| files.cache.into_iter().for_each(|it| files.tend(it));
         spawn(shell, "bucket", tend, |it| (it.bucket, it.bucket_owner) = (None, None))?;
         let obey = |files: FileService, kept: &Kept| files.take_orders(kept.backups.as_ref());
-        spawn(shell, "orders", obey, |it| it.other_chats.clear())?;
+        spawn(shell, "orders", obey, |status| {
+            (status.other_chats, status.replaced_by) = Default::default()
+        })?;
         let back_up = |files: FileService, kept: &Kept| {
             kept.backups.iter().for_each(|plan| files.back_up_regularly(plan, &kept.data));
         };

@@ -8,7 +8,7 @@ use super::super::{APPLY_WAIT, FileService, LOOK_EVERY, LogEngine};
 use crate::domain::content::settings::is_secret;
 use crate::domain::{Index, Kind, Message};
 use crate::objects::folder::Folder;
-use crate::objects::generations::{Backups, Generation, MACHINE_SETTINGS, Manifest};
+use crate::objects::generations::{Backups, Generation, MACHINE_SETTINGS, Manifest, SERVERS};
 use crate::objects::{BackupPlan, Objects};
 use crate::server::replicated_log::offline::Restorable;
 use crate::server::replicated_log::settings::backups_kept_by_others;
@@ -64,14 +64,21 @@ impl FileService<'_> {
         self.catches_up().then(|| self.look(count))?.filter(|_| !self.in_use.is_stopped())
     }
 
-    /// Adds to the copy the settings that the log lacks. Secrets only if the backup is encrypted.
+    /// Adds to the copy the settings and addresses that the log lacks. Secrets only if the backup is encrypted.
     fn copy_settings(&self, data: &Path) -> io::Result<()> {
         let bytes = self.look(|engine, core| {
             let mut values = engine.services.settings.of_machine(core);
             values.retain(|name, _| core.config.key.is_some() || !is_secret(name));
             serde_json::to_vec(&values)
         })?;
-        Folder(data.join(COPY)).put(MACHINE_SETTINGS, bytes.len() as u64, &mut &bytes[..])
+        let addresses = self.look(|_, core| {
+            let others = core.servers.values().map(|server| &server.address);
+            serde_json::to_vec(&Vec::from_iter(others.chain([&core.config.address])))
+        })?;
+        let put = |name, bytes: &[u8]| {
+            Folder(data.join(COPY)).put(name, bytes.len() as u64, &mut &*bytes)
+        };
+        put(MACHINE_SETTINGS, &bytes).and_then(|()| put(SERVERS, &addresses))
     }
 
     /// Whether a new generation would no longer lack the file `number`.

@@ -1,0 +1,79 @@
+//! The plans of the commands that remove a server, an account or the public certificates.
+
+use super::Plan;
+use crate::cli::connect::Servers;
+use crate::cli::names;
+use crate::cli::render::counted;
+use crate::client::Operator;
+use crate::client::status_query::ask;
+use crate::domain::NodeId;
+use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
+use crate::domain::content::{MemberContent, MemberRole, MemberStatus};
+use crate::domain::ids::Name;
+use crate::error::StartError;
+
+/// How many further voters may fail among these `members`.
+fn spare_voters(members: &[MemberStatus]) -> usize {
+    let voters = members
+        .iter()
+        .filter(|member| matches!(member.role, MemberRole::Voter | MemberRole::Wiped));
+    let living = voters.clone().filter(|voter| voter.connected && voter.role == MemberRole::Voter);
+    living.count().saturating_sub(voters.count() / 2 + 1)
+}
+
+/// The plan is empty if no server answers, because the command itself waits for one.
+pub(super) fn of_server(id: &NodeId, servers: &Servers) -> Plan {
+    let list = servers
+        .ask(|address, tls| Operator::default().ask_members(address, &MemberContent::List, tls));
+    let (mut plan, mut members) =
+        (Plan::default(), list.map(|list| list.members).unwrap_or_default());
+    let before = spare_voters(&members);
+    members.retain(|member| member.id != *id);
+    let after = spare_voters(&members);
+    if after < before {
+        plan.note(format!(
+            "Without {id}, the chat survives the failure of {}, instead of {before}.",
+            counted(after as u64, "server")
+        ));
+    }
+    plan
+}
+
+pub(super) fn of_account(
+    (name, typed): (&Name, &str),
+    with_messages: bool,
+    servers: &Servers,
+) -> Result<Plan, StartError> {
+    let (mut plan, mut name) = (Plan::default(), name.clone());
+    if with_messages {
+        names::find_account(&mut name, typed, servers)?;
+        let question = Resolve::one(Sought::Person, &name, Prefer::Id).with_id("resolve");
+        // Servers before version 0.6 do not count.
+        let found = servers.ask(|address, tls| ask::<Resolved>(address, &question, tls));
+        if let Some(meaning) = found.ok().and_then(|mut answer| answer.found.pop())
+            && meaning.messages > 0
+            && meaning.ids.iter().all(|id| **id == *name)
+        {
+            plan.lose(format!(
+                "This deletes up to {} of one account for good.",
+                counted(meaning.messages, "message")
+            ));
+        }
+    }
+    Ok(plan)
+}
+
+#[cfg(all(feature = "replicated-log", feature = "tls"))]
+pub(super) fn of_certificates(servers: &Servers) -> Result<Plan, StartError> {
+    let mut plan = Plan::default();
+    let status = servers.ask(|address, tls| crate::client::fetch_status(address, "", tls))?;
+    let names = status.operation.acme.iter().flat_map(|acme| &acme.names);
+    let count = names.filter(|name| name.until_ms.is_some()).count() as u64;
+    if count > 0 {
+        plan.lose(format!(
+            "The servers stop using {}. Browsers may warn from then on.",
+            counted(count, "public certificate")
+        ));
+    }
+    Ok(plan)
+}
