@@ -1,6 +1,6 @@
 # The model of the chat, and its random histories.
 
-.PHONY: model model-moves model-test model-torture-test sites-sim
+.PHONY: model model-operator model-moves model-test model-torture-test sites-sim
 
 # What plays the histories. `torture` needs SeaweedFS.
 ON = raft,sequencer,sites,stranger
@@ -12,6 +12,9 @@ seed_flags = $(if $(word 2,$1),--seeds-only --seed $(word 1,$1) --seeds $$(($(wo
 
 model: ## hold the servers to the model, with SEEDS=200 random histories ON=raft,sequencer,sites,stranger; ON=torture needs weed
 	$(LABORATORY) -- model --on '$(ON)' $(call seed_flags,$(call seed_range,200)) $(OPTIONS)
+
+model-operator: build ## let a random operator run SEEDS=100 sequences of real commands, with ordinary slips
+	python3 -B -m tests.operation.random_operator $(call seed_range,100)
 
 model-moves: ## export and import SEEDS=50 random chats, and judge each person's rights and content (weed)
 	$(LABORATORY) -- model --on torture --moves --seeds-only $(filter-out --seeds-only,$(call seed_flags,$(call seed_range,50)))

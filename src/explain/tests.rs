@@ -134,6 +134,23 @@ fn two_of_three_have_lost_their_logs() {
 }
 
 #[test]
+fn a_wiped_voter_does_not_hide_the_missing_one() {
+    let mut said = ["n2", "n3"].map(|id| ordered(id, "", &["n2", "n3"], &["n1"], 5)).to_vec();
+    for status in &mut said {
+        status.cluster_id = "00000000000000c1".parse().ok();
+        status.order.as_mut().unwrap().wiped = ["n3"].map(Into::into).into();
+    }
+    said[0].order.as_mut().unwrap().last += 1;
+    let found = &diagnose(&answers(said))[0];
+    assert!(found.what.ends_with("keeps n3 from voting), 2 are needed; missing: n1."), "{found:?}");
+    let remedy = found.remedy.as_ref().unwrap();
+    assert!(
+        remedy.starts_with("Restart n1") && remedy.contains("start n2 with --recover"),
+        "{remedy}"
+    );
+}
+
+#[test]
 fn no_majority() {
     let mut said = vec![ordered("n1", "", &["n1"], &["n2", "n3"], 5)];
     said[0].cluster_id = "00000000000000c1".parse().ok();

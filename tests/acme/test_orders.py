@@ -153,6 +153,17 @@ class Orders(MachineCase):
             link.sendall(b"GET / HTTP/1.0\r\nHost: new.test\r\n\r\n")
             self.assertIn(b" 200 ", link.recv(20))
 
+    def test_a_restored_chat_answers_at_its_name_or_says_why_not(self):
+        (old, new), place = self.prepare(2), self.folder()
+        set_up(old, "init", *self.domain, "--backup-to", place)
+        old.back_up()
+        old.close()
+        restore = ["init", "--restore", place, "--key-file", old.key, "--dir"]
+        run(*restore, new.folder, "--advertise", new.ip)
+        self.assertIsNotNone(self.shown(new))
+        new.wipe()
+        self.assertIn("no server has that port", run(*restore, new.folder, "--advertise", f"{new.ip}:7001").stderr)
+
     def test_a_restored_chat_orders_only_after_a_take_over_and_a_new_key_gets_new_certificates(self):
         (real, trial), place = self.prepare(2), self.folder()
         set_up(real, "init", *self.domain, "--backup-to", place)

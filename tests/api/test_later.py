@@ -88,7 +88,8 @@ class Later(unittest.TestCase):
         self.assertRegex(self.cluster.run("export", folder, "bob").stdout, r'(?s)"group":"support".*"text":"tea"')
         self.cluster.run("export", folder, "--all", "--to", archive)
         other = self.start(1)
-        other.operate("import", "roundtable", archive)
+        for flags in (["--dry-run"], []):
+            self.assertIn("named groups 1, timers 3", other.operate("import", "roundtable", archive, *flags).stdout)
         self.server = other.servers[0]
         for bot in (self.ann, self.bob):
             bot.token = other.operate("user", "token", bot.name).stdout.strip()

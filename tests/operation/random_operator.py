@@ -1,6 +1,6 @@
 """A random operator: runs real commands on real processes, with ordinary slips, and checks what each command has announced.
 
-    python3 -m tests.operation.random_operator 0 100    # plays the seeds 0 to 99
+    make model-operator SEEDS=100..200
 
 After each command, whatever was lost, displaced or left without backups must have been announced. And if `explain --check` passes, the chat
 must open at its address, survive the failure that it claims to survive, and still make backups if it ever did.
@@ -24,6 +24,8 @@ from tests.harness.machines import Machine, run, tokens_in
 from tests.harness.servers import until
 
 STEPS = 8
+# These found a fault each in version 0.5.0: a move that deletes messages, and a trial that displaces the chat.
+SEEDS_OF_CI = (0, 22)
 # The short retention in seconds, and the time after which the servers have acted on it.
 RETAIN, EXPIRY = 1, 1.3
 CONVERSATION = "ann+bob"
@@ -90,7 +92,8 @@ class Operator:
         self.sites["main"] = Site([machine], place, Bot(machine, "at-main"), owes_backups=True)
         self.ann, _ = Bot(machine, "ann"), Bot(machine, "bob")
         self.write()
-        machine.back_up()
+        # The chat's very first backup has no accounts yet.
+        self.since = machine.back_up()
 
     def command(self, site, *words):
         """Runs a command as a script would. If it asks for consent, the operator agrees in most cases. Returns all that it has printed."""
@@ -207,7 +210,7 @@ class Operator:
     def restore(self, site):
         """A new machine with a backup of `site`, which is not always the newest. Also returns the id of the chat of that backup."""
         machine, own = self.machine(), site.status()["cluster_id"]
-        generations = [name for chat, name in site.generations() if chat == own]
+        generations = [name for chat, name in site.generations() if chat == own and name >= self.since]
         if not generations:
             return None, ""
         generation = self.rng.choice([generations[0], generations[-1]])
@@ -340,10 +343,12 @@ def play(seed):
         return None, "\n".join(operator.story)
 
 
-def main(first, end, at_once=3):
+def main(*bounds):
+    """Plays the seeds of `range(*bounds)`, three at once."""
+    seeds = range(*bounds)
     kinds = collections.Counter()
-    with concurrent.futures.ProcessPoolExecutor(at_once) as pool:
-        for seed, (kind, story) in enumerate(pool.map(play, range(first, end)), first):
+    with concurrent.futures.ProcessPoolExecutor(3) as pool:
+        for seed, (kind, story) in zip(seeds, pool.map(play, seeds), strict=True):
             kinds[kind or "passed"] += 1
             print(f"seed {seed}: {kind}\n{story}\n" if kind else f"seed {seed} passes", flush=True)
     print(*(f"{count:>4}  {kind}" for kind, count in kinds.most_common()), sep="\n")

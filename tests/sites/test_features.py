@@ -75,7 +75,8 @@ class Features(SiteCase):
 
     def test_search_finds_what_another_site_has_written_and_edited(self):
         _, bob, cem = self.team()
-        bob.say("the zebra " + "is long " * 120_000)
+        # A megabyte, but of few words: an unoptimised server needs seconds to mark 240,000 words, and gives a search only five.
+        bob.say("the zebra " + "is long".rjust(800) * 1200)
         bob.say("a zebra in private", "ann+bob")
 
         def found(word):

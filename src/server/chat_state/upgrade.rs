@@ -12,7 +12,7 @@
 //!
 //! A `RULES_0_6` follows a MIGRATE. It brings the rules for the [ways into an account](super::accounts::ways_in), the reminder about
 //! the people whom a scheduled message has missed, the orders and renewals of [certificates](super::certificates), the
-//! [retention](super::retention) that moves with a room, and the return of a first site from a backup that is older than its links.
+//! [retention](super::retention) that moves with a room, the readings of sites, and the return of a first site from a backup that is older than its links.
 
 use self::RulesVersion::{V0_4, V0_5, V0_6};
 use super::imports::item_of;
@@ -77,6 +77,7 @@ impl Overview<'_> {
         match entry.kind() {
             _ if self.0.now.has_rules(V0_6) => false,
             Kind::Certificate | Kind::Login | Kind::Mail | Kind::Timer => true,
+            Kind::Read => !self.0.sites.is_empty(),
             Kind::Site => super::sites::needs_rules_0_6(entry),
             Kind::ClientJoin if self.0.now.has_rules(V0_5) => {
                 entry.content.parse().is_ok_and(|login: Registration| login.verifier.is_some())

@@ -48,7 +48,13 @@ impl Mirror<'_> {
     ) {
         let (seq, now_ms) = (self.now.index, self.now.ms);
         let keeps_time = details.imported || ChatFault::BornRead.is_planted();
-        let ms = msg.timestamp.filter(|_| keeps_time).map_or(now_ms, |ms| ms.min(now_ms));
+        let copied = details.origin.filter(|origin| details.imported && !origin.imported);
+        let earliest_ms =
+            copied.map_or(0, |origin| self.sites.readings.earliest_ms(&msg.room_id, origin.stamp));
+        let ms = msg
+            .timestamp
+            .filter(|_| keeps_time)
+            .map_or(now_ms, |ms| ms.max(earliest_ms).min(now_ms));
         let details = Details { written_ms: self.if_late(msg.timestamp, ms), ..details };
         let mut msg = Message { seq: Some(seq), timestamp: Some(ms), ..msg };
 

@@ -19,6 +19,7 @@
 //! | [`withdrawal`] | those of them that take a right away |
 //! | [`people`], [`rooms`], [`members`] | make records from the state, and the state from records |
 //! | [`rows`], [`mirror`] | the same for the history of a room |
+//! | [`readings`] | keeps a message that is copied again behind the read markers that never saw it |
 //! | [`references`] | the indexes and files that a message names |
 //! | [`standing`] | how a site joins, is removed, and returns from a backup |
 //! | [`epochs`], [`lineage`], [`branches`] | numbers that are never used twice; records and rooms that have forked |
@@ -38,6 +39,7 @@ use self::epochs::Epochs;
 use self::intake::Intake;
 use self::outbox::{Outbox, RemoteRequest};
 use self::parcel::Parcel;
+use self::readings::Readings;
 use self::references::FileCopy;
 use self::rows::Row;
 use self::standing::{Standing, Turn};
@@ -59,6 +61,7 @@ pub(crate) mod moves;
 pub(crate) mod outbox;
 pub(crate) mod parcel;
 mod people;
+mod readings;
 pub(crate) mod references;
 mod rooms;
 mod routing;
@@ -88,6 +91,9 @@ pub(crate) struct Sites {
     has_rules_0_5: bool,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     abandoned: Branches,
+    /// Only under the rules of version 0.6.
+    #[serde(default, skip_serializing_if = "Readings::is_empty")]
+    readings: Readings,
     /// Whether an entry is being decided here. Its result is published even while the site catches up.
     #[serde(skip)]
     is_deciding: bool,

@@ -20,7 +20,7 @@ use crate::server::chat_state::mail::MailEntry;
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::people::accounts::logins::LoginEntry;
 use crate::server::chat_state::rooms::members::Member;
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_6};
 use crate::server::chat_state::{Denial, Effect, Now, ReplicatedStorage, imports, members_of};
 
 pub(super) const ELSEWHERE: Denial =
@@ -461,6 +461,15 @@ impl ReplicatedStorage {
             Kind::Migrate if effect == Effect::Noted => {
                 self.sites.directory.forget_writers();
                 self.publisher().publish_all();
+            }
+            Kind::Read
+                if self.now.has_rules(V0_6)
+                    && partners(room_id).is_none()
+                    && effect == Effect::Noted =>
+            {
+                let marker_ms = self.marks.read_until(&entry.sender_id, room_id).unwrap_or(0);
+                let last = self.stamps().last_stamp(room_id);
+                self.sites.readings.note(room_id, last, marker_ms);
             }
             Kind::Forget => self.publisher().publish_all(),
             Kind::Erase => match content.parse() {

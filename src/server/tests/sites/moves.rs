@@ -114,3 +114,86 @@ fn a_removal_is_answered_when_the_site_has_gone() {
     assert_eq!(answer["status"]["links"].as_array().unwrap().len(), 1, "{answer}");
     assert!(!world.state(0).sites.is_elsewhere("bob"));
 }
+
+/// Gives the servers of `site` the age limit `seconds`.
+fn retain(world: &mut World, site: usize, seconds: u64) {
+    world.order(site, "SETTINGS", json!({"values": {"retain": format!("{seconds}s")}}));
+}
+
+/// Lets a minute pass, and gives each site so many new messages of its own that it drops what is due.
+fn let_messages_age(world: &mut World) {
+    for round in 0..2 {
+        for name in ["ann", "cem"] {
+            world.enter(name, name);
+            world.say(name, name, &"x".repeat(20_000));
+        }
+        world.advance(if round == 0 { 60_000 } else { 3000 });
+    }
+}
+
+#[test]
+fn a_room_and_a_conversation_keep_their_retention_until_the_new_home_sets_its_own() {
+    let mut world = World::team(1, 0);
+    world.say("bob", "bob+cem", "ours");
+    retain(&mut world, 2, 30);
+    for subject in ["room:lobby", "person:bob"] {
+        send(&mut world, subject, "s2");
+    }
+    world.until("both have arrived", |world| world.state(2).settings.retentions.len() == 2);
+    world.people.remove("bob");
+    world.say("cem", "lobby", "moved");
+    world.sites[2].restart("s2n1");
+    let_messages_age(&mut world);
+    assert_eq!(world.texts(2, "cem").len(), 1, "the site's own room is not spared");
+    assert_eq!(world.texts(2, "bob+cem"), ["ours"]);
+    (0..3).for_each(|site| assert_eq!(world.texts(site, "lobby"), ["hello", "moved"]));
+
+    let check = json!({"values": {"retain": "30s"}, "check": true, "count_from": ""});
+    assert_eq!(world.order(2, "SETTINGS", check)["deletes"], 3);
+    retain(&mut world, 2, 30);
+    let_messages_age(&mut world);
+    assert!(world.texts(2, "bob+cem").is_empty() && world.texts(0, "lobby").is_empty());
+}
+
+#[test]
+fn a_short_retention_moves_too_and_an_equal_one_needs_no_exception() {
+    let mut world = World::team(1, 0);
+    (0..2).for_each(|site| retain(&mut world, site, 30));
+    for site in [1, 2] {
+        send(&mut world, "room:lobby", &format!("s{site}"));
+        world.until("it has moved", |world| {
+            world.state(site).sites.directory().is_own(&Class::Room.of("lobby"))
+        });
+        world.agree();
+    }
+    assert_eq!([1, 2].map(|site| world.state(site).settings.retentions.len()), [0, 1]);
+    world.say("cem", "lobby", "expires");
+    let_messages_age(&mut world);
+    assert_eq!([world.texts(2, "lobby").len(), world.texts(2, "cem").len()], [0, 2]);
+}
+
+#[test]
+fn a_private_title_is_taken_at_all_sites_and_a_twin_from_a_cut_gets_no_private_text() {
+    let mut world = World::team(1, 0);
+    world.done("ann", "ROOM", "", json!({"is_new": true, "title": "draft", "private": true}));
+    world.done("bob", "ROOM", "", json!({"is_new": true, "title": "Offer"}));
+    world.done("ann", "ROOM", "draft", json!({"title": "Merger"}));
+    world.agree();
+    world.refused("bob", ("ROOM", "", json!({"is_new": true, "title": "merger"})), "ROOM_EXISTS");
+    world.refused("bob", ("ROOM", "offer", json!({"title": "Merger"})), "ROOM_EXISTS");
+
+    world.done("bob", "ROOM", "offer", json!({"title": "Other"}));
+    world.agree();
+    world.cut_off(1);
+    world.done("ann", "ROOM", "draft", json!({"title": "Offer"}));
+    world.done("bob", "ROOM", "offer", json!({"title": "Offer"}));
+    world.cuts.clear();
+    world.until("the twin is known", |world| world.state(0).rooms.about("offer").title == "Offer");
+    for (prefer, typed) in [("id", "offer"), ("id", "Offer"), ("title", "Offer")] {
+        let question = json!({"of": "room", "names": [typed], "prefer": prefer});
+        let mut found = |name| {
+            world.done(name, "RESOLVE", "", question.clone())["content"]["found"][0]["ids"].clone()
+        };
+        assert_eq!([found("ann"), found("bob")], [json!(["draft", "offer"]), json!(["offer"])]);
+    }
+}
