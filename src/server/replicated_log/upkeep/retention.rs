@@ -143,17 +143,27 @@ pub(crate) fn count_dropped(
         Retain::Bytes(bytes) => history.oldest(End::BeforeBytes(bytes)).up_to,
         Retain::Age(age) => history.oldest(End::BeforeMs(before(age))).up_to,
     };
-    let limits = rules.map(|(all, brought)| {
-        (all.iter().map(end).min().unwrap_or(0), room_ages(all, brought), brought)
-    });
+    let limits = rules.map(|(all, brought)| (all, brought, all.iter().map(end).min().unwrap_or(0)));
     let count = |room_id: &str| -> Read<u64> {
-        let [old, new] = limits.each_ref().map(|(up_to, ages, brought)| {
-            let own =
-                ages.get(room_id).map_or(Ok(0), |it| history.last_before(room_id, before(*it)))?;
-            history.following(
-                room_id,
-                if brought.contains_key(room_id) { own } else { own.max(*up_to) },
-            )
+        let was_spared = rules[0].1.contains_key(room_id);
+        let [old, new] = limits.map(|(all, brought, up_to)| {
+            let retention =
+                brought.get(room_id).copied().unwrap_or_else(|| retention_of(all, room_id));
+            let is_named = all
+                .iter()
+                .flat_map(|rules| &rules.retain_rooms)
+                .any(|named| *named.room_id == *room_id);
+            let age_ms = retention.age_ms.filter(|_| was_spared || is_named);
+            let by_age = |ms| history.last_before(room_id, now_ms.saturating_sub(ms));
+            let by_site = match (brought.contains_key(room_id), retention.site_bytes) {
+                (true, _) => 0,
+                // What a FORGET has spared is older than all that counts for the size.
+                (false, Some(_)) if was_spared => {
+                    up_to.max(history.oldest(End::BeforeMs(0)).next - 1)
+                }
+                (false, _) => up_to,
+            };
+            history.following(room_id, age_ms.map_or(Ok(0), by_age)?.max(by_site))
         });
         Ok(old?.messages.saturating_sub(new?.messages))
     };

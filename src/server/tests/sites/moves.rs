@@ -179,8 +179,12 @@ fn a_private_title_is_taken_at_all_sites_and_a_twin_from_a_cut_gets_no_private_t
     world.done("bob", "ROOM", "", json!({"is_new": true, "title": "Offer"}));
     world.done("ann", "ROOM", "draft", json!({"title": "Merger"}));
     world.agree();
-    world.refused("bob", ("ROOM", "", json!({"is_new": true, "title": "merger"})), "ROOM_EXISTS");
-    world.refused("bob", ("ROOM", "offer", json!({"title": "Merger"})), "ROOM_EXISTS");
+    world.refused(
+        "bob",
+        ("ROOM", "", json!({"is_new": true, "title": "merger"})),
+        "this name already",
+    );
+    world.refused("bob", ("ROOM", "offer", json!({"title": "Merger"})), "this name already");
 
     world.done("bob", "ROOM", "offer", json!({"title": "Other"}));
     world.agree();
