@@ -107,7 +107,7 @@ fn parts_taken(
         (backups == 0 && waiting.contains_key("backup-to"), "the backup location".into()),
         (
             has_bucket || waiting.contains_key("files-at"),
-            "the bucket, where it deletes the files that it does not know".into(),
+            "the bucket, where it deletes the files that its people delete".into(),
         ),
         (orders, "the orders of certificates".into()),
         (waiting.contains_key("smtp-server"), "sending mail".into()),
