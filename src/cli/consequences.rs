@@ -60,9 +60,16 @@ pub(super) struct Plan {
     /// These need consent, and are recorded. They name no account and no room, because the audit trail outlasts those.
     losses: Vec<String>,
     notes: BTreeSet<String>,
+    /// Why the command would do nothing. A dry run fails with this; otherwise the command gives its own answer.
+    obstacle: Option<String>,
 }
 
 impl Plan {
+    #[cfg(feature = "replicated-log")]
+    fn blocked(obstacle: String) -> Self {
+        Self { obstacle: Some(obstacle), ..Self::default() }
+    }
+
     pub(super) fn lose(&mut self, loss: String) {
         if !self.losses.contains(&loss) {
             self.losses.push(loss);
@@ -82,6 +89,7 @@ impl Plan {
     ) -> Result<Outcome, StartError> {
         self.losses.iter().chain(&self.notes).for_each(|sentence| note!("{}", visible(sentence)));
         if consent.dry_run {
+            self.obstacle.clone().map_or(Ok(()), |obstacle| Err(StartError::Other(obstacle)))?;
             let harmless = if self.losses.is_empty() { "This needs no confirmation. " } else { "" };
             note!("{harmless}Nothing was changed.");
             return Ok(Outcome::Done);

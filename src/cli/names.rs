@@ -61,6 +61,17 @@ pub(super) fn find_room(name: &mut Name, typed: &str, servers: &Servers) -> Resu
     settle_room(name, typed, found)
 }
 
+/// The same for a room that must exist.
+#[cfg(feature = "sites")]
+pub(super) fn find_known_room(
+    name: &mut Name,
+    typed: &str,
+    servers: &Servers,
+) -> Result<(), StartError> {
+    let found = resolve(&Resolve::one(Sought::Room, typed, Prefer::Title), servers)?;
+    replace(name, typed, found.unwrap_or_default()).map(drop)
+}
+
 /// Replaces a title in `--room` by the id of its room.
 pub(super) fn find_first_room(
     client: &ChatClient,

@@ -53,6 +53,10 @@ class Consequences(MachineCase):
         chat.set_up("init")
         chat.operate("settings", "set", "backup-to", place)
         chat.back_up()
+        for manifest in list(place.glob("backups/*/done/*"))[:1]:
+            manifest.with_name("2020" + manifest.name[4:]).write_bytes(manifest.read_bytes())
+        self.assertIn("soon deletes 1 of them", chat.operate("settings", "set", "backup-every", "1h", code=1).stderr)
+        next(place.glob("backups/*/done/2020*")).unlink()
         self.assertRegex(chat.operate("settings", "unset", "backup-to", code=1).stderr, "(?s)ends the automatic backups.*--yes")
         chat.operate("settings", "unset", "backup-to", "--yes")
         self.assertIn("makes none now", chat.operate("explain", "--check", code=1).stdout)
@@ -72,7 +76,7 @@ class Consequences(MachineCase):
             said = chat.operate("user", "remove", "bot", *flags, "--dry-run").stderr
             self.assertEqual(re.findall(r"\d+ messages", said), ["2 messages"] * len(flags))
         self.assertEqual(bot.texts(chat, "lobby"), ["one", "two"])
-        chat.operate("user", "remove", "bot", "--messages")
+        self.assertNotIn("warning", chat.operate("user", "remove", "bot", "--messages").stderr)
         until("the messages are gone", lambda: not any(reader.texts(chat, "lobby")))
         self.assertIn("accepted: This deletes up to 2 messages", chat.operate("audit").stdout)
 

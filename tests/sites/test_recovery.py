@@ -3,7 +3,7 @@
 from tests.harness.bots import Bot
 from tests.harness.machines import MachineCase, run, tokens_in
 from tests.harness.offices import wait_for_links
-from tests.harness.servers import until
+from tests.harness.servers import Client, until
 
 JSON = {"Content-Type": "application/json"}
 
@@ -76,3 +76,24 @@ class Recovery(MachineCase):
         self.assertIn("makes none now", lyon.operate("explain", "--check", code=1).stdout)
         lyon.operate("settings", "set", "backup-to", self.folder())
         self.assertNotIn("backup-to", lyon.operate("explain").stdout)
+
+    def test_the_last_whole_copy_of_a_private_room_is_not_dropped_silently(self):
+        main, lyon = self.machines(2)
+        main.set_up("init")
+        self.link(main, lyon)
+        ann, bob = Bot(main, "ann"), Bot(lyon, "bob")
+        ann.ask(main, "POST", "rooms", '{"title": "board", "private": true}', JSON)
+        with Client(main, "ann", ann.token, ["board"]) as member:
+            until("bob is known", lambda: "bob" in main.operate("user", "list").stdout)
+            member.ask("INVITE", room_id="board", content={"user": "bob"})
+        ann.post(main, "board", "the contract")
+        until("lyon has a copy", lambda: bob.ask(lyon, "GET", "rooms/board/messages")[1].get("messages"))
+        lyon.operate("settings", "set", "retain", "1s", "--yes")
+        until("lyon has dropped it", lambda: bob.post(lyon, "shop", "time passes") and not bob.texts(lyon, "board"))
+
+        for words in (["room", "move", "bord", "--to", "lyon"], ["room", "move", "board", "--to", "lion"], ["site", "remove", "mian"]):
+            lyon.operate(*words, "--dry-run", code=1)
+        self.assertIn("1 old message in 1 room", lyon.operate("room", "move", "board", "--to", "lyon", "--yes").stderr)
+        for words in (["user", "move", "ann", "--to", "lyon"], ["site", "remove", "main"]):
+            self.assertIn("1 old message in 1 room", lyon.operate(*words, code=1).stderr)
+        self.assertEqual(ann.texts(main, "board"), ["the contract"])

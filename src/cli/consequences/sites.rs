@@ -9,7 +9,7 @@ use super::Plan;
 use super::take_over::must_be_gone;
 use crate::cli::connect::Servers;
 use crate::cli::render::counted;
-use crate::cli::site::moves::{find_subjects, survey};
+use crate::cli::site::moves::{find_subjects, survey, words};
 use crate::cli::site::others::Neighbour;
 use crate::cli::site::{order, resuming};
 use crate::client::fetch_status;
@@ -39,24 +39,32 @@ pub(super) fn of_accounts(
 }
 
 pub(super) fn of_removal(name: &Name, servers: &Servers) -> Result<Plan, StartError> {
-    let Some(status) = order(servers, &Order::List)?.status else { return Ok(Plan::default()) };
-    // The command itself refuses a site whose link is down.
+    let Some(status) = order(servers, &Order::List)?.status else {
+        return Ok(Plan::blocked("this cluster is no site".into()));
+    };
+    if status.name == **name {
+        return Ok(Plan::blocked(
+            "ask the site that is to take over, not the one that is removed".into(),
+        ));
+    }
     if status.links.iter().any(|link| *link.site == **name && link.state == LinkState::Down) {
-        return Ok(Plan::default());
+        return Ok(Plan::blocked(format!("the site {name} cannot be reached")));
     }
     of_move([Class::Site.of(name)].into(), &status.name, servers)
 }
 
-/// The command itself refuses unknown names.
 fn of_move(subjects: BTreeSet<Subject>, to: &str, servers: &Servers) -> Result<Plan, StartError> {
-    let (listing, mut plan) = (survey(servers, subjects)?, Plan::default());
+    let (listing, mut plan) = (survey(servers, subjects.clone())?, Plan::default());
     let Survey { homes, sites, .. } = &listing.survey;
+    if let Some(unknown) = subjects.iter().find(|subject| !homes.contains_key(subject)) {
+        return Ok(Plan::blocked(format!("{} is not known at this site", words(unknown))));
+    }
     let mut by_home: BTreeMap<&str, BTreeSet<Subject>> = BTreeMap::new();
     for (subject, home) in homes.iter().filter(|(_, home)| *home != to) {
         by_home.entry(home).or_default().insert(subject.clone());
     }
     if !sites.is_empty() && !sites.contains_key(to) {
-        return Ok(plan);
+        return Ok(Plan::blocked(format!("there is no site {to}")));
     }
     for (from, subjects) in by_home {
         let [old, new] = [from, to].map(|name| Neighbour::find(name, &listing, servers));
@@ -103,7 +111,9 @@ fn compare(
         }
         return Ok(());
     }
-    let (before, after) = (old.stock(subjects)?, new.stock(subjects)?);
+    // A removed site may have the longer copy of a room that has moved to its successor earlier.
+    let affected = subjects.iter().cloned().chain(is_removal.then(|| Class::Site.of(to))).collect();
+    let (before, after) = (old.stock(&affected)?, new.stock(&affected)?);
     let lacking = after.iter().filter(|(_, (_, has_dropped))| *has_dropped).filter_map(
         |(room_id, (count, _))| {
             let (old_count, old_has_dropped) = before.get(room_id)?;
@@ -118,7 +128,7 @@ fn compare(
         let fate = if is_removal {
             "are lost, unless a third site keeps a copy"
         } else {
-            "remain only while another site keeps a copy"
+            "remain only at the sites that keep a copy, and a site drops a private room when its last member there has left"
         };
         let (messages, rooms) =
             (counted(lacking.iter().sum(), "old message"), counted(lacking.len() as u64, "room"));
@@ -136,7 +146,7 @@ pub(super) fn of_lost_site(name: &Name, servers: &Servers) -> Result<Plan, Start
     let (listing, mut plan) = (survey(servers, [Class::Site.of(name)].into())?, Plan::default());
     let Survey { homes, accounts, sole_rooms: (count, rooms), .. } = &listing.survey;
     if homes.is_empty() {
-        return Ok(plan);
+        return Ok(Plan::blocked(format!("there is no site {name}")));
     }
     plan.lose(format!(
         "Giving up the site {name} cannot be undone. It loses the logins, read markers, saved messages, timers and e-mail addresses of {}, \
@@ -174,6 +184,7 @@ pub(super) fn of_resuming(to: &[Address], servers: &Servers) -> Result<Plan, Sta
         former.map_or(Ok(()), |former| must_be_gone(&what, former, servers.tls.as_ref()))
     };
     is_gone(&known)?;
+    plan.note("Logins, and private rooms and conversations that no other site stores, stay as this cluster has them.".into());
     let mut has_witness = known.survey.sites.len() == 1;
     let (own_rooms, mut arrived) = ([Class::Site.of(&name)].into(), BTreeMap::new());
     for (site, (_, addresses)) in known.survey.sites.iter().filter(|(site, _)| **site != name) {

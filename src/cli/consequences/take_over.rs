@@ -71,7 +71,10 @@ pub(super) fn plan(
     };
     let taken = parts_taken(&statuses, chat, &waiting, backups_ms.len());
     if taken.is_empty() {
-        return Ok((plan, true));
+        return Ok((
+            Plan::blocked(format!("this chat has nothing to take over from {name}")),
+            true,
+        ));
     }
     plan.lose(format!("This chat takes over from {name}: {}.", taken.join("; ")));
     let Some(original) = original else {

@@ -88,7 +88,7 @@ pub(crate) fn survey(servers: &Servers, subjects: BTreeSet<Subject>) -> Result<L
     order(servers, &Order::Survey { subjects })
 }
 
-fn words(Subject { class, name }: &Subject) -> String {
+pub(crate) fn words(Subject { class, name }: &Subject) -> String {
     match class {
         Class::Site => format!("the site {name}"),
         Class::Team => "the role of the first site".into(),
@@ -109,7 +109,7 @@ pub(crate) fn find_subjects(
         let mut name = if is_room { name::room(typed) } else { name::user(typed) }
             .map_err(|it| StartError::Usage(it.to_string()))?;
         if is_room {
-            names::find_room(&mut name, typed, servers)
+            names::find_known_room(&mut name, typed, servers)
         } else {
             names::find_account(&mut name, typed, servers)
         }?;

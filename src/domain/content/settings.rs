@@ -138,7 +138,7 @@ impl Report {
     /// The value of the setting `name`, unless that is off or has its default.
     pub(crate) fn value(&self, name: &str) -> Option<&str> {
         let row = self.rows.iter().find(|row| row.name == name && row.source != Source::Default)?;
-        Some(&*row.value).filter(|value| *value != NONE)
+        Some(&*row.value).filter(|value| ![NONE, "everything"].contains(value))
     }
 }
 

@@ -8,7 +8,6 @@ use super::Sites;
 use super::directory::{Class, Directory, Subject, Value};
 use super::views::Router;
 use crate::domain::ClusterId;
-use crate::domain::ids::partners;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 
 /// The most moves, and the most lost rooms, that are named.
@@ -43,19 +42,18 @@ pub(crate) struct Stock {
 }
 
 impl Router<'_> {
-    /// The stock of the rooms that would move with `subjects`, and whose names come `after` this one.
+    /// The stock of the rooms whose names come `after` this one, among `subjects`, the rooms of those sites, and the private rooms and
+    /// conversations of those accounts.
     pub(crate) fn stock(self, subjects: &BTreeSet<Subject>, after: &str) -> Stock {
         let (directory, history) = (&self.0.sites.directory, self.0.messages.history());
+        let people = subjects.iter().filter(|subject| subject.class == Class::Person);
+        let mut private: BTreeSet<_> = people.flat_map(|person| self.rooms_of(person)).collect();
+        private.retain(|room_id| directory.holders(&Class::Rows.of(room_id)).is_some());
         let moves = |room_id: &&String| {
-            let people = partners(room_id)
-                .into_iter()
-                .flat_map(<[&str; 2]>::from)
-                .map(|name| Class::Person.of(name));
-            let home = directory.home(&Class::Room.of(room_id)).map(|site| Class::Site.of(site));
-            people
-                .chain(home)
-                .chain([Class::Room.of(room_id)])
-                .any(|subject| subjects.contains(&subject))
+            let room = Class::Room.of(room_id);
+            let home = directory.home(&room).map(|site| Class::Site.of(site));
+            (private.contains(*room_id)
+                || home.iter().chain([&room]).any(|subject| subjects.contains(subject)))
                 && directory.is_held_by(&Class::Rows.of(room_id), &directory.own)
         };
         let later = history.rooms(WhichRooms::All).filter(|room_id| room_id.as_str() > after);

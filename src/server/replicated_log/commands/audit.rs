@@ -23,7 +23,7 @@ pub(super) const HANDLER: Handler = Handler {
     request,
     answer: |_, core, answer, step| {
         let id = &answer.entry.message_id;
-        if answer.is_connected(core) && !answer.refuse(core, id, step) {
+        if !answer.refuse(core, id, step) {
             let msg = Message::of(Kind::Audit, core.server_id.as_str()).with_id(id);
             step.cm.send_to_conn(answer.conn, &msg.with_content(&AuditPage::default()).to_frame());
         }

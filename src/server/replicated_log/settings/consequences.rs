@@ -13,7 +13,7 @@ enum Consequence {
     Harmless,
     /// The messages that the change deletes are counted room by room.
     Counted,
-    /// A trial compares the old bucket with the new one.
+    /// A trial looks at the bucket or the backups, and counts.
     Tried,
     /// The change needs consent.
     Loss(Rule),
@@ -24,14 +24,14 @@ enum Consequence {
 /// The names in a row are separated by spaces.
 const TABLE: [(&str, Consequence); 15] = [
     ("retain retain-room", Consequence::Counted),
-    ("files-at s3-endpoint", Consequence::Tried),
+    ("files-at s3-endpoint backup-every", Consequence::Tried),
     ("backup-to", Consequence::Loss(ends_backups)),
     ("backup-keep", Consequence::Loss(deletes_backups)),
     ("passwords oidc-issuer", Consequence::Loss(locks_out)),
     ("guests", Consequence::Named(admits_guests)),
     ("registration", Consequence::Named(opens_registration)),
     ("oidc-groups oidc-domains", Consequence::Named(widens_sign_on)),
-    ("chat-url push-contact erase-within backup-every file-cache", Consequence::Harmless),
+    ("chat-url push-contact erase-within file-cache", Consequence::Harmless),
     ("accounts-max rooms-max rooms-per-user request-share", Consequence::Harmless),
     ("bytes-per-day file-bytes-max file-quota", Consequence::Harmless),
     ("s3-credentials s3-region s3-addressing", Consequence::Harmless),

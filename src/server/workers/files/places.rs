@@ -7,12 +7,14 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use crossbeam_channel::bounded;
 
 use super::{Cache, Checks, FileService, Shell, backups};
 use crate::domain::content::operation::{NO_PLACE, Operation, Progress};
 use crate::objects::{BackupPlan, FILES, Objects, Stores, owner, try_writing};
+use crate::server::settings::Retain;
 use crate::storage::uploads::{FileId, Uploads, id_of};
 use crate::threads::Threads;
 
@@ -172,10 +174,16 @@ impl Kept {
             }
             place.list("probe/").and_then(|_| try_writing(place)).map_err(|it| named(place, it))?;
         }
-        if !changed("files-at") && !changed("s3-") {
-            return Ok(Vec::new());
-        }
         let (files, mut stored, mut doubts) = (self.service(shell), BTreeSet::new(), Vec::new());
+        if let Some((old, new)) = self.backups.as_ref().zip(stores.backups.as_ref())
+            && new.every < old.every
+            && !changed("backup-to")
+        {
+            doubts.extend(files.backups_pushed_out(new));
+        }
+        if !changed("files-at") && !changed("s3-") {
+            return Ok(doubts);
+        }
         if let Some(bucket) = stores.files.as_deref() {
             let failed = |error| named(bucket, error);
             stored.extend(bucket.list(FILES).map_err(failed)?.keys().filter_map(|it| id_of(it)));
@@ -196,6 +204,21 @@ impl Kept {
 }
 
 impl FileService<'_> {
+    /// A sentence about the backups that are older than `plan` reaches back. Those of the last hour are as good as the ones that replace them.
+    fn backups_pushed_out(&self, plan: &BackupPlan) -> Option<String> {
+        let reach = plan.every.saturating_mul(plan.keep.try_into().unwrap_or(u32::MAX));
+        let oldest_ms = super::orders::now_ms()
+            .saturating_sub(reach.max(Duration::from_secs(3600)).as_millis() as u64);
+        let listed = self.backups_in(plan).of_cluster(self.cluster()?).ok()?;
+        let count = listed.iter().filter(|generation| generation.ms() < oldest_ms).count();
+        (count > 0).then(|| {
+            format!(
+                "The backups then reach back only {}, so this soon deletes {count} of them.",
+                Retain::Age(reach)
+            )
+        })
+    }
+
     /// Refuses to leave the present bucket for one with the files in `stored`, if this server would lack some. Returns any doubt.
     fn may_leave(&self, stored: &BTreeSet<FileId>) -> Result<Option<String>, String> {
         let Some(cache) = self.cache else { return Ok(None) };
