@@ -1,8 +1,90 @@
 """The field and its buttons, and what the page offers to the first user of a room."""
 
+import os
+from pathlib import Path
+
 from tests.browser.test_parts import fill
-from tests.harness.browser import CONTROL, ENTER, ESCAPE, PASSWORD, RELEASE, UP, Case
+from tests.harness.browser import (
+    CONTROL,
+    ENTER,
+    ESCAPE,
+    PASSWORD,
+    RELEASE,
+    SHIFT,
+    UP,
+    Case,
+)
 from tests.harness.servers import Client
+
+BOLD, ITALIC, UNDO, ALL = (CONTROL + key + RELEASE for key in "biza")
+NEW_LINE, BACKSPACE = SHIFT + ENTER + RELEASE, "\ue003"
+# Records what the page's policy refuses, which would also be an error in the console.
+WATCH = "window.refused = []; document.addEventListener('securitypolicyviolation', ({ violatedDirective }) => refused.push(violatedDirective))"
+PASTE = """
+    const [plain, html] = arguments, clipboardData = new DataTransfer();
+    clipboardData.setData('text/plain', plain);
+    clipboardData.setData('text/html', html);
+    return !document.activeElement.dispatchEvent(new ClipboardEvent('paste', {clipboardData, bubbles: true, cancelable: true}))"""
+
+
+def draft(page):
+    return page.js("return document.querySelector('#field').value")
+
+
+class Commands(Case):
+    def test_random_selections_and_pasted_html(self):
+        """ROUNDS=20000 formats more texts."""
+        page = self.browser(self.cluster(["127.0.0.1"]).url())
+        checks, payloads = (Path(__file__).with_name(name).read_text() for name in ("editing.js", "payloads.txt"))
+        modules = "Promise.all(['text', 'editing', 'pasted'].map((name) => import(`./chat/text/${name}.js`)))"
+        script = f"const check = {checks} return {modules}.then((modules) => check(...modules, ...arguments))"
+        nothing = {"selections": [], "examples": [], "pastes": [], "attacks": []}
+        self.maxDiff = None
+        page.call("/timeouts", {"script": 600_000})
+        page.js(WATCH)
+        self.assertEqual(page.js(script, [], int(os.environ.get("ROUNDS", "400"))), nothing)
+        self.assertEqual(page.js("return refused"), [])
+
+        # The page's policy must not be what stops an attack.
+        page.devtools("Page.setBypassCSP", enabled=True)
+        page.reload()
+        self.assertEqual(page.js(script, payloads.splitlines(), 0), nothing)
+        loaded = "performance.getEntriesByType('resource').filter(({ name }) => name.includes('loaded')).length"
+        self.assertEqual(page.js(f"return [window.pwned, {loaded}]"), [None, 0])
+
+    def test_the_field_sends_what_the_writer_meant(self):
+        page = self.browser(self.cluster(["127.0.0.1"]).url())
+        page.log_in("ann")
+        for keys, text in (
+            (f"{BOLD}Important {BOLD}read this", "**Important** read this"),
+            (f"{BOLD}un{BOLD}paid {ITALIC}{ITALIC}", "**un**\u200bpaid "),
+            (f"{BOLD}a {ITALIC}b{BOLD} c{ITALIC}.", "**a** ***b*** *c*."),
+            (f"tea{ALL}{BOLD}{UNDO}", "tea"),
+            (f"1. a{NEW_LINE}b{NEW_LINE}- c{NEW_LINE}{NEW_LINE}d", "1. a\n2. b\n- c\nd"),
+        ):
+            page.type("#field", ALL + BACKSPACE + keys)
+            self.assertEqual(draft(page), text)
+        page.type("#field", f"{ALL}{BOLD}{ALL}{BACKSPACE}{BOLD}one{NEW_LINE}two {ENTER}")
+        page.until("both lines are bold", lambda: page.texts(".body strong") == ["one", "two"])
+
+        page.type("#field", "the plan" + ALL)
+        page.js(PASTE, "https://a.example/plan", "")
+        page.js(PASTE, "a b", "<ul><li>a<li>b</ul>")
+        page.click("#composer [name=link]")
+        fill(page, "add-link", address="javascript:alert(1)")
+        page.wait_for(".sheet .outcome", "Give an address")
+        fill(page, "add-link", address="b.example/notes", label="notes")
+        self.assertEqual(draft(page), "[the plan](https://a.example/plan)\n- a\n- b\n[notes](https://b.example/notes)")
+        page.click("#composer [name=preview]")
+        page.until("the preview has the links", lambda: page.texts("#composer .preview a") == ["the plan", "notes"])
+        page.type("#field", f" :tada: {NEW_LINE}```js{ENTER}const a = 'b' // c")
+        self.assertFalse(page.js(PASTE, "a", "<b>a</b>"), "code takes the plain text")
+        page.type("#field", f"{ENTER}```")
+        page.until("the code has colours", lambda: page.texts("#composer .preview code span") == ["const", "'b'", "// c"])
+        page.picture("preview")
+        previewed = page.texts("#composer .preview")
+        page.type("#field", ENTER)
+        page.until("readers see the same", lambda: page.messages()[1:] == previewed)
 
 
 class Writing(Case):

@@ -2,7 +2,7 @@
 
 import { ask, chat } from "../model/state.js";
 
-// A picture that does not load is asked for again, because its server may have died.
+// A picture or a recording that does not load is asked for again, because its server may have died.
 const ATTEMPTS = 5;
 const RETRY_MS = 2000;
 
@@ -19,7 +19,7 @@ export async function copyOf(file) {
   return URL.createObjectURL(await answer.blob());
 }
 
-/** @param {HTMLImageElement} image @param {number} file @param {() => void} [failed] is called after the last attempt */
+/** @param {HTMLImageElement | HTMLMediaElement} image @param {number} file @param {() => void} [failed] is called after the last attempt */
 export function loadInto(image, file, failed) {
   let attempts = 0;
   /** @type {() => unknown} */

@@ -2,12 +2,17 @@
 
 import { home } from "../model/home.js";
 import { randomHex } from "../session/session_state.js";
+import { isolated } from "../text/text.js";
+import { button, openDialog } from "../widgets/dialog.js";
 import { element, icon } from "../widgets/dom.js";
 import { hasTag, wordsOf } from "./commands.js";
 
 const WORDS = "Join the call: ";
+// The meeting service does not tell when a call ends. After this time the page no longer invites to it.
+const RECENT_MS = 3_600_000;
 
-export const newCall = () => `\u0001TAGS +roundtable/call\u0001${WORDS}${home.meeting}${randomHex(16)}`;
+/** @param {string} link */
+export const newCall = (link = home.meeting + randomHex(16)) => `\u0001TAGS +roundtable/call\u0001${WORDS}${link}`;
 
 /** @param {string} text @returns {string | undefined} the link, if the message is a call */
 export function callIn(text) {
@@ -18,3 +23,25 @@ export function callIn(text) {
 
 /** @param {string} href @param {string} text */
 export const joinLink = (href, text) => element("a", { className: "join", href, title: href, target: "_blank", rel: "noopener noreferrer" }, icon("call"), text);
+
+/** @param {number} at when the call began */
+export const isRecent = (at) => Date.now() - at < RECENT_MS;
+
+/** @param {string} link @param {number} at */
+export function callView(link, at) {
+  if (isRecent(at)) return joinLink(link, "Join the call");
+  return Object.assign(joinLink(link, "A call, over an hour ago"), { className: "join past" });
+}
+
+/** Asks, and then opens a new meeting and posts its link. @param {string} title of the room @param {(text: string) => void} post */
+export function startCall(title, post) {
+  const link = home.meeting + randomHex(16);
+  const start = joinLink(link, "Start the call");
+  const question = `Start a call in ${isolated(title)}? The meeting opens in a new tab, and the others get its link.`;
+  const answers = element("div", { className: "buttons" }, button("Cancel", () => dialog.close()), start);
+  const dialog = openDialog("question", "Start a call", element("div", {}, element("p", {}, question), answers));
+  start.onclick = () => {
+    dialog.close();
+    post(newCall(link));
+  };
+}

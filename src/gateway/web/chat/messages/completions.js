@@ -5,9 +5,11 @@ import { chat } from "../model/state.js";
 
 const COMMANDS = {
   msg: "a private message", me: "an action", invite: "invite somebody", topic: "set the topic", away: "say that you are away",
-  mute: "mute this room", unmute: "undo that", help: "keys and commands",
+  mute: "mute this room", unmute: "undo that", remind: "set a reminder", call: "start a call", help: "keys and commands",
   kick: "remove somebody", op: "make a moderator", deop: "undo that", nick: "change a guest’s name",
 };
+// Accounts have a status, a display name and the list of members for these.
+const OF_GUESTS = ["away", "nick", "op", "deop"];
 
 /** @param {string} typed @param {string[][]} choices each a label and a note */
 function offer(typed, choices) {
@@ -16,7 +18,10 @@ function offer(typed, choices) {
 }
 
 /** @param {string} before */
-export const commandNames = (before) => (/^\/[a-z]*$/.test(before) ? offer(before, Object.entries(COMMANDS).map(([name, note]) => [`/${name}`, note])) : undefined);
+export function commandNames(before) {
+  const commands = Object.entries(COMMANDS).filter(([name]) => !(chat.session?.hasAccount && OF_GUESTS.includes(name)));
+  return /^\/[a-z]*$/.test(before) ? offer(before, commands.map(([name, note]) => [`/${name}`, note])) : undefined;
+}
 
 /** @param {string} before */
 export async function roomTitles(before) {

@@ -5,10 +5,12 @@ import { commandNames, roomTitles } from "./completions.js";
 import { editTimer } from "./timers.js";
 import { home } from "../model/home.js";
 import { warn } from "../shell/notice.js";
-import { formattingBar } from "./formatting.js";
+import { Formatting, tool } from "./formatting.js";
+import { drafted } from "./quoted.js";
+import { confirmed } from "../widgets/dialog.js";
 import { withFiles } from "./commands.js";
-import { isComposing } from "../widgets/dom.js";
-import { emojiNames } from "../text/emoji.js";
+import { element, isComposing } from "../widgets/dom.js";
+import { emojiNames, withEmoji } from "../text/emoji.js";
 import { keepForUser, ofUser, pairs } from "../model/memory.js";
 import { people } from "../model/people.js";
 import { chat } from "../model/state.js";
@@ -47,40 +49,48 @@ async function userNames(before) {
   const begun = [...found.map(({ name }) => `@${name}`), ...all.map(({ label }) => label)].filter((label) => label.startsWith(`@${typed}`));
   if (begun.join() === `@${typed}` || all.some(({ label }) => label === `@${typed}`)) return undefined;
   const others = found.filter(({ name }) => name !== me || name === typed).sort((a, b) => (b.name === typed) - (a.name === typed) || members.has(b.name) - members.has(a.name));
-  const items = others.map(({ name, display_name: shown }) => ({ text: exact(name), label: shown ?? name, note: shown ? `@${name}` : "" }));
+  const items = others.map(({ name, display_name: shown }) => ({ text: exact(name), label: shown ?? name, note: shown ? `@${name}` : "", person: name }));
   return { length: whole.length, items: [...items.slice(0, SUGGESTED_MAX - Math.min(all.length, SUGGESTED_MAX / 2)), ...all] };
 }
 
 export class Composer {
-  // While a message is edited: takes its new text.
-  #save = null;
-  // The edits that wait in other rooms or threads: their text and their `save`, by user and room.
+  // While a message is edited: {original, save, remove}, as `edit` has got them.
+  #edit = null;
+  // The edits that wait in other rooms or threads: their text and their `#edit`, by user and room.
   #edits = new Map();
+  #formatting;
+  #preview = element("div", { className: "preview", role: "group", tabIndex: 0, hidden: true, aria: { label: "Preview" } });
 
   // `hooks`: say(text, uploads) returns whether it accepted the text. types() is called for each change of it. editLast() returns whether it could.
   constructor(form, hooks) {
     const field = form.querySelector("textarea");
     Object.assign(this, { form, field, hooks, room: "", user: "" });
     this.uploads = new Uploads(form);
-    form.querySelector(".attach").after(formattingBar(field));
+    this.#formatting = new Formatting(field);
+    const previewButton = tool("preview", "Preview", () => {
+      this.#preview.hidden = !this.#preview.hidden;
+      previewButton.ariaPressed = String(!this.#preview.hidden);
+      this.#draw();
+      field.focus();
+    });
+    this.#formatting.bar.append(Object.assign(previewButton, { ariaPressed: "false" }));
+    form.querySelector(".attach").after(this.#formatting.bar);
+    field.before(this.#preview);
     form.onsubmit = (event) => {
       event.preventDefault();
       this.#send();
     };
-    form.querySelector(".editing button").onclick = () => {
-      this.#showDraft();
-      field.focus();
-    };
+    form.querySelector(".editing button").onclick = () => this.#cancelEdit();
     field.oninput = () => {
       this.#changed();
-      if (!this.#save && /^[^/]/.test(field.value)) hooks.types();
+      if (!this.#edit && /^[^/]/.test(field.value)) hooks.types();
     };
     field.onkeydown = (event) => this.#onKey(event);
     suggest(field, emojiNames, userNames, roomTitles, commandNames);
   }
 
   get isIdle() {
-    return this.room !== "" && !this.#save && this.field.value === "";
+    return this.room !== "" && !this.#edit && this.field.value === "";
   }
 
   // Shows the draft for a room or a thread.
@@ -96,7 +106,7 @@ export class Composer {
   }
 
   #keepEdit() {
-    this.#edits.set(`${this.user} ${this.room}`, this.#save && [this.field.value, this.#save]);
+    this.#edits.set(`${this.user} ${this.room}`, this.#edit && [this.field.value, this.#edit]);
   }
 
   close() {
@@ -106,21 +116,28 @@ export class Composer {
     this.#show("", null);
   }
 
-  // Shows `text` in place of the draft, until the user cancels, or `save(text)` is called.
-  edit(text, save) {
-    this.#show(text, save);
+  // Shows `text` in place of the draft, until the user cancels, or `save(text)` is called. If the user empties it, `remove()` is called instead.
+  edit(text, save, remove) {
+    this.#show(text, { original: text, save, remove });
     this.field.focus();
     this.field.setSelectionRange(text.length, text.length);
   }
 
+  // Adds the link to a message to the text, on a line of its own.
+  quote(link) {
+    const text = `${this.field.value.trimEnd()}\n${link}\n`.replace(/^\n/, "");
+    this.#formatting.show({ text, from: text.length, to: text.length });
+  }
+
   // The draft stays until the servers have the timer.
   sendLater() {
+    this.#formatting.endTyping();
     const { room, field: { value: text } } = this;
     if (this.uploads.present.length > 0) warn("A message with files cannot be sent later.");
     else {
       editTimer({ room_id: room, text }, () => {
         if (pairs(ofUser(this.user).drafts).get(room) === text) this.#clear(room);
-        this.#resize();
+        this.#draw();
       });
     }
   }
@@ -129,24 +146,42 @@ export class Composer {
     this.#show(pairs(ofUser(this.user).drafts).get(this.room) ?? "", null);
   }
 
-  #show(text, save) {
-    this.#save = save;
+  #show(text, edit) {
+    this.#edit = edit;
     this.field.value = text;
-    this.form.querySelector(".editing").hidden = !save;
-    this.#resize();
+    this.form.querySelector(".editing").hidden = !edit;
+    this.#draw();
+  }
+
+  async #cancelEdit() {
+    const edit = this.#edit;
+    const mayEnd = this.field.value === edit.original || (await confirmed("Discard your changes?", "Discard", "Keep editing"));
+    if (mayEnd && edit === this.#edit) this.#showDraft();
+    this.field.focus();
+  }
+
+  async #removeEdited() {
+    const edit = this.#edit;
+    if (!(await confirmed("Delete this message for everybody?", "Delete")) || edit !== this.#edit) return;
+    this.#showDraft();
+    edit.remove();
   }
 
   #send() {
+    this.#formatting.endTyping();
     const text = this.field.value.trimEnd();
     const { room } = this;
     // A command may open a dialog, or another room.
     this.field.focus();
-    const save = this.#save;
-    const files = save ? [] : this.uploads.present;
-    if (text.trim() === "" && files.length === 0) return;
-    if (save) {
+    const edit = this.#edit;
+    const files = edit ? [] : this.uploads.present;
+    if (text === "" && files.length === 0) {
+      if (edit?.remove) this.#removeEdited();
+      return;
+    }
+    if (edit) {
       this.#showDraft();
-      save(text);
+      edit.save(text);
     } else if (this.hooks.say(files.length > 0 ? withFiles(files.map(({ note }) => note), text) : text, files)) this.#clear(room);
     this.#changed();
   }
@@ -158,12 +193,14 @@ export class Composer {
   }
 
   #changed() {
-    this.#resize();
-    if (!this.#save) this.#keep(this.room, this.field.value);
+    this.#draw();
+    if (!this.#edit) this.#keep(this.room, this.field.value);
   }
 
-  #resize() {
+  #draw() {
     this.field.rows = Math.min(this.field.value.split("\n").length, LINES_MAX);
+    if (this.#preview.hidden) this.#preview.replaceChildren();
+    else withEmoji(this.field.value).then((text) => this.#preview.replaceChildren(text.trim() ? drafted(text.trimEnd()) : element("small", {}, "A preview of your message appears here.")));
   }
 
   #keep(room, text) {
@@ -181,9 +218,9 @@ export class Composer {
       this.#send();
     }
     if (event.key === "ArrowUp" && !event.altKey && this.isIdle && this.hooks.editLast()) event.preventDefault();
-    if (event.key === "Escape" && this.#save) {
+    if (event.key === "Escape" && this.#edit) {
       event.preventDefault();
-      this.#showDraft();
+      this.#cancelEdit();
     }
   }
 }

@@ -1,63 +1,207 @@
-// The buttons below a field that add an emoji, or Markdown around what is selected.
+// The buttons, keys and pasted content that write Markdown into a field. text/editing.js computes the changes.
 
-import { element, icon } from "../widgets/dom.js";
+import { warn } from "../shell/notice.js";
+import { addressOf, allPieces, continued, isInCode, labelIn, linked, replaced, toggled, toggledLines, withOneMarker } from "../text/editing.js";
+import { SEPARATOR } from "../text/marks.js";
+import { markdownOfHtml } from "../text/pasted.js";
+import { BOLD, CODE, ITALIC, SIGNS } from "../text/pieces.js";
+import { Sheet, form, labelled } from "../widgets/dialog.js";
+import { element } from "../widgets/dom.js";
+import { signOf } from "./icons.js";
 
-/** Replaces the selection so that Ctrl+Z undoes it, which only this old command does. @param {HTMLTextAreaElement} field @param {string} text */
-function insert(field, text) {
-  field.focus();
-  document.execCommand("insertText", false, text);
-}
+/** @typedef {import("../text/editing.js").Draft} Draft */
 
-/** Puts `sign` around the selection, without its outer spaces, or takes it away. @param {HTMLTextAreaElement} field @param {string} sign */
-function wrap(field, sign) {
-  const { value, selectionStart, selectionEnd } = field;
-  const chosen = value.slice(selectionStart, selectionEnd);
-  const [text, from] = [chosen.trim(), selectionEnd - chosen.trimStart().length];
-  const to = from + text.length;
-  const isBlock = sign === "`" && text.includes("\n");
-  const [open, close] = isBlock ? [`${from > 0 && value[from - 1] !== "\n" ? "\n" : ""}\`\`\`\n`, "\n```\n"] : [sign, sign];
-  // Half of the sign for bold is not that for italic.
-  const isWrapped = value.endsWith(open, from) && value.startsWith(close, to) && !(sign === "*" && /^\*\*(?!\*)/.test(value.slice(to)));
-  const start = from + (isWrapped ? -open.length : open.length);
-  field.setSelectionRange(Math.min(from, start), isWrapped ? to + close.length : to);
-  insert(field, isWrapped ? text : open + text + close);
-  field.setSelectionRange(start, start + text.length);
-}
+/** @type {Record<string, number>} */
+const KEYS = { b: BOLD, i: ITALIC };
 
-/** Puts `sign` before the selected lines, or takes it away. @param {HTMLTextAreaElement} field @param {string} sign */
-function prefix(field, sign) {
-  field.selectionStart = field.value.slice(0, field.selectionStart).lastIndexOf("\n") + 1;
-  const lines = field.value.slice(field.selectionStart, field.selectionEnd).split("\n");
-  const hasSign = lines.every((line) => line.startsWith(sign));
-  insert(field, lines.map((line) => (hasSign ? line.slice(sign.length) : sign + line)).join("\n"));
-}
+/** A button of the bar. @param {string} name @param {string} label @param {() => unknown} onclick */
+export const tool = (name, label, onclick) => element("button", { type: "button", name, title: label, aria: { label }, onclick }, signOf(name));
 
-/** @param {HTMLTextAreaElement} field */
-export function formattingBar(field) {
-  /** @type {(name: string, label: string, onclick: () => unknown) => HTMLButtonElement} */
-  const tool = (name, label, onclick) => element("button", { type: "button", name, title: label, aria: { label }, onclick }, icon(name));
-  const emoji = tool("react", "Add an emoji", async () => {
-    const { selectionStart, selectionEnd } = field;
-    const picked = await (await import("../widgets/picker.js")).pickEmoji(emoji);
-    // Chromium loses the selection when the dialog closes.
-    field.setSelectionRange(selectionStart, selectionEnd);
-    // A name counts only apart from a word.
-    if (picked) insert(field, picked[0] === ":" && /\S/.test(field.value.charAt(selectionStart - 1)) ? ` ${picked}` : picked);
-  });
-  field.addEventListener("keydown", (event) => {
-    // On a Mac, Ctrl+B moves the caret.
-    const sign = (/Mac/.test(navigator.platform) ? event.metaKey : event.ctrlKey) && !event.altKey && { b: "**", i: "*" }[event.key];
-    if (!sign) return;
+/** The marks that open `styles`. @param {number} styles */
+const openingOf = (styles) => [BOLD, ITALIC, CODE].filter((style) => style & styles).map((style) => SIGNS[style]).join("");
+
+export class Formatting {
+  /** A style was switched on without a selection. The user types between its marks, which stand between `before` and `after`. @type {{styles: number, before: string, after: string} | undefined} */
+  #typing;
+  /** Repairs the draft after the next typed characters. It lapses when it no longer applies. @type {((draft: Draft, typed: string) => Draft | undefined) | undefined} */
+  #repair;
+
+  /** @param {HTMLTextAreaElement} field */
+  constructor(field) {
+    this.field = field;
+    const emoji = tool("react", "Add an emoji", () => this.#pickEmoji(emoji));
+    // A tap must not take the focus, or a phone would hide its keyboard.
+    this.bar = element("div", { className: "formats", role: "group", aria: { label: "Formatting" }, onmousedown: () => false },
+      emoji,
+      tool("bold", "Bold", () => this.#toggle(BOLD)),
+      tool("italic", "Italic", () => this.#toggle(ITALIC)),
+      tool("code", "Code", () => this.#toggle(CODE)),
+      tool("link", "Link", () => this.#askForLink()),
+      tool("list", "List", () => this.show(toggledLines(this.draft, "list"))),
+      tool("quote", "Quote", () => this.show(toggledLines(this.draft, "quote"))),
+    );
+    field.addEventListener("keydown", (event) => {
+      // On a Mac, Ctrl+B moves the caret.
+      const style = (/Mac/.test(navigator.platform) ? event.metaKey : event.ctrlKey) && !event.altKey && KEYS[event.key];
+      if (!style) return;
+      event.preventDefault();
+      this.#toggle(style);
+    });
+    field.addEventListener("beforeinput", (event) => this.#beforeInput(event));
+    field.addEventListener("paste", (event) => this.#paste(event));
+  }
+
+  /** @returns {Draft} */
+  get draft() {
+    const { value: text, selectionStart: from, selectionEnd: to } = this.field;
+    return { text, from, to };
+  }
+
+  /** Changes the field so that Ctrl+Z undoes it, which only an old command does. @param {Draft | undefined} draft */
+  show(draft) {
+    const { field } = this;
+    const { value } = field;
+    field.focus();
+    if (!draft) {
+      warn("Markdown cannot express this formatting here.");
+      return;
+    }
+    // By code points, so that no emoji is cut in half.
+    const [old, wanted] = [[...value], [...draft.text]];
+    let [start, end] = [0, 0];
+    while (start < old.length && old[start] === wanted[start]) start += 1;
+    while (start + end < Math.min(old.length, wanted.length) && old.at(-1 - end) === wanted.at(-1 - end)) end += 1;
+    const [from, rest] = [old.slice(0, start).join("").length, old.slice(old.length - end).join("").length];
+    const words = draft.text.slice(from, draft.text.length - rest);
+    field.setSelectionRange(from, value.length - rest);
+    if (value !== draft.text) document.execCommand(words ? "insertText" : "delete", false, words);
+    // Chromium widens a change to whole graphemes.
+    if (field.value !== draft.text) {
+      field.value = draft.text;
+      field.dispatchEvent(new Event("input"));
+    }
+    field.setSelectionRange(draft.from, draft.to);
+  }
+
+  /** Ends the style that is being typed. Its marks may enclose nothing, end after a space, or span lines. @returns {number} the style, if the caret was in it */
+  endTyping() {
+    const { styles = 0, before = "", after = "" } = this.#typing ?? {};
+    const { text, from: caret } = this.draft;
+    const opening = openingOf(styles);
+    const [from, to] = [before.length + opening.length, text.length - after.length - opening.length];
+    this.#typing = undefined;
+    if (!styles || from > to || text !== before + opening + text.slice(from, to) + [...opening].reverse().join("") + after) return 0;
+    const isShown = allPieces(text).some((piece) => piece.to > before.length && piece.from < to + opening.length && (piece.from < from || piece.to > to));
+    const bare = { text: before + text.slice(from, to) + after, from: before.length, to: to - opening.length };
+    const result = isShown ? (toggled(bare, styles, true) ?? bare).text : text;
+    const isInside = caret >= from && caret <= to;
+    if (isInside || isShown) this.#leaveMarks(result, result.length - after.length);
+    return isInside ? styles : 0;
+  }
+
+  /** Puts the caret after closing marks. A letter that follows them needs a separator. @param {string} text @param {number} caret */
+  #leaveMarks(text, caret) {
+    this.show({ text, from: caret, to: caret });
+    const needsSeparator = (/** @type {Draft} */ draft) => draft.text === text && draft.from === caret && text[caret - 1] === "*";
+    this.#repair = (draft, typed) => (needsSeparator(draft) && /^[\p{L}\p{N}(/]/u.test(typed) ? replaced(draft, SEPARATOR + typed) : undefined);
+  }
+
+  /** @param {number} style */
+  #toggle(style) {
+    const isCaret = this.field.selectionStart === this.field.selectionEnd;
+    const typed = isCaret ? this.endTyping() : 0;
+    const { draft } = this;
+    if (!isCaret) this.show(toggled(draft, style));
+    else if (typed) this.#beginTyping(typed ^ style);
+    else this.#toggleAtCaret(draft, style);
+  }
+
+  /** At the end of a style, the caret leaves it. Inside a word or a style, the word changes. Elsewhere a style begins. @param {Draft} draft @param {number} style */
+  #toggleAtCaret({ text, from: caret }, style) {
+    const pieces = allPieces(text);
+    const [left, right] = [pieces.findLast(({ from }) => from < caret), pieces.find(({ to }) => to > caret)];
+    const [marks = ""] = /^[*_~`\u200b]*/.exec(text.slice(caret, right?.from)) ?? [];
+    const [head, tail] = [/[\p{L}\p{M}\p{N}]*$/u.exec(text.slice(Math.max(0, caret - 200), caret))?.[0] ?? "", /^[\p{L}\p{M}\p{N}]*/u.exec(text.slice(caret))?.[0] ?? ""];
+    const isInStyle = left && right && left.styles & right.styles & style;
+    if (marks && left?.to === caret && left.styles & style) this.#leaveMarks(text, caret + marks.length);
+    else if ((head && tail) || isInStyle || (left && left === right)) this.show(toggled({ text, from: caret - (head.length || Number(!tail)), to: caret + tail.length }, style));
+    else this.#beginTyping(style);
+  }
+
+  /** @param {number} styles */
+  #beginTyping(styles) {
+    if (!styles) return;
+    const { text, from } = this.draft;
+    const [opening, before, after] = [openingOf(styles), text.slice(0, from), text.slice(from)];
+    this.show({ text: before + opening + [...opening].reverse().join("") + after, from: from + opening.length, to: from + opening.length });
+    this.#typing = { styles, before, after };
+  }
+
+  /** @param {InputEvent} event */
+  #beforeInput(event) {
+    const { inputType, data } = event;
+    const line = inputType === "insertLineBreak" ? this.#continued() : undefined;
+    const result = line ?? (inputType === "insertText" && data ? this.#repair?.(this.draft, data) : undefined);
+    if (!result) return;
     event.preventDefault();
-    wrap(field, sign);
-  });
-  // A tap must not take the focus, or a phone would hide its keyboard.
-  return element("div", { className: "formats", role: "group", aria: { label: "Formatting" }, onmousedown: () => false },
-    emoji,
-    tool("bold", "Bold", () => wrap(field, "**")),
-    tool("italic", "Italic", () => wrap(field, "*")),
-    tool("code", "Code", () => wrap(field, "`")),
-    tool("list", "List", () => prefix(field, "- ")),
-    tool("quote", "Quote", () => prefix(field, "> ")),
-  );
+    this.show(result);
+    const isSameLine = (/** @type {Draft} */ draft) => line && draft.text.startsWith(line.text.slice(0, line.from)) && !draft.text.slice(line.from, draft.from).includes("\n");
+    this.#repair = (draft, typed) => (isSameLine(draft) ? withOneMarker(replaced(draft, typed)) : undefined);
+  }
+
+  /** A style that is being typed ends with its item. */
+  #continued() {
+    if (!continued(this.draft)) return undefined;
+    this.endTyping();
+    return continued(this.draft);
+  }
+
+  /** Code and commands take the plain text. So does Ctrl+Shift+V, for which the browser offers no HTML. @param {ClipboardEvent} event */
+  #paste(event) {
+    const { draft } = this;
+    const [plain = "", html = ""] = ["text/plain", "text/html"].map((type) => event.clipboardData?.getData(type));
+    if (!plain || isInCode(draft) || /^\/[a-z]+ /.test(draft.text)) return;
+    const url = addressOf(plain);
+    const label = url && labelIn(draft);
+    const markdown = url ? undefined : markdownOfHtml(html);
+    if (url && label) this.show(linked(draft, label, url));
+    else if (markdown) this.show(replaced(draft, this.#onOwnLines(markdown)));
+    else return;
+    event.preventDefault();
+  }
+
+  /** A pasted list, quote, table or block of code needs a line break before and after it. @param {string} markdown */
+  #onOwnLines(markdown) {
+    const { text, from, to } = this.draft;
+    const lines = markdown.split("\n");
+    const isBlock = (line = "") => /^ *([->|] |\d+\. |```)/.test(line);
+    return (isBlock(lines[0]) && /[^\n]/.test(text.charAt(from - 1)) ? "\n" : "") + markdown + (isBlock(lines.at(-1)) && text[to] !== "\n" ? "\n" : "");
+  }
+
+  #askForLink() {
+    this.endTyping();
+    const { draft } = this;
+    const sheet = new Sheet("Add a link");
+    const label = element("input", { name: "label", dir: "auto", value: labelIn(draft), autocomplete: "off" });
+    const address = element("input", { name: "address", inputMode: "url", autocapitalize: "none", autocomplete: "off", required: true, autofocus: true });
+    const add = async () => {
+      const typed = address.value.trim();
+      const url = addressOf(typed) ?? (/^[^\s:/]+\.\w/.test(typed) ? addressOf((/^[^/]+@/.test(typed) ? "mailto:" : "https://") + typed) : undefined);
+      if (!url) throw new Error("Give an address such as https://example.org/plan.");
+      sheet.dialog.close();
+      this.show(linked(draft, label.value, url));
+      return undefined;
+    };
+    sheet.show("Add a link", () => [form({ name: "add-link", verb: "Add", className: "primary" }, [labelled("Address", address), labelled("Text", label)], add)]);
+  }
+
+  /** @param {HTMLElement} button */
+  async #pickEmoji(button) {
+    // Chromium loses the selection when the dialog closes.
+    const { draft } = this;
+    const picked = await (await import("../widgets/picker.js")).pickEmoji(button);
+    // A name counts only apart from a word.
+    if (picked) this.show(replaced(draft, picked[0] === ":" && /\S/.test(draft.text.charAt(draft.from - 1)) ? ` ${picked}` : picked));
+    else this.field.setSelectionRange(draft.from, draft.to);
+  }
 }

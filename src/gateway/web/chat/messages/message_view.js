@@ -1,17 +1,17 @@
 // One message as an element: its sender, its text, its state, its reactions, and the line that leads to its thread.
 
-import { callIn, joinLink } from "./calls.js";
+import { callIn, callView, isRecent } from "./calls.js";
 import { cardOf, home } from "../model/home.js";
 import { dress } from "../widgets/faces.js";
-import { pictureOf, showOwnEmoji } from "../widgets/own_emoji.js";
+import { pictureOf } from "../widgets/own_emoji.js";
 import { actionOf, hasTag, namesOf, wordsOf } from "./commands.js";
 import { element, icon, place } from "../widgets/dom.js";
 import { filesView } from "../files/file_view.js";
 import { withoutStyles } from "../text/irc_styles.js";
-import { ASKED_MAX, roomNamed, roomNames, shownNames } from "../model/names.js";
+import { Cards } from "./linked_view.js";
 import { markOf, nameOf, people } from "../model/people.js";
-import { chat } from "../model/state.js";
-import { GROUPS, counted, formatted, isolated } from "../text/text.js";
+import { knowledgeFor, markWords, showWords } from "./words.js";
+import { counted, isolated } from "../text/text.js";
 import { clockTime, fullTime } from "../text/times.js";
 
 // The rest of a longer text is shown on demand.
@@ -29,38 +29,23 @@ function listed(names, most) {
   return names.length > most ? `${shown} and ${names.length - most} more` : shown;
 }
 
-/** The whole block of code with the number `at`: the one that is shown may be cut. @param {string} words @param {number} at */
-const codeOf = (words, at) => element("div", {}, ...formatted(words, "")).querySelectorAll("pre")[at].textContent;
-
-/** @param {() => string} code */
-function copyButton(code) {
-  const made = element("button", { type: "button", className: "copy-code" });
-  const show = (sign, title) => Object.assign(made, { title, ariaLabel: title }).replaceChildren(icon(sign));
-  made.onblur = () => show("sheets", "Copy code");
-  made.onclick = async () => {
-    try {
-      await navigator.clipboard.writeText(code());
-      show("tick", "Copied");
-    } catch {
-      // Without TLS the page has no clipboard, and the user copies the selection.
-      getSelection().selectAllChildren(made.previousSibling);
-    }
-  };
-  made.onblur();
-  return made;
-}
-
 // A message that has waited this long for a site says so. It may stand under a later day, or under the head of another one.
 const LATE_MS = 60_000;
 
 export class MessageView {
   // What each part shows, so that only a changed one is built again.
   #shown = {};
-  #length = TEXT_MAX;
+  #length;
+  #found;
+  #cards;
   #chips = new Map();
 
-  /** @param {object} message as in rooms.js @param {import("../model/rooms.js").Room} room @param {object} hooks see timeline.js */
-  constructor(message, room, hooks) {
+  /**
+   * @param {object} message as in rooms.js @param {import("../model/rooms.js").Room} room @param {object} hooks see timeline.js
+   * @param {{length?: number, found?: string[]}} [options] how many characters are shown at first, and the words to mark
+   */
+  constructor(message, room, hooks, { length = TEXT_MAX, found = [] } = {}) {
+    [this.#length, this.#found] = [length, found];
     Object.assign(this, { message, room, hooks });
     const { at } = message;
     this.name = element("b");
@@ -86,9 +71,16 @@ export class MessageView {
     dress(this.node, sender);
     const written = details?.written_ms;
     if (written && this.#differs("time", written)) this.head.lastElementChild?.replaceWith(element("time", labelsOf(written)));
-    const names = [/[@＠]/.test(text) && people.version + shownNames.version, /#/.test(text) && roomNames.version + Number(people.isTeam)];
-    if (this.#differs("body", text, /:/.test(text) && home.emoji, home.groups, home.meeting, ...names)) this.#fill();
+    this.showBody();
     if (this.#differs("foot", state, text, details, unread, home.saved.has(seq), details && people.version, details && home.emoji)) this.#showFoot(state, details ?? {}, unread);
+  }
+
+  /** Draws the words, if they or what they name have changed. */
+  showBody() {
+    const { text, at } = this.message;
+    if (this.#differs("links", text, home.hasStamps)) this.#cards = new Cards(text ?? "");
+    if (this.#differs("body", text, home.meeting, this.#cards, text && callIn(text) && isRecent(at), ...knowledgeFor(text ?? ""), ...this.#cards.state)) this.#fill();
+    this.#cards.dress(this.body);
   }
 
   #differs(part, ...values) {
@@ -104,31 +96,21 @@ export class MessageView {
     node.classList.toggle("mention", text !== null && message.isMention === true && !room.isConversation);
     body.classList.toggle("action", text !== null && actionOf(text) !== undefined);
     if (text === null) {
+      body.classList.remove("large");
       body.replaceChildren("This message was deleted.");
       return;
     }
     const call = callIn(text);
     if (call) {
-      body.replaceChildren(joinLink(call, "Join the call"));
+      body.replaceChildren(callView(call, message.at));
       return;
     }
     const words = wordsOf(text);
-    // A text that is full of signs must not flood the servers with questions.
-    const asked = new Set();
-    const mayAsk = (name) => asked.has(name) || (asked.size < ASKED_MAX && asked.add(name));
-    const roomOf = (name) => (mayAsk(name) && roomNamed(name)) || (chat.rooms.has(name) ? name : undefined);
-    body.replaceChildren(...formatted(words, room.me, this.#length, (name) => home.groups.has(name) || people.knows(name), roomOf, (rest) => mayAsk(rest) && shownNames.get(rest)));
-    showOwnEmoji(body);
+    showWords(body, words, room.me, this.#length);
+    markWords(body, this.#found);
     const isWhole = withoutStyles(words).length <= this.#length;
-    for (const mention of body.querySelectorAll(".at")) {
-      const { name } = mention.dataset;
-      const shown = people.knows(name) && people.accounts.get(name)?.display_name;
-      if (shown) Object.assign(mention, { title: mention.textContent, textContent: `@${shown}` });
-      if (home.groups.get(name)?.includes(room.me)) mention.classList.add("me");
-      if (!GROUPS.includes(name)) mention.dataset.person = name;
-    }
     if (room.listing && isWhole) node.classList.toggle("mention", !message.isMine && !room.isConversation && body.querySelector(".at.me") !== null);
-    for (const [at, block] of body.querySelectorAll("pre").entries()) block.append(copyButton(() => codeOf(words, at)));
+    this.#cards.addTo(body);
     if (isWhole) return;
     const more = element("button", { className: "more", type: "button" }, "Show all of it");
     more.onclick = () => {
@@ -154,7 +136,7 @@ export class MessageView {
       state === "failed" && this.#state(state),
       this.#foot(isThere, details, unread),
     ];
-    place(node, [this.head, ...(state && state !== "failed" ? [this.#state(state)] : []), this.body, ...parts.filter(Boolean), ...node.querySelectorAll(".tools")]);
+    place(node, [this.head, ...(state === "sending" ? [this.#state(state)] : []), this.body, ...parts.filter(Boolean), ...node.querySelectorAll(".tools")]);
   }
 
   // Reactions, replies and notes share one row.
@@ -191,10 +173,7 @@ export class MessageView {
 
   #state(state) {
     const { hooks } = this;
-    if (state !== "failed") {
-      const says = state === "safe" ? hooks.promise() : "Sending";
-      return element("span", { className: "state", title: says, role: "img", aria: { label: says } });
-    }
+    if (state === "sending") return element("span", { className: "state", title: "Sending", role: "img", aria: { label: "Sending" } });
     const { id, failure } = this.message;
     const retry = element("button", { type: "button", onclick: () => hooks.retry(id) }, "Try again");
     const drop = element("button", { type: "button", onclick: () => hooks.drop(id) }, "Discard");

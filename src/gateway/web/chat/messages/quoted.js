@@ -1,43 +1,78 @@
-// A message outside its room: in a list of the side panel. It looks as in the timeline, without what needs the room.
+// A message outside its room: in a list, among the results of a search, or as a preview. It looks as in the timeline, without what needs the room.
 
 import { element } from "../widgets/dom.js";
 import { MessageView } from "./message_view.js";
 import { Room } from "../model/rooms.js";
 import { chat } from "../model/state.js";
+import { atomsOf } from "../text/markdown.js";
 import { dayOf, shortTime } from "../text/times.js";
+import { noteUpdate } from "./linked.js";
 
 /** @typedef {{room_id: string, seq: number, sender_id: string, timestamp: number, content: string}} Chat */
 
 const DETAILS_MAX = 1000;
+// A result of a search shows this many characters. If the first found word comes later, the result begins shortly before it.
+const FOUND_LENGTH = 400;
+const BEFORE_FOUND = 80;
 
 /** The latest details, also of rooms that are not on the user's list. They precede the answer that has their message. @type {Map<number, {content: {files?: object[], edited_ms?: number, written_ms?: number}}>} */
 const details = new Map();
 /** @type {WeakMap<Element, () => void>} */
 const drawers = new WeakMap();
 
-/** @param {number} seq @param {{files?: object[], edited_ms?: number, written_ms?: number}} [content] of an UPDATE */
-export function noteDetails(seq, { files, edited_ms, written_ms } = {}) {
+/** @param {number} seq @param {import("./linked.js").Details} [content] of an UPDATE */
+export function noteDetails(seq, content = {}) {
+  const { files, edited_ms, written_ms } = content;
+  noteUpdate(seq, content);
   details.delete(seq);
   if (files || edited_ms || written_ms) details.set(seq, { content: { files, edited_ms, written_ms } });
   if (details.size > DETAILS_MAX) details.delete([...details.keys()][0]);
 }
 
-/** @param {Chat} said @returns {HTMLElement} */
-export function quoted({ room_id: id, seq, sender_id: sender, timestamp: at, content }) {
-  const room = new Room(id, chat.session?.name, undefined);
-  room.updates.set(seq, details.get(seq));
-  const message = { key: `quoted ${seq}`, seq, sender, at, text: String(content) };
-  const view = new MessageView(message, room, {});
-  view.node.classList.add("first");
-  const written = details.get(seq)?.content.written_ms ?? at;
-  if (dayOf(written) !== dayOf(Date.now())) view.head.lastElementChild?.replaceChildren(shortTime(written));
-  const made = element("ol", { className: "quotation" }, view.node);
-  drawers.set(made, () => view.update(message, room));
-  view.update(message, room);
-  return made;
+/** `text` from shortly before the index `found`. It cuts no link, and a block of code stays one. @param {string} text @param {number} found */
+function nearTo(text, found) {
+  if (found < FOUND_LENGTH - BEFORE_FOUND) return text;
+  const near = found - BEFORE_FOUND;
+  const start = near + text.slice(near, found).search(/(?<=\s)|$/);
+  const atom = atomsOf(text).find(({ from, to }) => from < start && start < to);
+  return atom?.tag === "pre" ? `\`\`\`\n… ${text.slice(start)}` : `… ${text.slice(atom?.from ?? start)}`;
 }
 
-/** Call it for each frame: names and photos arrive later. */
+/** @param {HTMLElement} node @param {() => void} draw */
+function drawnEachFrame(node, draw) {
+  drawers.set(node, draw);
+  draw();
+  return node;
+}
+
+/**
+ * @param {Chat} said @param {number[][]} [marks] the start and the end of each word that a search has found, in code points
+ * @param {object} [hooks] `react` and `reply` as in timeline.js. With them, the reactions and the replies are shown. @returns {HTMLElement}
+ */
+export function quoted({ room_id: id, seq, sender_id: sender, timestamp: at, content }, marks = [], hooks = undefined) {
+  const room = new Room(id, chat.session?.name, undefined);
+  const [letters, own] = [marks.length > 0 ? [...String(content)] : [], details.get(seq)];
+  const found = [...new Set(marks.map(([start, end]) => letters.slice(start, end).join("")))].filter(Boolean);
+  const message = { key: `quoted ${seq}`, seq, sender, at, text: nearTo(String(content), letters.slice(0, marks[0]?.[0]).join("").length) };
+  const view = new MessageView(message, room, hooks ?? {}, found.length > 0 ? { found, length: FOUND_LENGTH } : {});
+  view.node.classList.add("first");
+  const written = own?.content.written_ms ?? at;
+  if (dayOf(written) !== dayOf(Date.now())) view.head.lastElementChild?.replaceChildren(shortTime(written));
+  return drawnEachFrame(element("ol", { className: "quotation" }, view.node), () => {
+    room.updates.set(seq, (hooks && chat.rooms.get(id)?.updates.get(seq)) ?? own);
+    view.update(message, room);
+  });
+}
+
+/** A text that is not sent yet, as its readers will see it. @param {string} text @returns {HTMLElement} */
+export function drafted(text) {
+  const room = new Room("", chat.session?.name, undefined);
+  const message = { key: "drafted", sender: room.me, at: 0, text };
+  const view = new MessageView(message, room, {});
+  return drawnEachFrame(element("div", { className: "drafted" }, view.body), () => view.showBody());
+}
+
+/** Call it for each frame: names, photos and linked messages arrive later. */
 export function drawQuoted() {
-  for (const one of document.querySelectorAll("#side .quotation")) drawers.get(one)?.();
+  for (const one of document.querySelectorAll(".quotation, .drafted")) drawers.get(one)?.();
 }

@@ -148,9 +148,10 @@ function labelledLink(text, { from, to, inner }) {
  * @param {number} length
  * @param {(name: string) => boolean} isKnown
  * @param {ShownAt} [shownAt]
+ * @param {(range: Range, nodes: Node[]) => void} [onLine] Gets the words of each line, item and cell, in order.
  * @returns {Node[]}
  */
-export function parse(text, length, isKnown, shownAt) {
+export function parse(text, length, isKnown, shownAt, onLine) {
   const atoms = atomsOf(text, length, isKnown, shownAt);
   let masked = "";
   for (const { from, to } of atoms) masked += text.slice(masked.length, from) + "\ufffc".repeat(to - from);
@@ -161,7 +162,7 @@ export function parse(text, length, isKnown, shownAt) {
     lines.push({ from, to: from + line.length });
   }
   lines.at(-1).to = masked.length;
-  return new Parser(masked, atoms, !PASTED.test(masked)).blocks(lines, 0);
+  return new Parser(masked, atoms, !PASTED.test(masked), onLine).blocks(lines, 0);
 }
 
 // Reads a masked text from its start to its end.
@@ -173,8 +174,10 @@ class Parser {
    * @param {string} text
    * @param {Atom[]} atoms
    * @param {boolean} [isProse] Whether it may have lists and headings.
+   * @param {(range: Range, nodes: Node[]) => void} [onLine]
    */
-  constructor(text, atoms, isProse) {
+  constructor(text, atoms, isProse, onLine) {
+    this.onLine = onLine;
     this.isProse = isProse;
     this.text = text;
     this.atoms = atoms;
@@ -307,6 +310,7 @@ class Parser {
       } else open.pop();
     }
     this.#plain(done, to, open[0].children);
+    this.onLine?.({ from, to }, open[0].children);
     return open[0].children;
   }
 

@@ -5,7 +5,9 @@
 // A letter or digit of a script that has spaces between its words.
 const WORD = /[[\p{Alphabetic}\p{N}\p{sc=Inherited}]--[\u0e00-\u0eff\u2e80-\u{10ffff}]]/v;
 const RUNS = /(?:\\?\*){1,99}|(?:\\?_){1,99}|(?:\\?~){1,99}/g;
-const MARKS = ["*", "**", "***", "_", "~~"];
+export const MARKS = ["*", "**", "***", "_", "~~"];
+// A space without a width. Beside it a mark counts, even in the middle of a word. Readers do not get it there.
+export const SEPARATOR = "\u200b";
 // The marks of a pair are at most this far apart.
 const SPAN_MAX = 2000;
 

@@ -3,6 +3,7 @@
 import { element } from "../widgets/dom.js";
 import { styleRuns, withoutStyles } from "./irc_styles.js";
 import { atomsOf, parse } from "./markdown.js";
+import { SEPARATOR } from "./marks.js";
 
 // The names that mention several people.
 export const GROUPS = ["here", "channel"];
@@ -25,7 +26,7 @@ export function formatted(styled, me, length = Infinity, isKnown = () => false, 
   const made = (nodes) => nodes.flatMap(madeOf);
   const madeOf = (node) => {
     const { tag, inner, children, number, className, label, name } = node;
-    if (!tag) return inStyles(node);
+    if (!tag) return inStyles(withoutSeparators(text, node));
     // The headings of messages are no part of the page's outline.
     if (tag === "heading") return holding("p", { className: `heading ${className}` }, made(children));
     if (tag === "table") return element("div", { className: "table", tabIndex: 0 }, holding(tag, {}, made(children)));
@@ -41,6 +42,14 @@ export function formatted(styled, me, length = Infinity, isKnown = () => false, 
     return withData(element("pre", { tabIndex: 0, dir: "ltr" }, holding("code", {}, inStyles({ ...inner, to: inner.from + code.length }))), "language", name);
   };
   return joined(made(parse(text, end, (name) => (name[0] === "#" ? Boolean(roomOf(name.slice(1))) : means(name, me) || isKnown(name)), shownAt)));
+}
+
+/** A range of plain text without the separators at its ends, where marks stand. @param {string} text @param {{from: number, to: number}} range */
+function withoutSeparators(text, { from, to }) {
+  const range = { from, to };
+  while (range.from < to && text[range.from] === SEPARATOR) range.from += 1;
+  while (range.to > range.from && text[range.to - 1] === SEPARATOR) range.to -= 1;
+  return range;
 }
 
 /** @param {HTMLElement} node @param {string} key @param {string} [value] */

@@ -1,0 +1,82 @@
+// The words of a message as elements, with what the page knows: display names, rooms, the team's emoji, and colours in code.
+
+import { home } from "../model/home.js";
+import { ASKED_MAX, roomNamed, roomNames, shownNames } from "../model/names.js";
+import { people } from "../model/people.js";
+import { chat } from "../model/state.js";
+import { colour } from "../text/code_colours.js";
+import { GROUPS, formatted } from "../text/text.js";
+import { element, icon } from "../widgets/dom.js";
+import { showOwnEmoji } from "../widgets/own_emoji.js";
+
+// A message of at most this many emoji, and nothing else, shows them large.
+const LARGE_MAX = 6;
+
+/** The values whose change makes `text` look different. @param {string} text @returns {unknown[]} */
+export const knowledgeFor = (text) => [
+  /:/.test(text) && home.emoji,
+  home.groups,
+  /[@＠]/.test(text) && people.version + shownNames.version,
+  /#/.test(text) && roomNames.version + Number(people.isTeam),
+];
+
+/** The whole block of code with the number `at`: the one that is shown may be cut. @param {string} words @param {number} at */
+const codeOf = (words, at) => element("div", {}, ...formatted(words, "")).querySelectorAll("pre")[at].textContent ?? "";
+
+/** @param {() => string} code */
+function copyButton(code) {
+  const made = element("button", { type: "button", className: "copy-code" });
+  const show = (/** @type {string} */ sign, /** @type {string} */ title) => Object.assign(made, { title, ariaLabel: title }).replaceChildren(icon(sign));
+  made.onblur = () => show("sheets", "Copy code");
+  made.onclick = async () => {
+    try {
+      await navigator.clipboard.writeText(code());
+      show("tick", "Copied");
+    } catch {
+      // Without TLS the page has no clipboard, and the user copies the selection.
+      getSelection()?.selectAllChildren(made.previousSibling ?? made);
+    }
+  };
+  show("sheets", "Copy code");
+  return made;
+}
+
+/** @param {string} words */
+function isOnlyEmoji(words) {
+  const parts = words.length < 200 ? (words.match(/\p{RGI_Emoji}|:[^\s:]+:|\S/gv) ?? []) : [];
+  return parts.length > 0 && parts.length <= LARGE_MAX && parts.every((part) => home.emoji.has(part) || /^\p{RGI_Emoji}$/v.test(part));
+}
+
+/** Fills `body` with about the first `length` characters of `words`. @param {HTMLElement} body @param {string} words @param {string} me @param {number} length */
+export function showWords(body, words, me, length) {
+  // A text that is full of signs must not flood the servers with questions.
+  const asked = new Set();
+  const mayAsk = (/** @type {string} */ name) => asked.has(name) || (asked.size < ASKED_MAX && asked.add(name));
+  const roomOf = (/** @type {string} */ name) => (mayAsk(name) && roomNamed(name)) || (chat.rooms.has(name) ? name : undefined);
+  body.replaceChildren(...formatted(words, me, length, (name) => home.groups.has(name) || people.knows(name), roomOf, (rest) => (mayAsk(rest) ? shownNames.get(rest) : undefined)));
+  body.classList.toggle("large", isOnlyEmoji(words));
+  showOwnEmoji(body);
+  for (const mention of /** @type {NodeListOf<HTMLElement>} */ (body.querySelectorAll(".at"))) {
+    const { name = "" } = mention.dataset;
+    const shown = people.knows(name) && people.accounts.get(name)?.display_name;
+    if (shown) Object.assign(mention, { title: mention.textContent, textContent: `@${shown}` });
+    if (home.groups.get(name)?.includes(me)) mention.classList.add("me");
+    if (!GROUPS.includes(name)) mention.dataset.person = name;
+  }
+  for (const [at, block] of body.querySelectorAll("pre").entries()) {
+    if (block.dataset.language) colour(block.children[0], block.dataset.language.toLowerCase());
+    block.append(copyButton(() => codeOf(words, at)));
+  }
+}
+
+/** Marks the words that a search has found. @param {Element} parent @param {string[]} found */
+export function markWords(parent, found) {
+  if (found.length === 0) return;
+  const choices = found.toSorted((a, b) => b.length - a.length).map((word) => word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
+  // Scripts from U+0E00 on may have no spaces between their words.
+  const pattern = new RegExp(`(?<![[\\p{L}\\p{N}]&&[\\0-\\u0dff]](?=[\\0-\\u0dff]))(${choices.join("|")})`, "v");
+  for (const node of [parent, ...parent.querySelectorAll("*")].flatMap((one) => [...one.childNodes])) {
+    const parts = node instanceof Text ? node.data.split(pattern) : [];
+    if (parts.length > 1) node.replaceWith(...parts.map((part, at) => (at % 2 === 1 ? element("mark", {}, part) : part)));
+  }
+}
