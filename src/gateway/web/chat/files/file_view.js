@@ -66,6 +66,8 @@ function player(kind, { file, name }, button) {
   media.onloadedmetadata = () => {
     if (time > 0) Object.assign(media, { currentTime: time, autoplay: isPlaying });
   };
+  // A tap on the controls must not open the menu of the message.
+  media.onclick = (event) => event.stopPropagation();
   loadInto(media, file, () => media.remove());
   return element("div", { className: "player" }, media, button);
 }

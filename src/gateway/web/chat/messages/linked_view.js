@@ -19,8 +19,8 @@ const TEXT_MAX = 600;
 /** @param {string} id */
 const placeOf = (id) => (id.includes("+") || chat.rooms.get(id)?.isGroup ? "a conversation" : `#${labelOf(id)}`);
 
-/** @param {Link} link @param {Linked} linked */
-function cardOf({ id, isThread }, { seq, sender = "", at = 0, text, files, edited_ms: editedAt, written_ms: writtenAt }) {
+/** @param {Link} link @param {Linked} linked @param {HTMLElement} [shownFiles] */
+function cardOf({ id, isThread }, { seq, sender = "", at = 0, text, files, edited_ms: editedAt, written_ms: writtenAt }, shownFiles) {
   if (text === undefined) return element("div", { className: "linked gone" }, "This message was deleted, or is no longer stored.");
   const face = element("i", { className: "face" });
   face.dataset.sender = sender;
@@ -31,7 +31,7 @@ function cardOf({ id, isThread }, { seq, sender = "", at = 0, text, files, edite
   const body = element("div", { className: "words", dir: "auto", hidden: Boolean(files) && words === namesOf(files) });
   showWords(body, words, chat.session?.name, TEXT_MAX);
   if (words.length > TEXT_MAX) body.append("…");
-  return element("div", { className: "linked" }, source, body, files ? filesView(files) : "");
+  return element("div", { className: "linked" }, source, body, shownFiles ?? "");
 }
 
 /** A bare link at the end of a line gives way to the card. Another link stays in its sentence, and the card follows the text. @param {HTMLAnchorElement} anchor @param {HTMLElement} card @param {HTMLElement} body @param {string} id */
@@ -49,6 +49,9 @@ function insert(anchor, card, body, id) {
 
 /** The cards of one text. */
 export class Cards {
+  /** The files stay the same elements, so that a recording goes on playing. @type {Map<Link, HTMLElement>} */
+  #files = new Map();
+
   /** @param {string} text */
   constructor(text) {
     this.links = linksIn(text);
@@ -67,7 +70,9 @@ export class Cards {
     const anchors = [...body.querySelectorAll("a")];
     for (const link of this.links) {
       const [anchor, linked] = [anchors.find(({ href }) => href === link.href), linkedBy(link)];
-      if (anchor && linked) insert(anchor, cardOf(link, linked), body, link.id);
+      if (!anchor || !linked) continue;
+      if (linked.files && !this.#files.has(link)) this.#files.set(link, filesView(linked.files));
+      insert(anchor, cardOf(link, linked, this.#files.get(link)), body, link.id);
     }
   }
 

@@ -8,12 +8,14 @@ import { BOLD, CODE, ITALIC, STRUCK, isSpace, markdownOf, piecesOf } from "./pie
 
 /**
  * @typedef {import("./pieces.js").Piece} Piece
- * @typedef {{styles: number, quotes: string, depth: number, keepsLines?: boolean, isOneLine?: boolean}} Context `depth` counts the lists around a node.
+ * @typedef {{styles: number, quotes: string, depth: number, list?: {next: number}, keepsLines?: boolean, isOneLine?: boolean}} Context `depth` counts the lists around a node, and `list` numbers the items of the nearest.
  */
 
-// Longer HTML, and HTML with a longer text, is pasted as plain text.
+// HTML that exceeds one of these limits is pasted as plain text.
 const HTML_MAX = 2_000_000;
 const TEXT_MAX = 50_000;
+const ELEMENTS_MAX = 20_000;
+// A wider table becomes lines.
 const COLUMNS_MAX = 50;
 const UNSEEN = "script, noframes, noscript, template, title, iframe, object, svg, select, textarea, button, [hidden]";
 const BLOCKS = "p, div, h1, h2, h3, h4, h5, h6, ul, ol, li, blockquote, table, tr, td, th, caption, dt, dd, section, article, header, footer, figure, hr, pre";
@@ -107,11 +109,10 @@ class Writer {
   #paragraph(node, outer, context) {
     this.endLine(outer);
     if (node.matches("p + p") && context.depth === 0 && !context.isOneLine && this.lines.at(-1)) this.lines.push(context.quotes);
-    if (node.matches("ul, ol")) context.depth += 1;
+    if (node.matches("ul, ol")) Object.assign(context, { depth: outer.depth + 1, list: node instanceof HTMLOListElement ? { next: node.start } : undefined });
     if (node.matches("blockquote")) context.quotes += "> ";
     if (node.matches("li") && !context.isOneLine) {
-      const list = node.parentElement;
-      const number = list instanceof HTMLOListElement && list.start + [...list.querySelectorAll(":scope > li")].indexOf(node);
+      const number = context.list && context.list.next++;
       this.#marker = "  ".repeat(Math.max(0, context.depth - 1)) + (number && number > 0 && number < 1000 ? `${number}. ` : "- ");
     }
     this.hasMarkup ||= node.matches("li, blockquote");
@@ -167,7 +168,7 @@ class Writer {
 /** @param {string} html @returns {string | undefined} undefined if the plain text is as good */
 export function markdownOfHtml(html) {
   const body = html.length <= HTML_MAX ? inert(html) : undefined;
-  if (!body || String(body.textContent).length > TEXT_MAX) return undefined;
+  if (!body || String(body.textContent).length > TEXT_MAX || body.querySelectorAll("*").length > ELEMENTS_MAX) return undefined;
   const [writer, context] = [new Writer(), { styles: 0, quotes: "", depth: 0 }];
   writer.children(body, context);
   writer.endLine(context);
