@@ -144,6 +144,25 @@ class Browser:
     def type(self, selector, keys):
         self.call(self.element(selector) + "/value", {"text": keys})
 
+    def press(self, keys):
+        """Presses `keys` wherever the focus is. Unlike `type`, it does not move the focus first."""
+        steps, held = [], []
+        for key in keys:
+            if key in (SHIFT, CONTROL, ALT):
+                held.append(key)
+                steps.append(("keyDown", key))
+            elif key == RELEASE:
+                steps += [("keyUp", held.pop()) for _ in range(len(held))]
+            else:
+                steps += [("keyDown", key), ("keyUp", key)]
+        self.call("/actions", {"actions": [{"type": "key", "id": "keys", "actions": [{"type": kind, "value": key} for kind, key in steps]}]})
+
+    def click_at(self, x, y):
+        """With the mouse, or on a phone with a finger."""
+        kind = "touch" if self.is_phone else "mouse"
+        steps = [{"type": "pointerMove", "x": x, "y": y, "duration": 0}, {"type": "pointerDown", "button": 0}, {"type": "pointerUp", "button": 0}]
+        self.call("/actions", {"actions": [{"type": "pointer", "id": kind, "parameters": {"pointerType": kind}, "actions": steps}]})
+
     def click(self, selector):
         def is_clicked():
             element = self.element(selector)

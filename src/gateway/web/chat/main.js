@@ -13,6 +13,8 @@ import { rootOf } from "./messages/commands.js";
 import { Connection } from "./session/connection.js";
 import { titles } from "./model/directory.js";
 import { $, isComposing } from "./widgets/dom.js";
+import { showDialog } from "./widgets/dialog.js";
+import { focusOn, hasDialog, hasLayer, onAddress } from "./widgets/layers.js";
 import { Entrance, invitation } from "./account/entrance.js";
 import { offerMail } from "./account/mail.js";
 import { newSession } from "./session/errands.js";
@@ -56,7 +58,7 @@ const FIRST_ROOMS_MS = 300;
 // After a move, what is not needed to write waits for a random time in this range: a whole company may be moving.
 const CATCH_UP_MS = { least: 3000, spread: 5000 };
 
-const { composer, follow, jump, open, search, showPanel, threadPanel } = go;
+const { composer, follow, jump, open, search, threadPanel } = go;
 let inbox = null;
 // Whether the user is past the form, so that a failure to connect is an outage.
 let isEntered = false;
@@ -99,7 +101,7 @@ function show() {
   else open(chat.present.id, undefined, false);
   refresh(inbox.count);
   if (!chat.session.isOnline) outage.expect();
-  if (matchMedia("(hover: hover)").matches) $("field").focus();
+  focusOn();
 }
 
 // To draw an empty chat would delay the rooms. So that is done only if they take long.
@@ -123,6 +125,7 @@ function stop(goesOn) {
   haltUploads();
   search.reset();
   closeList();
+  go.closeDrawer();
   stopRinging();
   removeCopy();
   threadPanel.close();
@@ -291,7 +294,7 @@ $("show-threads").onclick = showThreads;
 $("show-later").onclick = showLater;
 $("show-saved").onclick = () => showMarked();
 $("show-pins").onclick = () => showMarked(chat.present);
-$("side-close").onclick = go.leaveList;
+$("side-close").onclick = closeList;
 $("send-later").onclick = () => composer.sendLater();
 $("start-call").onclick = () => {
   go.toEnd();
@@ -302,9 +305,9 @@ $("chat").onclick = ({ target }) => {
   if (named && !named.closest("a")) showCard(named.dataset.person, named);
 };
 $("show-quiet").onclick = async () => (await import("./account/profile.js")).showQuietTimes();
-$("show-help").onclick = $("greeting-help").onclick = () => $("help").showModal();
+$("show-help").onclick = $("greeting-help").onclick = () => showDialog($("help"));
 $("greeting-notify").onclick = () => $("notifications").click();
-$("shade").onclick = () => showPanel("");
+$("shade").onclick = go.closeDrawer;
 $("show-people").onclick = go.showPeople;
 $("show-admin").onclick = async () => (await import("./admin/admin.js")).showAdministration(ownAccount());
 $("me").onclick = $("greeting-profile").onclick = async () => (await import("./account/account.js")).showAccount(ownAccount());
@@ -315,43 +318,27 @@ $("leave").onclick = () => {
 $("invite").onclick = go.showInvitation;
 $("visit").onclick = () => chat.roster.release(chat.present);
 $("to-end").onclick = go.toEnd;
-$("show-rooms").onclick = () => showPanel("rooms");
+$("show-rooms").onclick = () => go.openDrawer("rooms");
 $("show-members").onclick = () => {
-  showPanel("members");
+  go.openDrawer("members");
   chat.members.refresher.soon();
 };
-// The address of the open room does not change.
 $("rooms").onclick = (event) => {
-  if (!event.target.closest("[aria-current]")) return;
-  go.uncover();
-  chat.present.staysUnread = false;
-  changed();
+  const link = event.target.closest("a");
+  if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  event.preventDefault();
+  open(link.hash.slice(1));
 };
 $("scroller").onclick = $("thread-scroller").onclick = $("side-body").onclick = (event) => {
-  showPanel("");
   const link = takeLink(event, chat.session.servers.addresses);
   if (link) follow(link);
 };
-for (const dialog of document.querySelectorAll(".popup")) {
-  dialog.addEventListener("click", ({ target }) => (target === dialog || target.matches(".close")) && dialog.close());
-}
 offerNotifications($("notifications"), () => keepPush(true).then(changed));
 offerThemes($("theme-switch"));
 onNotificationClick((id, seq) => chat.present && isRoom(id) && open(id, seq));
 
-function onEscape(target) {
-  if (threadPanel.thread) threadPanel.leave();
-  else if (search.isOpen || target === search.field) search.close();
-  else if (!$("side").hidden) go.leaveList();
-  else {
-    showPanel("");
-    go.toEnd();
-    $("field").focus();
-  }
-}
-
 document.onkeydown = (event) => {
-  if ($("chat").hidden || document.querySelector("dialog[open]") || event.defaultPrevented || isComposing(event)) return;
+  if ($("chat").hidden || hasDialog() || event.defaultPrevented || isComposing(event)) return;
   const { key, altKey, ctrlKey, metaKey, shiftKey, target } = event;
   if ((ctrlKey || metaKey) && key === "k") finder.show();
   // In the search field, the same keys open the browser's own search.
@@ -362,24 +349,20 @@ document.onkeydown = (event) => {
   else if (altKey && (key === "ArrowUp" || key === "ArrowDown")) {
     const { sorted } = chat.roster;
     open(sorted.at((sorted.indexOf(chat.present) + (key === "ArrowUp" ? -1 : 1)) % sorted.length).id);
-  } else if (key === "Escape") onEscape(target);
-  else {
-    // Typing anywhere on the page starts a message.
-    const isLetter = key.length === 1 && key !== " " && !ctrlKey && !metaKey && !altKey;
-    if (isLetter && target.matches("body, .message, .scroller")) $(target.closest("#thread") ? "thread-field" : "field").focus();
-    return;
-  }
+  } else if (key === "Escape" && !hasLayer()) {
+    go.toEnd();
+    focusOn();
+  } else return;
   event.preventDefault();
 };
 
-window.onhashchange = () => {
-  const id = location.hash.slice(1).toLowerCase();
-  const link = linkIn(location.hash);
+onAddress((hash) => {
+  const id = hash.slice(1).toLowerCase();
+  const link = linkIn(hash);
   if (invitation()) location.reload();
   else if (chat.present && link) follow(link);
-  else if (threadPanel.thread?.id === id) threadPanel.leave();
   else if (chat.present && isRoom(id)) open(id);
-};
+});
 // The user may have mended a certificate in another window.
 window.onfocus = keepUp;
 document.onvisibilitychange = () => {

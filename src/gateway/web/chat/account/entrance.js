@@ -8,6 +8,7 @@ import { arrive, followAccount, newHomeOf } from "./moving.js";
 import { logInWithFactor } from "./second_factor.js";
 import { finishSignOn, isBackFromProvider } from "./sign_on.js";
 import { Welcome } from "./welcome.js";
+import { resetAddress } from "../widgets/layers.js";
 
 // As long as the servers keep a login without use. They do not end the shared password of `ring`, or a token that an admin made.
 const LASTS_MS = 30 * 24 * 60 * 60 * 1000;
@@ -50,7 +51,7 @@ export class Entrance {
     // Without a new password, the servers only tell whether the invitation is valid.
     const { code } = await logIn(invited.name || `new-${Date.now()}`, invited.code);
     if (code !== "WRONG_PASSWORD" || this.#user) return undefined;
-    history.replaceState(null, "", location.pathname);
+    resetAddress();
     if (tokenOf(invited.name)) return this.#enter(invited.name, { isShown: true });
     return this.#welcome.show({ name: invited.name, code, reason: "This invitation was used or has expired. Log in, or ask for a new one." });
   }
@@ -58,7 +59,7 @@ export class Entrance {
   async #signOn() {
     const { name, token, reason } = await finishSignOn();
     if (token) {
-      if (invitation()) history.replaceState(null, "", location.pathname);
+      if (invitation()) resetAddress();
       const former = tokenOf(name);
       keepForUser(name, { token, usedAt: Date.now(), hasAccount: true });
       // A stored session would resume with the former login, which is not recent.
@@ -172,7 +173,7 @@ export class Entrance {
     keepForAll({ stays: false });
     forgetUser(name);
     forgetSlots(name);
-    history.replaceState(null, "", location.pathname);
+    resetAddress();
     if (token) logOut(name, token);
     this.#welcome.show({ name });
   }

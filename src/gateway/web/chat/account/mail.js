@@ -3,6 +3,7 @@
 import { askAnyServer } from "../session/stranger.js";
 import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
+import { resetAddress } from "../widgets/layers.js";
 
 /**
  * @typedef {(type: string, content?: object) => Promise<any>} Ask
@@ -122,7 +123,7 @@ async function forgottenView() {
 function followLink() {
   const [, kind, name, secret] = /^#mail=(confirm|stop):([\w-]+):(rt-\w+)/.exec(location.hash.replace(/%3A/gi, ":")) ?? [];
   if (!kind) return;
-  history.replaceState(null, "", location.pathname);
+  resetAddress();
   const [verb, question, outcome] =
     kind === "stop"
       ? ["Turn off", `Turn off the mails about unread messages for @${name}?`, "You get no more mails about unread messages. You can turn them on again in your account."]

@@ -6,6 +6,7 @@ import { newToken } from "../session/errands.js";
 import { forgetSlots, unsentOf } from "../session/slots.js";
 import { askAnyServer } from "../session/stranger.js";
 import { element } from "../widgets/dom.js";
+import { resetAddress } from "../widgets/layers.js";
 
 /** @typedef {{drafts?: [string, string][], last?: string}} Luggage The unsent texts by room, and the open room. */
 
@@ -101,5 +102,5 @@ export async function arrive() {
   } catch {
     // The link is damaged.
   }
-  history.replaceState(null, "", location.pathname);
+  resetAddress();
 }

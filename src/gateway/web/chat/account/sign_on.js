@@ -11,6 +11,7 @@ import { registration } from "../shell/offline.js";
 import { Sheet, form, hint, labelled } from "../widgets/dialog.js";
 import { $, element, facts } from "../widgets/dom.js";
 import { deviceName } from "./device.js";
+import { resetAddress } from "../widgets/layers.js";
 
 /** @typedef {[string, string]} Link The name of an existing account, and its invitation or a token from ACCOUNT `link`. */
 
@@ -83,7 +84,7 @@ function chooseName(content, why) {
 export async function finishSignOn() {
   const query = Object.fromEntries(new URLSearchParams(location.search));
   const { secret, state, link, isAgain, chosen, hash = "" } = takePending();
-  history.replaceState(null, "", location.pathname + hash);
+  resetAddress(hash);
   if (!state || query.state !== state) return { reason: "This sign-on was not begun in this tab. Please try again." };
   if (query.error) return { reason: `The provider refuses the sign-on: ${query.error_description ?? query.error}` };
   const note = document.body.appendChild(element("p", { id: "signing-on", role: "status" }, "Signing on…"));

@@ -4,6 +4,7 @@ import { Refresher } from "../model/refresher.js";
 import { changed } from "../model/state.js";
 import { button } from "../widgets/dialog.js";
 import { $, element, place, walk, write } from "../widgets/dom.js";
+import { closeLayer, openLayer } from "../widgets/layers.js";
 
 /**
  * @typedef {{shows: unknown, build: () => HTMLElement}} Row It stays the same element while it `shows` the same values.
@@ -46,7 +47,8 @@ async function load() {
 
 /** @param {List} list */
 export function showList(list) {
-  closeList();
+  if (shown) hide();
+  openLayer({ node: $("side"), hide, covers: listCovers });
   const mine = { list, pages: 1, state: JSON.stringify(list.state()), nodes: new Map(), refresher: new Refresher(load) };
   shown = mine;
   $("chat").dataset.list = list.name;
@@ -64,7 +66,9 @@ export function showList(list) {
   mine.refresher.now();
 }
 
-export function closeList() {
+export const closeList = () => closeLayer($("side"));
+
+function hide() {
   if (shown) $(`show-${shown.list.name}`).ariaCurrent = null;
   shown?.refresher.stop();
   shown = undefined;

@@ -21,20 +21,6 @@ export function linkIn(hash) {
   return id && { id, seq: Number(seq), ...(stamp && { stamp: Number(stamp) }), isThread: Boolean(thread) };
 }
 
-// Gives an open thread its address, so that Back leads to its room. All threads of a visit to a room share one entry of the history.
-export function showThreadAddress(room, root) {
-  if (history.state?.above !== room) {
-    history.replaceState(null, "", hashOf(room));
-    history.pushState(null, "");
-  }
-  history.replaceState({ above: room }, "", `${hashOf(room, root)}/thread`);
-}
-
-export function endThreadAddress() {
-  const link = linkIn(location.hash);
-  if (link?.isThread) history.replaceState(history.state, "", hashOf(link.id));
-}
-
 // Like `linkIn`, for a click on a link to this page, or to that of a server at one of `addresses`. Such a link opens no other tab.
 export function takeLink(click, addresses) {
   const { host, pathname, hash } = click.target.closest("a") ?? {};

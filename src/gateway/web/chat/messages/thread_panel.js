@@ -2,10 +2,11 @@
 
 import { mark } from "./marking.js";
 import { home } from "../model/home.js";
-import { endThreadAddress, showThreadAddress } from "./jump.js";
+import { hashOf } from "./jump.js";
 import { parse } from "./commands.js";
 import { Composer } from "./composer.js";
 import { $, hasAttention, write } from "../widgets/dom.js";
+import { closeLayer, focusOn, isCovered, openLayer } from "../widgets/layers.js";
 import { editLast, messageHooks, send } from "./messaging.js";
 import { warn } from "../shell/notice.js";
 import { Room } from "../model/rooms.js";
@@ -59,8 +60,6 @@ class Thread extends Room {
 export class ThreadPanel {
   /** @type {Thread | null} */
   thread = null;
-  // What had the focus before.
-  #opener;
 
   constructor() {
     this.composer = new Composer($("thread-composer"), {
@@ -69,7 +68,7 @@ export class ThreadPanel {
       editLast: () => editLast(this.composer, this.thread),
     });
     this.timeline = new Timeline($("thread-scroller"), $("thread-messages"), messageHooks(this.composer));
-    $("thread-close").onclick = () => this.leave();
+    $("thread-close").onclick = () => this.close();
     $("thread-follow").onclick = () => mark(this.thread.id, "followed", this.thread.root, this.thread.follows);
     NARROW.addEventListener("change", changed);
   }
@@ -81,47 +80,41 @@ export class ThreadPanel {
 
   /** Whether the user sees the newest replies to `root`. @param {number} root */
   isLooking(root) {
-    return this.thread !== null && this.thread.root === root && this.thread.isOpened && hasAttention() && this.timeline.isAtEnd;
+    return this.thread !== null && this.thread.root === root && this.thread.isOpened && hasAttention() && !isCovered($("thread")) && this.timeline.isAtEnd;
   }
 
   /** @param {Room} room @param {number} root @param {number} [target] the reply to show */
   async open(room, root, target) {
     const thread = new Thread(room, root);
     this.thread = thread;
-    showThreadAddress(room.id, root);
+    openLayer({ node: $("thread"), hide: () => this.#hide(), covers: () => this.covers, hash: `${hashOf(room.id, root)}/thread` });
     $("also").checked = false;
-    this.#opener = document.activeElement.closest(".message");
     $("thread").hidden = false;
     $("chat").classList.add("threaded");
     this.composer.open({ id: `${room.id}/${root}`, me: room.me }, "Reply…", "Reply in the thread");
     this.timeline.show(thread);
-    // The keyboard of a phone would hide the replies.
-    $(matchMedia("(hover: hover)").matches ? "thread-field" : "thread-scroller").focus();
+    focusOn($("thread"));
     changed();
     const error = await thread.load().catch((error) => error);
     if (thread !== this.thread) return;
     if (error) {
-      this.leave();
+      this.close();
       warn(`The thread cannot be shown: ${error.reason}.`);
     } else this.timeline.show(thread, target);
     changed();
   }
 
   close() {
-    if (!this.thread) return;
+    closeLayer($("thread"));
+  }
+
+  #hide() {
     this.thread = null;
-    endThreadAddress();
     this.composer.close();
     this.timeline.clear();
     $("thread").hidden = true;
     $("chat").classList.remove("threaded");
     changed();
-  }
-
-  /** Closes the thread, and returns the focus to its root. */
-  leave() {
-    this.close();
-    (this.#opener?.isConnected ? this.#opener : $("scroller")).focus({ preventScroll: true });
   }
 
   draw() {
@@ -151,6 +144,7 @@ export class ThreadPanel {
     const { id, root, room } = thread;
     const last = thread.messages.at(-1)?.seq;
     room.threads.delete(root);
+    thread.unread = 0;
     if (!room.listing || thread.isTelling || !(last > Math.max(root, thread.readUpTo))) return;
     Object.assign(thread, { isTelling: true, readUpTo: last });
     // A marker that is refused leaves the replies unread.

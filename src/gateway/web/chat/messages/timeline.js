@@ -13,6 +13,8 @@ const CHUNK = 20;
 const DRAWN_MAX = 200;
 // While the user scrolls, earlier messages are loaded when fewer than this many are left to be drawn.
 const AHEAD = 100;
+// The newest message counts as visible within this distance from the end.
+const END_PX = 40;
 // After a pause of this length, the sender's name is shown again.
 const GROUP_MS = 300_000;
 
@@ -82,8 +84,8 @@ export class Timeline {
     this.draw();
     this.scroller.scrollTop = 0;
     const line = this.#elements.get(target ? room.messages[first]?.key : "new");
-    const margin = target ? this.scroller.clientHeight / 3 : 40;
-    const above = line ? this.scroller.getBoundingClientRect().top - line.getBoundingClientRect().top : 0;
+    const margin = target ? this.scroller.clientHeight / 3 : END_PX;
+    const above = this.#heightAbove(line);
     if (above > 0 || (target && line)) this.scroller.scrollTop = -above - margin;
     this.reach();
   }
@@ -103,7 +105,7 @@ export class Timeline {
   }
 
   #look() {
-    this.#isLow = this.scroller.scrollTop > -40;
+    this.#isLow = this.scroller.scrollTop > -END_PX;
   }
 
   toEnd() {
@@ -168,16 +170,39 @@ export class Timeline {
     if (areLabelsOutdated()) calendar += 1;
     if (this.#calendar !== calendar) this.#relabel();
     const isAtEnd = this.isAtEnd;
+    const unseen = isAtEnd ? this.#firstUnseen() : -1;
     if (this.#follows) {
       this.#to = room.messages.length;
-      if (isAtEnd) this.#from = Math.max(this.#from, this.#to - DRAWN_MAX);
+      if (isAtEnd) this.#from = Math.max(this.#from, Math.min(this.#to - DRAWN_MAX, unseen < 0 ? Infinity : unseen));
     }
+    if (unseen >= 0 && this.#to > this.#from + DRAWN_MAX) [this.#to, this.#follows] = [this.#from + DRAWN_MAX, false];
     const nodes = this.#nodes();
     const anchor = isAtEnd ? null : this.#anchor(new Set(nodes));
     place(this.list, nodes);
     this.#showTools(nodes);
     // The text that the user reads must not move.
     if (anchor) scroller.scrollTop += anchor.node.getBoundingClientRect().top - anchor.top;
+    if (unseen >= 0) this.#stopAtNewLine();
+  }
+
+  // If messages have arrived that the user has not seen: where the first unread one is, unless the user has already scrolled past it. Otherwise -1.
+  #firstUnseen() {
+    const { messages, newFrom, unread } = this.room;
+    const at = unread > 0 && this.#to < messages.length ? messages.lastIndexOf(newFrom) : -1;
+    return at >= this.#to || (at >= this.#from && this.#heightAbove(this.#elements.get("new")) <= 0) ? at : -1;
+  }
+
+  // How far `node` is above the upper edge.
+  #heightAbove(node) {
+    return node ? this.scroller.getBoundingClientRect().top - node.getBoundingClientRect().top : 0;
+  }
+
+  // Being at the end counts as reading. So the timeline stops following before unread messages leave the screen.
+  #stopAtNewLine() {
+    const above = this.#heightAbove(this.#elements.get("new"));
+    if (above <= 0) return;
+    this.scroller.scrollTop -= above + END_PX;
+    this.#isLow = false;
   }
 
   #relabel() {

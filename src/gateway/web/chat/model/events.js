@@ -81,7 +81,7 @@ function onMessage({ room, chat: said }) {
   const root = known.shows(said) ? undefined : thread;
   const looks = root ? threadPanel.isLooking(root) : isLooking(known);
   const message = known.add(said, looks || imported);
-  if (thread && thread === threadPanel.thread?.root) threadPanel.thread.add(said, true);
+  if (thread && thread === threadPanel.thread?.root) threadPanel.thread.add(said, imported || threadPanel.isLooking(thread));
   if (!message) return;
   if (thread) noteRevision(room);
   stopsTyping(message.sender);

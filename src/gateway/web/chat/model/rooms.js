@@ -286,6 +286,7 @@ export class Room {
 
   #count(message) {
     if (message.isMine) return;
+    if (this.unread === 0) this.newFrom = message;
     this.unread += 1;
     // With a listing, only the servers know whom @here and @channel mention.
     this.mentions += message.isMention && (!this.listing || this.#isAllMention) ? 1 : 0;

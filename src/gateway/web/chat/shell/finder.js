@@ -1,6 +1,7 @@
 // The directory: the dialog to find a room or a person, or to make a room.
 
 import { askDirectory, isArchived, labelOf, sizeOf } from "../model/directory.js";
+import { showDialog } from "../widgets/dialog.js";
 import { $, element, place, walk } from "../widgets/dom.js";
 import { nameOf, people } from "../model/people.js";
 import { conversation } from "../session/session_state.js";
@@ -56,7 +57,7 @@ export class Finder {
     this.#isMaking = false;
     for (const { id, listing } of chat.rooms.values()) this.#add({ ...listing, room_id: id });
     this.field.value = "";
-    this.dialog.showModal();
+    showDialog(this.dialog);
     this.#search();
     if (!chat.session.hasMembers) this.hooks.ask();
   }

@@ -6,6 +6,8 @@ import { parse } from "../messages/commands.js";
 import { Composer } from "../messages/composer.js";
 import { labelOf } from "../model/directory.js";
 import { $, hasAttention } from "../widgets/dom.js";
+import { confirmed, showDialog } from "../widgets/dialog.js";
+import { closeLayer, focusOn, isCovered, openLayer, setAddress } from "../widgets/layers.js";
 import { completeLink, Jump, explain, hashOf } from "../messages/jump.js";
 import { keepForUser } from "../model/memory.js";
 import { editLast, messageHooks, send } from "../messages/messaging.js";
@@ -64,30 +66,28 @@ export function titleOf(id) {
 }
 
 /** Whether the user sees the newest messages of `room`. @param {Room} room */
-export const isLooking = (room) => room === chat.present && !room.held && !room.isCatchingUp && !room.staysUnread && hasAttention() && timeline.isAtEnd && !threadPanel.covers && !listCovers();
+export const isLooking = (room) => room === chat.present && !room.held && !room.isCatchingUp && !room.staysUnread && hasAttention() && timeline.isAtEnd && !isCovered($("talk"));
 
-/** Slides a list over the messages, or away. @param {"rooms" | "members" | ""} name */
-export function showPanel(name) {
-  document.body.dataset.panel = document.body.dataset.panel === name ? "" : name;
+/** Slides a drawer over the messages. @param {"rooms" | "members"} name */
+export function openDrawer(name) {
+  const hide = () => {
+    delete document.body.dataset.panel;
+    changed();
+  };
+  openLayer({ node: $(`${name}-panel`), hide, covers: () => true, isLight: true });
+  document.body.dataset.panel = name;
 }
 
-/** Takes away the lists that lie over the messages. */
-export function uncover() {
-  showPanel("");
-  if (listCovers()) closeList();
+export function closeDrawer() {
+  for (const id of ["rooms-panel", "members-panel"]) closeLayer($(id));
 }
 
 /** Gives the side panel to `list`. @param {import("../lists/side_panel.js").List} list */
 export function openList(list) {
-  showPanel("");
+  closeDrawer();
   threadPanel.close();
-  if (search.isOpen) search.close();
+  search.close();
   showList(list);
-}
-
-export function leaveList() {
-  closeList();
-  $(matchMedia("(hover: hover)").matches ? "field" : "scroller").focus();
 }
 
 /**
@@ -97,6 +97,7 @@ export function leaveList() {
 export function open(id, seq, isChosen = true) {
   const { roster, rooms, session } = chat;
   const room = roster.enter(id);
+  const isNewPlace = isChosen && chat.present !== room;
   if (chat.present?.unread === 0) chat.present.newFrom = null;
   if (chat.present && chat.present !== room) roster.turnFrom(chat.present);
   if (chat.present !== room && $("chat").dataset.list === "pins") closeList();
@@ -105,10 +106,13 @@ export function open(id, seq, isChosen = true) {
   roster.open(room, isChosen);
   keepForUser(session.name, { rooms: [...rooms.values()].filter((one) => !one.listing || !one.isConversation).map((one) => one.id), last: id });
   // A link to a message has to outlast a login that fails.
-  if (!$("chat").hidden) showAddress(seq);
-  uncover();
+  if (!$("chat").hidden) setAddress(hashOf(id, seq), isNewPlace);
+  closeDrawer();
   threadPanel.close();
+  if (listCovers()) closeList();
+  if (search.covers) search.close();
   showComposer();
+  if (isChosen) focusOn($("talk"));
   jump.end();
   if (seq) jump.to(room, seq);
   else timeline.show(room.copy ?? room);
@@ -135,7 +139,6 @@ export function openAnother() {
 export async function leaveRoom() {
   const { id, listing, isPrivate, isLocked, isVisited, title } = chat.present;
   if (isLocked && !isVisited && chat.session.hasMembers) {
-    const { confirmed } = await import("../widgets/dialog.js");
     if (!(await confirmed(`Leave ${isolated(title)}? You need an invitation to return.`, "Leave")) || chat.present.id !== id) return;
   }
   // A conversation is only hidden.
@@ -143,11 +146,6 @@ export async function leaveRoom() {
   if (losesFiles && !confirm("A message with a file is not sent yet. Leave the room, and discard it?")) return;
   chat.roster.leave(chat.present);
   openAnother();
-}
-
-function showAddress(seq) {
-  const hash = hashOf(chat.present.id, seq);
-  if (location.hash !== hash) history.replaceState(history.state, "", hash);
 }
 
 /** @param {{id: string, seq?: number, stamp?: number, isThread?: boolean}} link */
@@ -174,7 +172,7 @@ export function toEnd() {
   if (jump.excerpt) timeline.show(chat.present);
   jump.end();
   chat.present.staysUnread = false;
-  if (!threadPanel.thread) showAddress();
+  setAddress(hashOf(chat.present.id));
   timeline.toEnd();
   changed();
 }
@@ -213,7 +211,6 @@ export function showInvitation() {
 /** Takes the invitation to the open room back. @param {string} user */
 export async function uninvite(user) {
   const room = chat.present;
-  const { confirmed } = await import("../widgets/dialog.js");
   if (!(await confirmed(`Remove ${isolated(nameOf(user))} from ${room.title}?`, "Remove"))) return;
   await ask("INVITE", { user, remove: true }, room.id).catch(({ reason }) => warn(`Not removed: ${reason}.`));
   chat.roster.refresher.soon();
@@ -221,7 +218,7 @@ export async function uninvite(user) {
 
 function grant(wish, user) {
   const { present, roster } = chat;
-  if (wish === "help") $("help").showModal();
+  if (wish === "help") showDialog($("help"));
   else if (!roster.isKept) warn(`/${wish} needs an account, on servers that keep its rooms.`);
   else if (wish === "invite") invite(present, [user]).catch(({ reason }) => warn(`Not invited: ${reason}.`));
   else roster.setNotify(present, wish === "mute" ? "nothing" : present.isConversation ? "all" : "mentions");

@@ -4,6 +4,7 @@
 
 import { learnTitles } from "../model/directory.js";
 import { $, element, isComposing, place } from "../widgets/dom.js";
+import { closeLayer, openLayer } from "../widgets/layers.js";
 import { namesOf } from "../messages/commands.js";
 import { hashOf } from "../messages/jump.js";
 import { nameOf, people } from "../model/people.js";
@@ -52,13 +53,14 @@ export class Search {
   }
 
   // Whether the results lie over the messages, as on a phone.
-  get #covers() {
+  get covers() {
     return $("show-search").checkVisibility();
   }
 
   open() {
     this.hooks.opened();
     if (this.isOpen) return;
+    openLayer({ node: $("search"), hide: () => $("chat").classList.remove("searching"), covers: () => this.covers });
     $("chat").classList.add("searching");
     this.recheck();
   }
@@ -71,13 +73,12 @@ export class Search {
 
   // The query and its results stay, for the user's return.
   close() {
-    $("chat").classList.remove("searching");
-    $(matchMedia("(hover: hover)").matches ? "field" : "scroller").focus();
+    closeLayer($("search"));
   }
 
   // The session has ended: its requests get no answers, and the next user must not see its results.
   reset() {
-    $("chat").classList.remove("searching");
+    this.close();
     this.field.value = "";
     this.#isAsking = false;
     this.#begin();
@@ -165,7 +166,6 @@ export class Search {
       if (event.ctrlKey || event.metaKey || event.shiftKey) return;
       event.preventDefault();
       for (const one of this.list.querySelectorAll("a")) one.ariaCurrent = one === link ? "true" : null;
-      if (this.#covers) this.close();
       this.hooks.jump(room, seq);
     };
     return element("li", {}, link);

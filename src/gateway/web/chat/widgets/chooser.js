@@ -1,5 +1,6 @@
 // The list of colleagues, as a dialog in which the user ticks some: to write to them, to invite them, or to make a room with them.
 
+import { showDialog } from "./dialog.js";
 import { $, element, place, walk } from "./dom.js";
 import { nameOf, notesOf, people } from "../model/people.js";
 import { chat } from "../model/state.js";
@@ -101,7 +102,7 @@ export function choosePeople(asked) {
   $("chooser-field").oninput = search;
   $("chooser-form").onsubmit = submit;
   $("chooser").onkeydown = onKey;
-  $("chooser").showModal();
+  showDialog($("chooser"));
   // The keyboard of a phone would hide the list.
   if (matchMedia("(hover: hover)").matches) $("chooser-field").focus();
   search();

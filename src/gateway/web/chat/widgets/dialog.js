@@ -1,14 +1,52 @@
 // Dialogs, and the forms in them. A dialog exists only while it is open.
 
 import { element, walk } from "./dom.js";
+import { closeLayer, dismiss, openLayer } from "./layers.js";
 
 /**
  * @typedef {(type: string, content?: object, room?: string) => Promise<object>} Ask A request to the servers. Rejects with {code, reason}.
  * @typedef {Node | string} Child
  */
 
+// The fields whose text would be lost with their form. A query or a password is not worth a question.
+const WORTH_KEEPING = "form[method=post] :is(textarea, input:not([type]), input[type=text], input[type=url]):not([autocomplete=one-time-code])";
+/** The fields in which the user has typed since their form was last submitted. @type {WeakSet<Element>} */
+const unsaved = new WeakSet();
+
+/** Asks before text that was typed in `node` is lost. @param {Element} node @returns {Promise<boolean> | undefined} */
+function mayDiscard(node) {
+  const hasText = [...node.querySelectorAll(WORTH_KEEPING)].some((field) => unsaved.has(field) && field.value.trim() !== "" && !field.form.querySelector("[aria-disabled]"));
+  return hasText ? confirmed("Discard what you have typed?", "Discard", "Keep editing") : undefined;
+}
+
+// A dialog of index.html may be open again by the time of this event.
+const onClosed = ({ target }) => target.open || closeLayer(target);
+
+/** Shows `dialog` as the top layer. Escape and Back close it, and so does a click beside it or on its button `.close`. @param {HTMLDialogElement} dialog */
+export function showDialog(dialog) {
+  const isLight = dialog.matches(".menu");
+  openLayer({ node: dialog, hide: () => dialog.close(), covers: () => !isLight, isLight, mayClose: () => mayDiscard(dialog) });
+  // The children fill the dialog, so only its backdrop is the target. A selection that is dragged out of it is no click there.
+  let isPressedBeside = false;
+  dialog.onpointerdown = ({ target }) => {
+    isPressedBeside = target === dialog;
+  };
+  dialog.onclick = ({ target }) => {
+    if (target === dialog ? isPressedBeside : target.matches(".close")) dismiss(dialog);
+  };
+  dialog.oninput = ({ target }) => void unsaved.add(target);
+  // Android's gesture for Back arrives as this event.
+  dialog.oncancel = (event) => {
+    if (event.target !== dialog) return;
+    event.preventDefault();
+    dismiss(dialog);
+  };
+  dialog.addEventListener("close", onClosed);
+  dialog.showModal();
+}
+
 /**
- * Opens a modal dialog. Escape closes it, and so does a click beside it.
+ * Builds a modal dialog, and shows it.
  * @param {string} className
  * @param {string} label
  * @param {Child[]} children
@@ -16,17 +54,9 @@ import { element, walk } from "./dom.js";
  */
 export function openDialog(className, label, ...children) {
   const dialog = element("dialog", { className: `part ${className}`, aria: { label } }, ...children);
-  // The children fill the dialog, so only its backdrop is the target. A selection that is dragged out of it is no click there.
-  dialog.onpointerdown = (down) => {
-    dialog.onclick = (click) => {
-      if (down.target === dialog && click.target === dialog) dialog.close();
-    };
-  };
-  // The keys of the page do not count here.
-  dialog.addEventListener("keydown", (event) => event.stopPropagation());
-  dialog.addEventListener("close", () => dialog.remove());
   document.body.append(dialog);
-  dialog.showModal();
+  showDialog(dialog);
+  dialog.addEventListener("close", () => dialog.remove());
   return dialog;
 }
 
@@ -37,10 +67,11 @@ export const button = (text, onclick, className = "plain") => element("button", 
  * Asks before a step that is hard to undo.
  * @param {string} question
  * @param {string} verb The text of the button that agrees.
+ * @param {string} [refusal] The text of the other button.
  * @returns {Promise<boolean>}
  */
-export function confirmed(question, verb) {
-  const answers = element("div", { className: "buttons" }, button("Cancel", () => dialog.close()), button(verb, () => dialog.close("yes"), "danger"));
+export function confirmed(question, verb, refusal = "Cancel") {
+  const answers = element("div", { className: "buttons" }, button(refusal, () => dialog.close()), button(verb, () => dialog.close("yes"), "danger"));
   const dialog = openDialog("question", question, element("div", {}, element("p", {}, question), answers));
   dialog.role = "alertdialog";
   return new Promise((resolve) => dialog.addEventListener("close", () => resolve(dialog.returnValue === "yes")));
@@ -60,7 +91,7 @@ export class Sheet {
   constructor(label) {
     const close = element("button", { type: "button", className: "icon", title: "Close", aria: { label: "Close" } }, "×");
     this.dialog = openDialog("sheet", label, element("header", {}, this.#back, this.#title, close), this.#body);
-    close.onclick = () => this.dialog.close();
+    close.onclick = () => dismiss(this.dialog);
   }
 
   /**
@@ -69,6 +100,9 @@ export class Sheet {
    * @param {() => void} [back] Shows the view from which the user came.
    */
   async show(title, view, back) {
+    // A form that is at work shows its result, which may be a secret that is shown only once.
+    const question = this.#body.querySelector("[aria-disabled]") ? undefined : mayDiscard(this.#body);
+    if (question && !(await question)) return;
     this.#views += 1;
     const mine = this.#views;
     this.#title.textContent = title;
@@ -116,6 +150,7 @@ export function form({ name, verb, className = "plain" }, children, work) {
     try {
       outcome.textContent = (await work()) ?? "";
       outcome.classList.remove("error");
+      for (const field of made.elements) unsaved.delete(field);
     } catch (error) {
       outcome.textContent = inWords(error);
       outcome.classList.add("error");
@@ -149,12 +184,17 @@ export const menuButtons = (...items) => items.filter((item) => item !== false).
 
 /** Opens a menu below `anchor`, or on a phone at the lower edge. @param {string} label @param {Element} anchor @param {Child[]} parts */
 export function openMenu(label, anchor, ...parts) {
-  const { left, bottom } = anchor.getBoundingClientRect();
-  const dialog = openDialog("menu", label, ...parts);
-  dialog.style.setProperty("--left", `${Math.min(left, innerWidth - dialog.offsetWidth) - 8}px`);
-  dialog.style.setProperty("--top", `${Math.min(bottom + 4, innerHeight - dialog.offsetHeight - 8)}px`);
+  const box = anchor.getBoundingClientRect();
+  return placeMenu(openDialog("menu", label, ...parts), box);
+}
+
+/** Moves the open menu `dialog` to `box`, and lets the arrow keys choose in it. @param {HTMLDialogElement} dialog @param {DOMRect} box */
+export function placeMenu(dialog, { left, top, bottom }) {
+  const { offsetWidth: width, offsetHeight: height } = dialog;
+  dialog.style.setProperty("--left", `${Math.max(8, Math.min(left, innerWidth - width) - 8)}px`);
+  dialog.style.setProperty("--top", `${bottom + height + 12 < innerHeight ? bottom + 4 : Math.max(8, top - height - 4)}px`);
   dialog.onkeydown = (event) => {
-    if (!event.target.matches("select")) walk(event, [...dialog.querySelectorAll("button")]);
+    if (!event.target.matches("select")) walk(event, [...dialog.querySelectorAll("button:not([hidden])")]);
   };
   return dialog;
 }

@@ -25,7 +25,7 @@ export function pickEmoji(anchor) {
   const { offsetWidth: width, offsetHeight: height } = dialog;
   const within = (wanted, most) => `${Math.max(8, Math.min(wanted, most - 8))}px`;
   const top = beside.bottom + height + 14 < innerHeight ? beside.bottom + 6 : beside.top - height - 6;
-  dialog.style.setProperty("--left", within(beside.right - width, innerWidth - width));
+  dialog.style.setProperty("--left", within(beside.left < innerWidth / 2 ? beside.left : beside.right - width, innerWidth - width));
   dialog.style.setProperty("--top", within(top, innerHeight - height));
   return new Promise((resolve) => dialog.addEventListener("close", () => resolve(dialog.returnValue || undefined)));
 }
@@ -138,20 +138,14 @@ class Picker {
     const first = this.#grid.querySelector("button");
     const step = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -COLUMNS, ArrowDown: COLUMNS }[key];
     const parent = [this.#grid, this.#groups].find((one) => one.contains(target));
-    // A search field would only clear itself.
-    if (key === "Escape") this.dialog.close();
-    else if (target === this.#field && key === "Enter") first?.click();
+    if (target === this.#field && key === "Enter") first?.click();
     else if (key === "ArrowDown" && (target === this.#field || parent === this.#groups)) this.#move(this.#grid, first);
     else if (parent && step) {
       const buttons = [...parent.querySelectorAll("button")];
       const next = buttons.indexOf(target) + step;
       if (next < 0) this.#field.focus();
       else this.#move(parent, buttons[next] ?? buttons.at(-1));
-    } else {
-      // Typing anywhere searches.
-      if (parent && /^\S$/.test(key)) this.#field.focus();
-      return;
-    }
+    } else return;
     event.preventDefault();
   }
 

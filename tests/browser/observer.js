@@ -1,0 +1,191 @@
+// Watches the page for test_random_user.py, and collects the promises that it breaks. It knows only what a user sees, and what the page sends.
+// Each check compares events within the page, so a slow machine changes no result.
+(() => {
+  const all = (selector) => [...document.querySelectorAll(selector)];
+  const frame = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
+  const on = (type, listener) => addEventListener(type, listener, { capture: true });
+  const nameOf = (node) => `${node.localName}#${node.id}.${node.className} ${node.ariaLabel ?? node.textContent.slice(0, 30)}`;
+  const faults = [];
+
+  /** A point at which a click reaches `node`, if there is one. */
+  function pointOn(node) {
+    const { left, top, width, height } = node.getBoundingClientRect();
+    const point = [Math.round(left + width / 2), Math.round(top + Math.min(height / 2, 12))];
+    return width > 0 && node.contains(document.elementFromPoint(...point)) ? point : undefined;
+  }
+
+  // The console has no error.
+  on("error", ({ message }) => message && faults.push(`console: ${message}`));
+  on("unhandledrejection", ({ reason }) => faults.push(`console: ${reason?.stack ?? JSON.stringify(reason)}`));
+  on("securitypolicyviolation", ({ violatedDirective }) => faults.push(`console: ${violatedDirective}`));
+  console.error = (...words) => faults.push(`console: ${words}`);
+
+  // Nothing is posted without a deliberate action: a click, or Enter. A space between typed words is none.
+  let isDeliberate = false;
+  let lastKey = "";
+  on("pointerdown", () => {
+    [isDeliberate, lastKey] = [true, ""];
+  });
+  on("keydown", ({ key }) => {
+    lastKey = key;
+    isDeliberate ||= key === "Enter";
+  });
+  on("click", () => {
+    isDeliberate &&= lastKey !== " ";
+  });
+  const { send } = WebSocket.prototype;
+  const sockets = new WeakSet();
+  WebSocket.prototype.send = function (data) {
+    const [, type] = /"type":"(CHAT|REACT|EDIT|DELETE|PIN|TOPIC|INVITE)"/.exec(data) ?? [];
+    if (type && !isDeliberate) faults.push(`posted: typing has sent ${type}`);
+    // Another tab can read this, while the page stays hidden.
+    if (!sockets.has(this)) this.addEventListener("message", (event) => /last of \w+/.test(event.data) && localStorage.setItem("heard", /last of \w+/.exec(event.data)));
+    sockets.add(this);
+    send.call(this, data);
+  };
+
+  // Letters that are typed or pasted appear in a field, if the user can see one.
+  const FIELDS = ":is(textarea, input:not([type]), input[type=search], input[type=password]):read-write";
+  let awaited;
+  on("keydown", ({ key, ctrlKey, altKey, target }) => {
+    const isText = ctrlKey ? key === "v" : /^[a-z]$/.test(key) && !altKey;
+    const takesNoText = target.matches("select, input[type*=time], input:read-only:not([type=checkbox])") || (target.maxLength > 0 && target.value.length >= target.maxLength);
+    awaited = isText && !takesNoText && all(FIELDS).some(pointOn) ? `vanished: "${key}" was typed on ${nameOf(target)}` : undefined;
+  });
+  for (const type of ["input", "paste"]) {
+    on(type, ({ target }) => {
+      if (target.matches(FIELDS)) awaited = undefined;
+    });
+  }
+  on("keyup", () => {
+    if (awaited) faults.push(awaited);
+    awaited = undefined;
+  });
+
+  // Typed text is never discarded without a question. It may be sent, or kept as a draft.
+  const typed = new Map();
+  on("input", ({ target }) => {
+    if (!target.matches(":is(.composer, .sheet form) :is(textarea, input:not([type]))")) return;
+    typed.set(target, { text: target.value, isEdit: target.form.querySelector(".editing:not([hidden])") !== null });
+  });
+  const release = (form) => {
+    for (const field of form?.elements ?? []) typed.delete(field);
+  };
+  on("submit", ({ target }) => release(target));
+  on("keydown", ({ key, target }) => key === "Enter" && release(target.form));
+  on("click", ({ target }) => {
+    if (target.closest(".question .danger, form[name=timer] button")) typed.clear();
+    if (target.closest(".editing button")) release(target.closest("form"));
+  });
+
+  function checkTexts() {
+    const stored = Object.values(localStorage).join();
+    for (const [field, { text, isEdit }] of typed) {
+      if (field.isConnected && field.value === text) continue;
+      // An edit waits in memory while the user is elsewhere.
+      const isKept = isEdit ? lastKey !== "Escape" || !field.checkVisibility() : stored.includes(JSON.stringify(text));
+      if (!isKept && text.trim()) faults.push(`discarded: "${text}" in ${nameOf(field)}`);
+      typed.delete(field);
+    }
+  }
+
+  // Back and Escape close the top layer, and only that.
+  const LAYERS = "dialog[open], #thread:not([hidden]), #side:not([hidden]), .searching #search, [data-panel=rooms] #rooms-panel, [data-panel=members] #members-panel";
+  let layers = [];
+  const roomName = () => document.getElementById("room-name").textContent;
+  function noteLayers() {
+    const open = all(LAYERS);
+    layers = [...new Set([...layers.filter((node) => open.includes(node)), ...open])];
+    return layers;
+  }
+  new MutationObserver(noteLayers).observe(document, { subtree: true, attributeFilter: ["open", "hidden", "data-panel", "class"] });
+
+  let closing;
+  const expectClosing = (how) => {
+    closing = noteLayers().length > 0 ? { how, before: layers, room: roomName() } : undefined;
+  };
+  // Escape first ends the suggestions, and an edit.
+  on("keydown", ({ key, target }) => key === "Escape" && !target.matches("[aria-controls=suggestions], .composer:has(.editing:not([hidden])) *") && expectClosing("Escape"));
+  let traversals = 0;
+  on("popstate", () => {
+    traversals += 1;
+    if (lastKey === "Back") expectClosing("Back");
+    lastKey = "";
+  });
+
+  function checkLayers() {
+    if (!closing) return;
+    const { how, before, room } = closing;
+    const isAsked = noteLayers().some((node) => node.matches(".question") && !before.includes(node));
+    const [closed, wanted] = [before.filter((node) => !layers.includes(node)), isAsked ? [] : before.slice(-1)].map((nodes) => nodes.map(nameOf).join());
+    if (closed !== wanted) faults.push(`layers: ${how} has closed [${closed}] of [${before.map(nameOf)}]`);
+    else if (room !== roomName()) faults.push(`layers: ${how} has also left the room`);
+    closing = undefined;
+  }
+
+  // Reading alone marks only what was on the screen. The user may also skip messages on purpose.
+  let unseen;
+  const skip = () => {
+    unseen = undefined;
+  };
+  on("click", ({ target }) => target.closest("#to-end, #side, #search, .composer, .question, .menu, .message") && skip());
+  on("keydown", ({ key }) => (key === "Enter" || (key === "Escape" && layers.length === 0)) && skip());
+  on("wheel", skip);
+
+  function checkReading() {
+    if (!unseen) return;
+    const { room, text } = unseen;
+    const message = all("#messages .body").find((node) => node.textContent === text)?.parentNode;
+    const [box, view] = [message, document.getElementById("scroller")].map((node) => node?.getBoundingClientRect());
+    const isRead = !/unread/.test(document.querySelector(`#rooms a[href='#${room}']`)?.ariaLabel ?? "unread");
+    if (!isRead) return;
+    if (!box || box.bottom < view.top || !message.checkVisibility({ visibilityProperty: true })) faults.push(`read: "${text}" was never on the screen`);
+    skip();
+  }
+
+  // What would end the session, change the account, or open a window of the browser.
+  const AVOIDED = "#leave, [name=leave], #notifications, #greeting-notify, a[target], select, label:has(select), [type*=time], .attach, .download, [name=photo] *, [name=password] button, [name=end-login] *";
+  on("click", (event) => {
+    if (!event.target.closest(AVOIDED)) return;
+    event.preventDefault();
+    event.stopImmediatePropagation();
+  });
+
+  // The parts of the page are equally likely, however many controls they have.
+  function targets() {
+    const parts = {};
+    for (const node of all("button, a, textarea, input, .message time, [data-person]")) {
+      const point = !node.closest(AVOIDED) && pointOn(node);
+      if (!point) continue;
+      const part = node.closest("dialog, header, footer, .composer, .scroller, #rooms, #chat > *, body");
+      parts[nameOf(part)] = [...(parts[nameOf(part)] ?? []), [nameOf(node), ...point]];
+    }
+    const beside = layers.length > 0 ? [[["beside", innerWidth - 3, 3]]] : [];
+    return [...Object.values(parts), ...beside];
+  }
+
+  window.observer = {
+    async look() {
+      await frame();
+      for (const animation of document.getAnimations()) if (animation instanceof CSSTransition) animation.finish();
+      for (const check of [checkTexts, checkLayers, checkReading]) check();
+      const room = document.querySelector("#rooms [aria-current]")?.hash.slice(1);
+      const hasEarlierRoom = navigation.currentEntry.index > (history.state?.depth ?? 0);
+      return { faults: faults.splice(0), targets: targets(), room, mayGoBack: layers.length > 0 ? navigation.canGoBack : hasEarlierRoom, layers: layers.length };
+    },
+
+    /** Without a layer, Back skips the entries of those that were closed. */
+    async back() {
+      const [former, visit, hadLayer] = [traversals, history.state?.visit, noteLayers().length > 0];
+      lastKey = "Back";
+      history.back();
+      while (traversals === former || (!hadLayer && visit && history.state?.visit === visit)) await frame();
+      await frame();
+    },
+
+    async expectUnread(room, text) {
+      await frame();
+      unseen ??= { room, text };
+    },
+  };
+})();
